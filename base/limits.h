@@ -5,7 +5,7 @@
 #include <cstdint>
 
 /// Every bound a user can meet, in one place. They are checked at the door (rpc/) and again on the encoded
-/// entry where it is proposed (node/); an error names the constant it ran into.
+/// entry where it is proposed (node/); an error says the number that it ran into.
 namespace holdfast::limits {
 
 constexpr std::size_t kKiB = 1024;

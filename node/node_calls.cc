@@ -31,10 +31,10 @@ std::vector<LeaseId> ends_of(const state::Operation& operation) {
 Result<void> check_entry(std::size_t bytes, std::uint16_t feature_level) {
   if (feature_level >= state::level::kSecondRelease || bytes <= limits::kMaxEntryBytesOfFirstRelease)
     return {};
-  return fail(Errc::kLimitExceeded,
-              "the command takes " + std::to_string(bytes) + " bytes in the log, more than the " +
-                  std::to_string(limits::kMaxEntryBytesOfFirstRelease) +
-                  " of kMaxEntryBytesOfFirstRelease, which holds until all members run this version");
+  return fail(Errc::kLimitExceeded, "the command takes " + std::to_string(bytes) +
+                                        " bytes in the log, more than the " +
+                                        std::to_string(limits::kMaxEntryBytesOfFirstRelease) +
+                                        " that are allowed until all members run this version");
 }
 
 }  // namespace

@@ -21,12 +21,12 @@ Error not_committed() {
 Result<void> Proposals::has_room(std::size_t bytes) const {
   if (HOLDFAST_SEEDED_BUG(queue_whatever_is_asked)) return {};
   if (count_ >= bounds_.proposals) {
-    return fail(Errc::kOverloaded, "kMaxPendingProposals (" + std::to_string(bounds_.proposals) +
-                                       ") commands are under way; try again later");
+    return fail(Errc::kOverloaded,
+                std::to_string(bounds_.proposals) + " commands are under way; try again later");
   }
   if (bytes_ + bytes > bounds_.proposal_bytes) {
-    return fail(Errc::kOverloaded, "kMaxPendingProposalBytes (" + std::to_string(bounds_.proposal_bytes) +
-                                       ") of commands are under way; try again later");
+    return fail(Errc::kOverloaded,
+                std::to_string(bounds_.proposal_bytes) + " bytes of commands are under way; try again later");
   }
   return {};
 }

@@ -11,6 +11,22 @@ namespace {
 /// Was it named as a founder, and is nothing in its log?
 bool is_new(const Identity& self) { return self.is_founder && !self.membership_index; }
 
+/// What to tell a sender that is none of the `peers`.
+std::string why_unknown(const Hello& hello, const Identity& self, const std::vector<Peer>& peers) {
+  const std::string name = "'" + hello.name + "'";
+  if (hello.member == self.member) {
+    return "the name " + name + " is used twice; give each member its own --name and data directory";
+  }
+  const auto has_name = [&](const Peer& peer) { return peer.name == hello.name; };
+  if (hello.name == self.name || std::any_of(peers.begin(), peers.end(), has_name)) {
+    return "member " + name +
+           " was removed from the cluster, and a new member has its name; to become that one, start it with "
+           "--join ENDPOINT --rejoin";
+  }
+  return "member " + name + " was removed from the cluster, as far as member '" + self.name +
+         "' knows; to bring it back: holdfast member add, then start it with --join ENDPOINT --rejoin";
+}
+
 }  // namespace
 
 Hello hello_of(const Identity& self, MemberId expected, const std::vector<Peer>& peers) {
@@ -100,10 +116,7 @@ std::optional<Refusal> refuse(const Hello& hello, const Identity& self, const st
   const auto known =
       std::find_if(peers.begin(), peers.end(), [&](const Peer& peer) { return peer.id == hello.member; });
   if (known == peers.end() && !knows_more(hello, self)) {
-    return Refusal{RefusalReason::kUnknownMember,
-                   "member '" + self.name + "' knows no other member with id " +
-                       hex(hello.member.value(), 16) +
-                       ": it was removed from the cluster, or was not added yet"};
+    return Refusal{RefusalReason::kUnknownMember, why_unknown(hello, self, peers)};
   }
   if (hello.expected != self.member) {
     return Refusal{RefusalReason::kWrongMember, "this is member '" + self.name + "' with id " +

@@ -45,7 +45,7 @@ Result<void> check_address(const std::string& address) {
   if (address.size() > limits::kMaxAddressBytes) {
     return fail(Errc::kLimitExceeded, "the peer address has " + std::to_string(address.size()) +
                                           " bytes, more than the " +
-                                          std::to_string(limits::kMaxAddressBytes) + " of kMaxAddressBytes");
+                                          std::to_string(limits::kMaxAddressBytes) + " that are allowed");
   }
   const auto endpoint = parse_endpoint(address);
   if (!endpoint) return fail(endpoint.error());

@@ -33,7 +33,7 @@ Result<void> check_size(const Request& request, const ServiceContext& context) {
   if (bytes > most) {
     return fail(Errc::kLimitExceeded, "the request has " + std::to_string(bytes) +
                                           " bytes of keys and values, more than the " + std::to_string(most) +
-                                          " of kMaxRequestBytes; holdfastd --max-request-bytes allows more");
+                                          " that are allowed; holdfastd --max-request-bytes allows more");
   }
   const auto* const transact = std::get_if<Transact>(&request);
   return transact ? state::check_operations(transact->transaction, context.limits.operations)

@@ -18,7 +18,7 @@ Error forgotten(const Stamp& stamp) {
 Error window_full(const Session& session) {
   return {Errc::kSessionWindowFull,
           std::to_string(session.outcomes) +
-              " outcomes of this session wait to be acknowledged, which is all that kSessionWindow allows; "
+              " outcomes of this session wait to be acknowledged, which is the limit; "
               "acknowledge some and try again"};
 }
 

@@ -43,7 +43,7 @@ kj::Promise<void> when_silent(kj::Own<Link> link, kj::Timer& timer, Duration pat
 /// A backup changes nothing, so nothing about it is unknown.
 Error lost(const kj::Exception& exception) {
   if (exception.getType() == kj::Exception::Type::UNIMPLEMENTED) {
-    return unknown_call(exception);
+    return unknown_call();
   }
   return {Errc::kUnavailable, exception.getDescription().cStr(), {}};
 }

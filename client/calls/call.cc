@@ -73,7 +73,7 @@ struct Call::Got {
   }
   static Got exception(const kj::Exception& exception) {
     if (exception.getType() == kj::Exception::Type::UNIMPLEMENTED) {
-      return answer(unknown_call(exception));  // it did nothing
+      return answer(unknown_call());  // it did nothing
     }
     return silence(exception.getDescription().cStr());
   }

@@ -87,10 +87,9 @@ kj::Promise<Result<std::vector<milliseconds>>> keep_alive(Engine& engine,
                                                           std::vector<client::LeaseId> leases) {
   using Ttls = std::vector<milliseconds>;
   if (leases.size() > limits::kMaxLeasesPerCall) {
-    return Result<Ttls>(fail(Errc::kLimitExceeded, std::to_string(leases.size()) +
-                                                       " leases in one call, more than " +
-                                                       std::to_string(limits::kMaxLeasesPerCall) +
-                                                       " of kMaxLeasesPerCall; make several calls"));
+    return Result<Ttls>(
+        fail(Errc::kLimitExceeded, std::to_string(leases.size()) + " leases in one call, more than " +
+                                       std::to_string(limits::kMaxLeasesPerCall) + "; make several calls"));
   }
   Request about{"keep leases alive", Repeat::kRead, engine.call_deadline()};
   return engine.caller().call<Ttls>(std::move(about), [leases = std::move(leases)](const Attempt& attempt) {

@@ -2,11 +2,8 @@
 
 namespace holdfast::sdk {
 
-Error unknown_call(const kj::Exception& exception) {
-  return {Errc::kNotEnabled,
-          "the member's version does not know this call; upgrade it: " +
-              std::string(exception.getDescription().cStr()),
-          {}};
+Error unknown_call() {
+  return {Errc::kNotEnabled, "the member's version does not know this call; upgrade it", {}};
 }
 
 KeyRange KeyRange::of_key(std::string_view key) { return {std::string(key), std::string(key) + '\0'}; }

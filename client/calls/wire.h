@@ -16,7 +16,7 @@
 namespace holdfast::sdk {
 
 /// The member's version is too old to have the method that was called.
-Error unknown_call(const kj::Exception& exception);
+Error unknown_call();
 
 /// The range of one key, or of all keys that begin with it.
 struct KeyRange {

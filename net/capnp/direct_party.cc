@@ -100,7 +100,7 @@ bool DirectParty::can_receive(Descriptors::Reader descriptors) {
 }
 
 DirectParty::Capabilities DirectParty::receive(Descriptors::Reader descriptors) {
-  KJ_REQUIRE(descriptors.size() <= kMaxCapabilities, "too many capabilities in a message");
+  if (descriptors.size() > kMaxCapabilities) KJ_FAIL_REQUIRE("too many capabilities in a message");
   auto received = kj::heapArrayBuilder<kj::Maybe<kj::Own<capnp::ClientHook>>>(descriptors.size());
   for (const auto descriptor : descriptors) {
     switch (descriptor.which()) {

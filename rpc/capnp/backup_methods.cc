@@ -43,9 +43,9 @@ class BackupReader final : public schema::Cluster::File::Server {
  private:
   kj::Promise<void> read(ReadContext context) override {
     const auto params = context.getParams();
-    KJ_REQUIRE(params.getSize() <= limits::kMaxReadPageBytes, "a read asks for at most so many bytes",
-               limits::kMaxReadPageBytes);
-    KJ_REQUIRE(reads_ < kMostReads, "a backup has at most so many reads under way", kMostReads);
+    static_assert(limits::kMaxReadPageBytes == limits::kMiB);
+    if (params.getSize() > limits::kMaxReadPageBytes) KJ_FAIL_REQUIRE("a read asks for at most 1 MiB");
+    if (reads_ >= kMostReads) KJ_FAIL_REQUIRE("too many reads of this backup are under way; wait for one");
     ++reads_;
     auto bytes = make_awaited<Result<Blob>>();
     backup_->read(params.getOffset(), params.getSize(), std::move(bytes.done));

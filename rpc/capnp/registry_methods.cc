@@ -21,9 +21,9 @@ Result<void> check_counts(Labels labels) {
       labels.getMetadata().size() <= limits::kMaxMetadataPairs) {
     return {};
   }
-  return fail(Errc::kLimitExceeded, "at most " + std::to_string(limits::kMaxTags) + " tags (kMaxTags) and " +
+  return fail(Errc::kLimitExceeded, "at most " + std::to_string(limits::kMaxTags) + " tags and " +
                                         std::to_string(limits::kMaxMetadataPairs) +
-                                        " metadata pairs (kMaxMetadataPairs) are taken");
+                                        " metadata pairs are taken");
 }
 
 struct RegisterMethod : AnsweredWithRevision {

@@ -18,7 +18,7 @@ struct OperationTraits<lock::Acquire> {
       return fail(Errc::kInvalidArgument, "the time to wait for a lock is negative");
     }
     return all_of(check_name("the lock's name", acquire.lock),
-                  check_text("the owner's label", acquire.owner, limits::kMaxNameBytes, "kMaxNameBytes"),
+                  check_text("the owner's label", acquire.owner, limits::kMaxNameBytes),
                   check_lease("a lock", acquire.lease));
   }
 

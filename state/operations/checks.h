@@ -8,18 +8,15 @@
 #include "base/limits.h"
 #include "base/result.h"
 
-/// What validate() of the operations is made of. `what` names the thing in the message, `limit` the constant
-/// of base/limits.h.
+/// What validate() of the operations is made of. `what` names the thing in the message.
 /// Errors: kLimitExceeded, kInvalidArgument.
 namespace holdfast::state {
 
-Result<void> check_size(std::string_view what, std::size_t bytes, std::size_t most, std::string_view limit);
+Result<void> check_size(std::string_view what, std::size_t bytes, std::size_t most);
 /// `things`: what is counted, in the plural.
-Result<void> check_count(std::string_view what, std::size_t count, std::string_view things, std::size_t most,
-                         std::string_view limit);
+Result<void> check_count(std::string_view what, std::size_t count, std::string_view things, std::size_t most);
 /// UTF-8 of bounded size; may be empty.
-Result<void> check_text(std::string_view what, std::string_view text, std::size_t most,
-                        std::string_view limit);
+Result<void> check_text(std::string_view what, std::string_view text, std::size_t most);
 /// Text of 1 to kMaxNameBytes bytes.
 Result<void> check_name(std::string_view what, std::string_view name);
 Result<void> check_address(std::string_view address);

@@ -22,9 +22,8 @@ struct OperationTraits<config::Delete> {
     if (remove.expected && !range.is_one_key()) {
       return fail(Errc::kInvalidArgument, "an expected revision goes with one key, not with a range of keys");
     }
-    return all_of(
-        check_size("the key", range.begin.size(), limits::kMaxKeyBytes, "kMaxKeyBytes"),
-        check_size("the end of the range", range.end.size(), limits::kMaxKeyBytes + 1, "kMaxKeyBytes"));
+    return all_of(check_size("the key", range.begin.size(), limits::kMaxKeyBytes),
+                  check_size("the end of the range", range.end.size(), limits::kMaxKeyBytes + 1));
   }
 
   static void encode(const config::Delete& remove, auto to) {

@@ -17,8 +17,7 @@ struct OperationTraits<EndLeases> {
   static std::uint16_t level_of(const EndLeases&) { return level::kFirst; }
 
   static Result<void> validate(const EndLeases& end) {
-    return check_count("the command", end.leases.size(), "leases to end", limits::kExpiryBatch,
-                       "kExpiryBatch");
+    return check_count("the command", end.leases.size(), "leases to end", limits::kExpiryBatch);
   }
 
   static void encode(const EndLeases& end, auto to) {

@@ -16,9 +16,9 @@ struct OperationTraits<config::Put> {
 
   static Result<void> validate(const config::Put& put) {
     if (put.key.empty()) return fail(Errc::kInvalidArgument, "the key is empty");
-    return all_of(check_size("the key", put.key.size(), limits::kMaxKeyBytes, "kMaxKeyBytes"),
-                  check_size("the key with its value", put.key.size() + put.value.size(),
-                             limits::kMostRequestBytes, "kMostRequestBytes"));
+    return all_of(
+        check_size("the key", put.key.size(), limits::kMaxKeyBytes),
+        check_size("the key with its value", put.key.size() + put.value.size(), limits::kMostRequestBytes));
   }
 
   static void encode(const config::Put& put, auto to) {

@@ -9,7 +9,7 @@ namespace {
 using namespace limits;
 
 Result<void> check_tags(const registry::Instance& instance) {
-  auto valid = check_count("the instance", instance.tags.size(), "tags", kMaxTags, "kMaxTags");
+  auto valid = check_count("the instance", instance.tags.size(), "tags", kMaxTags);
   for (const std::string& tag : instance.tags) {
     if (valid) valid = check_name("a tag", tag);
   }
@@ -17,13 +17,12 @@ Result<void> check_tags(const registry::Instance& instance) {
 }
 
 Result<void> check_metadata(const registry::Instance& instance) {
-  auto valid = check_count("the instance", instance.metadata.size(), "metadata pairs", kMaxMetadataPairs,
-                           "kMaxMetadataPairs");
+  auto valid = check_count("the instance", instance.metadata.size(), "metadata pairs", kMaxMetadataPairs);
   for (const auto& [key, value] : instance.metadata) {
     if (!valid) return valid;
     if (key.empty()) return fail(Errc::kInvalidArgument, "a metadata key is empty");
-    valid = all_of(check_text("a metadata key", key, kMaxMetadataBytes, "kMaxMetadataBytes"),
-                   check_text("a metadata value", value, kMaxMetadataBytes, "kMaxMetadataBytes"));
+    valid = all_of(check_text("a metadata key", key, kMaxMetadataBytes),
+                   check_text("a metadata value", value, kMaxMetadataBytes));
   }
   return valid;
 }

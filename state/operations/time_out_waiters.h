@@ -16,8 +16,8 @@ struct OperationTraits<TimeOutWaiters> {
   static std::uint16_t level_of(const TimeOutWaiters&) { return level::kFirst; }
 
   static Result<void> validate(const TimeOutWaiters& time_out) {
-    auto valid = check_count("the command", time_out.waiters.size(), "waiters to time out",
-                             limits::kExpiryBatch, "kExpiryBatch");
+    auto valid =
+        check_count("the command", time_out.waiters.size(), "waiters to time out", limits::kExpiryBatch);
     for (const lock::OverdueWaiter& waiter : time_out.waiters) {
       if (valid) valid = check_name("the lock's name", waiter.lock);
     }

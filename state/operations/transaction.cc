@@ -64,7 +64,7 @@ class Decision {
     if (keys_ <= limits::kMostComparedKeys) return std::move(branches_);
     return fail(Errc::kLimitExceeded, "the comparisons look at more keys than the " +
                                           std::to_string(limits::kMostComparedKeys) +
-                                          " of kMostComparedKeys; compare smaller ranges");
+                                          " that are allowed; compare smaller ranges");
   }
 
  private:
@@ -125,7 +125,7 @@ class Permission {
     if (fits) return {};
     return fail(Errc::kLimitExceeded, "the transaction deletes more keys than the " +
                                           std::to_string(limits::kRemovedAtOnce) +
-                                          " of kRemovedAtOnce, or too long ones; delete them in parts");
+                                          " that are allowed, or too long ones; delete them in parts");
   }
 
   Result<void> check(const ReadStep& read) const {

@@ -134,7 +134,7 @@ Result<void> check_extent(const Transaction& transaction, std::size_t depth, std
   if (depth > limits::kMostTransactionNesting) {
     return fail(Errc::kLimitExceeded, "transactions are nested deeper than the " +
                                           std::to_string(limits::kMostTransactionNesting) +
-                                          " levels of kMostTransactionNesting");
+                                          " levels that are allowed");
   }
   operations += transaction.compares.size() + transaction.then.size() + transaction.otherwise.size();
   if (operations > kMost) {
@@ -150,9 +150,8 @@ Result<void> check_extent(const Transaction& transaction, std::size_t depth, std
 
 Result<void> check_range(const config::KeyRange& range) {
   if (range.is_one_key() && range.begin.empty()) return fail(Errc::kInvalidArgument, "the key is empty");
-  return all_of(
-      check_size("the key", range.begin.size(), limits::kMaxKeyBytes, "kMaxKeyBytes"),
-      check_size("the end of the range", range.end.size(), limits::kMaxKeyBytes + 1, "kMaxKeyBytes"));
+  return all_of(check_size("the key", range.begin.size(), limits::kMaxKeyBytes),
+                check_size("the end of the range", range.end.size(), limits::kMaxKeyBytes + 1));
 }
 
 Result<void> check(const Compare& compare) {
@@ -172,7 +171,7 @@ Result<void> check(const PutStep& put) {
   if (put.keep_lease && put.lease) {
     return fail(Errc::kInvalidArgument, "a put has a lease, and is to keep the one that there is");
   }
-  return check_size("the key", put.key.size(), limits::kMaxKeyBytes, "kMaxKeyBytes");
+  return check_size("the key", put.key.size(), limits::kMaxKeyBytes);
 }
 Result<void> check(const DeleteStep& remove) { return check_range(remove.range); }
 Result<void> check(const ReadStep&) { return {}; }
@@ -227,7 +226,7 @@ Result<void> OperationTraits<Transaction>::validate(const Transaction& transacti
   if (auto few = check_operations(transaction, limits::kMostTransactionOperations); !few) return few;
   if (auto valid = check(transaction); !valid) return valid;
   auto fits = check_size("the transaction, with its keys and values,", content_bytes(transaction),
-                         limits::kMostRequestBytes, "kMostRequestBytes");
+                         limits::kMostRequestBytes);
   return fits ? check_changes_once(transaction) : fits;
 }
 

@@ -232,7 +232,7 @@ TEST_CASE("a request that is too large names its limit and is not sent") {
   auto refused = client.put("/a", very_large);
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == Errc::kLimitExceeded);
-  CHECK(refused.error().message.find("kMaxRequestBytes") != std::string::npos);
+  CHECK(refused.error().message.find("--max-request-bytes") != std::string::npos);
   CHECK(client.put("/a", large));
   CHECK(service.calls("config.put") == 1);
 

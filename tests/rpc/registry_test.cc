@@ -110,7 +110,7 @@ TEST_CASE("a few bytes that stand for millions of metadata pairs are refused bef
   const auto refused = error_of(cluster.call(request));
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == Errc::kLimitExceeded);
-  CHECK(refused.error().message.find("kMaxMetadataPairs") != std::string::npos);
+  CHECK(refused.error().message.find("1024 metadata pairs") != std::string::npos);
 
   auto resolve = registry.resolveRequest();
   resolve.initFilter().initTags(limits::kMaxTags + 1);

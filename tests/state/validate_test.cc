@@ -37,9 +37,9 @@ lock::Acquire acquire() { return {"deploy", LeaseId(1), lock::Mode::kExclusive, 
 
 TEST_CASE("keys and values are bounded, and the refusal names the limit") {
   CHECK(limit(put(long_text(limits::kMaxKeyBytes), 1)).empty());
-  CHECK(has(limit(put(long_text(limits::kMaxKeyBytes + 1), 1)), "131072 of kMaxKeyBytes"));
+  CHECK(has(limit(put(long_text(limits::kMaxKeyBytes + 1), 1)), "the 131072 that are allowed"));
   CHECK(limit(put("a", limits::kMostRequestBytes - 1)).empty());
-  CHECK(has(limit(put("a", limits::kMostRequestBytes)), "kMostRequestBytes"));
+  CHECK(has(limit(put("a", limits::kMostRequestBytes)), "the 12582912 "));
   CHECK(has(wrong(put("", 1)), "empty"));
   CHECK(wrong(put(std::string("\xff\0", 2), 0)).empty());
 }
@@ -55,8 +55,8 @@ TEST_CASE("a range to delete makes sense or is refused") {
   CHECK(wrong(Delete{KeyRange::prefix(""), {}}).empty());
   CHECK(wrong(Delete{KeyRange::prefix("\xff"), {}}).empty());
   CHECK(limit(Delete{KeyRange::one(long_text(limits::kMaxKeyBytes)), {}}).empty());
-  CHECK(has(limit(Delete{KeyRange::one(long_text(limits::kMaxKeyBytes + 1)), {}}), "kMaxKeyBytes"));
-  CHECK(has(limit(Delete{{"a", long_text(limits::kMaxKeyBytes + 2)}, {}}), "kMaxKeyBytes"));
+  CHECK(has(limit(Delete{KeyRange::one(long_text(limits::kMaxKeyBytes + 1)), {}}), "the 131072 "));
+  CHECK(has(limit(Delete{{"a", long_text(limits::kMaxKeyBytes + 2)}, {}}), "the 131073 "));
   CHECK(has(wrong(Delete{KeyRange::one(""), {}}), "empty"));
   CHECK(has(wrong(Delete{{"b", "a"}, {}}), "ends before it begins"));
   CHECK(has(wrong(Delete{KeyRange::prefix("a"), Revision(1)}), "one key"));
@@ -81,7 +81,7 @@ TEST_CASE("an instance is bounded in every field and needs a lease") {
   CHECK(has(wrong(wish), "service's name is empty"));
   wish = instance();
   wish.instance.id = long_text(limits::kMaxNameBytes + 1);
-  CHECK(has(limit(wish), "kMaxNameBytes"));
+  CHECK(has(limit(wish), "bytes, more than the 1024 "));
   wish = instance();
   // Once in the log it could not be read there, and no replica would start again.
   wish.instance.health = static_cast<registry::Health>(3);
@@ -91,14 +91,14 @@ TEST_CASE("an instance is bounded in every field and needs a lease") {
   CHECK(has(wrong(wish), "address is empty"));
   wish = instance();
   for (std::size_t i = 0; i <= limits::kMaxTags; ++i) wish.instance.tags.push_back(std::to_string(i));
-  CHECK(has(limit(wish), "kMaxTags"));
+  CHECK(has(limit(wish), "tags, more than the 1024 "));
   wish = instance();
   for (std::size_t i = 0; i <= limits::kMaxMetadataPairs; ++i)
     wish.instance.metadata[std::to_string(i)] = "x";
-  CHECK(has(limit(wish), "kMaxMetadataPairs"));
+  CHECK(has(limit(wish), "pairs, more than the 1024 "));
   wish = instance();
   wish.instance.metadata["k"] = long_text(limits::kMaxMetadataBytes + 1);
-  CHECK(has(limit(wish), "kMaxMetadataBytes"));
+  CHECK(has(limit(wish), "the 4096 "));
 }
 
 TEST_CASE("the largest instance that is valid fits an entry of the log") {
@@ -127,7 +127,7 @@ TEST_CASE("names of locks and services are UTF-8 text of bounded length") {
   }
   CHECK(has(wrong(named("")), "lock's name is empty"));
   CHECK(limit(named(long_text(limits::kMaxNameBytes))).empty());
-  CHECK(has(limit(named(long_text(limits::kMaxNameBytes + 1))), "1024 of kMaxNameBytes"));
+  CHECK(has(limit(named(long_text(limits::kMaxNameBytes + 1))), "the 1024 that are allowed"));
 }
 
 TEST_CASE("a claim needs a lease, a known mode and a wait that is not negative") {
@@ -148,8 +148,7 @@ TEST_CASE("a claim needs a lease, a known mode and a wait that is not negative")
 
 TEST_CASE("what a leader proposes is bounded as well") {
   CHECK(limit(EndLeases{std::vector<LeaseId>(limits::kExpiryBatch)}).empty());
-  CHECK(has(limit(EndLeases{std::vector<LeaseId>(limits::kExpiryBatch + 1)}), "kExpiryBatch"));
-  CHECK(
-      has(limit(TimeOutWaiters{std::vector<lock::OverdueWaiter>(limits::kExpiryBatch + 1)}), "kExpiryBatch"));
+  CHECK(has(limit(EndLeases{std::vector<LeaseId>(limits::kExpiryBatch + 1)}), "the 256 "));
+  CHECK(has(limit(TimeOutWaiters{std::vector<lock::OverdueWaiter>(limits::kExpiryBatch + 1)}), "the 256 "));
   CHECK(has(wrong(AnnounceMember{MemberId(1), "", "a:1"}), "empty"));
 }

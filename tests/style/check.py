@@ -67,6 +67,8 @@ BANNED = [
     (r"\brandom_device\b|(?<!\w)s?rand\s*\(", "randomness comes in as a seed", {"server", "client", "bench"}),
     (r"\bstd::j?thread\b", "threads start in server, storage, the SDK and where names are resolved",
      {"server", "storage", "client", "net", "tests", "bench"}),
+    (r'^[^"]*(?:"[^"]*"[^"]*)*(?<!R)"[^"()]*\bk[A-Z][a-z]+[A-Z]|KJ_REQUIRE\(.*\bk[A-Z]', "a message says a limit's number, not its identifier",
+     {"tests"}),
     (r"\[=\]", "a capture names what it takes", set()),
     (r"\b(?:canary|canaries|Canary)\b", "a seeded bug", set()),
     (r"\b(?:Imager|ImagePace|ImageStore|LaggingRows|Tidied)\b", "Checkpointer, CheckpointPace, CheckpointStore, StaleRowTracker, Maintenance",

@@ -187,7 +187,7 @@ TEST_CASE("frames that are too large, and bytes that are no frames, end their co
     const auto refused = client.put("k", std::string(bytes, 'v'));
     REQUIRE_FALSE(refused);
     CHECK(refused.error().code == client::Errc::kLimitExceeded);
-    CHECK(refused.error().message.find("kMaxRequestBytes") != std::string::npos);
+    CHECK(refused.error().message.find("--max-request-bytes") != std::string::npos);
   }
   world.check_others_are_served();
   world.check_unmoved(64 * kMiB);
