@@ -3,9 +3,11 @@
 #include <netdb.h>
 #include <netinet/in.h>
 
+#include <strings.h>
 #include <algorithm>
 #include <charconv>
 #include <memory>
+#include "base/text.h"
 
 namespace holdfast {
 namespace {
@@ -62,11 +64,28 @@ Result<Endpoint> parse_endpoint(std::string_view text) {
   return Endpoint{std::string(host), static_cast<std::uint16_t>(port)};
 }
 
+PastedEndpoint::PastedEndpoint(std::string_view text) : address(trimmed(text)) {
+  const auto take = [this](std::string_view scheme) {
+    const bool is_there = strncasecmp(address.c_str(), scheme.data(), scheme.size()) == 0;
+    if (is_there) address.erase(0, scheme.size());
+    return is_there;
+  };
+  is_https = !take("http://") && take("https://");
+  if (address.ends_with('/')) address.pop_back();
+}
+
+Result<Endpoint> parse_pasted_endpoint(std::string_view text) {
+  const PastedEndpoint pasted(text);
+  if (!pasted.is_https) return parse_endpoint(pasted.address);
+  return fail(Errc::kInvalidArgument,
+              "https:// does not turn TLS on here; write " + pasted.address + ", and give --certs");
+}
+
 Result<std::vector<Endpoint>> parse_endpoints(std::string_view text) {
   std::vector<Endpoint> endpoints;
   while (!text.empty()) {
     const std::size_t comma = text.find(',');
-    auto endpoint = parse_endpoint(text.substr(0, comma));
+    auto endpoint = parse_pasted_endpoint(text.substr(0, comma));
     if (!endpoint) return fail(endpoint.error());
     endpoints.push_back(*std::move(endpoint));
     text = comma == std::string_view::npos ? std::string_view() : text.substr(comma + 1);

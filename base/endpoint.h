@@ -26,7 +26,17 @@ struct Endpoint {
 /// Errors: kInvalidArgument naming the text and what is wrong with it.
 Result<Endpoint> parse_endpoint(std::string_view text);
 
-/// Reads a comma-separated list. Errors: as parse_endpoint, or an empty list.
+/// An endpoint as people paste it: " https://n1.example:2379/".
+struct PastedEndpoint {
+  explicit PastedEndpoint(std::string_view text);
+
+  std::string address;  ///< without blanks, "http://" or "https://", and a last slash: for parse_endpoint()
+  bool is_https = false;
+};
+
+/// Reads one that was pasted, where options alone decide on TLS. Errors: as parse_endpoint, or "https://".
+Result<Endpoint> parse_pasted_endpoint(std::string_view text);
+/// Reads a comma-separated list of these. Errors: the same, or an empty list.
 Result<std::vector<Endpoint>> parse_endpoints(std::string_view text);
 
 }  // namespace holdfast

@@ -1,6 +1,8 @@
 #include "base/text.h"
 
+#include <algorithm>
 #include <array>
+#include <cctype>
 #include <charconv>
 #include <cstdint>
 #include <limits>
@@ -23,6 +25,25 @@ constexpr std::array<std::uint8_t, 256> kValues = [] {
   values['_'] = values['/'];
   return values;
 }();
+
+/// How many letters are missing, added, wrong or swapped. `name` is in lower case.
+std::size_t edit_distance(std::string_view typed, std::string_view name) {
+  const auto same = [&](std::size_t i, std::size_t j) {
+    return std::tolower(static_cast<unsigned char>(typed[i - 1])) == name[j - 1];
+  };
+  std::vector table(typed.size() + 1, std::vector<std::size_t>(name.size() + 1));
+  for (std::size_t i = 0; i <= typed.size(); ++i) {
+    for (std::size_t j = 0; j <= name.size(); ++j) {
+      std::size_t& least = table[i][j] = i + j;
+      if (i == 0 || j == 0) continue;
+      least =
+          std::min({table[i - 1][j] + 1, table[i][j - 1] + 1, table[i - 1][j - 1] + (same(i, j) ? 0 : 1)});
+      if (i > 1 && j > 1 && same(i, j - 1) && same(i - 1, j))
+        least = std::min(least, table[i - 2][j - 2] + 1);
+    }
+  }
+  return table.back().back();
+}
 
 }  // namespace
 
@@ -59,6 +80,36 @@ std::string joined(const std::vector<std::string>& parts, std::string_view separ
     text += part;
   }
   return text;
+}
+
+std::string_view trimmed(std::string_view text) {
+  constexpr std::string_view kBlanks = " \t\r\n";
+  text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
+  return text.substr(0, text.find_last_not_of(kBlanks) + 1);
+}
+
+std::vector<std::string> split_list(std::string_view text) {
+  std::vector<std::string> parts;
+  for (std::size_t begin = 0; begin <= text.size();) {
+    const std::size_t end = std::min(text.find(',', begin), text.size());
+    parts.emplace_back(trimmed(text.substr(begin, end - begin)));
+    begin = end + 1;
+  }
+  return parts;
+}
+
+std::optional<std::string> closest(std::string_view typed, const std::vector<std::string>& names) {
+  const std::size_t most = typed.size() > 5 ? 2 : 1;
+  std::optional<std::string> best;
+  std::size_t least = most + 1;
+  for (const std::string& name : names) {
+    const bool begins_so = typed.size() > 2 && (name.starts_with(typed) || typed.starts_with(name));
+    const std::size_t distance = std::min(edit_distance(typed, name), begins_so ? most : least);
+    if (distance >= least) continue;
+    least = distance;
+    best = name;
+  }
+  return best;
 }
 
 std::string hex(std::uint64_t number, std::size_t digits) {
@@ -129,14 +180,24 @@ constexpr std::pair<std::string_view, std::int64_t> kUnits[] = {
 std::optional<milliseconds> parse_duration(std::string_view text) {
   // Nothing overflows when it is turned into nanoseconds.
   constexpr std::int64_t kMost = std::numeric_limits<std::int64_t>::max() / 1'000'000;
-  std::int64_t count = 0;
-  const auto [rest, error] = std::from_chars(text.data(), text.data() + text.size(), count);
-  if (error != std::errc() || count < 0) return std::nullopt;
-  const std::string_view unit = text.substr(static_cast<std::size_t>(rest - text.data()));
+  std::int64_t sum = 0;
   for (const auto& [name, factor] : kUnits) {
-    if (unit == name && count <= kMost / factor) return milliseconds(count * factor);
+    std::int64_t count = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
+    if (error != std::errc() || count < 0) break;
+    const std::string_view rest = text.substr(static_cast<std::size_t>(end - text.data()));
+    if (rest.substr(0, rest.find_first_of("0123456789")) != name) continue;
+    if (count > (kMost - sum) / factor) break;
+    sum += count * factor;
+    text = rest.substr(name.size());
+    if (text.empty()) return milliseconds(sum);
   }
   return std::nullopt;
+}
+
+std::optional<milliseconds> parse_duration_or_seconds(std::string_view text) {
+  const bool is_number = text.find_first_not_of("0123456789") == std::string_view::npos;
+  return parse_duration(std::string(text) + (is_number ? "s" : ""));
 }
 
 std::string duration_text(milliseconds duration) {

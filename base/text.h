@@ -18,6 +18,12 @@ std::size_t character_length(std::string_view bytes);
 bool is_utf8(std::string_view bytes);
 
 std::string joined(const std::vector<std::string>& parts, std::string_view separator);
+/// Without blanks and line ends around it.
+std::string_view trimmed(std::string_view text);
+/// The parts between commas, trimmed; empty ones too.
+std::vector<std::string> split_list(std::string_view text);
+/// The name that somebody probably meant who typed this: it is a slip or two away, or begins so.
+std::optional<std::string> closest(std::string_view typed, const std::vector<std::string>& names);
 
 /// In lower case, with so many digits at least.
 std::string hex(std::uint64_t number, std::size_t digits = 1);
@@ -27,8 +33,11 @@ void write_base64(std::string_view bytes, std::string& out);
 /// base64; `out` has a part of it then.
 bool read_base64(std::string_view text, std::string& out);
 
-/// Reads a whole number with its unit: "1500ms", "10s", "2m", "1h", "7d". Returns: nullopt for anything else.
+/// Reads whole numbers with their units, the largest first: "1500ms", "10s", "1m30s", "1h", "7d".
+/// Returns: nullopt for anything else.
 std::optional<milliseconds> parse_duration(std::string_view text);
+/// The same, and a number alone is seconds.
+std::optional<milliseconds> parse_duration_or_seconds(std::string_view text);
 
 /// As short as it can be said exactly, in the same form.
 std::string duration_text(milliseconds duration);

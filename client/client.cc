@@ -46,6 +46,23 @@ Result<GetResult> Client::get(std::string_view key, GetOptions options) {
   });
 }
 
+Result<void> Client::scan(std::string_view prefix, const TakePage& take, GetOptions options,
+                          std::string_view from) {
+  // Owners: this call, and the I/O thread while it reads a page.
+  const auto cursor = std::make_shared<sdk::RangeCursor>(prefix, options, from);
+  while (true) {
+    auto page = impl_->runtime->run<GetResult>([cursor](sdk::Engine& engine) {
+      return cursor->next(engine, engine.call_deadline()).attach(kj::cp(cursor));
+    });
+    if (!page) {
+      return tl::unexpected(std::move(page.error()));
+    }
+    if (!take(std::move(*page)) || cursor->is_at_end()) {
+      return {};
+    }
+  }
+}
+
 Result<DeleteResult> Client::remove(std::string_view key, DeleteOptions options) {
   return impl_->runtime->run<DeleteResult>(
       [key = std::string(key), options](sdk::Engine& engine) mutable {

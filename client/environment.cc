@@ -11,31 +11,21 @@ namespace holdfast::client {
 
 namespace {
 
-std::string trim(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r\n";
-  const std::size_t begin = text.find_first_not_of(kBlanks);
-  if (begin == std::string_view::npos) return "";
-  return std::string(text.substr(begin, text.find_last_not_of(kBlanks) - begin + 1));
-}
-
 // Each returns what is wrong with the text; empty: nothing.
 
 std::string apply_endpoints(const std::string& text, Options& options) {
-  std::vector<std::string> endpoints;
-  for (std::size_t begin = 0; begin <= text.size();) {
-    const std::size_t end = std::min(text.find(',', begin), text.size());
-    endpoints.push_back(trim(std::string_view(text).substr(begin, end - begin)));
-    if (const auto endpoint = parse_endpoint(endpoints.back()); !endpoint) return endpoint.error().message;
-    begin = end + 1;
+  options.endpoints = split_list(text);
+  for (const std::string& one : options.endpoints) {
+    if (const auto endpoint = parse_endpoint(PastedEndpoint(one).address); !endpoint)
+      return endpoint.error().message;
   }
-  options.endpoints = std::move(endpoints);
   return "";
 }
 
 std::string apply_timeout(const std::string& text, Options& options) {
-  const auto timeout = holdfast::parse_duration(text);
+  const auto timeout = parse_duration_or_seconds(text);
   if (!timeout || *timeout == milliseconds(0)) {
-    return "'" + text + "' is not a duration above zero with its unit, such as 1500ms, 10s or 2m";
+    return "'" + text + "' is not a duration above zero, such as 1500ms, 10s or 1m30s";
   }
   options.call_timeout = *timeout;
   options.connect_timeout = std::min(options.connect_timeout, options.call_timeout);
@@ -91,7 +81,7 @@ Result<Options> options_from_environment(Options defaults) {
   Options options = std::move(defaults);
   for (const auto& [name, apply] : kVariables) {
     const char* const value = std::getenv(name);
-    const std::string text = value == nullptr ? "" : trim(value);
+    const std::string text(value == nullptr ? "" : trimmed(value));
     if (text.empty()) continue;
     if (const std::string wrong = apply(text, options); !wrong.empty()) {
       return tl::unexpected(Error{Errc::kInvalidArgument, std::string(name) + ": " + wrong});

@@ -18,9 +18,18 @@ constexpr milliseconds kRemoteRelease{2000};
 std::optional<client::Error> refuse(std::string message) {
   return client::Error{client::Errc::kInvalidArgument, std::move(message)};
 }
+
+client::Options with_plain_endpoints(client::Options options) {
+  for (std::string& endpoint : options.endpoints) {
+    const PastedEndpoint pasted(endpoint);
+    endpoint = pasted.address;
+    if (pasted.is_https) options.tls.use = client::TlsOptions::Use::kRequired;
+  }
+  return options;
+}
 }  // namespace
 
-Runtime::Runtime(client::Options options) : options_(std::move(options)) {}
+Runtime::Runtime(client::Options options) : options_(with_plain_endpoints(std::move(options))) {}
 
 void Runtime::post(Callback<void(Engine&)> task) {
   if (is_forked()) return;

@@ -53,7 +53,11 @@ void wait_for_signal(asio::signal_set& signals, Server*& server, ServiceManager&
   });
 }
 
-int run(const Options& options) {
+int run(const Parsed& parsed) {
+  const Options& options = parsed.options;
+  const auto not_started = [&](const Error& error) {
+    return complain(parsed.with_origins(error), status_of(error), options.log_format);
+  };
   Logging logging(options.log_level, options.log_format);
   net::EventLoop loop;
   asio::signal_set signals(loop.io(), SIGINT, SIGTERM);
@@ -62,7 +66,7 @@ int run(const Options& options) {
   wait_for_signal(signals, running, manager);
   int status = kStopped;
   const auto encryption = load_encryption(options, logging);
-  if (!encryption) return complain(encryption.error(), status_of(encryption.error()), options.log_format);
+  if (!encryption) return not_started(encryption.error());
   CertificateWatch certificates(loop, *encryption, logging, manager);
   auto server = Server::open(options, *encryption, loop, logging, [&](int ended_with) {
     status = ended_with;
@@ -70,9 +74,7 @@ int run(const Options& options) {
     signals.clear(ignored);  // from here on a further signal ends the process as if nobody handled it
     loop.stop();
   });
-  if (!server) {
-    return complain(server.error(), status_of(server.error()), options.log_format);
-  }
+  if (!server) return not_started(server.error());
   running = server->get();
   running->start();
   {
@@ -98,7 +100,7 @@ int parse_and_run(int count, char** arguments) {
     std::cout << parsed->print;
     return kStopped;
   }
-  return run(parsed->options);
+  return run(*parsed);
 }
 
 }  // namespace

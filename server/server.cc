@@ -51,6 +51,10 @@ constexpr const char* kDisplaced =
     "wiped or exchanged, or --data-dir is another. Start it with its own directory; if that is lost: "
     "holdfast member remove, holdfast member add, and start it with --join and --rejoin";
 
+tl::unexpected<Error> blame(const std::string& option, const Error& error) {
+  return fail(error.code, option + ": " + error.message);
+}
+
 std::uint64_t random_seed() {
   std::random_device device;
   return (static_cast<std::uint64_t>(device()) << 32) | device();
@@ -111,7 +115,7 @@ Result<void> Server::take_client_ports() {
   to_clients.encryption = encryption_.clients;
   auto listeners = listen_on(options_.listen, loop_, to_clients,
                              [this](net::Socket socket) { accept(std::move(socket)); });
-  if (!listeners) return fail(listeners.error());
+  if (!listeners) return blame("--listen", listeners.error());
   listeners_ = *std::move(listeners);
   client_endpoint_ = options_.advertise.value_or(reachable_address(addresses_of(listeners_))).to_string();
 
@@ -120,7 +124,7 @@ Result<void> Server::take_client_ports() {
   to_page_readers.max_connections = kPageReaders;
   auto page_listeners = listen_on(options_.pages_listen, loop_, to_page_readers,
                                   [this](net::Socket socket) { accept_page_reader(std::move(socket)); });
-  if (!page_listeners) return fail(page_listeners.error());
+  if (!page_listeners) return blame("--pages-listen", page_listeners.error());
   page_listeners_ = *std::move(page_listeners);
   return {};
 }
@@ -139,7 +143,7 @@ Result<void> Server::take_ports() {
   peer_options.seed = random_seed();
   peer_options.encryption = encryption_.members;
   auto transport = peer::Transport::open(loop_, std::move(peer_options), logging_);
-  if (!transport) return fail(transport.error());
+  if (!transport) return blame("--peer-listen", transport.error());
   transport_ = *std::move(transport);
   return {};
 }

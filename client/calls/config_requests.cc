@@ -11,94 +11,108 @@ namespace holdfast::sdk {
 
 using session::Repeat;
 
+RangeCursor::RangeCursor(std::string_view prefix, client::GetOptions options, std::string_view from)
+    : what_("get \"" + std::string(prefix) + "\""), options_(options), rest_(KeyRange::of_prefix(prefix)) {
+  if (from.empty()) return;
+  const KeyRange first = KeyRange::of_key(from);
+  if (options.sort_by == client::SortBy::kKey && options.descending) {
+    rest_.end = rest_.end.empty() ? first.end : std::min(rest_.end, first.end);
+  } else {
+    rest_.begin = std::max(rest_.begin, first.begin);
+  }
+  if (!rest_.end.empty()) rest_.begin = std::min(rest_.begin, rest_.end);
+}
+
+kj::Promise<Result<client::GetResult>> RangeCursor::next(Engine& engine, Instant deadline) {
+  auto page = engine.caller().call<Page>({what_, Repeat::kRead, deadline}, [this](const Attempt& attempt) {
+    auto request = attempt.link.config().getRequest();
+    attempt.fill(request.initCall());
+    fill(request.initGet());
+    return ask_for_outcome<Page>(kj::mv(request), [](schema::Config::Range::Reader range) {
+      return Page{read_found(range), range.getEpoch()};
+    });
+  });
+  return page.then([this](Result<Page> read) -> Result<client::GetResult> {
+    if (!read) return fail(std::move(read.error()));
+    return advance(std::move(*read));
+  });
+}
+
+/// A later page begins after the last key that was read or, in any other order, after so many keys.
+void RangeCursor::fill(schema::Config::Get::Builder get) const {
+  fill_get(get, rest_, options_);
+  if (read_ == 0) return;
+  get.setSkip(options_.sort_by == client::SortBy::kKey ? 0 : read_);
+  get.setLimit(options_.limit == 0 ? 0 : options_.limit - read_);
+  get.setRevision(options_.revision != 0 ? options_.revision : revision_);
+  get.setEpoch(epoch_);
+  get.setUncounted(true);
+}
+
+client::GetResult RangeCursor::advance(Page page) {
+  client::GetResult& result = page.result;
+  if (read_ == 0) {
+    revision_ = result.revision;
+    epoch_ = page.epoch;
+    count_ = result.count;
+  }
+  result.revision = revision_;
+  result.count = count_;
+  result.more = result.more && !result.entries.empty();  // an empty page cannot be followed by another
+  read_ += result.entries.size();
+  is_at_end_ = !result.more || options_.count_only || (options_.limit != 0 && read_ >= options_.limit);
+  if (!is_at_end_ && options_.sort_by == client::SortBy::kKey) {
+    const std::string& last = result.entries.back().key;
+    if (options_.descending) {
+      rest_.end = last;
+    } else {
+      rest_.begin = last + '\0';
+    }
+  }
+  return std::move(result);
+}
+
 namespace {
 
-/// What a read gives at once.
-struct Page {
-  client::GetResult result;
-  std::uint64_t epoch = 0;
-};
-
-/// A read of a range, page by page. The first page counts the keys and fixes the revision of the others.
+/// All pages of a prefix as one result, within the time of one call.
 class PagedGet {
  public:
-  PagedGet(Engine& engine, std::string key, client::GetOptions options)
+  PagedGet(Engine& engine, const std::string& prefix, client::GetOptions options)
       : engine_(engine),
-        what_("get \"" + key + "\""),
-        options_(options),
-        range_(KeyRange::of(key, options.prefix)),
-        deadline_(engine.call_deadline()) {}
+        start_(prefix, options),
+        is_of_newest_(options.revision == 0),
+        deadline_(engine.call_deadline()),
+        cursor_(start_) {}
 
   kj::Promise<Result<client::GetResult>> run() {
-    return page().then([this](Result<Page> page) -> kj::Promise<Result<client::GetResult>> {
-      if (!page) {
-        if (has_lost_revision(page.error().code) && now() < deadline_) {
-          begun_ = false;
-          return run();
-        }
-        return Result<client::GetResult>(fail(std::move(page.error())));
-      }
-      take(std::move(*page));
-      const bool is_enough = options_.limit != 0 && result_.entries.size() >= options_.limit;
-      if (!result_.more || is_enough || options_.count_only) {
-        return Result<client::GetResult>(std::move(result_));
-      }
-      return run();
-    });
+    return cursor_.next(engine_, deadline_)
+        .then([this](Result<client::GetResult> page) -> kj::Promise<Result<client::GetResult>> {
+          if (!page) {
+            if (!has_lost_revision(page.error().code) || now() >= deadline_) return page;
+            cursor_ = start_;
+            entries_.clear();
+            return run();
+          }
+          std::move(page->entries.begin(), page->entries.end(), std::back_inserter(entries_));
+          if (!cursor_.is_at_end()) return run();
+          page->entries = std::move(entries_);
+          return page;
+        });
   }
 
  private:
   /// A later page cannot be read as of the first one's revision, which the user did not choose: it is
   /// compacted, or another member answers that does not have it yet.
   bool has_lost_revision(Errc code) const {
-    return begun_ && options_.revision == 0 && (code == Errc::kCompacted || code == Errc::kFutureRevision);
-  }
-
-  void take(Page page) {
-    // A page without entries cannot be followed by another.
-    const bool more = page.result.more && !page.result.entries.empty();
-    if (std::exchange(begun_, true)) {
-      std::move(page.result.entries.begin(), page.result.entries.end(), std::back_inserter(result_.entries));
-    } else {
-      result_ = std::move(page.result);
-      epoch_ = page.epoch;
-    }
-    result_.more = more;
-  }
-
-  kj::Promise<Result<Page>> page() {
-    return engine_.caller().call<Page>({what_, Repeat::kRead, deadline_}, [this](const Attempt& attempt) {
-      auto request = attempt.link.config().getRequest();
-      attempt.fill(request.initCall());
-      begun_ ? fill_later(request.initGet()) : fill_get(request.initGet(), range_, options_);
-      return ask_for_outcome<Page>(kj::mv(request), [](schema::Config::Range::Reader range) {
-        return Page{read_found(range), range.getEpoch()};
-      });
-    });
-  }
-
-  /// It begins after the last key that there is or, in any other order, after so many keys.
-  void fill_later(schema::Config::Get::Builder get) const {
-    const std::size_t had = result_.entries.size();
-    const bool is_in_order = options_.sort_by == client::SortBy::kKey && !options_.descending;
-    KeyRange rest = range_;
-    if (is_in_order) rest.begin = result_.entries.back().key + '\0';
-    fill_get(get, rest, options_);
-    get.setSkip(is_in_order ? 0 : had);
-    get.setLimit(options_.limit == 0 ? 0 : options_.limit - had);
-    get.setRevision(options_.revision != 0 ? options_.revision : result_.revision);
-    get.setEpoch(epoch_);
-    get.setUncounted(true);
+    return !entries_.empty() && is_of_newest_ && (code == Errc::kCompacted || code == Errc::kFutureRevision);
   }
 
   Engine& engine_;
-  const std::string what_;
-  const client::GetOptions options_;
-  const KeyRange range_;
+  const RangeCursor start_;
+  const bool is_of_newest_;
   const Instant deadline_;
-  bool begun_ = false;        ///< the first page has come
-  client::GetResult result_;  ///< of all pages so far
-  std::uint64_t epoch_ = 0;   ///< in which their revision was made
+  RangeCursor cursor_;
+  std::vector<client::KeyValue> entries_;  ///< of all pages so far
 };
 
 /// A removal of a key or a range, in as many steps as it takes; each is a call of its own.
@@ -244,7 +258,7 @@ kj::Promise<Result<client::GetResult>> get(Engine& engine, std::string key, clie
           return ask_for_outcome<client::GetResult>(kj::mv(request), read_found);
         });
   }
-  auto paged = kj::heap<PagedGet>(engine, std::move(key), options);
+  auto paged = kj::heap<PagedGet>(engine, key, options);
   auto& running = *paged;
   return running.run().attach(kj::mv(paged));
 }

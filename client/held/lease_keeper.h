@@ -58,6 +58,8 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
   void drop(LeaseId lease);
   /// Done when the next keepalive was acknowledged. Returns: false if the lease was lost or dropped.
   kj::Promise<bool> confirmed(LeaseId lease);
+  /// What became of the last attempts to reach each member.
+  std::string describe() const { return channel_.describe(); }
 
  private:
   struct Kept {

@@ -5,16 +5,31 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
 #include "client/calls/errors.h"
 #include "client/calls/registry_requests.h"
 #include "client/calls/requests.h"
 #include "client/clock.h"
+#include "net/connect.h"
 
 namespace holdfast::sdk {
 
 namespace {
 /// Between two tries to register again: each of them already takes the time of a call.
 constexpr milliseconds kPause{200};
+constexpr milliseconds kProbeTimeout{1000};
+constexpr milliseconds kBetweenProbes{100};
+
+kj::Promise<bool> accepts_connections(net::EventLoop& loop, const Endpoint& address) {
+  auto outcome = kj::newPromiseAndFulfiller<bool>();
+  auto connector = kj::heap<net::Connector>(loop, address, kProbeTimeout,
+                                            [&done = *outcome.fulfiller](Result<net::Socket> socket) {
+                                              // TCP connects a socket to itself if it happens to get the port
+                                              // that it calls.
+                                              done.fulfill(socket && socket->local() != socket->remote());
+                                            });
+  return outcome.promise.attach(kj::mv(connector), kj::mv(outcome.fulfiller));
+}
 }  // namespace
 
 RegistrationKeeper::RegistrationKeeper(Engine& engine, std::uint64_t number, std::string service,
@@ -25,17 +40,23 @@ RegistrationKeeper::RegistrationKeeper(Engine& engine, std::uint64_t number, std
       instance_(std::move(instance)),
       options_(std::move(options)),
       lease_state_(make_fork_safe<LeaseState>(LeaseId(), Instant::min())),
-      renewing_(kj::READY_NOW) {}
+      is_warming_up_(options_.warm_up > milliseconds(0) && instance_.health != client::Health::kCritical) {}
 
 kj::Promise<Result<Registered>> RegistrationKeeper::begin() {
   return register_once().then([this](Result<void> done) -> Result<Registered> {
-    if (!done) {
+    if (done) {
+      state_ = State::kRegistered;
+    } else if (options_.outlast_outages && may_pass(done.error())) {
+      report(Event::kOutage, done.error().message + "; it is listed once a member serves");
+      begin_again();
+    } else {
       state_ = State::kOver;
       revoke_later();
       engine_.discard(number_);
       return fail(std::move(done.error()));
     }
-    state_ = State::kRegistered;
+    observing_ = kj::joinPromises(kj::arr(warm_up(now() + options_.warm_up), report_outages()))
+                     .eagerlyEvaluate(nullptr);
     return Registered{number_, service_, lease_state_};
   });
 }
@@ -59,13 +80,36 @@ kj::Promise<Result<void>> RegistrationKeeper::register_once() {
         if (!options_.re_register) {
           engine_.keeper().insist(lease_);
         }
-        return register_under_lease(deadline);
+        return look_for_predecessor(deadline).then(
+            [this, deadline] { return register_under_lease(deadline); });
       });
 }
 
+kj::Promise<void> RegistrationKeeper::look_for_predecessor(Instant deadline) {
+  if (!options_.on_event || was_taken_) {
+    return kj::READY_NOW;
+  }
+  auto looked = resolve(engine_, service_, {}).then([this](Result<std::vector<client::Instance>> found) {
+    if (!found) return;
+    for (const client::Instance& other : *found) {
+      if (other.id == instance_.id) predecessor_ = Endpoint{other.address, other.port}.to_string();
+    }
+  });
+  // It is only for a message: registering keeps half of the time.
+  return looked.exclusiveJoin(engine_.loop().timer().afterDelay(delay(now(), deadline) / 2));
+}
+
 kj::Promise<Result<void>> RegistrationKeeper::register_under_lease(Instant deadline) {
-  return register_instance(engine_, service_, instance_, lease_, registered_at_, deadline)
-      .then([this, deadline](Result<Revision> done) -> kj::Promise<Result<void>> {
+  if (!lease_) {
+    return Result<void>(fail(Errc::kLeaseNotFound, named("its lease ended before it was registered")));
+  }
+  client::Instance instance = instance_;
+  if (is_warming_up_) {
+    instance.health = client::Health::kCritical;
+  }
+  return register_instance(engine_, service_, std::move(instance), lease_, registered_at_, deadline)
+      .then([this, deadline,
+             was_warming_up = is_warming_up_](Result<Revision> done) -> kj::Promise<Result<void>> {
         if (!done && done.error().code == Errc::kNotEnabled && registered_at_) {
           registered_at_ = {};  // below feature level 6 it takes the place of whatever is there
           return register_under_lease(deadline);
@@ -74,18 +118,81 @@ kj::Promise<Result<void>> RegistrationKeeper::register_under_lease(Instant deadl
           return Result<void>(fail(std::move(done.error())));
         }
         registered_at_ = *done;
-        engine_.keeper().expect_instance(lease_, [this]() { instance_missing(); });
+        was_taken_ = true;
+        listed();
+        if (was_warming_up != is_warming_up_) {
+          return register_under_lease(deadline);
+        }
         return Result<void>();
       });
 }
 
+void RegistrationKeeper::listed() {
+  engine_.keeper().expect_instance(lease_, [this]() { instance_missing(); });
+  if (!std::exchange(is_listed_, true)) {
+    report(Event::kListed, named("it is listed"));
+  }
+  if (const std::string other = std::exchange(predecessor_, ""); !other.empty()) {
+    report(Event::kReplacedAnother, named("it takes the place of another process, at " + other +
+                                          "; if that one still runs, it is listed again when this one ends"));
+  }
+}
+
+kj::Promise<void> RegistrationKeeper::warm_up(Instant end) {
+  if (!is_warming_up_ || state_ == State::kStopped) {
+    return kj::READY_NOW;
+  }
+  const Endpoint address{instance_.address, instance_.port};
+  return accepts_connections(engine_.loop(), address)
+      .then([this, address, end](bool accepts) -> kj::Promise<void> {
+        if (!accepts && now() < end) {
+          return engine_.loop().timer().afterDelay(delay(Duration(kBetweenProbes))).then([this, end] {
+            return warm_up(end);
+          });
+        }
+        if (!accepts) {
+          report(Event::kNotAccepting,
+                 named(address.to_string() + " accepts no connection after " +
+                       duration_text(options_.warm_up) + "; it is given to callers all the same"));
+        }
+        is_warming_up_ = false;
+        if (state_ == State::kRegistered) {
+          begin_again();
+        }
+        return kj::READY_NOW;
+      });
+}
+
+kj::Promise<void> RegistrationKeeper::report_outages() {
+  if (!options_.on_event) {
+    return kj::READY_NOW;
+  }
+  return engine_.loop().timer().afterDelay(delay(Duration(options_.ttl) / 3)).then([this] {
+    if (state_ == State::kRegistered && !is_replaced_) {
+      if (lease_state_->is_safe()) {
+        if (!is_listed_) listed();
+      } else if (std::exchange(is_listed_, false)) {
+        report(Event::kOutage, named("its lease cannot be renewed: " + engine_.keeper().describe()));
+      }
+    }
+    return report_outages();
+  });
+}
+
+bool RegistrationKeeper::may_pass(const Error& error) const {
+  const bool is_passing =
+      is_unknown(error.code) || is_safe_to_retry(error.code) || error.code == Errc::kLeaseNotFound;
+  return is_passing && !engine_.calls().is_refused();
+}
+
 void RegistrationKeeper::lease_lost(Error why) {
+  is_listed_ = false;
   lease_state_->suspend();
   lease_ = LeaseId();
   if (state_ != State::kRegistered) {
     return;  // who is at work will hear of it from the service
   }
-  why.message = "instance \"" + service_ + "/" + instance_.id + "\": " + why.message;
+  why.message = named(why.message);
   if (!options_.re_register) {
     return stop(std::move(why));
   }
@@ -98,13 +205,11 @@ void RegistrationKeeper::instance_missing() {
   if (state_ != State::kRegistered) {
     return;
   }
+  is_listed_ = false;
   if (options_.re_register) {
     return begin_again();
   }
-  stop({Errc::kInstanceNotFound,
-        "instance \"" + service_ + "/" + instance_.id +
-            "\": it was deregistered, or another process took its id",
-        {}});
+  stop({Errc::kInstanceNotFound, named("it was deregistered, or another process took its id"), {}});
 }
 
 void RegistrationKeeper::begin_again() {
@@ -120,6 +225,7 @@ kj::Promise<void> RegistrationKeeper::register_again() {
         if (lease_ && (done || is_replaced)) {
           state_ = State::kRegistered;
           if (is_replaced) {
+            is_listed_ = false;
             // Each keepalive finds it missing, and it is tried again.
             engine_.keeper().expect_instance(lease_, [this]() { instance_missing(); });
             if (!is_replaced_) {
@@ -134,6 +240,12 @@ kj::Promise<void> RegistrationKeeper::register_again() {
             revoke_later();  // nobody else knows the new one
           }
           stop(std::move(done.error()));
+          return kj::READY_NOW;
+        }
+        // One that was taken before goes on trying: a renewed certificate brings it back.
+        if (!done && !was_taken_ && !may_pass(done.error())) {
+          revoke_later();
+          stop({Errc::kInvalidArgument, std::move(done.error().message), {}});
           return kj::READY_NOW;
         }
         if (!done && done.error().code == Errc::kLeaseNotFound) {
@@ -151,6 +263,17 @@ void RegistrationKeeper::tell(const Error& why) {
   }
 }
 
+void RegistrationKeeper::report(Event type, const std::string& message) {
+  if (options_.on_event) {
+    engine_.notify([on_event = options_.on_event,
+                    event = client::RegistrationEvent{type, message, {lease_.value()}}] { on_event(event); });
+  }
+}
+
+std::string RegistrationKeeper::named(const std::string& message) const {
+  return "instance \"" + service_ + "/" + instance_.id + "\": " + message;
+}
+
 void RegistrationKeeper::stop(Error why) {
   state_ = State::kStopped;
   lease_state_->lose(why);
@@ -159,12 +282,12 @@ void RegistrationKeeper::stop(Error why) {
 
 kj::Promise<Result<void>> RegistrationKeeper::end(std::optional<milliseconds> limit) {
   state_ = State::kOver;
-  renewing_ = kj::READY_NOW;
+  renewing_ = nullptr;
+  observing_ = nullptr;
   if (!lease_) {
     engine_.discard(number_);
     return Result<void>(
-        fail(Errc::kLeaseNotFound, "instance \"" + service_ + "/" + instance_.id +
-                                       "\": it was no longer registered, its lease had ended"));
+        fail(Errc::kLeaseNotFound, named("it was no longer registered, its lease had ended")));
   }
   const milliseconds longest = engine_.options().call_timeout;
   const Instant deadline = now() + std::min(limit.value_or(longest), longest);
@@ -177,7 +300,8 @@ kj::Promise<Result<void>> RegistrationKeeper::end(std::optional<milliseconds> li
 
 void RegistrationKeeper::close() {
   if (std::exchange(state_, State::kOver) != State::kOver) {
-    renewing_ = kj::READY_NOW;
+    renewing_ = nullptr;
+    observing_ = nullptr;
     lease_state_->lose({Errc::kCancelled, "the client was closed", {}});
     revoke_later();
   }

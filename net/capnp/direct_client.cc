@@ -182,7 +182,7 @@ DirectClient* DirectClient::of(capnp::ClientHook& capability) {
 const void* DirectClient::getBrand() { return &kBrand; }
 
 SentCall::Sent DirectClient::send(capnp::RequestHook& request) {
-  KJ_REQUIRE(request.getBrand() == &kRequestBrand, "a request to a capability of another kind");
+  if (request.getBrand() != &kRequestBrand) KJ_FAIL_REQUIRE("a request to a capability of another kind");
   return static_cast<Request&>(request).transmit();
 }
 

@@ -242,9 +242,10 @@ void WatcherCalls::call(net::SharedCall& call) {
 WatchStream::WatchStream(kj::Own<ClientConnection> connection, std::shared_ptr<Watch> watch,
                          capnp::Capability::Client watcher)
     : connection_(kj::mv(connection)), watch_(std::move(watch)), calls_(kj::mv(watcher), *this) {
-  KJ_REQUIRE(calls_.is_direct() || connection_->indirect_watches < kMaxIndirectWatches,
-             "a connection has at most so many watches whose watcher is a promise or lives elsewhere",
-             kMaxIndirectWatches);
+  if (!calls_.is_direct() && connection_->indirect_watches >= kMaxIndirectWatches) {
+    KJ_FAIL_REQUIRE(
+        "too many watches of this connection have a watcher that is a promise or lives elsewhere");
+  }
   connection_->indirect_watches += !calls_.is_direct();
   watch_->tell(*this);
   // The client's call is still being answered.

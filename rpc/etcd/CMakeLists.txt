@@ -1,7 +1,7 @@
 # The messages: api/NAME.proto is included as "rpc/etcd/api/NAME.pb.h".
-set(generated ${CMAKE_BINARY_DIR}/generated)
+set(generated ${PROJECT_BINARY_DIR}/generated)
 file(MAKE_DIRECTORY ${generated})
-file(GLOB protos RELATIVE ${CMAKE_SOURCE_DIR} CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/api/*.proto)
+file(GLOB protos RELATIVE ${PROJECT_SOURCE_DIR} CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/api/*.proto)
 set(sources)
 set(headers)
 set(dependencies)
@@ -9,13 +9,13 @@ foreach(proto IN LISTS protos)
   string(REPLACE .proto .pb made ${generated}/${proto})
   list(APPEND sources ${made}.cc)
   list(APPEND headers ${made}.h)
-  list(APPEND dependencies ${CMAKE_SOURCE_DIR}/${proto})
+  list(APPEND dependencies ${PROJECT_SOURCE_DIR}/${proto})
 endforeach()
 add_custom_command(
   OUTPUT ${sources} ${headers}
   COMMAND ${HOLDFAST_PROTOC} -I . --cpp_out=${generated} ${protos}
   DEPENDS ${dependencies}
-  WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
+  WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
   VERBATIM)
 add_library(holdfast_etcd_api STATIC ${sources} ${headers})
 set_target_properties(holdfast_etcd_api PROPERTIES UNITY_BUILD OFF) # generated sources share names

@@ -24,7 +24,7 @@ constexpr milliseconds kLeastWatchProgress{100};
 constexpr std::uint64_t kMostBytes = std::uint64_t{1} << 60;
 
 Applied apply_endpoint(const std::string& text, Endpoint& out) {
-  auto endpoint = parse_endpoint(text);
+  auto endpoint = parse_pasted_endpoint(text);
   if (!endpoint) return fail(endpoint.error());
   out = *std::move(endpoint);
   return {};
@@ -158,17 +158,13 @@ Applied apply_cluster(const std::string& text, Options& options) {
 }
 
 Applied apply_allowed_hosts(const std::string& text, Options& options) {
-  options.allow_host.clear();
-  for (std::size_t begin = 0; begin <= text.size();) {
-    const std::size_t end = std::min(text.find(',', begin), text.size());
-    const std::string name = text.substr(begin, end - begin);
+  options.allow_host = split_list(text);
+  for (const std::string& name : options.allow_host) {
     if (name.empty() || name.find_first_of("*/: ") != std::string::npos) {
       return fail(Errc::kInvalidArgument, "\"" + name +
                                               "\" is no host name; write names without scheme and port, for "
                                               "example holdfast.example,n1.example");
     }
-    options.allow_host.push_back(name);
-    begin = end + 1;
   }
   return {};
 }
@@ -302,6 +298,14 @@ const std::vector<OptionValue>& option_values() {
   return values;
 }
 
+std::string unknown_option(const std::string& typed, const std::string& dashes) {
+  std::vector<std::string> names;
+  for (const OptionValue& option : option_values()) names.push_back(dashes + option.name);
+  const auto meant = closest(typed, names);
+  return "there is no option \"" + typed + "\"" +
+         (meant ? ": did you mean " + *meant + "?" : "; see holdfastd --help");
+}
+
 Result<void> apply_switch(const std::string& text, bool& out) {
   if (text == "true" || text == "1") return out = true, Applied();
   if (text == "false" || text == "0") return out = false, Applied();
@@ -333,10 +337,7 @@ Result<std::vector<ClusterMember>> parse_cluster(const std::string& text) {
   std::vector<ClusterMember> members;
   std::set<std::string> names;
   std::set<Endpoint> addresses;
-  std::string_view rest = text;
-  while (true) {
-    const std::size_t comma = rest.find(',');
-    const std::string entry(rest.substr(0, comma));
+  for (const std::string& entry : split_list(text)) {
     const std::size_t equals = entry.find('=');
     if (equals == std::string::npos) {
       return fail(Errc::kInvalidArgument,
@@ -344,7 +345,7 @@ Result<std::vector<ClusterMember>> parse_cluster(const std::string& text) {
     }
     ClusterMember member{entry.substr(0, equals), {}};
     if (auto good = check_member_name(member.name); !good) return fail(good.error());
-    auto peer = parse_endpoint(entry.substr(equals + 1));
+    auto peer = parse_pasted_endpoint(entry.substr(equals + 1));
     if (!peer) return fail(peer.error());
     if (peer->port == 0) return fail(Errc::kInvalidArgument, "member \"" + member.name + "\" has port 0");
     member.peer = *std::move(peer);
@@ -355,9 +356,8 @@ Result<std::vector<ClusterMember>> parse_cluster(const std::string& text) {
       return fail(Errc::kInvalidArgument, "two members have the address " + member.peer.to_string());
     }
     members.push_back(std::move(member));
-    if (comma == std::string_view::npos) return members;
-    rest = rest.substr(comma + 1);
   }
+  return members;
 }
 
 Result<void> check_together(const Options& options) {

@@ -31,7 +31,7 @@ std::string variable_of(const std::string& option) {
 std::optional<Source> from_environment(const Environment& environment, const std::string& option) {
   const std::string variable = variable_of(option);
   auto text = environment(variable);
-  if (!text) return std::nullopt;
+  if (!text || text->empty()) return std::nullopt;
   return Source{variable, *std::move(text)};
 }
 
@@ -73,6 +73,11 @@ Result<std::map<std::string, std::string>> read_command_line(const std::vector<s
     print = app.help();
   } catch (const CLI::CallForVersion&) {
     print = version_text() + "\n";
+  } catch (const CLI::ExtrasError&) {
+    const std::string word = app.remaining().front();
+    return fail(Errc::kInvalidArgument, word.starts_with('-')
+                                            ? unknown_option(word.substr(0, word.find('=')), "--")
+                                            : "unexpected word " + word + "; see holdfastd --help");
   } catch (const CLI::ParseError& error) {
     return fail(Errc::kInvalidArgument, std::string(error.what()) + "; see holdfastd --help");
   }
@@ -103,6 +108,18 @@ Result<void> apply(const OptionValue& option, const Source& source, Options& opt
 
 }  // namespace
 
+Error Parsed::with_origins(Error error) const {
+  const std::string& message = error.message;
+  std::set<std::string> named;
+  for (std::size_t at = message.find("--"); at != std::string::npos; at = message.find("--", at + 2)) {
+    named.insert(message.substr(at, message.find_first_not_of("-abcdefghijklmnopqrstuvwxyz", at) - at));
+  }
+  for (const auto& [option, origin] : origins) {
+    if (named.contains(option)) error.message += " (" + option + " is set by " + origin + ")";
+  }
+  return error;
+}
+
 Result<Parsed> parse_options(const std::vector<std::string>& arguments, const Environment& environment) {
   Parsed parsed;
   const auto given = read_command_line(arguments, parsed.print);
@@ -132,17 +149,20 @@ Result<Parsed> parse_options(const std::vector<std::string>& arguments, const En
       source = Source{option.name + " in " + file_name, key->second};
     }
     if (!source) continue;
+    if (!given->contains(option.name)) parsed.origins["--" + option.name] = source->name;
     if (auto applied = apply(option, *source, parsed.options); !applied) return fail(applied.error());
   }
   take_certificates(parsed.options);
-  if (auto fit = check_together(parsed.options); !fit) return fail(fit.error());
+  if (auto fit = check_together(parsed.options); !fit) return fail(parsed.with_origins(fit.error()));
   return parsed;
 }
 
 LogFormat find_log_format(const std::vector<std::string>& arguments, const Environment& environment) {
   const auto find = [&](const std::string& option) {
     auto found = find_in_words(arguments, option);
-    return found ? found : environment(variable_of(option));
+    if (const auto variable = from_environment(environment, option); variable && !found)
+      found = variable->text;
+    return found;
   };
   auto format = find("log-format");
   if (!format) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include <map>
 #include "base/endpoint.h"
 #include "base/limits.h"
 #include "base/logging.h"
@@ -73,6 +74,11 @@ using Environment = std::function<std::optional<std::string>(const std::string& 
 struct Parsed {
   Options options;
   std::string print;  ///< if not empty: --help or --version was asked for, this is the answer
+  /// Of the options that the command line did not give: "--listen" -> "HOLDFAST_LISTEN".
+  std::map<std::string, std::string> origins;
+
+  /// Says of the options that the message names where they were set.
+  Error with_origins(Error error) const;
 };
 
 /// `arguments`: without the program's name.

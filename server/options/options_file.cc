@@ -75,8 +75,8 @@ Result<std::map<std::string, std::string>> read_options_file(const std::string& 
       const std::string name = option_of(key);
       const OptionValue* option = find_option(name);
       if (!option) {
-        return fail(Errc::kInvalidArgument, "options file " + path + ": there is no option \"" +
-                                                std::string(key.str()) + "\"; see holdfastd --help");
+        return fail(Errc::kInvalidArgument,
+                    "options file " + path + ": " + unknown_option(std::string(key.str()), ""));
       }
       auto text = to_text(value);
       const bool is_list = value.is_array() || value.is_table();

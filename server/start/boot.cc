@@ -77,7 +77,7 @@ Result<Disk> open_disk(const Options& options, const AskCluster& ask, storage::P
     awaited = *std::move(member);
   }
   auto directory = storage::DataDirectory::open(options.data_dir, &logging);
-  if (!directory) return fail(directory.error());
+  if (!directory) return fail(directory.error().code, "--data-dir: " + directory.error().message);
   disk.directory = *std::move(directory);
   if (auto usable = disk.directory->check_usable(); !usable) return fail(usable.error());
   if (options.vacuum) {

@@ -67,6 +67,7 @@ TEST_CASE("every variable sets its option, whatever blanks are around it") {
   CHECK(read({{"HOLDFAST_TLS", "required"}})->tls.use == TlsOptions::Use::kRequired);
   CHECK_FALSE(read({{"HOLDFAST_AUTO_TLS", "0"}}, {.tls = {.auto_tls = true}})->tls.auto_tls);
   CHECK(read({{"HOLDFAST_TIMEOUT", "2m"}})->call_timeout == 2min);
+  CHECK(read({{"HOLDFAST_TIMEOUT", "90"}})->call_timeout == 90s);
   CHECK(read({{"HOLDFAST_TIMEOUT", "1h"}})->connect_timeout == 1s);
 }
 
@@ -74,7 +75,7 @@ TEST_CASE("a variable that cannot be read is refused by its name") {
   const std::pair<const char*, const char*> wrong[] = {{"HOLDFAST_ENDPOINTS", "nowhere"},
                                                        {"HOLDFAST_ENDPOINTS", "a:1,,b:2"},
                                                        {"HOLDFAST_ENDPOINTS", "a:1,"},
-                                                       {"HOLDFAST_TIMEOUT", "5"},
+                                                       {"HOLDFAST_TIMEOUT", "5s1m"},
                                                        {"HOLDFAST_TIMEOUT", "0s"},
                                                        {"HOLDFAST_TIMEOUT", "-1s"},
                                                        {"HOLDFAST_TIMEOUT", "1.5s"},

@@ -2,7 +2,7 @@ if(NOT TARGET holdfast OR NOT TARGET holdfastd)
   return()
 endif()
 include(${CMAKE_SOURCE_DIR}/tests/cluster/process_test.cmake)
-holdfast_process_tests(cluster failover outage health queue restart strangers membership member_commands ending full_disk following operating operators restore examples tls metrics ports service
+holdfast_process_tests(cluster failover outage health queue restart starting strangers membership member_commands ending full_disk following operating operators restore examples tls metrics ports service
                        registry)
 
 # The README's first command; the programs are built already, so this is the tour alone.

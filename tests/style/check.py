@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 MODULES = ("base schema raft lease lock registry config state node storage tls net peer rpc client "
-           "server cli examples tests bench").split()
+           "server cli examples tests bench packaging").split()
 
 DOMAINS = {"lease", "lock", "registry", "config"}
 # Who may include whom: a folder, or a folder with a path inside it, and the folders it may name. It may always name itself.
@@ -34,7 +34,7 @@ EDGES = {
     "bench": {"base", "schema", "net", "holdfast", "client/link/encryption.h"},
     "bench/compare": {"base", "rpc/etcd/api"},
     # Backups and certificates are read and made where they lie, without a member.
-    "cli": {"holdfast", "base/duration_text.h", "base/read_file.h", "base/text.h", "storage/backup/backup_file.h", "tls/certificates.h", "tls/pem_file.h"},
+    "cli": {"holdfast", "base/endpoint.h", "base/limits.h", "base/read_file.h", "base/text.h", "storage/backup/backup_file.h", "tls/certificates.h", "tls/pem_file.h"},
     "examples": {"holdfast"},
 }
 # What a folder may name of its own module, if not all of it.
@@ -58,6 +58,7 @@ THIRD_PARTY = {
     "prometheus/": {"rpc/http"},
     "openssl/": {"tls"},
 }
+IN_STRING = r'(?:[^"\\]|\\.)*'
 # Pattern, why, and the folders where it is at home.
 BANNED = [
     (r"setupAsyncIo", "KJ runs on asio: net/event_loop", set()),
@@ -67,8 +68,8 @@ BANNED = [
     (r"\brandom_device\b|(?<!\w)s?rand\s*\(", "randomness comes in as a seed", {"server", "client", "bench"}),
     (r"\bstd::j?thread\b", "threads start in server, storage, the SDK and where names are resolved",
      {"server", "storage", "client", "net", "tests", "bench"}),
-    (r'^[^"]*(?:"[^"]*"[^"]*)*(?<!R)"[^"()]*\bk[A-Z][a-z]+[A-Z]|KJ_REQUIRE\(.*\bk[A-Z]', "a message says a limit's number, not its identifier",
-     {"tests"}),
+    (rf'^[^"]*(?:"{IN_STRING}"[^"]*)*(?<!R)"(?!\)){IN_STRING}\bk[A-Z][a-z]+[A-Z]{IN_STRING}"|KJ_REQUIRE\(.*\bk[A-Z]',
+     "a message says a limit's number, not its identifier", {"tests"}),
     (r"\[=\]", "a capture names what it takes", set()),
     (r"\b(?:canary|canaries|Canary)\b", "a seeded bug", set()),
     (r"\b(?:Imager|ImagePace|ImageStore|LaggingRows|Tidied)\b", "Checkpointer, CheckpointPace, CheckpointStore, StaleRowTracker, Maintenance",

@@ -19,7 +19,7 @@ namespace holdfast::client {
 
 struct Options {
   /// "host:port" of any members. While the client is connected it hears of others: it stays in touch when all
-  /// of these have been replaced.
+  /// of these have been replaced. URLs are taken too; "https://" requires TLS, of all members.
   std::vector<std::string> endpoints = {"127.0.0.1:2379"};
   milliseconds connect_timeout = std::chrono::seconds(1);  ///< to one member
   milliseconds call_timeout = std::chrono::seconds(5);     ///< of a call, with its retries
@@ -53,6 +53,14 @@ class Client {
   // Configuration. Returns: of put, the revision.
   Result<std::uint64_t> put(std::string_view key, std::string_view value, PutOptions options = {});
   Result<GetResult> get(std::string_view key, GetOptions options = {});
+  /// Takes the next keys of a scan. `more`: others follow, unless the limit is reached. False ends the scan.
+  using TakePage = std::function<bool(GetResult page)>;
+  /// As get() of a prefix, a page of about 1 MiB at a time, all of one revision. `take` runs in the caller's
+  /// thread, at least once. The call timeout bounds each page. `from`: keys before it are left out; in
+  /// descending order of keys, those after it. Errors: kCompacted, if the revision leaves the history
+  /// meanwhile.
+  Result<void> scan(std::string_view prefix, const TakePage& take, GetOptions options = {},
+                    std::string_view from = {});
   Result<DeleteResult> remove(std::string_view key, DeleteOptions options = {});
   Result<Watch> watch(std::string_view key, WatchOptions options = {});
   /// Errors: kInvalidArgument, kLimitExceeded, kLeaseNotFound, kKeyNotFound (nothing to keep), kCompacted (of

@@ -9,6 +9,19 @@
 
 namespace holdfast::client {
 
+/// What happens to a registration, besides its loss.
+struct RegistrationEvent {
+  enum class Type {
+    kListed,           ///< for the first time, or again
+    kReplacedAnother,  ///< another process had its id
+    kOutage,           ///< no member serves, or none takes this client: it may not be listed
+    kNotAccepting,     ///< RegisterOptions::warm_up is over, and its address accepts no connection
+  };
+  Type type = Type::kListed;
+  std::string message;  ///< for people
+  LeaseId lease;        ///< the present one, if there is one
+};
+
 struct RegisterOptions {
   milliseconds ttl = std::chrono::seconds(10);
   /// Runs on the client's executor when the instance is not listed any more, though nobody here asked for
@@ -17,6 +30,14 @@ struct RegisterOptions {
   /// it is registered again under another one.
   std::function<void(const Error&)> on_lost = {};
   bool re_register = true;  ///< off: whatever ends the registration is final
+  /// If no member serves within the call timeout, register_instance() succeeds all the same, without a lease,
+  /// and the instance is listed once one does. What no waiting mends, such as a refused certificate, is an
+  /// error; if it shows only later, on_lost gets kInvalidArgument, which is final.
+  bool outlast_outages = false;
+  /// The instance is listed as critical until its address accepts a TCP connection, for at most this long.
+  milliseconds warm_up{0};
+  /// Runs on the client's executor. With it, registering costs one more call, which reads the service.
+  std::function<void(const RegistrationEvent&)> on_event = {};
 };
 
 /// An instance that is registered as long as this object lives, unless somebody else deregisters it.
