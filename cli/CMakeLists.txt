@@ -2,8 +2,9 @@ if(NOT TARGET holdfast_client)
   return()
 endif()
 holdfast_module(cli EXCLUDE main.cc LINK holdfast_client holdfast_storage holdfast_tls CLI11::CLI11 nlohmann_json::nlohmann_json
-                tomlplusplus::tomlplusplus)
+                tomlplusplus::tomlplusplus PRECOMPILE <CLI/CLI.hpp> <nlohmann/json.hpp>)
+target_compile_definitions(holdfast_cli PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
 
 add_executable(holdfast main.cc)
 target_link_libraries(holdfast PRIVATE holdfast_cli holdfast_warnings)
-install(TARGETS holdfast RUNTIME)
+install(TARGETS holdfast RUNTIME COMPONENT tools)

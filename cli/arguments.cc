@@ -7,26 +7,22 @@ namespace holdfast::cli {
 
 namespace {
 
-[[noreturn]] void refuse(const std::string& name, const std::string& text, const std::string& expected) {
-  throw CLI::ValidationError(name, "'" + text + "' is not " + expected);
-}
-
 milliseconds read_duration(const std::string& name, const std::string& text, Zero zero) {
-  const auto duration = parse_duration(text);
-  if (!duration) refuse(name, text, "a duration with its unit, such as 1500ms, 10s or 2m");
-  if (zero == Zero::kRefused && duration->count() == 0) refuse(name, text, "a duration above zero");
+  const auto duration = parse_duration_or_seconds(text);
+  if (!duration) refuse_word(name, text, "a duration such as 1500ms, 90, 1m30s or 1d");
+  if (zero == Zero::kRefused && duration->count() == 0) refuse_word(name, text, "a duration above zero");
   return *duration;
 }
 
-std::vector<std::string> split(const std::string& text, char separator) {
-  std::vector<std::string> parts;
-  std::size_t begin = 0;
-  while (true) {
-    const std::size_t end = text.find(separator, begin);
-    parts.push_back(text.substr(begin, end == std::string::npos ? end : end - begin));
-    if (end == std::string::npos) return parts;
-    begin = end + 1;
-  }
+Endpoint read_host_port(const std::string& name, const std::string& text) {
+  const auto endpoint = parse_endpoint(PastedEndpoint(text).address);
+  if (!endpoint || endpoint->port == 0 || endpoint->host.find_first_of("[] ") != std::string::npos)
+    refuse_word(name, text, "HOST:PORT");
+  return *endpoint;
+}
+
+std::uint64_t read_number(const std::string& name, const std::string& text) {
+  return parse_number(name, text);
 }
 
 /// An option whose one word `read(name, text)` turns into the target.
@@ -35,32 +31,25 @@ CLI::Option* add_read(CLI::App& app, const std::string& name, Target& target, co
                       const char* type, Read read) {
   return app
       .add_option_function<std::string>(
-          name, [&target, name, read](const std::string& text) { target = read(name, text); }, description)
+          name,
+          [&target, first = name.substr(0, name.find(',')), read](const std::string& text) {
+            target = read(first, text);
+          },
+          description)
       ->type_name(type);
 }
 
 }  // namespace
 
-std::optional<HostPort> parse_host_port(std::string_view text) {
-  const std::size_t colon = text.rfind(':');
-  if (colon == std::string_view::npos) return std::nullopt;
-  std::string_view host = text.substr(0, colon);
-  const std::string_view digits = text.substr(colon + 1);
-  if (host.size() > 2 && host.front() == '[' && host.back() == ']') {
-    host = host.substr(1, host.size() - 2);
-  } else if (host.empty() || host.find_first_of(":[] ") != std::string_view::npos) {
-    return std::nullopt;
-  }
-  HostPort result{std::string(host), 0};
-  const auto [rest, error] = std::from_chars(digits.data(), digits.data() + digits.size(), result.port);
-  if (error != std::errc() || rest != digits.data() + digits.size() || result.port == 0) return std::nullopt;
-  return result;
+void refuse_word(const std::string& name, const std::string& text, const std::string& expected) {
+  throw CLI::ValidationError(name, "'" + text + "' is not " + expected);
 }
 
-std::uint64_t parse_number(const std::string& name, const std::string& text) {
+std::uint64_t parse_number(const std::string& name, const std::string& text, std::uint64_t most) {
   std::uint64_t number = 0;
   const auto [rest, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || rest != text.data() + text.size()) refuse(name, text, "a whole number");
+  if (error != std::errc() || rest != text.data() + text.size()) refuse_word(name, text, "a whole number");
+  if (number > most) refuse_word(name, text, "a number from 0 to " + std::to_string(most));
   return number;
 }
 
@@ -80,12 +69,12 @@ CLI::Option* add_duration(CLI::App& app, const std::string& name, std::optional<
 
 CLI::Option* add_number(CLI::App& app, const std::string& name, std::uint64_t& target,
                         const std::string& description) {
-  return add_read(app, name, target, description, "NUMBER", parse_number);
+  return add_read(app, name, target, description, "NUMBER", read_number);
 }
 
 CLI::Option* add_number(CLI::App& app, const std::string& name, std::optional<std::uint64_t>& target,
                         const std::string& description) {
-  return add_read(app, name, target, description, "NUMBER", parse_number);
+  return add_read(app, name, target, description, "NUMBER", read_number);
 }
 
 CLI::Option* add_lease_id(CLI::App& app, const std::string& name, client::LeaseId& target,
@@ -93,30 +82,23 @@ CLI::Option* add_lease_id(CLI::App& app, const std::string& name, client::LeaseI
   return add_read(app, name, target, description, "LEASE",
                   [](const std::string& at, const std::string& text) {
                     const auto lease = client::parse_lease(text);
-                    if (!lease || !*lease) refuse(at, text, "a lease's id, which is 16 hexadecimal digits");
+                    if (!lease || !*lease)
+                      refuse_word(at, text, "a lease's id, which is 16 hexadecimal digits");
                     return *lease;
                   });
 }
 
-CLI::Option* add_host_port(CLI::App& app, const std::string& name, HostPort& target,
+CLI::Option* add_host_port(CLI::App& app, const std::string& name, Endpoint& target,
                            const std::string& description) {
-  return add_read(app, name, target, description, "HOST:PORT",
-                  [](const std::string& at, const std::string& text) {
-                    auto address = parse_host_port(text);
-                    if (!address) refuse(at, text, "HOST:PORT");
-                    return *address;
-                  });
+  return add_read(app, name, target, description, "HOST:PORT", read_host_port);
 }
 
 CLI::Option* add_endpoints(CLI::App& app, const std::string& name, std::vector<std::string>& target,
                            const std::string& description) {
   return add_read(app, name, target, description, "HOST:PORT,...",
                   [](const std::string& at, const std::string& text) {
-                    std::vector<std::string> endpoints = split(text, ',');
-                    for (std::string& endpoint : endpoints) {
-                      CLI::detail::trim(endpoint);
-                      if (!parse_host_port(endpoint)) refuse(at, endpoint, "HOST:PORT");
-                    }
+                    std::vector<std::string> endpoints = split_list(text);
+                    for (const std::string& endpoint : endpoints) read_host_port(at, endpoint);
                     return endpoints;
                   });
 }
@@ -134,7 +116,7 @@ CLI::Option* add_pairs(CLI::App& app, const std::string& name, std::map<std::str
           [&target, name](const std::vector<std::string>& texts) {
             for (const std::string& text : texts) {
               const std::size_t equals = text.find('=');
-              if (equals == std::string::npos || equals == 0) refuse(name, text, "KEY=VALUE");
+              if (equals == std::string::npos || equals == 0) refuse_word(name, text, "KEY=VALUE");
               target[text.substr(0, equals)] = text.substr(equals + 1);
             }
           },

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include <unistd.h>
 #include "cli/quoted_text.h"
 #include "cli/tls_options.h"
 
@@ -57,6 +58,13 @@ void complain(const std::string& message) {
   const std::string line = "holdfast: " + one_line(message) + "\n";
   std::fwrite(line.data(), 1, line.size(), stderr);
 }
+
+int wrong_usage(const std::string& message) {
+  complain(message);
+  return kUsage;
+}
+
+bool is_interactive() { return isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1; }
 
 int fail(const client::Error& error) {
   const std::string message = error.message.empty() ? std::string(name_of(error.code)) : error.message;

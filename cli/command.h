@@ -58,7 +58,8 @@ void add_config_commands(CLI::App& app, Chosen& chosen);
 void add_lease_commands(CLI::App& app, Chosen& chosen);
 void add_register_command(CLI::App& app, Chosen& chosen);
 void add_registry_commands(CLI::App& app, Chosen& chosen);
-void add_lock_commands(CLI::App& app, Chosen& chosen);
+void add_lock_command(CLI::App& app, Chosen& chosen);
+void add_locks_command(CLI::App& app, Chosen& chosen);
 void add_member_commands(CLI::App& app, Chosen& chosen);
 void add_leader_commands(CLI::App& app, Chosen& chosen);
 void add_status_command(CLI::App& app, Chosen& chosen);
@@ -81,6 +82,10 @@ void choose(CLI::App* command, Chosen& chosen, std::shared_ptr<Arguments> argume
 
 /// One line on stderr: "holdfast: <message>".
 void complain(const std::string& message);
+/// The same. Returns: kUsage.
+int wrong_usage(const std::string& message);
+/// A person reads the messages, and could answer.
+bool is_interactive();
 /// Tells on stderr what went wrong. Returns: the exit status that belongs to it.
 int fail(const client::Error& error);
 

@@ -6,8 +6,7 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <functional>
-#include <map>
+#include <initializer_list>
 #include <optional>
 #include <string>
 #include <utility>
@@ -17,6 +16,9 @@
 #include "cli/command.h"
 #include "cli/input_file.h"
 #include "cli/tls_options.h"
+#include "cli/usage/completion.h"
+#include "cli/usage/help.h"
+#include "cli/usage/words.h"
 
 namespace holdfast::cli {
 
@@ -41,7 +43,7 @@ std::optional<std::string> to_text(const toml::node& node) {
 CLI::Option* find_option(CLI::App& app, const toml::key& key, const std::string& file_option) {
   std::string name = "--" + std::string(key.str());
   std::replace(name.begin(), name.end(), '_', '-');
-  return name == file_option || name == "--help" ? nullptr : app.get_option_no_throw(name);
+  return name == file_option ? nullptr : app.get_option_no_throw(name);
 }
 
 /// Gives the options of `app` what a TOML file says, except those that the command line or a variable has
@@ -87,47 +89,72 @@ void add_options(CLI::App& app, Options& options) {
          "TOML file with these options; the command line and variables come first")
       ->envname("HOLDFAST_CLI_CONFIG")
       ->type_name("FILE");
-  add_endpoints(app, "--endpoints", options.endpoints, "Any members of the cluster (127.0.0.1:2379)")
+  add_endpoints(app, "--endpoints,--endpoint", options.endpoints,
+                "Any members of the cluster (127.0.0.1:2379)")
       ->envname("HOLDFAST_ENDPOINTS");
   add_duration(app, "--timeout", options.timeout, Zero::kRefused,
                "For reaching the cluster and for every call (5s)")
       ->envname("HOLDFAST_TIMEOUT");
-  const std::map<std::string, Format> formats = {{"text", Format::kText}, {"json", Format::kJson}};
-  app.add_option_function<std::string>(
-         "-o,--output", [&options, formats](const std::string& text) { options.format = formats.at(text); },
-         "text for people, json for scripts")
-      ->check(CLI::IsMember(std::vector<std::string>{"text", "json"}))
-      ->type_name("text|json");
+  add_choice(app, "-o,--output", options.format, {{"text", Format::kText}, {"json", Format::kJson}},
+             "text for people, json for scripts");
   add_tls_options(app, options.tls);
 }
 
-/// One line that says what is wrong.
-int refuse_usage(const std::string& message) {
-  const std::string line = message.substr(0, message.find('\n'));
-  complain(line + "; see holdfast COMMAND --help");
-  return kUsage;
+int show_version(Context& context, const NoArguments&) {
+  context.output.show([] { return "holdfast " HOLDFAST_VERSION "\n"; },
+                      [] {
+                        return Json{{"version", HOLDFAST_VERSION}};
+                      });
+  return kDone;
 }
 
-/// The word that names the command; "" if there is none. `app`: with the options that may stand before it.
-std::string command_word(const CLI::App& app, const std::vector<std::string>& words) {
-  for (std::size_t index = 0; index < words.size(); ++index) {
-    if (words[index].empty() || words[index].front() != '-') return words[index];
-    const CLI::Option* const option = app.get_option_no_throw(words[index]);
-    if (option != nullptr && option->get_expected_min() > 0) ++index;  // past its value
+void add_version_command(CLI::App& app, Chosen& chosen) {
+  choose(app.add_subcommand("version", "Print the version of this program"), chosen,
+         std::make_shared<NoArguments>(), show_version);
+}
+
+void add_commands(CLI::App& app, Chosen& chosen) {
+  const auto group = [&](const char* title, std::initializer_list<void (*)(CLI::App&, Chosen&)> adders) {
+    app.group(title);  // commands inherit it
+    for (const auto add : adders) add(app, chosen);
+  };
+  group("Keys", {add_config_commands, add_lease_commands});
+  group("Locks", {add_lock_command, add_locks_command});
+  group("Services", {add_register_command, add_registry_commands});
+  group("Cluster", {add_status_command, add_health_command, add_member_commands, add_leader_commands,
+                    add_snapshot_commands, add_cert_commands});
+  group("Other", {add_version_command, add_completion_command});
+  app.footer(
+      "holdfast help COMMAND describes a command.\n\n"
+      "Exit status: 0 done; 1 refused or not found; 2 wrong usage; 3 the cluster is unavailable, or the "
+      "outcome is unknown.");
+}
+
+/// What CLI11 has found, with the variable that the option came from.
+std::string describe(const CLI::ParseError& error, const CLI::App& app, const Words& words) {
+  std::string message = error.what();
+  // Only switches are left to its conversions: "Could not convert: --auto-tls = perhaps".
+  if (dynamic_cast<const CLI::ConversionError*>(&error) != nullptr)
+    message = message.substr(message.find(": ") + 2) + " is not true or false";
+  for (const CLI::Option* option : app.get_options()) {
+    const auto names_it = [option](const std::string& word) {
+      return option->check_name(word.substr(0, word.find('=')));
+    };
+    if (message.substr(0, message.find_first_of(": ")) == option->get_name() &&
+        std::none_of(words.named.begin(), words.named.end(), names_it)) {
+      message += " (" + option->get_name() + " is set by " + option->get_envname() + ")";
+    }
   }
-  return "";
+  return message + "; see " + full_name(*words.command) + " --help";
 }
 
-/// Cuts COMMAND off: what follows the first "--" of lock and register. CLI11 would read its words, and split
-/// those in brackets. Returns: nullopt if nothing follows the "--".
-std::optional<std::vector<std::string>> cut_command(std::vector<std::string>& words,
-                                                    const std::string& name) {
-  const auto mark = std::find(words.begin(), words.end(), "--");
-  if ((name != "lock" && name != "register") || mark == words.end()) return std::vector<std::string>();
-  std::vector<std::string> command(mark + 1, words.end());
-  words.erase(mark, words.end());
-  if (command.empty()) return std::nullopt;
-  return command;
+/// COMMAND gets them in its environment, and may be built with a library that reads no URL.
+void make_endpoints_plain(Options& options) {
+  for (std::string& endpoint : options.endpoints) {
+    const PastedEndpoint pasted(endpoint);
+    if (pasted.is_https) options.tls.use = client::TlsOptions::Use::kRequired;
+    endpoint = pasted.address;
+  }
 }
 
 }  // namespace
@@ -137,37 +164,27 @@ int run(int argc, char** argv) {
   Options options;
   Chosen chosen;
   CLI::App app("Registers services, takes locks and keeps configuration in a Holdfast cluster.", "holdfast");
+  app.set_help_flag();
   app.require_subcommand(1);
   app.fallthrough();
   add_options(app, options);
-  add_config_commands(app, chosen);
-  add_lease_commands(app, chosen);
-  add_register_command(app, chosen);
-  add_registry_commands(app, chosen);
-  add_lock_commands(app, chosen);
-  add_member_commands(app, chosen);
-  add_leader_commands(app, chosen);
-  add_status_command(app, chosen);
-  add_health_command(app, chosen);
-  add_snapshot_commands(app, chosen);
-  add_cert_commands(app, chosen);
+  add_commands(app, chosen);
 
-  std::vector<std::string> words(argv + 1, argv + argc);
-  const std::string name = command_word(app, words);
-  const std::function<bool(CLI::App*)> has_name = [&name](CLI::App* one) { return one->get_name() == name; };
-  const bool is_known = name.empty() || !app.get_subcommands(has_name).empty();
-  if (!is_known) return refuse_usage("unknown command " + name);
-  auto command = cut_command(words, name);
-  if (!command) return refuse_usage("missing COMMAND after --");
-  std::reverse(words.begin(), words.end());  // CLI11 takes them from the end
+  Output text(Format::kText);
+  if (argc > 1 && std::string(argv[1]) == "__complete")
+    return text.write(completions(app, {argv + 2, argv + argc})) ? kDone : kRefused;
+  Words words = sort_words(app, {argv + 1, argv + argc});
+  if (!words.mistake.empty()) return wrong_usage(words.mistake);
+  if (words.wants_help) return text.write(help_text(*words.command, text)) ? kDone : kRefused;
   try {
-    app.parse(std::move(words));
+    for (const auto& [place, word] : words.positionals) place->add_result(word);
+    app.parse(std::vector(words.named.rbegin(), words.named.rend()));  // CLI11 takes them from the end
   } catch (const CLI::ParseError& error) {
-    if (error.get_exit_code() == 0) return app.exit(error);
-    return refuse_usage(error.what());
+    return wrong_usage(describe(error, app, words));
   }
   options.has_timeout = app.get_option("--timeout")->count() > 0;
-  Context context{options, Output(options.format), std::move(*command)};
+  make_endpoints_plain(options);
+  Context context{options, Output(options.format), std::move(words.wrapped)};
   const int status = chosen(context);
   if (context.output.is_complete()) return status;
   complain("standard output could not be written");

@@ -9,6 +9,7 @@
 
 #include "base/read_file.h"
 #include "base/text.h"
+#include "cli/output.h"
 #include "cli/quoted_text.h"
 
 namespace holdfast::cli {
@@ -78,9 +79,11 @@ std::size_t first_wrong_line(std::string_view bytes) {
 
 }  // namespace
 
-client::Result<std::string> read_bytes(const std::string& path) {
-  auto bytes = path == kStandardInput ? read_to_end(STDIN_FILENO) : read_file(path);
+client::Result<std::string> read_bytes(const std::string& path, std::size_t most_bytes) {
+  auto bytes = path == kStandardInput ? read_to_end(STDIN_FILENO, most_bytes) : read_file(path, most_bytes);
   if (!bytes) return invalid("cannot be read: " + std::string(std::strerror(bytes.error())));
+  if (bytes->size() > most_bytes)
+    return invalid("has more than the " + size_text(most_bytes) + " that any cluster takes");
   return *std::move(bytes);
 }
 

@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include <cstdint>
 #include "holdfast/result.h"
 
 /// Files that users give to commands.
@@ -18,7 +19,7 @@ constexpr const char* kStandardInput = "-";
 
 /// All bytes of a file; kStandardInput is one, too. Errors: kInvalidArgument, the end of a sentence that
 /// begins with the path.
-client::Result<std::string> read_bytes(const std::string& path);
+client::Result<std::string> read_bytes(const std::string& path, std::size_t most_bytes = SIZE_MAX);
 
 /// The text that an editor shows, however it was saved: UTF-8 without a byte order mark, lines that end with
 /// "\n". Errors: kInvalidArgument, as above; it is not UTF-8, or UTF-16 with a mark.

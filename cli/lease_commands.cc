@@ -165,8 +165,8 @@ void add_lease_commands(CLI::App& app, Chosen& chosen) {
                        std::make_shared<LeaseArguments>(), revoke);
   add_command_on_lease(leases, chosen, "show", "Show a lease and what is attached to it",
                        std::make_shared<LeaseArguments>(), show);
-  choose(leases->add_subcommand("list", "List all leases"), chosen, std::make_shared<NoArguments>(),
-         list_leases);
+  choose(leases->add_subcommand("list", "List all leases")->alias("ls"), chosen,
+         std::make_shared<NoArguments>(), list_leases);
 }
 
 }  // namespace holdfast::cli

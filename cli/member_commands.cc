@@ -51,15 +51,10 @@ int list_members(Context& context, const NoArguments&) {
 
 struct MemberArguments {
   std::string name;
-  HostPort peer;
+  Endpoint peer;
   std::string new_name;
   bool learner = false;
 };
-
-std::string text_of(const HostPort& address) {
-  const bool v6 = address.host.find(':') != std::string::npos;
-  return (v6 ? "[" + address.host + "]" : address.host) + ":" + std::to_string(address.port);
-}
 
 /// `how`: "added", "promoted".
 void show_change(Context& context, const std::string& how, const client::MemberChange& change) {
@@ -71,7 +66,7 @@ void show_change(Context& context, const std::string& how, const client::MemberC
 
 int add(Context& context, const MemberArguments& arguments) {
   client::Client client = context.connect();
-  const auto added = client.add_member(arguments.name, text_of(arguments.peer), {arguments.learner});
+  const auto added = client.add_member(arguments.name, arguments.peer.to_string(), {arguments.learner});
   if (!added) return fail(added.error());
   show_change(context, "added", *added);
   if (!arguments.learner && added->part == "learner") {
@@ -104,7 +99,7 @@ int remove(Context& context, const MemberArguments& arguments) {
 
 int replace(Context& context, const MemberArguments& arguments) {
   client::Client client = context.connect();
-  const auto replaced = client.replace_member(arguments.name, arguments.new_name, text_of(arguments.peer));
+  const auto replaced = client.replace_member(arguments.name, arguments.new_name, arguments.peer.to_string());
   if (!replaced && replaced.error().code == client::Errc::kNotCaughtUp) {
     complain("member " + arguments.new_name + " is a learner and has not caught up within " +
              duration_text(context.options.timeout) + ", so " + arguments.name +
@@ -153,7 +148,7 @@ void add_member_commands(CLI::App& app, Chosen& chosen) {
   CLI::App* members = app.add_subcommand("member", "Show and change who takes part in the cluster");
   members->require_subcommand(1);
   members->fallthrough();
-  choose(members->add_subcommand("list", "List the members and how far each is"), chosen,
+  choose(members->add_subcommand("list", "List the members and how far each is")->alias("ls"), chosen,
          std::make_shared<NoArguments>(), list_members);
 
   auto added = std::make_shared<MemberArguments>();
@@ -165,7 +160,8 @@ void add_member_commands(CLI::App& app, Chosen& chosen) {
   add_command_on_member(members, chosen, "promote", "Make a learner a voter", "NAME",
                         std::make_shared<MemberArguments>(), promote);
   add_command_on_member(members, chosen, "remove", "Remove a member", "NAME",
-                        std::make_shared<MemberArguments>(), remove);
+                        std::make_shared<MemberArguments>(), remove)
+      ->alias("rm");
 
   auto replaced = std::make_shared<MemberArguments>();
   command = add_command_on_member(members, chosen, "replace",

@@ -5,6 +5,8 @@
 #include <array>
 #include <utility>
 
+#include <poll.h>
+#include <cstdlib>
 #include "base/text.h"
 
 namespace holdfast::cli {
@@ -15,6 +17,20 @@ std::string Output::line_of(const Json& json) {
 }
 
 bool Output::is_terminal() const { return isatty(fileno(stream_)) == 1; }
+
+bool Output::has_reader() const {
+  pollfd stream{fileno(stream_), 0, 0};
+  return complete_ && poll(&stream, 1, 0) <= 0;
+}
+
+std::string Output::painted(std::string_view text, Colour colour) const {
+  const auto variable = [](const char* name) {
+    const char* const value = std::getenv(name);
+    return std::string_view(value == nullptr ? "" : value);
+  };
+  if (!is_terminal() || !variable("NO_COLOR").empty() || variable("TERM") == "dumb") return std::string(text);
+  return "\033[" + std::to_string(static_cast<int>(colour)) + "m" + std::string(text) + "\033[0m";
+}
 
 bool Output::write(std::string_view bytes) {
   const bool written = std::fwrite(bytes.data(), 1, bytes.size(), stream_) == bytes.size();

@@ -14,6 +14,11 @@
 namespace holdfast::cli {
 
 enum class Format { kText, kJson };
+/// By their numbers in a terminal's escape sequences.
+enum class Colour { kBold = 1, kRed = 31, kGreen = 32 };
+
+/// How often a command that has nothing to print asks Output::has_reader().
+constexpr std::chrono::milliseconds kReaderCheck{200};
 
 /// Scripts read it: a name is never changed, removed or given another meaning. Names keep the order in which
 /// they were set.
@@ -27,9 +32,13 @@ class Output {
   Format format() const { return format_; }
   /// False once something could not be written.
   bool is_complete() const { return complete_; }
+  /// False also when the program at the other end of a pipe has ended, before anything more is written.
+  bool has_reader() const;
   /// Standard output has something else: lines go to stderr from here on.
   void go_to_stderr() { stream_ = stderr; }
   bool is_terminal() const;
+  /// In colour on a terminal, unless NO_COLOR is set or TERM is "dumb".
+  std::string painted(std::string_view text, Colour colour) const;
   /// Bytes as they are. Returns: is_complete().
   bool write(std::string_view bytes);
   /// Writes what the one of the two functions returns that the format asks for: whole lines, or one object.

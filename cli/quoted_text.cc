@@ -75,8 +75,6 @@ std::string with_escapes(std::string_view bytes, std::string_view escaped) {
   return text;
 }
 
-std::string quoted(std::string_view bytes) { return '"' + with_escapes(bytes, "\"\\") + '"'; }
-
 bool is_all_shown(std::string_view bytes) {
   while (!bytes.empty()) {
     const std::size_t length = character_length(bytes);
@@ -120,18 +118,30 @@ bool is_plain_text(std::string_view bytes) {
   return std::none_of(bytes.begin(), bytes.end(), is_control) && is_utf8(bytes);
 }
 
+std::string in_quotes(std::string_view bytes) { return '"' + with_escapes(bytes, "\"\\") + '"'; }
+
 std::string printable(std::string_view bytes) {
   // A tab does no harm to a line.
   std::string without_tabs(bytes);
   std::replace(without_tabs.begin(), without_tabs.end(), '\t', ' ');
-  return is_all_shown(without_tabs) ? std::string(bytes) : quoted(bytes);
+  return is_all_shown(without_tabs) ? std::string(bytes) : in_quotes(bytes);
+}
+
+std::string key_text(std::string_view key) {
+  const bool misleads = key.starts_with('"') || key.find(" =") != std::string_view::npos;
+  return misleads ? in_quotes(key) : printable(key);
+}
+
+std::string value_text(std::string_view value) {
+  const bool looks_escaped = value.starts_with('"') && value.find('\\') != std::string_view::npos;
+  return looks_escaped ? in_quotes(value) : printable(value);
 }
 
 std::string one_line(std::string_view message) { return with_escapes(message, ""); }
 
 std::string exact(std::string_view bytes) {
   const bool is_plain = !bytes.empty() && bytes.front() != '"' && bytes.front() != ' ' && bytes.back() != ' ';
-  return is_plain && is_all_shown(bytes) ? std::string(bytes) : quoted(bytes);
+  return is_plain && is_all_shown(bytes) ? std::string(bytes) : in_quotes(bytes);
 }
 
 std::string excerpt(std::string_view bytes, std::size_t begin, std::size_t characters) {

@@ -14,11 +14,16 @@ namespace holdfast::cli {
 /// UTF-8 without control characters, but for tabs and line ends.
 bool is_plain_text(std::string_view bytes);
 
+std::string in_quotes(std::string_view bytes);
 /// On one line: as it is, or in quotes if it has control characters other than tabs, or is not UTF-8.
 std::string printable(std::string_view bytes);
 /// The same, and in quotes also if it is empty, has tabs or blanks at its ends, or begins with a quote: what
 /// differs looks different.
 std::string exact(std::string_view bytes);
+/// The key and the value of a line "KEY = VALUE": as printable(), and in quotes also where the line could be
+/// taken for that of another entry.
+std::string key_text(std::string_view key);
+std::string value_text(std::string_view value);
 /// So many characters of a text from `begin` on, as exact(); "..." stands for the rest. `begin`: in bytes,
 /// where a character begins.
 std::string excerpt(std::string_view bytes, std::size_t begin, std::size_t characters);

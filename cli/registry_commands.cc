@@ -20,12 +20,6 @@ std::string pairs(const std::map<std::string, std::string>& metadata) {
   return joined(parts, ",");
 }
 
-std::string host_port(const client::Instance& instance) {
-  const bool is_v6 = instance.address.find(':') != std::string::npos;
-  if (instance.port == 0) return instance.address;  // it is listed, but nobody calls it
-  return (is_v6 ? "[" + instance.address + "]" : instance.address) + ":" + std::to_string(instance.port);
-}
-
 std::string_view name_of(client::Health health) {
   switch (health) {
     case client::Health::kPassing:
@@ -57,12 +51,12 @@ int deregister(Context& context, const DeregisterArguments& arguments) {
 struct MaintenanceArguments {
   std::string service;
   std::string id;
-  std::string state;
+  bool is_on = false;
 };
 
 int set_maintenance(Context& context, const MaintenanceArguments& arguments) {
   client::Client client = context.connect();
-  const bool maintenance = arguments.state == "on";
+  const bool maintenance = arguments.is_on;
   const auto done = client.set_maintenance(arguments.service, arguments.id, maintenance);
   if (!done) return fail(done.error());
   context.output.show(
@@ -122,7 +116,7 @@ std::string to_text(const std::string& service, const std::vector<client::Instan
   if (instances.empty()) return printable(service) + " has no instance that matches\n";
   Table table({"INSTANCE", "ADDRESS", "HEALTH", "SINCE", "TAGS", "METADATA"});
   for (const client::Instance& instance : instances) {
-    table.add({instance.id, host_port(instance),
+    table.add({instance.id, Endpoint{instance.address, instance.port}.to_string(),
                std::string(name_of(instance.health)) + (instance.maintenance ? ", in maintenance" : ""),
                instance.since == Moment() ? "-" : moment_text(instance.since),
                or_dash(joined(instance.tags, ",")), or_dash(pairs(instance.metadata))});
@@ -143,10 +137,10 @@ void show(Context& context, const std::string& service, const std::vector<client
 int watch_service(Context& context, client::Client& client, const ResolveArguments& arguments) {
   auto watch = client.watch_service(arguments.service, arguments.options);
   if (!watch) return fail(watch.error());
-  while (context.output.is_complete()) {
-    const auto instances = watch->next();
+  while (context.output.has_reader()) {
+    const auto instances = watch->next(kReaderCheck);
     if (!instances) return fail(instances.error());
-    show(context, arguments.service, *instances);
+    if (*instances) show(context, arguments.service, **instances);
   }
   return kDone;
 }
@@ -180,9 +174,7 @@ void add_registry_commands(CLI::App& app, Chosen& chosen) {
         "It stays out when its process registers again, until 'off', or until it was away for a week.");
     command->add_option("SERVICE", arguments->service)->required();
     command->add_option("ID", arguments->id)->required();
-    command->add_option("STATE", arguments->state, "on or off")
-        ->required()
-        ->check(CLI::IsMember(std::vector<std::string>{"on", "off"}));
+    add_choice(*command, "STATE", arguments->is_on, {{"on", true}, {"off", false}}, "on or off")->required();
     choose(command, chosen, arguments, set_maintenance);
   }
   choose(app.add_subcommand("services", "List the services that have instances"), chosen,

@@ -10,14 +10,14 @@
 #include <cstring>
 #include <ctime>
 #include <filesystem>
-#include <fstream>
-#include <iterator>
 #include <map>
 #include <optional>
 #include <sstream>
 #include <string>
 #include <system_error>
 
+#include <sys/prctl.h>
+#include "base/read_file.h"
 #include "cli/command.h"
 
 namespace holdfast::cli {
@@ -32,8 +32,7 @@ constexpr milliseconds kLongestPause{500};
 std::optional<Process> read_process(const std::filesystem::path& directory) {
   const std::string name = directory.filename();
   if (std::isdigit(static_cast<unsigned char>(name.front())) == 0) return std::nullopt;
-  std::ifstream file(directory / "stat");
-  const std::string text{std::istreambuf_iterator<char>(file), {}};
+  const std::string text = read_file(directory / "stat").value_or("");
   const std::size_t name_end = text.rfind(')');  // a program's name may hold anything, brackets too
   if (name_end == std::string::npos) return std::nullopt;
   std::istringstream fields(text.substr(name_end + 1));
@@ -53,37 +52,40 @@ void wait_for_child(milliseconds limit) {
   sigtimedwait(&child, nullptr, &time);
 }
 
-/// Collects the children that have ended. Returns: true if none is left, and so no descendant.
-bool all_ended() {
+bool has_children() {
   siginfo_t info{};
-  while (waitid(P_ALL, 0, &info, WEXITED | WNOHANG) == 0) {
-    if (info.si_pid == 0) return false;
-    info.si_pid = 0;
-  }
-  return errno == ECHILD;
+  return waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0;
 }
 
-/// Returns: a process that may not be signalled, or 0.
-pid_t signal_descendants(pid_t command, int signal) {
+}  // namespace
+
+Descendants::Descendants() {
+  prctl(PR_SET_CHILD_SUBREAPER, 1);
+  if (!has_children()) return;
+  for (const Process& process : list()) inherited_.insert(process.id);
+}
+
+bool Descendants::is_empty() const { return inherited_.empty() ? !has_children() : list().empty(); }
+
+pid_t Descendants::signal_all(pid_t command, int signal) const {
   if (access("/proc/self/stat", R_OK) != 0) {
-    if (command > 0) kill(-command, signal);
+    if (command > 0 && kill(-command, signal) != 0) kill(command, signal);
     return 0;
   }
   pid_t spared = 0;
-  for (const Process& process : descendants()) {
+  for (const Process& process : list()) {
     if (kill(process.id, signal) != 0 && errno == EPERM) spared = process.id;
   }
   return spared;
 }
 
-}  // namespace
-
-std::vector<Process> descendants() {
+std::vector<Process> Descendants::list() const {
   std::multimap<pid_t, Process> by_parent;
   std::error_code error;
   std::filesystem::directory_iterator entry("/proc", error);
   for (; !error && entry != std::filesystem::directory_iterator(); entry.increment(error)) {
-    if (const auto process = read_process(entry->path())) by_parent.emplace(process->parent, *process);
+    const auto process = read_process(entry->path());
+    if (process && !inherited_.contains(process->id)) by_parent.emplace(process->parent, *process);
   }
   std::vector<Process> found;
   pid_t parent = getpid();
@@ -95,14 +97,14 @@ std::vector<Process> descendants() {
   }
 }
 
-void terminate(pid_t process) {
-  kill(process, SIGTERM);
-  kill(process, SIGCONT);
-}
-
-void end_descendants(pid_t command, BootClock::time_point kill_at) {
-  signal_descendants(command, SIGTERM);
-  signal_descendants(command, SIGCONT);
+void Descendants::end(pid_t command, BootClock::time_point kill_at) const {
+  const auto all_ended = [this] {
+    while (waitpid(-1, nullptr, WNOHANG) > 0) {
+    }
+    return is_empty();
+  };
+  signal_all(command, SIGTERM);
+  signal_all(command, SIGCONT);
   while (!all_ended()) {
     const milliseconds rest = kill_at - BootClock::now();
     if (rest <= milliseconds(0)) break;
@@ -110,7 +112,7 @@ void end_descendants(pid_t command, BootClock::time_point kill_at) {
   }
   bool told = false;
   for (milliseconds pause = kFirstPause; !all_ended(); pause = std::min(2 * pause, kLongestPause)) {
-    const pid_t spared = signal_descendants(command, SIGKILL);
+    const pid_t spared = signal_all(command, SIGKILL);
     if (spared != 0 && !told) {
       complain("process " + std::to_string(spared) +
                " of the command cannot be ended: " + std::strerror(EPERM));

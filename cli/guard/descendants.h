@@ -4,11 +4,9 @@
 
 #include <vector>
 
+#include <set>
 #include "cli/guard/boot_clock.h"
 
-/// Everything that a command has started, whatever session or process group it has moved to. The process that
-/// asks must be a subreaper (PR_SET_CHILD_SUBREAPER): a process that loses its parent then stays a
-/// descendant.
 namespace holdfast::cli {
 
 struct Process {
@@ -17,16 +15,26 @@ struct Process {
   pid_t group = 0;
 };
 
-/// Every process that descends from this one, as /proc has them; the dead too that nobody has waited for.
-std::vector<Process> descendants();
+/// Everything that this process starts from here on, whatever session or process group it moves to.
+class Descendants {
+ public:
+  /// Makes this process a subreaper: a process that loses its parent stays a descendant.
+  Descendants();
 
-/// SIGTERM; a process that is stopped is continued to see it.
-void terminate(pid_t process);
+  /// As /proc has them; the dead too that nobody has waited for.
+  std::vector<Process> list() const;
+  bool is_empty() const;
+  /// SIGTERM at once, SIGKILL from `kill_at` on. Returns when nothing is left. What it may not signal (a
+  /// setuid program) is named on stderr and waited for. Without /proc, as in some chroots, it knows only
+  /// `command`, and the group that this leads. Requires: SIGCHLD is blocked.
+  void end(pid_t command, BootClock::time_point kill_at) const;
 
-/// Ends everything that descends from this process: SIGTERM at once, SIGKILL from `kill_at` on. Returns when
-/// nothing is left. What it may not signal (a setuid program) is named on stderr and waited for. Without
-/// /proc, as in some chroots, only the process group `command` is known and signalled. Requires: SIGCHLD is
-/// blocked.
-void end_descendants(pid_t command, BootClock::time_point kill_at);
+ private:
+  /// Returns: a process that may not be signalled, or 0.
+  pid_t signal_all(pid_t command, int signal) const;
+
+  /// Children that it had before, such as the `tee` of `holdfast lock x -- make > >(tee log)`.
+  std::set<pid_t> inherited_;
+};
 
 }  // namespace holdfast::cli

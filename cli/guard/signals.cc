@@ -51,6 +51,13 @@ std::optional<signalfd_siginfo> read_signal(int descriptor) {
   return taken;
 }
 
+bool is_from_terminal(const signalfd_siginfo& signal) {
+  if (signal.ssi_code != SI_KERNEL) return false;
+  // A terminal that hangs up tells the session's leader alone; the group hears of it when that has ended.
+  if (signal.ssi_signo == SIGHUP) return getsid(0) != getpid();
+  return signal.ssi_signo == SIGINT || signal.ssi_signo == SIGQUIT || signal.ssi_signo == SIGWINCH;
+}
+
 }  // namespace
 
 bool tells_to_end(int signal) {
@@ -66,9 +73,10 @@ Signals::Signals(Heeded heeded) {
   // Inherited as ignored, it would make the kernel forget how children ended.
   signal(SIGCHLD, SIG_DFL);
   const sigset_t child = set_of({SIGCHLD});
-  // A background process may take the terminal back (SIGTTOU) and must not be stopped by reading it
-  // (SIGTTIN).
-  sigset_t blocked = set_of({SIGCHLD, SIGTTIN, SIGTTOU});
+  // A closed output is an error of the write, not the end of a process that holds something.
+  sigset_t blocked = set_of({SIGCHLD, SIGPIPE});
+  // Alone in the background it is not stopped by using the terminal. With a COMMAND it stops when that does.
+  if (heeded == Heeded::kEnd) blocked = set_of({SIGCHLD, SIGPIPE, SIGTTIN, SIGTTOU});
   sigorset(&blocked, &blocked, &taken);
   pthread_sigmask(SIG_BLOCK, &blocked, &original_);
   heeded_ = signalfd(-1, &taken, SFD_NONBLOCK | SFD_CLOEXEC);
@@ -80,34 +88,29 @@ Signals::~Signals() {
   close(child_);
 }
 
-bool Signals::is_end_asked() const {
-  sigset_t pending;
-  sigpending(&pending);
-  for (const int signal : kToEnd) {
-    if (sigismember(&pending, signal) == 1) return true;
-  }
-  return false;
-}
-
-std::optional<int> Signals::take() {
+std::optional<Signal> Signals::take() {
   while (const auto taken = read_signal(heeded_)) {
     // Its own SIGPIPE: the write that failed has said so.
     const bool is_own = taken->ssi_signo == SIGPIPE && taken->ssi_pid == static_cast<std::uint32_t>(getpid());
-    if (!is_own) return static_cast<int>(taken->ssi_signo);
+    if (is_own) continue;
+    const Signal signal{static_cast<int>(taken->ssi_signo), is_from_terminal(*taken)};
+    saw_ctrl_c_ = saw_ctrl_c_ || (signal.number == SIGINT && signal.is_from_terminal);
+    return signal;
   }
   return std::nullopt;
 }
 
-void Signals::take_child() {
-  while (read_signal(child_)) {
+int Signals::end_like_command(int status) const {
+  if (saw_ctrl_c_ && status == 128 + SIGINT) {
+    const sigset_t interrupt = set_of({SIGINT});
+    pthread_sigmask(SIG_UNBLOCK, &interrupt, nullptr);
+    raise(SIGINT);
   }
+  return status;
 }
 
-void Signals::forget_others() {
-  sigset_t others = all_to_pass_on();
-  for (const int signal : kToEnd) sigdelset(&others, signal);
-  const timespec at_once{};
-  while (sigtimedwait(&others, nullptr, &at_once) > 0) {
+void Signals::take_child() {
+  while (read_signal(child_)) {
   }
 }
 

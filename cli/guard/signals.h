@@ -8,6 +8,12 @@ namespace holdfast::cli {
 /// SIGINT, SIGTERM, SIGHUP, SIGQUIT.
 bool tells_to_end(int signal);
 
+struct Signal {
+  int number = 0;
+  /// A terminal sent it to this process's whole group, for Ctrl-C say: the others there have it already.
+  bool is_from_terminal = false;
+};
+
 /// The signals that matter to a command which holds something, as descriptors to poll instead of handlers.
 /// Make it before the client: the client's thread inherits the mask, and a signal that one thread still takes
 /// ends the process.
@@ -29,14 +35,14 @@ class Signals {
   /// Readable while a SIGCHLD is to be heeded.
   int child_descriptor() const { return child_; }
 
-  /// True if a signal that tells to end waits to be taken.
-  bool is_end_asked() const;
   /// Returns: the next signal, or nothing if there is none. Never waits.
-  std::optional<int> take();
+  std::optional<Signal> take();
   /// Forgets the SIGCHLDs so far. Call it before looking at the children, so that none is missed.
   void take_child();
-  /// Forgets the signals so far that do not tell to end.
-  void forget_others();
+
+  /// Returns: COMMAND's exit status, as this process's. If Ctrl-C has ended COMMAND, this process dies of
+  /// SIGINT instead: only then does a shell end the script or loop around it.
+  int end_like_command(int status) const;
 
   /// As the process was started: what a child is to be given.
   const sigset_t& original_mask() const { return original_; }
@@ -45,6 +51,7 @@ class Signals {
   sigset_t original_;
   int heeded_ = -1;
   int child_ = -1;
+  bool saw_ctrl_c_ = false;
 };
 
 }  // namespace holdfast::cli

@@ -5,6 +5,7 @@ namespace holdfast::cli {
 void add_config_commands(CLI::App& app, Chosen& chosen) {
   add_put_command(app, chosen);
   add_get_command(app, chosen);
+  add_ls_command(app, chosen);
   add_del_command(app, chosen);
   add_txn_command(app, chosen);
   add_watch_command(app, chosen);

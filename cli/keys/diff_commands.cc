@@ -25,7 +25,7 @@ client::Result<client::GetResult> read_state(client::Client& client, const std::
   client::GetOptions options;
   options.prefix = prefix;
   options.revision = *revision;
-  auto result = client.get(key, options);
+  auto result = get_all(client, key, options);
   if (result && *revision != 0) result->revision = *revision;
   return result;
 }
@@ -71,7 +71,8 @@ int diff(Context& context, const DiffArguments& arguments) {
   if (from->entries.empty() && to->entries.empty())
     complain(nothing_there(client, arguments.prefix, true, *from));
   const Difference difference = difference_between(arguments.prefix, *from, *to);
-  context.output.show([&] { return to_text(difference); }, [&] { return to_json(difference); });
+  context.output.show([&] { return to_text(difference, context.output); },
+                      [&] { return to_json(difference); });
   return kDone;
 }
 

@@ -72,7 +72,7 @@ int export_keys(Context& context, const ExportArguments& arguments) {
   client::GetOptions options;
   options.prefix = true;
   options.revision = arguments.revision;
-  auto found = client.get(arguments.prefix, options);
+  auto found = get_all(client, arguments.prefix, options);
   if (!found) return fail(found.error());
   if (found->entries.empty()) {
     complain("no key begins with " + exact(arguments.prefix) + "; nothing was written");
@@ -106,10 +106,9 @@ int export_keys(Context& context, const ExportArguments& arguments) {
 
 void add_export_command(CLI::App& app, Chosen& chosen) {
   auto arguments = std::make_shared<ExportArguments>();
-  CLI::App* command = app.add_subcommand("export",
-                                         "Write the keys with a prefix to a file or directory. Edit it, "
-                                         "then: holdfast import --merge PATH, which "
-                                         "keeps what others have changed meanwhile");
+  CLI::App* command = app.add_subcommand("export", "Write the keys with a prefix to a file or directory");
+  command->footer(
+      "Edit it, then: holdfast import --merge PATH, which keeps what others have changed meanwhile.");
   command->add_option("PREFIX", arguments->prefix, "All keys that begin with it")->required();
   add_format(*command, arguments->format);
   command->add_option("--output", arguments->path, "Where to; without it, or -: to standard output")

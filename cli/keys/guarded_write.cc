@@ -128,7 +128,10 @@ Written write(const Context& context, client::Client& client, Changes changes) {
 /// `done`: the last line if there was something to change. `revision`: of the last change; 0: none was made.
 void show(Context& context, const Difference& difference, std::uint64_t revision, const std::string& done) {
   context.output.show(
-      [&] { return to_text(difference) + (difference.changes.empty() ? "nothing to change\n" : done); },
+      [&] {
+        return to_text(difference, context.output) +
+               (difference.changes.empty() ? "nothing to change\n" : done);
+      },
       [&] {
         Json json = to_json(difference);
         json["revision"] = revision == 0 ? Json() : Json(revision);

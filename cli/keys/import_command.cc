@@ -150,12 +150,12 @@ client::Result<States> read_states(client::Client& client, const ImportArguments
   const std::string range = needs_all ? *file.prefix : common_beginning(file);
   client::GetOptions options;
   options.prefix = true;
-  auto present = client.get(range, options);
+  auto present = get_all(client, range, options);
   if (!present) return tl::unexpected(present.error());
   states.present = std::move(*present);
   if (file.revision == 0) return states;
   options.revision = file.revision;
-  auto exported = client.get(range, options);
+  auto exported = get_all(client, range, options);
   if (exported) states.exported = std::move(*exported);
   if (!exported && arguments.rules.merge) return tl::unexpected(exported.error());
   return states;

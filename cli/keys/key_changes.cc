@@ -125,7 +125,7 @@ bool has_lines(const std::optional<Version>& version) {
 std::string lines_text(const KeyChange& change) {
   const auto value = [](const std::optional<Version>& version) { return version ? version->value : ""; };
   const char* const mark = !change.before ? "+ " : !change.after ? "- " : "  ";
-  std::string text = mark + printable(change.key) + ":\n";
+  std::string text = mark + key_text(change.key) + ":\n";
   for (const DiffLine& line : line_diff(value(change.before), value(change.after))) {
     text += line.mark + (line.text.empty() ? "" : "     " + printable(line.text)) + "\n";
   }
@@ -141,7 +141,7 @@ std::string lines_of(const KeyChange& change) {
   std::string text;
   for (const auto& [mark, version] : {std::pair("- ", &change.before), {"+ ", &change.after}}) {
     if (!*version) continue;
-    text += mark + printable(change.key) + " = " + value_text((*version)->value);
+    text += mark + key_text(change.key) + " = " + value_text((*version)->value);
     if (!same_lease)
       text += (*version)->lease ? "  (lease " + lease_text((*version)->lease) + ")" : "  (no lease)";
     text += "\n";
@@ -180,6 +180,18 @@ std::string to_text(const Difference& difference) {
   if (difference.changes.empty()) return "";
   std::string text = "--- " + printable(difference.from) + "\n+++ " + printable(difference.to) + "\n";
   for (const KeyChange& change : difference.changes) text += lines_of(change);
+  return text;
+}
+
+std::string to_text(const Difference& difference, const Output& output) {
+  const std::string plain = to_text(difference);
+  std::string text;
+  for (const std::string_view line : split(plain)) {
+    const bool is_added = line.starts_with('+');
+    text += is_added || line.starts_with('-') ? output.painted(line, is_added ? Colour::kGreen : Colour::kRed)
+                                              : std::string(line);
+    text += '\n';
+  }
   return text;
 }
 

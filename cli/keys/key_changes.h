@@ -40,6 +40,8 @@ struct Difference {
 /// In a form like that of the diff command; nothing without changes. Texts of several lines show the lines
 /// that differ.
 std::string to_text(const Difference& difference);
+/// The same, red and green where `output` has colours.
+std::string to_text(const Difference& difference, const Output& output);
 Json to_json(const Difference& difference);
 
 }  // namespace holdfast::cli

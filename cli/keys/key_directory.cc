@@ -90,7 +90,7 @@ bool write_file(const fs::path& path, std::string_view bytes) {
 
 std::string without_last_line_end(std::string text) {
   const std::size_t length = text.ends_with("\r\n") ? 2 : text.ends_with('\n') ? 1 : 0;
-  text.resize(text.size() - length);
+  text.erase(text.size() - length);
   return text;
 }
 

@@ -13,14 +13,15 @@
 namespace holdfast::cli {
 
 std::string to_text(const client::KeyValue& entry) {
-  return printable(entry.key) + " = " + printable(entry.value);
+  return key_text(entry.key) + " = " + value_text(entry.value);
 }
 
-std::string to_text(const client::GetResult& result, const client::GetOptions& asked) {
+std::string to_text(const client::GetResult& result, const client::GetOptions& asked,
+                    std::uint64_t shown_before) {
   std::string text;
   for (const client::KeyValue& entry : result.entries) {
     if (asked.keys_only) {
-      text += printable(entry.key) + "\n";
+      text += value_text(entry.key) + "\n";
     } else if (asked.prefix) {
       text += to_text(entry) + "\n";
     } else {
@@ -28,7 +29,8 @@ std::string to_text(const client::GetResult& result, const client::GetOptions& a
     }
   }
   if (result.more) {
-    text += "(" + std::to_string(result.entries.size()) + " of " + std::to_string(result.count) + " keys)\n";
+    text += "(" + std::to_string(shown_before + result.entries.size()) + " of " +
+            std::to_string(result.count) + " keys)\n";
   }
   return text;
 }
@@ -122,7 +124,7 @@ struct StepText {
     const auto& before = result.found.entries;
     const std::string previous =
         before.empty() ? "  (created)" : "  (was " + exact(before.front().value) + ")";
-    return "put " + printable(step.key) + " = " + printable(step.value) + (step.previous ? previous : "") +
+    return "put " + key_text(step.key) + " = " + value_text(step.value) + (step.previous ? previous : "") +
            "\n";
   }
 

@@ -14,7 +14,8 @@ namespace holdfast::cli {
 /// "KEY = VALUE", without a line end.
 std::string to_text(const client::KeyValue& entry);
 /// One key asked for: the value alone, so that $(holdfast get KEY) is the value. A range: a line an entry.
-std::string to_text(const client::GetResult& result, const client::GetOptions& asked);
+std::string to_text(const client::GetResult& result, const client::GetOptions& asked,
+                    std::uint64_t shown_before = 0);
 /// `with_previous`: it was asked for.
 std::string to_text(const client::WatchEvent& event, bool with_previous);
 

@@ -4,7 +4,14 @@
 #include <string>
 #include <utility>
 
+#include <poll.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <iostream>
+#include <vector>
+#include "base/limits.h"
 #include "cli/arguments.h"
+#include "cli/input_file.h"
 #include "cli/keys/commands.h"
 #include "cli/keys/key_output.h"
 #include "cli/quoted_text.h"
@@ -16,7 +23,8 @@ namespace {
 
 struct PutArguments {
   std::string key;
-  std::string value;
+  std::vector<std::string> words;  ///< its value, then more keys and values
+  std::optional<std::string> file;
   client::PutOptions options;
   bool previous = false;
 };
@@ -24,6 +32,7 @@ struct PutArguments {
 struct DeleteArguments {
   std::string key;
   client::DeleteOptions options;
+  bool yes = false;
   bool previous = false;
 };
 
@@ -51,18 +60,21 @@ client::Result<client::TransactionResult> run_step(client::Client& client, const
                     revision});
 }
 
-int put(Context& context, const PutArguments& arguments) {
+int show_revision(Output& output, std::uint64_t revision) {
+  output.show([&] { return "revision " + std::to_string(revision) + "\n"; },
+              [&] {
+                return Json{{"revision", revision}};
+              });
+  return kDone;
+}
+
+int put_one(Context& context, const PutArguments& arguments, const std::string& value) {
   client::Client client = context.connect();
   if (!arguments.previous) {
-    const auto revision = client.put(arguments.key, arguments.value, arguments.options);
-    if (!revision) return fail(revision.error());
-    context.output.show([&] { return "revision " + std::to_string(*revision) + "\n"; },
-                        [&] {
-                          return Json{{"revision", *revision}};
-                        });
-    return kDone;
+    const auto revision = client.put(arguments.key, value, arguments.options);
+    return revision ? show_revision(context.output, *revision) : fail(revision.error());
   }
-  client::PutStep step{arguments.key, arguments.value, arguments.options.lease};
+  client::PutStep step{arguments.key, value, arguments.options.lease};
   step.previous = true;
   const auto result = run_step(client, arguments.key, arguments.options.if_revision, std::move(step));
   if (!result) return fail(result.error());
@@ -79,6 +91,57 @@ int put(Context& context, const PutArguments& arguments) {
   return kDone;
 }
 
+int put_several(Context& context, const PutArguments& arguments) {
+  if (arguments.previous || arguments.options.if_revision)
+    return wrong_usage("--prev and --if-revision are for one key; holdfast txn has them for several");
+  const std::vector<std::string>& words = arguments.words;
+  client::Transaction transaction;
+  for (std::size_t at = 0; at < words.size(); at += 2) {
+    transaction.then.emplace_back(
+        client::PutStep{at == 0 ? arguments.key : words[at - 1], words[at], arguments.options.lease});
+  }
+  const auto result = context.connect().transact(transaction);
+  return result ? show_revision(context.output, result->revision) : fail(result.error());
+}
+
+/// Standard input is a file or a pipe, and not known to be empty.
+bool is_piped_in() {
+  struct stat input {};
+  if (fstat(STDIN_FILENO, &input) != 0) return false;
+  pollfd pipe{STDIN_FILENO, POLLIN, 0};
+  if (S_ISFIFO(input.st_mode)) return poll(&pipe, 1, 0) == 0 || (pipe.revents & POLLIN) != 0;
+  return S_ISREG(input.st_mode) && input.st_size > 0;
+}
+
+int put(Context& context, const PutArguments& arguments) {
+  const std::vector<std::string>& words = arguments.words;
+  if (arguments.file) {
+    const auto value = read_bytes(*arguments.file, limits::kMostRequestBytes);
+    if (value) return put_one(context, arguments, *value);
+    return wrong_usage("--file " + *arguments.file + " " + value.error().message);
+  }
+  if (words.empty())
+    return wrong_usage("missing VALUE; --file FILE reads it from a file, --file - from standard input");
+  if (words.size() % 2 == 0)
+    return wrong_usage("missing VALUE for key " + words.back() + "; a value with blanks needs quotes");
+  if (words.size() > 1) return put_several(context, arguments);
+  if (words.front() == "-" && is_piped_in())
+    complain("the value is a dash; --file - stores what is piped in");
+  return put_one(context, arguments, words.front());
+}
+
+/// An empty prefix is often a variable that was not set. Errors: kCancelled, and those of counting.
+client::Result<void> confirm_all(client::Client& client) {
+  const auto all = client.get("", {.prefix = true, .count_only = true});
+  if (!all) return tl::unexpected(all.error());
+  std::cerr << "holdfast: delete every key of the cluster, " << all->count << " in all? [y/N] ";
+  std::string line;
+  std::getline(std::cin, line);
+  const std::string answer = CLI::detail::to_lower(std::string(trimmed(line)));
+  if (answer == "y" || answer == "yes") return {};
+  return tl::unexpected(client::Error{client::Errc::kCancelled, "nothing was deleted"});
+}
+
 /// Errors: as run_step, and those of reading what did not fit into its answer.
 client::Result<client::DeleteResult> remove_with_previous(client::Client& client,
                                                           const DeleteArguments& arguments,
@@ -93,7 +156,7 @@ client::Result<client::DeleteResult> remove_with_previous(client::Client& client
     client::GetOptions before;
     before.prefix = arguments.options.prefix;
     before.revision = result->revision - 1;
-    auto all = client.get(arguments.key, before);
+    auto all = get_all(client, arguments.key, before);
     if (!all) {
       complain(std::to_string(removed.deleted) + " keys were deleted at revision " +
                std::to_string(result->revision) + "; what they were could not be read");
@@ -106,6 +169,9 @@ client::Result<client::DeleteResult> remove_with_previous(client::Client& client
 
 int remove(Context& context, const DeleteArguments& arguments) {
   client::Client client = context.connect();
+  if (arguments.key.empty() && arguments.options.prefix && !arguments.yes && is_interactive()) {
+    if (const auto confirmed = confirm_all(client); !confirmed) return fail(confirmed.error());
+  }
   std::vector<client::KeyValue> previous;
   const auto result = arguments.previous ? remove_with_previous(client, arguments, previous)
                                          : client.remove(arguments.key, arguments.options);
@@ -134,9 +200,23 @@ int remove(Context& context, const DeleteArguments& arguments) {
 
 void add_put_command(CLI::App& app, Chosen& chosen) {
   auto arguments = std::make_shared<PutArguments>();
-  CLI::App* command = app.add_subcommand("put", "Set a key to a value");
+  CLI::App* command = app.add_subcommand("put", "Set a key to a value, or several keys at once");
   command->add_option("KEY", arguments->key)->required();
-  command->add_option("VALUE", arguments->value)->required();
+  // The words as they are: CLI11 would make a list of "[a,b]".
+  const auto take = [arguments](const CLI::results_t& words) {
+    arguments->words = words;
+    return true;
+  };
+  CLI::Option* value = command
+                           ->add_option("VALUE", CLI::callback_t(take),
+                                        "More pairs of KEY and VALUE may follow: all are set, or none")
+                           ->take_all();
+  command
+      ->add_option_function<std::string>(
+          "--file", [arguments](const std::string& path) { arguments->file = path; },
+          "The value is this file, byte by byte; -: standard input")
+      ->type_name("FILE")
+      ->excludes(value);
   add_lease_id(*command, "--lease", arguments->options.lease, "Delete the key when this lease ends");
   add_number(*command, "--if-revision", arguments->options.if_revision,
              "Only if the key's mod_revision is this; 0: only if there is no such key");
@@ -146,7 +226,7 @@ void add_put_command(CLI::App& app, Chosen& chosen) {
 
 void add_del_command(CLI::App& app, Chosen& chosen) {
   auto arguments = std::make_shared<DeleteArguments>();
-  CLI::App* command = app.add_subcommand("del", "Delete a key, or all keys with a prefix");
+  CLI::App* command = app.add_subcommand("del", "Delete a key, or all keys with a prefix")->alias("rm");
   command->add_option("KEY", arguments->key)->required();
   CLI::Option* prefix =
       command->add_flag("--prefix", arguments->options.prefix, "All keys that begin with KEY");
@@ -154,6 +234,7 @@ void add_del_command(CLI::App& app, Chosen& chosen) {
              "Only if the key's mod_revision is this")
       ->excludes(prefix);
   command->add_flag("--prev", arguments->previous, "Show what was deleted");
+  command->add_flag("--yes", arguments->yes, "On a terminal, do not ask before deleting every key");
   choose(command, chosen, arguments, remove);
 }
 

@@ -5,7 +5,7 @@ import signal
 import sys
 import unittest
 
-from cluster import BIN, eventually
+from cluster import eventually
 from single_node import SingleNode
 
 # Three processes that ignore SIGTERM and write "a" for as long as they run: COMMAND itself, a child in a session of its own, and
@@ -71,29 +71,21 @@ class Guard(SingleNode):
         self.assert_next_never_overlaps("killed")
         self.assertFalse(any(runs(pid) for pid in family))
 
-    def test_a_stopped_wrapper_is_no_different(self):
+    def test_a_stopped_guard_is_no_different(self):
         wrapper, _ = self.start_family("stopped", "--ttl", "1s")
-        wrapper.send(signal.SIGSTOP)
+        os.kill(*children(wrapper.pid), signal.SIGSTOP)
         self.assert_next_never_overlaps("stopped")
-        wrapper.send(signal.SIGCONT)
         self.assertEqual(wrapper.end(), 1)
 
-    def start_session(self, name):
-        """As start_family(), with the wrapper as the leader of a session."""
-        wrapper = self.cluster.spawn_program("/usr/bin/setsid", BIN / "holdfast", "lock", name, "--ttl", "1s", "--",
-                                             sys.executable, "-c", FAMILY, self.log)
-        self.addCleanup(wrapper.close)
-        return wrapper, [int(wrapper.line()) for _ in range(3)]
-
     def test_a_killed_process_group_of_the_wrapper_spares_the_guard(self):
-        wrapper, family = self.start_session("group")
+        wrapper, family = self.start_family("group", "--ttl", "1s")
         os.killpg(wrapper.pid, signal.SIGKILL)
         self.assert_next_never_overlaps("group")
         self.assertFalse(any(runs(pid) for pid in family))
 
     def test_a_killed_session_of_the_wrapper_spares_the_guard(self):
         """What has left the session too is not ended by that."""
-        wrapper, family = self.start_session("session")
+        wrapper, family = self.start_family("session", "--ttl", "1s")
         for pid in of_session(wrapper.pid):
             os.kill(pid, signal.SIGKILL)
         self.assert_next_never_overlaps("session")

@@ -149,27 +149,70 @@ class LockCommand(SingleNode):
         self.assertEqual(running.line(), "cleaned")
         self.assertEqual(running.end(), 1)
 
-    def test_stopped_past_its_lease_the_group_is_gone_before_another_holds_the_lock(self):
-        running = self.spawn("lock", "paused", "--ttl", "600ms", "--", "sh", "-c", STUBBORN, options=())
-        group = int(running.line())
-        running.send(signal.SIGSTOP)
-        self.ok("lock", "paused", "--wait", "10s")
-        self.assertTrue(group_is_gone(group))
-        running.send(signal.SIGCONT)
-        self.assertEqual(running.end(), 1)
+    def holder(self, name):
+        return self.ok("locks", name)["locks"][0]["holders"][0]
 
-    def test_stopped_past_its_lease_it_exits_1_though_the_command_succeeded_meanwhile(self):
-        gate_read, gate_write = os.pipe()
-        running = self.spawn("lock", "finished", "--ttl", "600ms", "--", "sh", "-c", "echo on; read line; exit 0",
-                             options=(), stdin=gate_read)
-        os.close(gate_read)
+    def test_a_stopped_wrapper_keeps_the_lock_for_as_long_as_its_command_runs(self):
+        running = self.spawn("lock", "paused", "--ttl", "1s", "--", "sh", "-c", "echo on; read line; exit 6", options=(), stdin=subprocess.PIPE)
         self.assertEqual(running.line(), "on")
         running.send(signal.SIGSTOP)
-        self.ok("lock", "finished", "--wait", "10s")
-        os.write(gate_write, b"go\n")
-        os.close(gate_write)
+        self.assertEqual(self.run_cli("lock", "paused", "--wait", "2500ms").status, 1)
+        running.process.stdin.close()
+        self.ok("lock", "paused", "--wait", "10s")
         running.send(signal.SIGCONT)
-        self.assertEqual(running.end(), 1)
+        self.assertEqual(running.end(), 6)
+
+    def test_busy_lost_and_failed_can_be_told_apart(self):
+        statuses = ("--busy-status", "75", "--lost-status", "76", "--ttl", "1s")
+        for command in ((), ("--", "sleep", "1000")):
+            running = self.spawn("lock", "apart", *statuses, *command)
+            lease = running.json()["lease"]
+            for how in ("--try", "--wait=100ms"):
+                self.assertEqual(self.run_under("apart", "true", words=(how, *statuses)).status, 75)
+            self.ok("lease", "revoke", lease)
+            self.assertEqual(running.end(), 76)
+        self.assertEqual(self.run_under("apart", "false", words=statuses).status, 1)
+
+    def test_a_closed_output_neither_loses_the_command_nor_leaves_the_lock_taken(self):
+        read_end, write_end = os.pipe()
+        os.close(read_end)
+        self.addCleanup(os.close, write_end)
+        for command, status in (((), 1), (("--", "true"), 0), (("--", "sh", "-c", "exit 7"), 7), (("--", "yes"), 128 + signal.SIGPIPE)):
+            done = subprocess.run([BIN / "holdfast", "-o", "json", "lock", "unheard", *command], env=self.cluster.environment(),
+                                  stdin=subprocess.DEVNULL, stdout=write_end, stderr=write_end, timeout=15, check=False)
+            self.assertEqual(done.returncode, status, command)
+            self.assertTrue(self.is_free("unheard"))
+
+    def test_a_script_without_a_first_line_runs_as_under_env(self):
+        script = self.cluster.dir / "script"
+        script.write_text('echo "ran $1"\n')
+        script.chmod(0o755)
+        self.assertEqual(self.run_under("script", script, "a b").out, b"ran a b\n")
+
+    def test_at_least_lets_one_of_three_run_a_short_job(self):
+        runs = [self.run_under("cron", "echo", "ran", words=("--try", "--at-least", "1m", "--busy-status", "0")) for _ in range(3)]
+        self.assertEqual([(done.status, done.out) for done in runs], [(0, b"ran\n"), (0, b""), (0, b"")])
+        self.assertEqual(self.ok("lease", "show", self.holder("cron")["lease"])["ttl_ms"], 60_000)
+
+    def test_at_least_counts_from_the_grant_however_long_the_wait_or_the_lease(self):
+        for ttl in ("1s", "1h"):
+            first = self.spawn("lock", "least", stdin=subprocess.PIPE)
+            first.line()
+            second = self.spawn("lock", "least", "--at-least", "3s", "--ttl", ttl, "--", "true")
+            eventually(lambda: any(one["waiting_ms"] > 600 for one in self.ok("locks", "least")["locks"][0]["queue"]), "it has waited")
+            began = time.monotonic()
+            first.process.stdin.close()
+            self.assertEqual(second.end(), 0)
+            second.process.stdout.read()  # nothing keeps the pipe open
+            self.assertFalse(self.is_free("least"))
+            eventually(lambda: self.is_free("least"), "the time is over")
+            self.assertGreaterEqual(time.monotonic() - began, 3)
+
+    def test_at_least_adds_nothing_to_a_longer_command_or_one_that_cannot_run(self):
+        self.assertEqual(self.run_under("longer", "sleep", "0.3", words=("--at-least", "100ms")).status, 0)
+        self.assertTrue(self.is_free("longer"))
+        self.assertEqual(self.run_under("longer", "no-such-command", words=("--at-least", "1h")).status, 127)
+        self.assertTrue(self.is_free("longer"))
 
     def test_the_timeout_does_not_bound_the_command(self):
         done = self.cluster.run("lock", "long", "--", "sh", "-c", "sleep 1; exit 4", options=("--timeout", "300ms"), text=True)

@@ -1,11 +1,12 @@
 """register keeps an instance registered, alone or for as long as COMMAND runs, and never reads standard input."""
 import os
 import signal
+import socket
 import subprocess
 import time
 import unittest
 
-from cluster import BIN, eventually
+from cluster import BIN, Cluster, eventually, free_ports
 from single_node import SingleNode
 
 
@@ -124,6 +125,90 @@ class Register(SingleNode):
         second = self.register("replaced")
         lease = second.json()["lease"]
         self.assertEqual([one["lease"] for one in self.ok("resolve", "replaced")["instances"]], [lease])
+
+
+class Starting(SingleNode):
+    def register(self, service, *words, command=("cat",)):
+        self.port, = free_ports(1)
+        running = self.spawn("register", service, "--id", "1", "--address", f"127.0.0.1:{self.port}", *words, "--", *command, stdin=subprocess.PIPE)
+        running.json()
+        return running
+
+    def listed(self, service, field="health"):
+        return [one[field] for one in self.ok("resolve", service)["instances"]]
+
+    def test_it_is_critical_until_its_address_accepts_connections_or_for_30_seconds(self):
+        began = time.monotonic()
+        worker = self.register("worker")
+        for health in ("passing", "warning"):
+            running = self.register(health, "--health", health)
+            self.assertEqual(self.listed(health), ["critical"])
+            with socket.create_server(("127.0.0.1", self.port)):
+                eventually(lambda: self.listed(health) == [health], "it has the health that it was given")
+            self.assertEqual(running.errors(), "")
+        self.assertEqual(self.listed("worker"), ["critical"])
+        eventually(lambda: "accepts no connection" in worker.errors(), "a warning", 45)
+        self.assertGreater(time.monotonic() - began, 30)
+        eventually(lambda: self.listed("worker") == ["passing"], "it passes all the same")
+
+    def test_with_no_wait_it_passes_at_once(self):
+        self.register("eager", "--no-wait")
+        self.assertEqual(self.listed("eager"), ["passing"])
+
+    def test_an_address_that_nobody_can_call_is_refused_or_replaced(self):
+        for address in ("0.0.0.0:8080", "[::]:8080", "0:8080"):
+            self.assert_refused(self.run_cli("register", "any", "--id", "1", "--address", address, "--", "true"), 2, address, "auto:8080")
+        self.spawn("register", "any", "--id", "1", "--address", "auto:8080").line()
+        own = subprocess.run(["hostname", "-I"], capture_output=True, text=True, check=False).stdout.split()
+        self.assertIn(self.listed("any", "address")[0], [one for one in own if not one.startswith("169.254.")] or ["127.0.0.1"])
+
+    def test_callers_drain_between_the_deregistration_and_the_signal(self):
+        for drain, signals, least in (("1s", 1, 1), ("1h", 2, 0)):
+            running = self.register("drained", "--drain", drain, command=("sh", "-c", "echo on; exec cat"))
+            running.line()
+            began = time.monotonic()
+            for _ in range(signals):
+                self.assertIsNone(running.process.poll())
+                running.send(signal.SIGTERM)
+                eventually(lambda: not self.listed("drained"), "it is off the list")
+            self.assertEqual(running.end(), 128 + signal.SIGTERM)
+            self.assertGreater(time.monotonic() - began, least)
+
+    def test_a_second_start_that_fails_leaves_the_first_listed_and_both_are_told(self):
+        first, port = self.register("twice", "--no-wait", "--ttl", "1s"), self.port
+        second = self.register("twice", command=("false",))
+        self.assertEqual(second.end(), 1)
+        self.assertIn(f"another process, at 127.0.0.1:{port}", second.errors())
+        eventually(lambda: "listed again" in first.errors(), "the first is told")
+        self.assertEqual((self.listed("twice", "port"), self.listed("twice")), ([port], ["passing"]))
+
+
+class BeforeTheRegistry(unittest.TestCase):
+    def start(self, **how):
+        """A service without a certificate, and only then a member."""
+        cluster = Cluster(members=1, **how)
+        self.addCleanup(cluster.close)
+        cluster.variables = {}
+        running = cluster.spawn("register", "web", "--id", "1", "--address", "127.0.0.1:1", "--timeout", "500ms", "--ttl", "1s", "--",
+                                "sh", "-c", "echo started; read line; exit 5", stdin=subprocess.PIPE)
+        self.assertEqual(running.line(), "started")
+        cluster.start("n1")
+        return cluster, running
+
+    def test_a_service_starts_is_listed_once_a_member_is_up_and_hears_of_outages(self):
+        cluster, running = self.start()
+        self.assertEqual(running.json()["lease"], cluster.ok("resolve", "web")["instances"][0]["lease"])
+        cluster.kill("n1")
+        eventually(lambda: "cannot be renewed" in running.errors(), "it tells of the outage")
+        cluster.start("n1")
+        eventually(lambda: "listed again" in running.errors(), "it tells of its end")
+
+    def test_a_refusal_is_told_and_final_and_the_service_runs_on(self):
+        _, running = self.start(tls=True)
+        eventually(lambda: "start it again" in running.errors(), "it gives up")
+        self.assertIn("TLS", running.errors())
+        running.process.stdin.close()
+        self.assertEqual(running.end(), 5)
 
 
 class Operated(SingleNode):

@@ -42,7 +42,7 @@ class Tls(unittest.TestCase):
         script = 'cd / && holdfast put inside "$HOLDFAST_LEASE"'
         path = f"{BIN}:{os.environ['PATH']}"
         self.ok("holdfast", "--certs", "web", "lock", "x", "--", "sh", "-c", script, PATH=path)
-        self.ok("holdfast", "--certs", "web", "register", "s", "--id", "a", "--address", "h:1", "--", "sh", "-c", script, PATH=path)
+        self.ok("holdfast", "--certs", "web", "register", "s", "--id", "a", "--address", "127.0.0.1:1", "--", "sh", "-c", script, PATH=path)
 
     def test_who_is_refused_reads_why_and_that_nothing_was_changed(self):
         for options, reason in (([], "TLS"), (["--ca", self.web / "ca.pem"], "requires a certificate"), (["--tls", "required"], "not from an authority")):
@@ -60,6 +60,16 @@ class Tls(unittest.TestCase):
             done = self.run_program("holdfast", *options, "lock", "refused", "--", "true")
             self.assertEqual(done.returncode, 3, done)
             self.assertIn(reason, done.stderr)
+
+    def test_who_is_refused_starts_no_service(self):
+        done = self.run_program("holdfast", "--timeout", "1s", "register", "s", "--id", "a", "--address", "127.0.0.1:1", "--", "echo", "started")
+        self.assertEqual((done.returncode, done.stdout), (3, ""), done)
+        self.assertIn("TLS", done.stderr)
+
+    def test_an_https_endpoint_is_never_called_in_plaintext(self):
+        endpoint = f"https://{self.cluster.endpoints}/"
+        self.assertIn("not from an authority", self.run_program("holdfast", "status", HOLDFAST_ENDPOINTS=endpoint, HOLDFAST_TIMEOUT=1).stderr)
+        self.ok("worker_queue", "--units", 1, HOLDFAST_ENDPOINTS=endpoint, HOLDFAST_CERTS=self.web, HOLDFAST_TLS="off")
 
     def test_the_examples_and_the_load_generator_need_nothing_but_variables(self):
         self.assertIn('"unit":1', self.ok("worker_queue", "--units", 1, HOLDFAST_CERTS=self.web))

@@ -1,9 +1,11 @@
 """What is wrong with a command line is said in one line, with exit status 2, and nobody is asked."""
+import re
+import shlex
 import subprocess
 import time
 import unittest
 
-from cluster import Cluster
+from cluster import BIN, Cluster
 
 
 class Usage(unittest.TestCase):
@@ -52,8 +54,8 @@ class Usage(unittest.TestCase):
         self.refused("get", "k", "--sideways", says=["--sideways"])
         self.refused("lock", "x", "echo", says=["echo"])
 
-    def test_a_duration_needs_a_unit(self):
-        for text in ("10", "s", "1.5s", "-1s", "10 s", "10w", "99999999999999999999s"):
+    def test_durations_are_checked(self):
+        for text in ("1m30", "1s1m", "s", "1.5s", "-1s", "10 s", "10w", "99999999999999999999s"):
             self.refused("lease", "grant", text, says=["TTL"] if not text.startswith("-") else [])
             self.refused("lock", "x", f"--wait={text}", says=["--wait", text])
             self.refused(f"--timeout={text}", "status", says=["--timeout", text])
@@ -76,11 +78,11 @@ class Usage(unittest.TestCase):
 
     def test_the_environment_is_checked_too_and_gives_way_to_the_command_line(self):
         environment = self.cluster.environment()
-        environment["HOLDFAST_TIMEOUT"] = "5"
+        environment["HOLDFAST_TIMEOUT"] = "soon"
         words = [self.cluster.server_words("n1")[0].replace("holdfastd", "holdfast"), "status"]
         done = subprocess.run(words, env=environment, capture_output=True, check=False)
         self.assertEqual(done.returncode, 2)
-        self.assertIn(b"--timeout", done.stderr)
+        self.assertIn(b"HOLDFAST_TIMEOUT", done.stderr)
 
     def test_the_options_for_tls_are_checked(self):
         self.refused("--tls", "on", "status", says=["--tls", "on"])
@@ -96,7 +98,7 @@ class Usage(unittest.TestCase):
 
     def test_a_mistake_in_the_options_file_is_named(self):
         for content, says in (("colour = 'blue'", ["colour"]), ("config = 'other.toml'", ["config"]), ("help = true", ["help"]),
-                              ("timeout = 5", ["--timeout", "5"]), ("tls = 'on'", ["--tls", "on"]), ("endpoints = [1]", ["endpoints"]),
+                              ("timeout = -5", ["--timeout", "-5"]), ("tls = 'on'", ["--tls", "on"]), ("endpoints = [1]", ["endpoints"]),
                               ("output = 'xml'", ["xml"]), ("[tls]\nca = 'x'", ["tls"]),
                               ("\ntimeout", ["line 2"])):
             path = self.options_file(content)
@@ -113,6 +115,38 @@ class Usage(unittest.TestCase):
             done = subprocess.run([program, *words, "status"], env=environment, capture_output=True, check=False)
             self.assertEqual(done.returncode, 3, done)
             self.assertIn(used, done.stderr)
+
+    def test_a_wrong_call_is_told_what_was_meant(self):
+        for line, says in (("resolv web", "unknown command resolv: did you mean resolve?"), ("GET k", "mean get?"), ("set k v", "mean put?"),
+                           ("member lsit", "mean list?"), ("get k --prefx", "mean --prefix?"), ("get k -prefix", "mean --prefix?"),
+                           ("lock deploy ./x.sh --fast", "missing -- before the command ./x.sh; see holdfast lock --help"),
+                           ("lease show a b c", "unexpected word b; see holdfast lease show --help"), ("del -hello", "unknown option -hello"),
+                           ("get k --limit 1 --limit 2", "twice"), ("get k --limit", "missing NUMBER"), ("get k --from a", "--prefix"),
+                           ("lock x --busy-status 256", "0 to 255"), ("lock x --at-least 1m", "COMMAND"), ("put k v --file f", "--file")):
+            self.refused(*line.split(), says=[says])
+
+    def test_every_command_has_an_example_that_is_right_usage(self):
+        def check(*words):
+            page = self.cluster.run("help", *words).out.decode()
+            if " COMMAND [OPTIONS]" in page:
+                for name in self.cluster.run("__complete", *words, "", text=True).out.decode().split():
+                    check(*words, name)
+                return
+            examples = re.findall(r"^  \$ holdfast (.*)", page, re.M)
+            self.assertTrue(examples, words)
+            for example in examples:
+                done = subprocess.run([BIN / "holdfast", "--timeout", "10ms", *shlex.split(example.replace("auto:", "127.0.0.1:"))], cwd=self.cluster.dir,
+                                      env=self.cluster.environment(), capture_output=True, input=b"", timeout=15, check=False)
+                self.assertIn(done.returncode, (0, 1, 3, 127), done)
+        (self.cluster.dir / "release.txn").write_text("put a b\n")
+        (self.cluster.dir / "logo.png").touch()
+        (self.cluster.dir / "app.json").write_text('{"revision": 2, "prefix": "app/", "entries": []}')
+        check()
+
+    def test_the_version_is_told_and_empty_variables_are_not_set(self):
+        empty = {f"HOLDFAST_{name}": "" for name in ("ENDPOINTS", "TIMEOUT", "CLI_CONFIG", "TLS", "AUTO_TLS", "CERTS")}
+        for word in ("version", "--version"):
+            self.assertRegex(subprocess.check_output([BIN / "holdfast", word], env=empty), rb"^holdfast \d+\.\d+\.\d+\n$")
 
     def test_help_is_no_failure(self):
         for words in (["--help"], ["lock", "--help"], ["lease", "grant", "--help"]):

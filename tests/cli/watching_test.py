@@ -63,6 +63,23 @@ class Watching(SingleNode):
         self.assertEqual(watcher.json()["type"], "put")
         self.assertEqual(watcher.json()["type"], "delete")
 
+    def test_a_watch_ends_with_its_reader(self):
+        revision = self.ok("put", "head", "1")["revision"]
+        for words in (("watch", "head", "--from-revision", revision), ("resolve", "head", "--watch")):
+            watcher = self.spawn(*words)
+            watcher.line()
+            watcher.process.stdout.close()
+            self.assertEqual((watcher.end(), watcher.errors()), (0, ""))
+
+    def test_a_command_runs_for_each_change_until_it_fails(self):
+        first = self.ok("put", "--", "-hook", "$(two words)")["revision"]
+        self.ok("put", "--file", "/proc/self/cmdline", "--", "-hook")  # zero bytes
+        self.ok("del", "--", "-hook")
+        script = 'echo "= $HOLDFAST_WATCH_REVISION $HOLDFAST_WATCH_KEY ${HOLDFAST_WATCH_VALUE-none}"; [ $HOLDFAST_WATCH_EVENT_TYPE = PUT ] || exit 9'
+        done = self.run_cli("watch", "--from-revision", first, "--", "-hook", "--", "sh", "-c", script)
+        self.assertEqual(done.status, 9, done)
+        self.assertEqual(done.out.decode().splitlines()[1::2], [f"= {first} -hook $(two words)", f"= {first + 1} -hook none", f"= {first + 2} -hook "])
+
     def test_resolve_watch_prints_the_instances_whenever_they_change(self):
         watcher = self.spawn("resolve", "watched", "--watch")
         self.assertEqual(watcher.json(), {"service": "watched", "instances": []})

@@ -76,13 +76,13 @@ class Done:
 
 
 class Running:
-    """A process in the background whose output is read line by line."""
+    """A process in the background whose output is read line by line. It has no terminal, wherever the tests are run."""
 
     def __init__(self, words, environment, stdin=subprocess.DEVNULL):
         self.words = words
         self.error_file = tempfile.TemporaryFile()
         self.process = subprocess.Popen([word if isinstance(word, bytes) else str(word) for word in words], stdin=stdin, stdout=subprocess.PIPE,
-                                        stderr=self.error_file, env=environment)
+                                        stderr=self.error_file, env=environment, start_new_session=True)
         self.pid = self.process.pid
         self.rest = b""
 

@@ -1,0 +1,75 @@
+#pragma once
+
+#include <sys/types.h>
+
+#include <csignal>
+#include <functional>
+#include <optional>
+#include <string>
+#include <tl/expected.hpp>
+#include <utility>
+#include <vector>
+
+#include "cli/guard/descendants.h"
+#include "cli/guard/signals.h"
+
+namespace holdfast::cli {
+
+/// A program to start, with this process's standard input and output.
+struct Launch {
+  /// Not empty. Found through PATH; a script without "#!" is given to /bin/sh.
+  std::vector<std::string> words;
+  std::vector<std::pair<std::string, std::string>> exports;  ///< added to the environment
+  std::optional<sigset_t> mask = {};                         ///< none: this thread's
+  bool has_own_group = false;
+  /// Asked when its process exists, and has run nothing of the program yet.
+  std::function<bool(pid_t)> may_run = {};
+};
+
+/// Errors: the exit status that shells have, 127 not found or 126 not run; the reason is on stderr, unless
+/// may_run refused.
+tl::expected<pid_t, int> spawn(Launch launch);
+/// Of what waitpid() says: 128 + N for signal N.
+int exit_status_of(int wait_status);
+
+/// COMMAND of a wrapper as its parent sees it, with all that it starts.
+///
+/// Where there is a terminal it stays in the wrapper's process group: a terminal serves one group, and the
+/// other programs of a pipeline are in that one. Elsewhere it has a group of its own.
+class ChildProcess {
+ public:
+  /// Whom a command that a signal ends takes with it, and who is waited for then.
+  enum class Rest {
+    kDescendants,  ///< everything it has started
+    kGroup,        ///< only what is still in its process group: daemons go on
+  };
+
+  /// Errors: as spawn(). Requires: SIGCHLD is blocked.
+  static tl::expected<ChildProcess, int> start(Launch launch, Rest rest);
+
+  /// Collects what has ended; never waits. Returns: the exit status, once the first process has ended and,
+  /// if it ended by a signal or was told to, the rest too.
+  std::optional<int> collect();
+  /// Signals that tell to end or to go on are for its processes in its group, others for the first process.
+  /// Once that has ended, a signal that tells to end is for the rest.
+  void pass_on(Signal signal);
+  /// See Descendants::end().
+  void end(BootClock::time_point kill_at) const { descendants_.end(process_, kill_at); }
+
+ private:
+  explicit ChildProcess(Rest rest) : rest_(rest) {}
+  void signal_group(int signal) const;
+  void terminate_rest(bool group_knows) const;
+  bool has_rest() const;
+
+  Rest rest_;
+  Descendants descendants_;
+  pid_t process_ = -1;
+  pid_t group_ = -1;  ///< in which it began
+  std::optional<int> status_;
+  bool is_told_to_end_ = false;
+  bool saw_key_ = false;
+  bool awaits_rest_ = false;
+};
+
+}  // namespace holdfast::cli

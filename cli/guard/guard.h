@@ -1,0 +1,94 @@
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <functional>
+#include <optional>
+#include <tl/expected.hpp>
+
+#include "cli/guard/boot_clock.h"
+#include "cli/guard/child_process.h"
+#include "cli/guard/signals.h"
+#include "holdfast/lock.h"
+
+/// COMMAND under a lock, by two processes of which either may be killed at any moment:
+///
+///     shell -> wrapper: takes signals, has the exit status
+///                -> guard: has the client. In a session of its own, so that Ctrl-Z does not stop it
+///                     -> COMMAND -> ...
+///
+/// If one of them is gone, the other ends all that COMMAND has started before the lease could be over.
+namespace holdfast::cli {
+
+using std::chrono::milliseconds;
+
+/// The news that a lock is lost; it comes on the client's thread and wakes a poll() on this one.
+class Loss {
+ public:
+  Loss();
+  ~Loss();
+  Loss(const Loss&) = delete;
+  Loss& operator=(const Loss&) = delete;
+
+  /// Thread: any.
+  void notify() const;
+  int descriptor() const { return descriptor_; }
+
+ private:
+  int descriptor_;
+};
+
+/// The guard's side.
+class Guard {
+ public:
+  /// What the guard keeps up to date in memory that both processes share: a stopped wrapper reads no
+  /// messages.
+  struct Record {
+    std::atomic<client::LeaseId> lease;
+    std::atomic<pid_t> command = 0;  ///< 0: nothing runs that depends on the lock
+    std::atomic<BootClock::time_point> kill_at;
+    std::atomic<BootClock::time_point> overdue_at;  ///< if COMMAND runs then, the guard has failed
+  };
+  struct End {
+    enum class Cause { kFinished, kNotStarted, kLost, kWrapperKilled } cause;
+    int exit_status = 0;  ///< of the first two
+  };
+
+  Guard(int wrapper, Record& record, Signals& signals)
+      : wrapper_(wrapper), record_(record), signals_(signals) {}
+
+  /// Before COMMAND runs: a signal tells to end, or the wrapper is gone. Other signals are dropped.
+  bool is_end_asked();
+  /// Runs COMMAND for as long as `lock`, with a lease of `ttl`, is safe. When it returns nothing of it runs,
+  /// except for what a command left behind that ended by itself.
+  End run(Launch launch, const client::Lock& lock, const Loss& loss, milliseconds ttl);
+  /// When the wrapper was found to be gone.
+  std::optional<BootClock::time_point> wrapper_gone_at() const { return wrapper_gone_at_; }
+  /// Lets the wrapper end with `status` while this process goes on, without the caller's files and pipes.
+  void detach(int status) const;
+  /// Returns: false if a signal to this process tells it to end before.
+  bool wait_until(BootClock::time_point time);
+
+ private:
+  End watch(ChildProcess& command, const client::Lock& lock, const Loss& loss, milliseconds ttl);
+  /// Returns: when what is told to end at this moment is to be killed.
+  BootClock::time_point record_deadline(milliseconds safe_for, milliseconds ttl);
+  std::optional<Signal> next_signal();
+
+  const int wrapper_;
+  Record& record_;
+  Signals& signals_;
+  bool is_end_asked_ = false;
+  std::optional<BootClock::time_point> wrapper_gone_at_;
+};
+
+/// The guard was killed or stood still. Nothing of COMMAND runs.
+struct GuardFailure {
+  client::LeaseId lease;  ///< under which COMMAND ran; none: it was not started
+};
+
+/// Runs `work` in a new process, the guard; this one is the wrapper. Returns: the exit status of `work`.
+/// Requires: this process has no other thread.
+tl::expected<int, GuardFailure> run_guard(Signals& signals, const std::function<int(Guard&)>& work);
+
+}  // namespace holdfast::cli

@@ -1,0 +1,153 @@
+#include "cli/usage/help.h"
+
+#include <algorithm>
+#include <sstream>
+#include <string_view>
+#include <vector>
+
+#include "base/text.h"
+#include "cli/usage/words.h"
+
+namespace holdfast::cli {
+
+namespace {
+
+constexpr std::size_t kWidth = 100;
+constexpr std::size_t kCommandColumn = 16;
+constexpr std::size_t kOptionColumn = 28;
+
+/// A test wants one for each command, and tries them all.
+constexpr std::string_view kExamples[] = {
+    "put app/color blue",
+    "put app/color blue app/size 3",
+    "put app/logo --file logo.png",
+    "get app/color",
+    "get app/ --prefix --at '2 hours ago'",
+    "ls app/",
+    "del app/old/ --prefix",
+    "txn release.txn",
+    "watch app/ --prefix",
+    "watch app/color -- systemctl reload shop",
+    "history app/color",
+    "diff app/ --from 1h",
+    "rollback app/ --prefix --to 10m --dry-run",
+    "export app/ --output app.json",
+    "import --merge app.json",
+    "compact 4200",
+    "lease grant 1m30s",
+    "lease keep-alive 00000000000000a7",
+    "lease revoke 00000000000000a7",
+    "lease show 00000000000000a7",
+    "lease list",
+    "lock deploy -- ./deploy.sh",
+    "lock nightly --try --at-least 1m --busy-status 0 -- ./backup.sh",
+    "locks deploy",
+    "register web --id web-1 --address auto:8080 --drain 5s -- ./server",
+    "deregister web web-1",
+    "maintenance web web-1 on",
+    "services",
+    "resolve web --healthy",
+    "status",
+    "health --alive",
+    "member list",
+    "member add n4 n4.example:2380",
+    "member promote n4",
+    "member remove n3",
+    "member replace n3 n4 n4.example:2380",
+    "leader transfer n2",
+    "snapshot save today.backup",
+    "snapshot show today.backup",
+    "cert member n1 n1.example",
+    "cert client web",
+    "cert revoke web",
+    "cert list",
+    "version",
+    "completion bash",
+};
+
+std::vector<std::string> examples_of(const CLI::App& command) {
+  std::vector<std::string> lines;
+  for (const std::string_view words : kExamples) {
+    const std::string example = "holdfast " + std::string(words);
+    if ((example + " ").starts_with(full_name(command) + " ")) lines.push_back("  $ " + example + "\n");
+  }
+  return lines;
+}
+
+/// Goes on from `column`, where further lines begin too.
+std::string filled(std::string_view line, std::size_t column) {
+  const std::size_t blank = line.rfind(' ', kWidth - column);
+  if (column + line.size() <= kWidth || blank == std::string_view::npos) return std::string(line) + "\n";
+  return std::string(line.substr(0, blank)) + "\n" + std::string(column, ' ') +
+         filled(line.substr(blank + 1), column);
+}
+
+std::string row(const std::string& term, const std::string& description, std::size_t column) {
+  std::string start = "  " + term;
+  if (start.size() + 2 > column) return start + "\n" + row("", description, column);
+  start.resize(column, ' ');
+  return start + filled(description, column);
+}
+
+std::string term_of(const CLI::Option& option) {
+  if (option.get_positional()) return option.get_name() + (is_list(option) ? "..." : "");
+  const std::string letter = option.get_snames().empty() ? "" : "-" + option.get_snames().front() + ", ";
+  return letter + option.get_name() + (option.get_expected_min() > 0 ? " " + option.get_type_name() : "");
+}
+
+std::string synopsis(const CLI::App& command) {
+  std::string text = full_name(command);
+  if (!commands_of(command).empty()) text += " COMMAND";
+  for (const CLI::Option* option : command.get_options()) {
+    if (option->get_required()) {
+      text += " " + term_of(*option);
+    } else if (option->get_positional()) {
+      text += " [" + term_of(*option) + "]";
+    }
+  }
+  return text + " [OPTIONS]" + (wraps_command(command) ? " [-- COMMAND...]" : "");
+}
+
+std::string option_rows(const CLI::App& command) {
+  std::string text;
+  for (const CLI::Option* option : command.get_options()) {
+    const std::string variable = option->get_envname().empty() ? "" : " [" + option->get_envname() + "]";
+    if (!option->get_description().empty())
+      text += row(term_of(*option), option->get_description() + variable, kOptionColumn);
+  }
+  return text;
+}
+
+std::string command_row(const CLI::App& command) {
+  std::vector<std::string> names = command.get_aliases();
+  names.insert(names.begin(), command.get_name());
+  return row(joined(names, ", "), command.get_description(), kCommandColumn);
+}
+
+}  // namespace
+
+std::string help_text(const CLI::App& command, const Output& output) {
+  const bool is_top = command.get_parent() == nullptr;
+  std::string text = filled(command.get_description(), 0) + "\n" + output.painted("Usage:", Colour::kBold) +
+                     " " + synopsis(command) + "\n";
+  const auto section = [&](const std::string& title, const std::string& body) {
+    if (!body.empty()) text += "\n" + output.painted(title + ":", Colour::kBold) + "\n" + body;
+  };
+  const std::vector<const CLI::App*> commands = commands_of(command);
+  for (auto next = commands.begin(); next != commands.end();) {
+    const CLI::App& first = **next;
+    std::string rows;
+    for (; next != commands.end() && (*next)->get_group() == first.get_group(); ++next)
+      rows += command_row(**next);
+    section(is_top ? first.get_group() : "Commands", is_top ? rows + examples_of(first).at(0) : rows);
+  }
+  section("Options", option_rows(command));
+  if (!is_top) section("Examples", joined(examples_of(command), ""));
+  std::istringstream footer(command.get_footer());
+  std::string notes;
+  for (std::string line; std::getline(footer, line);) notes += filled(line, 0);
+  section("Notes", notes);
+  return is_top ? text : text + "\nholdfast --help has the options of every command, such as --endpoints.\n";
+}
+
+}  // namespace holdfast::cli
