@@ -12,8 +12,10 @@ add_library(holdfast_sdk STATIC $<TARGET_OBJECTS:holdfast_base> $<TARGET_OBJECTS
                                 $<TARGET_OBJECTS:holdfast_tls> $<TARGET_OBJECTS:holdfast_net> $<TARGET_OBJECTS:holdfast_client>)
 set_target_properties(holdfast_sdk PROPERTIES OUTPUT_NAME holdfast EXPORT_NAME client LINKER_LANGUAGE CXX)
 target_compile_features(holdfast_sdk INTERFACE cxx_std_20)
-target_include_directories(holdfast_sdk INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+target_include_directories(holdfast_sdk INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>
+                                                  $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 target_link_libraries(holdfast_sdk INTERFACE CapnProto::capnp-rpc OpenSSL::SSL tl::expected Threads::Threads)
+add_library(holdfast::client ALIAS holdfast_sdk)
 
 include(CMakePackageConfigHelpers)
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/holdfast)

@@ -27,12 +27,12 @@ function(holdfast_module name)
     add_library(holdfast_${name} INTERFACE)
     set(scope INTERFACE)
   endif()
-  target_include_directories(holdfast_${name} ${scope} ${CMAKE_SOURCE_DIR})
+  target_include_directories(holdfast_${name} ${scope} ${PROJECT_SOURCE_DIR})
   if(CMAKE_UNITY_BUILD AND sources)
     # The sources of a folder are one: only these may not share a name (tests/style, shared_names).
     set_target_properties(holdfast_${name} PROPERTIES UNITY_BUILD_MODE GROUP)
     foreach(source ${sources})
-      file(RELATIVE_PATH folder ${CMAKE_SOURCE_DIR} ${source}/..)
+      file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${source}/..)
       string(REPLACE / _ folder ${folder})
       set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${folder})
     endforeach()
@@ -74,6 +74,10 @@ endfunction()
 # Not -Wnon-virtual-dtor: KJ's and Cap'n Proto's interfaces, servers among them, have no virtual destructor, and
 # -Wall already refuses to delete through one.
 add_library(holdfast_warnings INTERFACE)
+if(NOT PROJECT_IS_TOP_LEVEL)
+  target_compile_options(holdfast_warnings INTERFACE -w) # another project has other compilers, and its own warnings
+  return()
+endif()
 target_compile_options(holdfast_warnings INTERFACE -Wall -Wextra -Wpedantic -Wshadow
                                                    -Woverloaded-virtual -Wimplicit-fallthrough -Werror)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")

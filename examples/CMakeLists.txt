@@ -5,7 +5,7 @@ endif()
 foreach(example log_agent worker_queue microservice)
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${example}/*.cc)
   add_executable(${example} ${sources})
-  target_include_directories(${example} PRIVATE ${CMAKE_SOURCE_DIR})
+  target_include_directories(${example} PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(${example} PRIVATE holdfast_client CLI11::CLI11 nlohmann_json::nlohmann_json
                                            holdfast_warnings)
 endforeach()

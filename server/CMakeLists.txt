@@ -5,4 +5,4 @@ set_source_files_properties(version.cc PROPERTIES COMPILE_DEFINITIONS HOLDFAST_V
 
 add_executable(holdfastd main.cc)
 target_link_libraries(holdfastd PRIVATE holdfast_allocator holdfast_server holdfast_warnings)
-install(TARGETS holdfastd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+install(TARGETS holdfastd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT server)

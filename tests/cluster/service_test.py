@@ -1,7 +1,6 @@
-"""The service unit of docs/INSTALLING.md, and what a service manager hears: the test's own socket is in the place of systemd's."""
+"""The service unit of the package, and what a service manager hears: the test's own socket is in the place of systemd's."""
 import os
 import pathlib
-import re
 import shutil
 import signal
 import socket
@@ -10,7 +9,7 @@ import unittest
 
 from cluster import BIN, PATIENCE, Cluster
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "INSTALLING.md"
+UNIT = pathlib.Path(__file__).resolve().parents[2] / "packaging" / "holdfastd.service"
 
 
 class Managed(Cluster):
@@ -72,11 +71,11 @@ class Unit(unittest.TestCase):
         self.assertIsNotNone(shutil.which("systemd-analyze"), "scripts/deps --tests installs it")
         cluster = Cluster(members=1)  # for its directory
         self.addCleanup(cluster.close)
-        unit = re.search(r"```ini\n(.*?)```", PAGE.read_text(encoding="utf-8"), re.S)[1]
+        unit = UNIT.read_text(encoding="utf-8")
         self.assertIn("Type=notify\n", unit)
         path = cluster.dir / "holdfastd.service"
-        path.write_text(unit.replace("/usr/local/bin", str(BIN.resolve())), encoding="utf-8")
-        done = subprocess.run(["systemd-analyze", "verify", path], capture_output=True, text=True, timeout=60, check=False)
+        path.write_text(unit.replace("/usr/bin", str(BIN.resolve())), encoding="utf-8")
+        done = subprocess.run(["systemd-analyze", "verify", "--man=no", path], capture_output=True, text=True, timeout=60, check=False)
         self.assertEqual((done.returncode, done.stdout + done.stderr), (0, ""))
 
 

@@ -1,0 +1,56 @@
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+set(made ${CMAKE_CURRENT_BINARY_DIR}/made)
+add_custom_command(
+  OUTPUT ${made}/holdfast.toml
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/manuals.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${made}
+  DEPENDS manuals.py holdfast holdfastd holdfast-bench
+  COMMENT "Making the man pages"
+  VERBATIM)
+add_custom_target(manuals ALL DEPENDS ${made}/holdfast.toml)
+
+install(DIRECTORY ${made}/man1 TYPE MAN COMPONENT tools)
+install(DIRECTORY ${made}/man8 TYPE MAN COMPONENT server)
+install(FILES ${made}/holdfast DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions COMPONENT tools)
+install(FILES ${made}/_holdfast DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions COMPONENT tools)
+
+# In the package alone: a plain "cmake --install" writes nothing outside of its prefix.
+install(FILES ${made}/holdfast.toml DESTINATION /etc COMPONENT server EXCLUDE_FROM_ALL)
+install(FILES holdfastd.service DESTINATION /lib/systemd/system COMPONENT server EXCLUDE_FROM_ALL)
+
+set(CPACK_PACKAGE_CONTACT "The Holdfast authors <holdfast@example.org>" CACHE STRING "The maintainer that the packages name")
+set(CPACK_GENERATOR DEB)
+set(CPACK_PACKAGE_DIRECTORY ${PROJECT_BINARY_DIR}/packages)
+set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "coordination service for configuration, services and locks")
+set(CPACK_STRIP_FILES ON)
+set(CPACK_VERBATIM_VARIABLES ON)
+set(CPACK_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
+set(CPACK_DEB_COMPONENT_INSTALL ON)
+set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
+set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
+
+macro(holdfast_package component name section description)
+  string(TOUPPER ${component} upper)
+  list(APPEND CPACK_COMPONENTS_ALL ${component})
+  set(CPACK_DEBIAN_${upper}_PACKAGE_NAME ${name})
+  set(CPACK_DEBIAN_${upper}_PACKAGE_SECTION ${section})
+  set(CPACK_DEBIAN_${upper}_DESCRIPTION "${description}")
+  string(TIMESTAMP date "%a, %d %b %Y %H:%M:%S +0000" UTC)
+  file(WRITE ${made}/doc/${name}/changelog "${name} (${PROJECT_VERSION}) stable; urgency=medium\n\n"
+       "  * CHANGELOG.md has the changes and the upgrade steps.\n\n -- ${CPACK_PACKAGE_CONTACT}  ${date}\n")
+  execute_process(COMMAND gzip -9nf ${made}/doc/${name}/changelog COMMAND_ERROR_IS_FATAL ANY)
+  install(FILES debian/copyright ${made}/doc/${name}/changelog.gz ${PROJECT_SOURCE_DIR}/CHANGELOG.md
+          DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/${name} COMPONENT ${component} EXCLUDE_FROM_ALL)
+endmacro()
+
+holdfast_package(server holdfast-server net "The server, holdfastd, with its service unit. It runs alone or as a member\nof a cluster, and takes the clients of etcd.")
+holdfast_package(tools holdfast net "The holdfast command, which reads and writes keys, registers services and\nruns commands under locks, and the load generator holdfast-bench.")
+holdfast_package(sdk libholdfast-dev libdevel "The C++20 client library, with its headers and a CMake package.")
+
+set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "adduser, procps") # procps: the unit's /bin/kill
+set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS holdfast)
+foreach(file conffiles postinst prerm postrm)
+  list(APPEND CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/${file})
+endforeach()
+set(CPACK_DEBIAN_SDK_PACKAGE_DEPENDS "capnproto, libcapnp-dev, libexpected-dev, libssl-dev, pkgconf, zlib1g-dev")
+include(CPack)

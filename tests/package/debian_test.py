@@ -1,0 +1,137 @@
+"""The Debian packages in an empty root under a real systemd, and the container's image."""
+import json
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import subprocess
+import tarfile
+import tempfile
+import unittest
+
+from cluster import BIN, eventually
+
+TREE = pathlib.Path(__file__).resolve().parents[2]
+WORK = pathlib.Path(tempfile.mkdtemp(prefix="holdfast-packages."))
+PACKAGES = WORK / "packages"
+
+
+def run(*words):
+    done = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=600, check=False)
+    assert done.returncode == 0, f"{words}: status {done.returncode}\n{done.stdout[-3000:]}{done.stderr[-3000:]}"
+    return done.stdout
+
+
+def setUpModule():
+    unittest.addModuleCleanup(run, "rm", "-rf", "--one-file-system", WORK)
+    WORK.chmod(0o755)
+    run("cpack", "--config", BIN.parent / "CPackConfig.cmake", "-B", PACKAGES)
+    shutil.rmtree(PACKAGES / "_CPack_Packages")
+
+
+class Lintian(unittest.TestCase):
+    def test_it_finds_no_error(self):
+        packages = sorted(PACKAGES.glob("*.deb"))
+        self.assertEqual([path.name.split("_")[0] for path in packages], ["holdfast-server", "holdfast", "libholdfast-dev"])
+        run("lintian", "--allow-root", "--fail-on", "error", *packages)
+
+
+@unittest.skipUnless(os.geteuid() == 0, "only root can boot another system")
+class EmptyRoot(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.root = WORK / "root"
+        run("mmdebstrap", "--variant=apt", "--dpkgopt=force-unsafe-io", '--aptopt=APT::Install-Recommends "false"', "bookworm", cls.root)
+        cls.buildah = ("buildah", "--root", WORK / "images", "--runroot", WORK / "running", "--storage-driver", "vfs")
+        base = run(*cls.buildah, "from", "scratch").strip()
+        run(*cls.buildah, "add", base, cls.root, "/")
+        run(*cls.buildah, "commit", "--rm", base, "base")
+
+    def boot(self):
+        """What the packages depend on is fetched first: the system has no network but loopback."""
+        shutil.copytree(PACKAGES, self.root / "packages")
+        shutil.copytree(TREE / "tests/package/user", self.root / "user")
+        for name in ("hosts", "resolv.conf"):
+            shutil.copy(f"/etc/{name}", self.root / "etc")
+        nspawn = ("systemd-nspawn", "--quiet", "--register=no", "--keep-unit", "--console=pipe", "--directory", self.root)
+        run(*nspawn, "sh", "-ec", "apt-get update; apt-get install -y systemd; apt-get install -y --download-only /packages/*.deb python3 g++ cmake make")
+        system = subprocess.Popen([*nspawn, "--private-network", "--boot"], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+        self.addCleanup(system.wait, 120)
+        self.addCleanup(system.terminate)
+
+        def booted():
+            children = pathlib.Path(f"/proc/{system.pid}/task/{system.pid}/children").read_text().split()
+            return next((pid for pid in children if os.path.exists(f"/proc/{pid}/root/packages") and os.path.exists(f"/proc/{pid}/root/run/systemd/private")), None)
+        self.init = eventually(booted, "systemd runs", 60)
+
+    def sh(self, script):
+        return run("nsenter", "--target", self.init, "--mount", "--uts", "--ipc", "--net", "--pid", "env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "bash", "-exc", script)
+
+    def test_the_packages_from_their_installation_to_their_removal(self):
+        self.boot()
+        self.sh("apt-get install -y /packages/holdfast*.deb; test -z \"$(ls /var/lib/holdfast)\"; systemctl enable --now holdfastd; systemctl reload holdfastd")
+        self.assertEqual(self.sh("ps -o user= -C holdfastd"), "holdfast\n")
+        listening = [line.split()[1] for line in self.sh("cat /proc/net/tcp*").splitlines() if line.split()[3] == "0A"]
+        self.assertEqual(sorted(listening), [f"0100007F:{port:04X}" for port in (2379, 2380)])
+        self.sh("holdfast snapshot save /root/backup; systemd-analyze security --offline=true --threshold=20 holdfastd.service")
+        self.assertIn("--at-least", run("man", "-l", self.root / "usr/share/man/man1/holdfast-lock.1.gz"))
+
+        self.sh("apt-get install -y /packages/lib*.deb python3 g++ cmake make")
+        self.take_the_tour()
+        self.assertEqual(self.sh("(cmake -S /user -B /built && make -C /built) >&2; /built/user; holdfast get user/held"), "deploy\n")
+        self.start_the_stateful_set()
+        for archive in sorted(TREE.glob("tests/formats/*/killed.tar.xz")):
+            self.upgrade_over(archive)
+
+        self.sh("holdfast put kept yes; apt-get purge -y holdfast-server holdfast libholdfast-dev; test ! -e /etc/holdfast.toml; ! pgrep holdfastd")
+        self.assertEqual(self.sh("dpkg -i /packages/holdfast*.deb >&2; systemctl start holdfastd; holdfast get kept"), "yes\n")
+
+    def take_the_tour(self):
+        shown = ""
+        for line in re.findall(r"^    (holdfast .*?)(?: +# .*)?$", (TREE / "README.md").read_text(), re.M):
+            if line.endswith("&"):
+                self.sh(f"exec >/dev/null 2>&1; {line}")
+                eventually(lambda: "web-1" in self.sh("holdfast resolve web --healthy"), "the service passes")
+            else:
+                shown += self.sh(f"{line} --from-revision 1 | head -n 1" if " watch " in line else line)
+        self.assertRegex(shown, r"(?s)\nblue\nput app/color = blue.*created.*127.0.0.1:8081.*token \d+.*leader")
+        self.sh("kill $(pgrep -x holdfast)")
+
+    def start_the_stateful_set(self):
+        """With the page's arguments. Then all members come back under their names, at other addresses."""
+        arguments = re.findall(r"^ +- (--.*)", (TREE / "docs/CONTAINERS.md").read_text(), re.M)
+        for network, command in ((1, "put moved yes"), (2, "get moved")):
+            pods = {f"holdfast-{number}": f"127.0.{network}.{number + 1}" for number in range(3)}
+            (self.root / "etc/hosts").write_text("".join(f"{address} {pod}.holdfast.default.svc\n" for pod, address in pods.items()))
+            script = "trap 'kill $(jobs -p); wait' EXIT\n"
+            for pod, address in pods.items():
+                words = [word.replace("$(POD)", pod).replace("$(DOMAIN)", "holdfast.default.svc").replace("0.0.0.0", address) for word in arguments]
+                script += f"holdfastd --data-dir /root/{pod} {shlex.join(words)} &\n"
+            said = self.sh(script + f"holdfast --endpoints holdfast-0.holdfast.default.svc:2379 --timeout 30 {command}")
+        self.assertEqual(said, "yes\n")
+
+    def upgrade_over(self, archive):
+        """The member runs at its release's feature level until the package's upgrade restarts it."""
+        with tarfile.open(archive) as files:
+            files.extractall(self.root / "released")
+        self.sh("""systemctl stop holdfastd; rm -r /var/lib/holdfast; mv /released/data /var/lib/holdfast; chown -R holdfast: /var/lib/holdfast
+                   sed -i 's/^#*hold-feature-level.*/hold-feature-level = true/' /etc/holdfast.toml; systemctl start holdfastd
+                   sed -i 's/^hold-feature-level.*/hold-feature-level = false/' /etc/holdfast.toml; before=$(pgrep -x holdfastd)
+                   dpkg -i /packages/holdfast-server*.deb; test $(pgrep -x holdfastd) != $before; grep 'level = false' /etc/holdfast.toml""")
+        changes = json.loads((self.root / "released/expected.json").read_text())["changes"]
+        found = map(json.loads, self.sh(f"holdfast -o json watch '' --prefix --from-revision 1 | head -n {len(changes)}").splitlines())
+        self.assertEqual([{name: one.get(name) for name in expected} for one, expected in zip(found, changes)], changes)
+
+    def test_the_image_runs_a_member_as_a_user_of_its_own(self):
+        run(*self.buildah, "build", "--isolation", "chroot", "--pull=never", "--build-arg", "BASE=localhost/base", "-t", "holdfast",
+            "-f", TREE / "packaging/Containerfile", PACKAGES)
+        config = json.loads(run(*self.buildah, "inspect", "--type", "image", "holdfast"))["OCIv1"]["config"]
+        container = run(*self.buildah, "from", "--pull=never", "localhost/holdfast").strip()
+        script = shlex.join(config["Entrypoint"] + config["Cmd"]) + " & holdfast put user $(id -u) >&2; holdfast get user; kill $!; wait $!"
+        said = run("unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh", *self.buildah, "run", "--isolation", "chroot", container, "sh", "-c", script)
+        self.assertEqual(said, "2379\n")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,12 @@
+cmake_minimum_required(VERSION 3.25)
+project(user LANGUAGES CXX)
+
+if(URL)
+  include(FetchContent)
+  FetchContent_Declare(holdfast GIT_REPOSITORY ${URL} GIT_TAG main)
+  FetchContent_MakeAvailable(holdfast)
+else()
+  find_package(holdfast REQUIRED)
+endif()
+add_executable(user main.cc)
+target_link_libraries(user PRIVATE holdfast::client)
