@@ -28,7 +28,9 @@ function(holdfast_module name)
     set(scope INTERFACE)
   endif()
   target_include_directories(holdfast_${name} ${scope} ${PROJECT_SOURCE_DIR})
-  if(CMAKE_UNITY_BUILD AND sources)
+  if(NOT PROJECT_IS_TOP_LEVEL)
+    set_target_properties(holdfast_${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 0) # all as one: the least processor time
+  elseif(CMAKE_UNITY_BUILD AND sources)
     # The sources of a folder are one: only these may not share a name (tests/style, shared_names).
     set_target_properties(holdfast_${name} PROPERTIES UNITY_BUILD_MODE GROUP)
     foreach(source ${sources})

@@ -16,7 +16,7 @@ namespace holdfast::sdk {
 
 namespace {
 /// Between two tries to register again: each of them already takes the time of a call.
-constexpr milliseconds kPause{200};
+constexpr milliseconds kBetweenRegistrations{200};
 constexpr milliseconds kProbeTimeout{1000};
 constexpr milliseconds kBetweenProbes{100};
 
@@ -251,7 +251,7 @@ kj::Promise<void> RegistrationKeeper::register_again() {
         if (!done && done.error().code == Errc::kLeaseNotFound) {
           revoke_later();
         }
-        return engine_.loop().timer().afterDelay(delay(Duration(kPause))).then([this]() {
+        return engine_.loop().timer().afterDelay(delay(Duration(kBetweenRegistrations))).then([this]() {
           return register_again();
         });
       });

@@ -69,7 +69,7 @@ class Tls(unittest.TestCase):
     def test_an_https_endpoint_is_never_called_in_plaintext(self):
         endpoint = f"https://{self.cluster.endpoints}/"
         self.assertIn("not from an authority", self.run_program("holdfast", "status", HOLDFAST_ENDPOINTS=endpoint, HOLDFAST_TIMEOUT=1).stderr)
-        self.ok("worker_queue", "--units", 1, HOLDFAST_ENDPOINTS=endpoint, HOLDFAST_CERTS=self.web, HOLDFAST_TLS="off")
+        self.ok("holdfast", "status", HOLDFAST_ENDPOINTS=endpoint, HOLDFAST_CERTS=self.web, HOLDFAST_TLS="off")
 
     def test_the_examples_and_the_load_generator_need_nothing_but_variables(self):
         self.assertIn('"unit":1', self.ok("worker_queue", "--units", 1, HOLDFAST_CERTS=self.web))

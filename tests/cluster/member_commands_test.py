@@ -107,7 +107,7 @@ class MemberCommands(unittest.TestCase):
             cluster.start(away)
             self.assertEqual(cluster.servers[away].wait(PATIENCE), 1)
             self.assertIn("refused_by_majority", cluster.log(away))
-            self.assertIn("it was removed from the cluster", cluster.log(away))
+            self.assertIn("was removed from the cluster", cluster.log(away))
 
 
 if __name__ == "__main__":
