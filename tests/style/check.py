@@ -68,7 +68,7 @@ BANNED = [
     (r"\brandom_device\b|(?<!\w)s?rand\s*\(", "randomness comes in as a seed", {"server", "client", "bench"}),
     (r"\bstd::j?thread\b", "threads start in server, storage, the SDK and where names are resolved",
      {"server", "storage", "client", "net", "tests", "bench"}),
-    (rf'^[^"]*(?:"{IN_STRING}"[^"]*)*(?<!R)"(?!\)){IN_STRING}\bk[A-Z][a-z]+[A-Z]{IN_STRING}"|KJ_REQUIRE\(.*\bk[A-Z]',
+    (rf'^(?!.*R"\()[^"]*(?:"{IN_STRING}"[^"]*)*"(?!\)){IN_STRING}\bk[A-Z][a-z]+[A-Z]{IN_STRING}"|KJ_REQUIRE\(.*\bk[A-Z]',
      "a message says a limit's number, not its identifier", {"tests"}),
     (r"\[=\]", "a capture names what it takes", set()),
     (r"\b(?:canary|canaries|Canary)\b", "a seeded bug", set()),
@@ -122,6 +122,8 @@ def include_edges(root):
                     yield f"{relative}:{number}: {relative.parent} may not include <{target}>"
             first = target.split("/")[0]
             if owner is None or first not in MODULES + ["holdfast"] or top == "tests":
+                continue
+            if target == "net/if.h":  # the system's
                 continue
             inside = target.startswith(owner + "/") or first == top
             named = any(target == name or target.startswith(name + "/") for name in allowed)
