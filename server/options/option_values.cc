@@ -63,7 +63,7 @@ Applied apply_duration(const std::string& text, milliseconds least, milliseconds
 
 Applied apply_watch_progress(const std::string& text, Options& options) {
   milliseconds interval{0};
-  const Applied applied = apply_duration(text, kLeastWatchProgress, interval);
+  Applied applied = apply_duration(text, kLeastWatchProgress, interval);
   if (applied) options.requests.watch_progress = interval;
   return applied;
 }
@@ -248,7 +248,7 @@ std::vector<OptionValue> options_of_process() {
   return {
       {"election-timeout", "DURATION", "Without a leader for so long, it calls an election [800ms]",
        [](const std::string& text, Options& options) {
-         const Applied applied = apply_duration(text, 2 * kLeast, options.election_timeout);
+         Applied applied = apply_duration(text, 2 * kLeast, options.election_timeout);
          options.requests.leader_patience = 3 * options.election_timeout;
          return applied;
        }},
