@@ -2,9 +2,9 @@
 
 namespace holdfast::lease {
 
-void LeaseTable::grant(LeaseId id, milliseconds ttl, bool chosen, UserId owner) {
+void LeaseTable::grant(LeaseId id, milliseconds ttl, bool chosen) {
   changes_.touch(id, nullptr);
-  const bool inserted = leases_.emplace(id, Lease{id, ttl, false, chosen, owner}).second;
+  const bool inserted = leases_.emplace(id, Lease{id, ttl, false, chosen}).second;
   INVARIANT(inserted, "two leases with one id would share their attachments");
 }
 

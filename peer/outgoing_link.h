@@ -57,7 +57,6 @@ class OutgoingLink {
   void pause();
 
   Context& context_;
-  SecretCheck secret_{context_.secret};
   Peer peer_;
   node::TrafficCounters& traffic_;
   TrafficMeter meter_;

@@ -20,7 +20,6 @@
 #include "node/ports/backups.h"
 #include "node/ports/storage_use.h"
 #include "node/ports/transport.h"
-#include "rpc/auth/gate.h"
 #include "rpc/call_options.h"
 #include "rpc/cluster.h"
 #include "rpc/loop.h"
@@ -72,7 +71,6 @@ struct Identity {
   std::string client_endpoint;
   std::vector<raft::Member> founders = {};  ///< of the cluster; empty: not known here
   bool members_use_tls = false;             ///< between each other
-  bool checks_members = false;              ///< its members' port takes only who proves to be one
 };
 
 /// What a member says of its data directory, and makes from it.
@@ -112,8 +110,7 @@ struct ServiceContext {
         others(others_in),
         answers(loop_in, kAnswersAtATime),
         writes(loop_in),
-        endpoints(loop_in, node_in),
-        gate(*this, loop_in) {}
+        endpoints(loop_in, node_in) {}
 
   /// Of one connection: reads of one key, or what costs as much.
   static constexpr std::size_t kAnswersAtATime = 32;
@@ -136,7 +133,6 @@ struct ServiceContext {
   Counters counters;
   SlowCalls slow_calls;
   const node::MemberTraffic* traffic = nullptr;  ///< with the other members; null: not counted
-  Gate gate;
 
   /// For a new connection, whatever it speaks.
   std::shared_ptr<const Caller> admit(Caller caller) {
@@ -148,7 +144,6 @@ struct ServiceContext {
   Term term() const { return node.term(); }
   Revision revision() const { return node.machine().revision(); }  ///< the newest that it has
   Revision first_watchable() const { return node.machine().first_watchable(); }
-  bool has_users() const { return node.machine().auth().revision() != 0; }
   /// Zero: it knows none.
   MemberId leader() const {
     const auto known = node.leader();

@@ -63,8 +63,7 @@ struct ConfigBatch {
 struct RegistryBatch {
   std::vector<registry::Change> changes;  ///< the newest state of each instance that changed
   Revision revision;
-  bool complete = false;            ///< with this batch, every instance was told at least once
-  std::optional<Error> ended = {};  ///< the watch is over: its client may not read on
+  bool complete = false;  ///< with this batch, every instance was told at least once
 };
 
 class WatchHub {
@@ -92,8 +91,6 @@ class WatchHub {
   RegistryBatch take_registry(WatchId watch, std::size_t most_changes);
 
   void close(WatchId watch);
-  /// Tells every sink, whether or not there is something to take: rights have changed.
-  void wake_all();
   void count(Held& held) const;
 
   // --- From the node ---

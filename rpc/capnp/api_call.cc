@@ -65,7 +65,8 @@ kj::Promise<void> answer(ClientConnection& connection, Reach reach, const ApiMet
     method.fill(fail(std::move(request.error())), context.getResults(kShortAnswer));
     return kj::READY_NOW;
   }
-  CallOptions options = options_of(connection, method.read_call(params));
+  CallOptions options = method.read_options(params);
+  options.caller = connection.caller;
   options.reach = reach;
   context.releaseParams();
   if (!direct) {

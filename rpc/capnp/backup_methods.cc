@@ -68,7 +68,8 @@ kj::Promise<void> answer_backup(ClientConnection& connection, RawContext context
   using Results = schema::Cluster::BackupResults;
   context.allowCancellation();
   const auto params = context.getParams().getAs<schema::Cluster::BackupParams>();
-  const CallOptions options = options_of(connection, params.getCall());
+  CallOptions options = read_options(params.getCall());
+  options.caller = connection.caller;
   return ask(connection.context, MakeBackup{params.getSerializable()}, options)
       .then([context](Result<Answer> made) mutable {
         if (!made) return refuse<Results>(context, made.error());

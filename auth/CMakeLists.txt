@@ -1,1 +1,0 @@
-holdfast_module(auth LINK holdfast_base)
