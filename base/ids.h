@@ -38,6 +38,7 @@ using MemberId = StrongId<struct MemberIdTag>;
 using ClusterId = StrongId<struct ClusterIdTag>;
 /// A client's lease; also its session. It tells the log index of the entry that granted it: state/epochs.h.
 using LeaseId = StrongId<struct LeaseIdTag>;
+using UserId = StrongId<struct UserIdTag>;  ///< never given twice, not even to a user of the same name
 /// A fencing token: the number of a lock grant, counted over all locks, never reused.
 using Token = StrongId<struct TokenTag>;
 /// Counts changes that can be watched: see docs/GLOSSARY.md.

@@ -29,6 +29,14 @@ constexpr std::chrono::milliseconds kMinLeaseTtl{100};
 constexpr std::chrono::milliseconds kMaxLeaseTtl{std::chrono::seconds{9'000'000'000}};
 constexpr std::chrono::milliseconds kMaxCallTimeout{std::chrono::minutes{10}};
 
+// Users and roles.
+constexpr std::size_t kMaxUsers = 10'000;
+constexpr std::size_t kMaxRoles = 1'000;
+constexpr std::size_t kMaxGrants = 256;  // roles of a user, names of its certificates, rights of a role
+constexpr std::size_t kMaxTokens = 100'000;
+constexpr std::size_t kMaxPasswordBytes = 1 * kKiB;
+constexpr std::chrono::minutes kLoginTtl{5};
+
 // What crosses a wire.
 constexpr std::size_t kMaxEntryBytes = 16 * kMiB;
 constexpr std::size_t kMaxEntryBytesOfFirstRelease = 2 * kMiB;

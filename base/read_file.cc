@@ -4,6 +4,9 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstring>
+#include "base/limits.h"
+#include "base/text.h"
 
 namespace holdfast {
 
@@ -28,6 +31,21 @@ tl::expected<std::string, int> read_file(const std::string& path, std::size_t mo
   auto bytes = read_to_end(descriptor, most_bytes);
   close(descriptor);
   return bytes;
+}
+
+Result<std::string> read_secret_file(const std::string& path) {
+  const auto bytes = path == "-" ? read_to_end(STDIN_FILENO, limits::kMaxPasswordBytes)
+                                 : read_file(path, limits::kMaxPasswordBytes);
+  if (!bytes) return fail(Errc::kInvalidArgument, path + " cannot be read: " + std::strerror(bytes.error()));
+  std::string line = bytes->substr(0, bytes->find_first_of("\r\n"));
+  if (line.starts_with("\xEF\xBB\xBF")) line.erase(0, 3);
+  if (!is_utf8(line) || line.find('\0') != std::string::npos)
+    return fail(Errc::kInvalidArgument, path + " is not UTF-8 text; save it as that");
+  if (line.empty() || line.size() > limits::kMaxPasswordBytes) {
+    return fail(Errc::kInvalidArgument, "the first line of " + path + " must have 1 to " +
+                                            std::to_string(limits::kMaxPasswordBytes) + " bytes");
+  }
+  return line;
 }
 
 }  // namespace holdfast

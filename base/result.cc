@@ -47,6 +47,17 @@ constexpr Name kNames[] = {
     {Errc::kCorrupt, "corrupt"},
     {Errc::kStateDiffers, "state_differs"},
     {Errc::kStorage, "storage"},
+    {Errc::kNotLoggedIn, "not_logged_in"},
+    {Errc::kInvalidToken, "invalid_token"},
+    {Errc::kWrongPassword, "wrong_password"},
+    {Errc::kPermissionDenied, "permission_denied"},
+    {Errc::kAuthOff, "auth_off"},
+    {Errc::kUserNotFound, "user_not_found"},
+    {Errc::kUserExists, "user_exists"},
+    {Errc::kRoleNotFound, "role_not_found"},
+    {Errc::kRoleExists, "role_exists"},
+    {Errc::kNotGranted, "not_granted"},
+    {Errc::kWouldLockOut, "would_lock_out"},
 };
 
 }  // namespace

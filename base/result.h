@@ -53,6 +53,18 @@ enum class Errc : std::uint16_t {
   kCorrupt = 61,
   kStorage = 62,
   kStateDiffers = 63,  ///< a member's state is not what the others have
+  // Users and their rights; nothing changed.
+  kNotLoggedIn = 70,
+  kInvalidToken = 71,   ///< it has ended, or never was
+  kWrongPassword = 72,  ///< or there is no such user
+  kPermissionDenied = 73,
+  kAuthOff = 74,  ///< nobody logs in before authentication is enabled
+  kUserNotFound = 75,
+  kUserExists = 76,
+  kRoleNotFound = 77,
+  kRoleExists = 78,
+  kNotGranted = 79,    ///< the role or right that was to be revoked
+  kWouldLockOut = 80,  ///< nobody could administer the cluster
 };
 
 /// The name a user reads: "lease_not_found".
@@ -86,6 +98,11 @@ constexpr bool is_unknown(Errc code) { return code == Errc::kUnknown; }
 constexpr bool is_safe_to_retry(Errc code) {
   return code == Errc::kNotLeader || code == Errc::kUnavailable || code == Errc::kOverloaded ||
          code == Errc::kNotCommitted || code == Errc::kStopping || code == Errc::kDiskFull;
+}
+
+/// True when the caller was not let in. That says nothing of earlier attempts of the same request.
+constexpr bool is_access_refusal(Errc code) {
+  return code >= Errc::kNotLoggedIn && code <= Errc::kPermissionDenied;
 }
 
 }  // namespace holdfast

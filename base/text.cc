@@ -112,6 +112,13 @@ std::optional<std::string> closest(std::string_view typed, const std::vector<std
   return best;
 }
 
+bool is_same_secret(std::string_view one, std::string_view other) {
+  if (one.size() != other.size()) return false;
+  unsigned differing = 0;
+  for (std::size_t i = 0; i < one.size(); ++i) differing |= static_cast<unsigned char>(one[i] ^ other[i]);
+  return differing == 0;
+}
+
 std::string hex(std::uint64_t number, std::size_t digits) {
   std::string text;
   for (int shift = 60; shift >= 0; shift -= 4) {

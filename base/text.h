@@ -25,6 +25,9 @@ std::vector<std::string> split_list(std::string_view text);
 /// The name that somebody probably meant who typed this: it is a slip or two away, or begins so.
 std::optional<std::string> closest(std::string_view typed, const std::vector<std::string>& names);
 
+/// Takes a time that does not tell where they differ.
+bool is_same_secret(std::string_view one, std::string_view other);
+
 /// In lower case, with so many digits at least.
 std::string hex(std::uint64_t number, std::size_t digits = 1);
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <unistd.h>
+#include <filesystem>
 #include "cli/quoted_text.h"
 #include "cli/tls_options.h"
 
@@ -23,6 +24,7 @@ client::Options settings_of(const Options& options) {
   settings.connect_timeout =
       std::clamp<milliseconds>(options.timeout * 3 / 4, milliseconds(1), std::chrono::seconds(1));
   settings.tls = options.tls;
+  settings.credentials = options.credentials;
   return settings;
 }
 
@@ -46,6 +48,13 @@ std::vector<std::pair<std::string, std::string>> Context::exports() const {
     endpoints += (endpoints.empty() ? "" : ",") + endpoint;
   auto variables = tls_variables(options.tls);
   variables.emplace_back("HOLDFAST_ENDPOINTS", std::move(endpoints));
+  // Files, never what they have.
+  const auto absolute = [](const std::string& path) {
+    return path.empty() || path == "-" ? "" : std::filesystem::absolute(path).string();
+  };
+  variables.insert(variables.end(), {{"HOLDFAST_USER", options.user},
+                                     {"HOLDFAST_PASSWORD_FILE", absolute(options.password_file)},
+                                     {"HOLDFAST_TOKEN_FILE", absolute(options.token_file)}});
   // An empty one stands for an option that is not given: needed only to overrule what COMMAND would inherit.
   std::erase_if(variables, [](const auto& variable) {
     return variable.second.empty() && std::getenv(variable.first.c_str()) == nullptr;

@@ -32,6 +32,10 @@ struct Options {
   bool has_timeout = false;                        ///< it was given: by an option, a variable or the file
   Format format = Format::kText;
   client::TlsOptions tls = {};
+  std::string user;
+  std::string password_file;
+  std::string token_file;           ///< given, or that of a saved login
+  client::Credentials credentials;  ///< what these three come to
 };
 
 /// What a command runs with.
@@ -66,6 +70,8 @@ void add_status_command(CLI::App& app, Chosen& chosen);
 void add_health_command(CLI::App& app, Chosen& chosen);
 void add_snapshot_commands(CLI::App& app, Chosen& chosen);
 void add_cert_commands(CLI::App& app, Chosen& chosen);
+void add_user_commands(CLI::App& app, Chosen& chosen);
+void add_login_commands(CLI::App& app, Chosen& chosen);
 
 /// Of a command that has none.
 struct NoArguments {};

@@ -19,6 +19,7 @@
 #include "cli/usage/completion.h"
 #include "cli/usage/help.h"
 #include "cli/usage/words.h"
+#include "cli/users/credentials.h"
 
 namespace holdfast::cli {
 
@@ -97,6 +98,7 @@ void add_options(CLI::App& app, Options& options) {
       ->envname("HOLDFAST_TIMEOUT");
   add_choice(app, "-o,--output", options.format, {{"text", Format::kText}, {"json", Format::kJson}},
              "text for people, json for scripts");
+  add_credential_options(app, options);
   add_tls_options(app, options.tls);
 }
 
@@ -123,6 +125,7 @@ void add_commands(CLI::App& app, Chosen& chosen) {
   group("Services", {add_register_command, add_registry_commands});
   group("Cluster", {add_status_command, add_health_command, add_member_commands, add_leader_commands,
                     add_snapshot_commands, add_cert_commands});
+  group("Users", {add_user_commands, add_login_commands});
   group("Other", {add_version_command, add_completion_command});
   app.footer(
       "holdfast help COMMAND describes a command.\n\n"
@@ -146,6 +149,14 @@ std::string describe(const CLI::ParseError& error, const CLI::App& app, const Wo
     }
   }
   return message + "; see " + full_name(*words.command) + " --help";
+}
+
+/// Not those that ask no member, or only what everybody may.
+bool needs_credentials(const CLI::App& command) {
+  for (const std::string name : {"login", "health", "version", "completion", "cert", "snapshot show"}) {
+    if (full_name(command).starts_with("holdfast " + name)) return false;
+  }
+  return true;
 }
 
 /// COMMAND gets them in its environment, and may be built with a library that reads no URL.
@@ -184,6 +195,9 @@ int run(int argc, char** argv) {
   }
   options.has_timeout = app.get_option("--timeout")->count() > 0;
   make_endpoints_plain(options);
+  if (needs_credentials(*words.command)) {
+    if (const auto found = find_credentials(options); !found) return wrong_usage(found.error().message);
+  }
   Context context{options, Output(options.format), std::move(words.wrapped)};
   const int status = chosen(context);
   if (context.output.is_complete()) return status;

@@ -68,6 +68,7 @@ std::string_view outlook(client::Errc code) {
   switch (code) {
     case client::Errc::kInstanceNotFound:
     case client::Errc::kInvalidArgument:
+    case client::Errc::kPermissionDenied:
       return "; start it again to register it";
     case client::Errc::kNotHolder:
       return "; registering again when that one has gone";

@@ -3,7 +3,9 @@
 
 #include "base/text.h"
 #include "cli/command.h"
+#include "cli/quoted_text.h"
 #include "cli/table.h"
+#include "cli/users/user_commands.h"
 
 /// status: the members as whichever of them answers sees them; works without a quorum.
 /// health: whether the endpoints given do their part, as an exit status.
@@ -98,6 +100,24 @@ Json history_json(const client::MemberInfo& member) {
   return json;
 }
 
+client::AuthMode auth_mode_of(const client::ClusterStatus& status) {
+  const auto newest =
+      std::max_element(status.members.begin(), status.members.end(),
+                       [](const auto& a, const auto& b) { return a.applied_index < b.applied_index; });
+  return newest == status.members.end() ? client::AuthMode::kOff : newest->auth_mode;
+}
+
+std::string auth_text(const client::ClusterStatus& status) {
+  if (auth_mode_of(status) == client::AuthMode::kOff) return "";
+  std::string text = std::string("authentication: ") + mode_text(auth_mode_of(status)) + "\n";
+  if (const std::string warning = open_ports_warning(status); !warning.empty()) text += "  " + warning + "\n";
+  for (const client::MemberInfo& member : status.members) {
+    for (const std::string& line : member.would_refuse)
+      text += "  " + member.name + " would refuse " + one_line(line) + "\n";
+  }
+  return text;
+}
+
 Json to_json(const client::ClusterStatus& status) {
   Json json;
   json["cluster_id"] = id_text(status.cluster_id);
@@ -115,9 +135,12 @@ Json to_json(const client::ClusterStatus& status) {
     one["healthy"] = member.healthy;
     one["conditions"] = conditions_json(member.conditions);
     one["storage"] = member.storage ? to_json(*member.storage) : Json();
+    one["checks_members"] = member.checks_members;
+    one["would_refuse"] = member.would_refuse;
   }
   const client::MemberInfo* member = history_of(status);
   json["history"] = member ? history_json(*member) : Json();
+  json["auth"] = mode_text(auth_mode_of(status));
   return json;
 }
 
@@ -125,7 +148,7 @@ int status(Context& context, const NoArguments&) {
   client::Client client = context.connect();
   const auto found = client.status();
   if (!found) return fail(found.error());
-  context.output.show([&] { return to_text(*found); }, [&] { return to_json(*found); });
+  context.output.show([&] { return to_text(*found) + auth_text(*found); }, [&] { return to_json(*found); });
   return kDone;
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/endpoint.h"
+#include "base/read_file.h"
 #include "base/text.h"
 #include "holdfast/client.h"
 
@@ -60,6 +61,19 @@ std::string apply_file(const std::string& text, Options& options) {
   return "";
 }
 
+std::string apply_user(const std::string& text, Options& options) {
+  options.credentials.user = text;
+  return "";
+}
+
+template <std::string Credentials::*kSecret>
+std::string apply_secret_file(const std::string& path, Options& options) {
+  const auto secret = read_secret_file(path);
+  if (!secret) return secret.error().message;
+  options.credentials.*kSecret = *secret;
+  return "";
+}
+
 constexpr struct {
   const char* name;
   std::string (*apply)(const std::string& text, Options& options);
@@ -73,6 +87,9 @@ constexpr struct {
     {"HOLDFAST_KEY", apply_file<&TlsOptions::key>},
     {"HOLDFAST_CRL", apply_file<&TlsOptions::crl>},
     {"HOLDFAST_AUTO_TLS", apply_auto_tls},
+    {"HOLDFAST_USER", apply_user},
+    {"HOLDFAST_PASSWORD_FILE", apply_secret_file<&Credentials::password>},
+    {"HOLDFAST_TOKEN_FILE", apply_secret_file<&Credentials::token>},
 };
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/right.h"
 #include "base/seeded_bug.h"
 
 namespace holdfast::config {
@@ -31,13 +32,7 @@ std::size_t count_up_to(Iterator first, Iterator last, std::size_t most) {
 
 KeyRange KeyRange::one(std::string_view key) { return {std::string(key), std::string(key) + '\0'}; }
 
-KeyRange KeyRange::prefix(std::string_view text) {
-  // The first key behind all that start with `text`: its last byte that can be raised, raised.
-  std::string end(text);
-  while (!end.empty() && static_cast<unsigned char>(end.back()) == 0xff) end.pop_back();
-  if (!end.empty()) end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1);
-  return {std::string(text), std::move(end)};
-}
+KeyRange KeyRange::prefix(std::string_view text) { return {std::string(text), end_of_prefix(text)}; }
 
 bool KeyRange::contains(std::string_view key) const { return key >= begin && (end.empty() || key < end); }
 

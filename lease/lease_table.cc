@@ -2,9 +2,9 @@
 
 namespace holdfast::lease {
 
-void LeaseTable::grant(LeaseId id, milliseconds ttl, bool chosen) {
+void LeaseTable::grant(LeaseId id, milliseconds ttl, bool chosen, UserId owner) {
   changes_.touch(id, nullptr);
-  const bool inserted = leases_.emplace(id, Lease{id, ttl, false, chosen}).second;
+  const bool inserted = leases_.emplace(id, Lease{id, ttl, false, chosen, owner}).second;
   INVARIANT(inserted, "two leases with one id would share their attachments");
 }
 

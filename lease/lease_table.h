@@ -17,11 +17,15 @@
 /// batches.
 namespace holdfast::lease {
 
+/// The owner of the lease of a login: no client may use it.
+constexpr UserId kOfLogin{UINT64_MAX};
+
 struct Lease {
   LeaseId id;
   milliseconds ttl{0};
   bool ending = false;
   bool chosen = false;  ///< a client chose its id, which may come again: it cannot be a session
+  UserId owner = {};    ///< who granted it; zero: nobody who was logged in
 
   friend bool operator==(const Lease&, const Lease&) = default;
 };
@@ -31,7 +35,7 @@ class LeaseTable {
   using Table = std::map<LeaseId, Lease, std::less<>>;
 
   /// Requires: there is no lease `id`; limits of ttl were checked. `chosen`: see Lease.
-  void grant(LeaseId id, milliseconds ttl, bool chosen = false);
+  void grant(LeaseId id, milliseconds ttl, bool chosen = false, UserId owner = {});
   /// True if the lease exists and is not ending: the check that every attachment and every lock grant
   /// repeats.
   bool is_live(LeaseId id) const;

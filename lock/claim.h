@@ -40,6 +40,7 @@ struct Waiter {
   std::uint64_t attempt = 0;
   ClusterTime since{0};
   std::optional<ClusterTime> deadline;
+  UserId user = {};  ///< who asked; zero: nobody who was logged in
   friend bool operator==(const Waiter&, const Waiter&) = default;
 };
 

@@ -66,7 +66,8 @@ Result<Acquired> LockTable::acquire(const Acquire& acquire, Ticket ticket, const
                 acquire.owner,
                 acquire.attempt,
                 moment.now,
-                deadline_of(acquire, moment.now)};
+                deadline_of(acquire, moment.now),
+                moment.user};
   changes.push_back(change_of(ChangeType::kQueued, lock->first, waiter, moment));
   waiter_changes_.touch({lock->first, ticket}, nullptr);
   if (waiter.deadline) deadlines_.emplace(*waiter.deadline, lock->first, ticket);

@@ -90,6 +90,7 @@ class LockTable {
     Revision revision;
     ClusterTime now{0};
     const IsLive& is_live;
+    UserId user = {};  ///< who asks
   };
 
   /// Asks for a lock. Asking again for the same (lock, lease):

@@ -24,8 +24,8 @@ void Node::peer_lost(MemberId member) { impl_->peer_lost(member); }
 void Node::space_changed(Space space) { impl_->space_changed(space); }
 
 void Node::propose(state::Operation operation, state::Stamp stamp, Duration timeout,
-                   Callback<void(state::Reply)> done) {
-  impl_->propose(std::move(operation), stamp, timeout, std::move(done));
+                   Callback<void(state::Reply)> done, std::optional<state::Author> author) {
+  impl_->propose({stamp, {}, std::move(operation), {}, std::move(author)}, timeout, std::move(done));
 }
 void Node::linearizable_read(Duration timeout, Callback<void(Result<void>)> ready) {
   impl_->linearizable_read(timeout, std::move(ready));
@@ -54,6 +54,7 @@ WatchHub& Node::watches() { return impl_->watches(); }
 PastReads& Node::past_reads() { return impl_->past_reads(); }
 const state::Machine& Node::machine() const { return impl_->machine(); }
 ClusterTime Node::cluster_time() const { return impl_->cluster_time(); }
+WallTime Node::wall_time() const { return impl_->wall_time(); }
 
 raft::Status Node::status() const { return impl_->status(); }
 const raft::Membership& Node::membership() const { return impl_->membership(); }

@@ -111,7 +111,7 @@ class Node {
   /// not proposed); kNotCommitted (another entry took its place); kUnknown (the time is over, or leadership
   /// was lost, before its fate was known); or the machine's own.
   void propose(state::Operation operation, state::Stamp stamp, Duration timeout,
-               Callback<void(state::Reply)> done);
+               Callback<void(state::Reply)> done, std::optional<state::Author> author = {});
   /// `ready` runs when a linearizable read may look at machine(). On any member: a follower asks its leader,
   /// and waits until it has applied as much.
   /// Errors: kNotLeader (nobody leads who is heard of), kUnavailable (not confirmed in time), kStopping.
@@ -143,6 +143,7 @@ class Node {
   PastReads& past_reads();
   /// Cluster time as of now: what held_ms and waiting_ms count in.
   ClusterTime cluster_time() const;
+  WallTime wall_time() const;  ///< by this member's clock
 
   /// Writes a checkpoint of all that is applied here by now, as soon as it can; `durable` runs once there is
   /// one, and never if this member stops before. The rows of the configuration may lag behind its history.

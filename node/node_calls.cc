@@ -43,28 +43,31 @@ Error Node::Impl::stopping_error() {
   return {Errc::kStopping, "this member is stopping; ask another one", {}};
 }
 
-void Node::Impl::propose(state::Operation operation, state::Stamp stamp, Duration timeout,
-                         Proposals::Done done) {
+void Node::Impl::propose(state::Command&& command, Duration timeout, Proposals::Done done) {
   if (stopping_) return done(fail(stopping_error()));
-  if (Result<void> valid = state::validate(operation); !valid) return done(fail(valid.error()));
+  if (Result<void> valid = state::validate(command.operation); !valid) return done(fail(valid.error()));
   if (!is_leader()) return done(fail(not_leader()));
-  if (std::optional<Error> refused = why_no_space(operation, stamp)) return done(fail(*std::move(refused)));
+  if (std::optional<Error> refused = why_no_space(command.operation, command.stamp))
+    return done(fail(*std::move(refused)));
   if (is_founding() && !HOLDFAST_SEEDED_BUG(write_before_the_first_revision)) {
     return done(fail(Errc::kUnavailable, "this new cluster is about to take its first write; try again"));
   }
-  Result<void> queued = enqueue(std::move(operation), stamp, deadline_of(timeout), true, done);
+  Result<void> queued = enqueue(std::move(command), deadline_of(timeout), true, done);
   if (!queued) return done(fail(queued.error()));
   settle();
 }
 
-Result<void> Node::Impl::enqueue(state::Operation operation, state::Stamp stamp, Instant deadline,
-                                 bool bounded, Proposals::Done& done) {
+Result<void> Node::Impl::enqueue(state::Command&& unstamped, Instant deadline, bool bounded,
+                                 Proposals::Done& done) {
+  const state::Operation& operation = unstamped.operation;
   if (auto allowed = state::check_level(state::level_of(operation), machine_->feature_level()); !allowed) {
     return allowed;
   }
   std::vector<LeaseId> ends = ends_of(operation);
   first_commands_.queued(operation);
-  Result<Blob> command = state::encode({stamp, cluster_time(), std::move(operation), wall_time()});
+  unstamped.time = cluster_time();
+  unstamped.wall_time = wall_time();
+  Result<Blob> command = state::encode(unstamped);
   if (!command) return fail(command.error());
   if (Result<void> fits = check_entry(command->size(), machine_->feature_level()); !fits) return fits;
   if (bounded) {
@@ -88,7 +91,7 @@ void Node::Impl::propose_duty(state::Operation operation, Callback<void()> settl
     if (!reply && reply.error().code == Errc::kOverloaded) duties_.pause_until(now() + kDutyPause);
     settled();
   };
-  Result<void> queued = enqueue(std::move(operation), state::Stamp(), kNever, false, done);
+  Result<void> queued = enqueue({{}, {}, std::move(operation)}, kNever, false, done);
   INVARIANT(queued, "what a leader proposes itself is bounded in batches that fit an entry");
 }
 

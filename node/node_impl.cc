@@ -235,12 +235,14 @@ void Node::Impl::apply(const raft::Entry& entry) {
     const Revision before = machine_->revision();
     const bool was_backup = machine_->backup_made() != 0;
     const std::size_t leases = machine_->leases().all().size();
+    const std::uint64_t rights = machine_->auth().revision();
     state::Applied applied = machine_->apply(entry.index, entry.payload);
     if (applied.not_understood) return stop_applying(*applied.not_understood);
     const std::size_t leases_left = machine_->leases().all().size();
     if (leases_left < leases) counters_.leases_ended.add(leases - leases_left);
     if (leases_left > leases) counters_.leases_granted.add(leases_left - leases);
     if (was_backup && machine_->backup_made() == 0) watches_.replaced(before);
+    if (machine_->auth().revision() != rights) watches_.wake_all();
     if (applied.compare) compare_state(entry.index);
     log_feature_level();
     reply = reply_to(std::move(applied));

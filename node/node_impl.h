@@ -39,7 +39,7 @@ class Node::Impl final : public DriverListener {
   void peer_greeted(raft::PeerInfo info);
   void peer_lost(MemberId member);
   void space_changed(Space space);
-  void propose(state::Operation operation, state::Stamp stamp, Duration timeout, Proposals::Done done);
+  void propose(state::Command&& command, Duration timeout, Proposals::Done done);
   void linearizable_read(Duration timeout, Reads::Ready ready);
   void keep_alive(std::vector<LeaseId> leases, Duration timeout, KeepAlives::Done done);
   void when_leader_known(Duration timeout, LeaderWaiters::Done done);
@@ -124,8 +124,7 @@ class Node::Impl final : public DriverListener {
   void when_confirmed_with_others(Duration timeout, std::size_t weight, Reads::Ready ready);
 
   /// Encodes and queues. Errors: as Node::propose, without kNotLeader.
-  Result<void> enqueue(state::Operation operation, state::Stamp stamp, Instant deadline, bool bounded,
-                       Proposals::Done& done);
+  Result<void> enqueue(state::Command&& unstamped, Instant deadline, bool bounded, Proposals::Done& done);
   void propose_duty(state::Operation operation, Callback<void()> settled);
   void post_flush();
   void flush();

@@ -37,7 +37,8 @@ void CallClient::on_dialled(Result<net::Socket> socket) {
   stream_.emplace(std::move(*socket), options);
   Hello hello = hello_of(context_.self, peer_.id, {peer_});
   hello.for_calls = true;
-  if (const auto sent = stream_->send(encode(hello)); !sent) return give_up(sent.error().message);
+  if (const auto sent = stream_->send(encode(secret_.greet(hello))); !sent)
+    return give_up(sent.error().message);
   stream_->when_readable([this] { on_greeting(); });
   alarm_.set_after(context_.timing.handshake_timeout, [this] { give_up("it did not answer the handshake"); });
 }
@@ -48,6 +49,12 @@ void CallClient::on_greeting() {
   if (!*frame) return give_up("it closed the connection during the handshake");
   const auto decoded = decode(**frame);
   if (!decoded) return give_up(decoded.error().message);
+  const auto proof = secret_.as_dialling(*decoded);
+  if (!proof) return give_up(proof.error().message);
+  if (*proof) {
+    static_cast<void>(stream_->send(encode(**proof)));  // a failure shows in the next read
+    return stream_->when_readable([this] { on_greeting(); });
+  }
   if (const auto* refusal = std::get_if<Refusal>(&*decoded)) return give_up(refusal->explanation);
   const auto* answer = std::get_if<Hello>(&*decoded);
   if (answer == nullptr) return give_up("it did not answer with a handshake");

@@ -44,6 +44,7 @@ class CallClient {
   void disconnect(const std::string& reason);
 
   Context& context_;
+  SecretCheck secret_{context_.secret};
   const Peer peer_;
   const Endpoint place_;
   net::Alarm alarm_;  // the end of the pause, the handshake's deadline, or the interval's end

@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "schema/fields.h"
 #include "schema/flat_message.h"
 #include "schema/membership.h"
 
@@ -335,7 +336,8 @@ Hello read_hello(schema::Hello::Reader in) {
                in.getAcceptsOlderCopy(),
                Index(in.getStateIndex()),
                Index(in.getSettledMembershipIndex()),
-               in.getForCalls()};
+               in.getForCalls(),
+               string_of(in.getNonce())};
 }
 
 Result<Decoded> read_refusal(schema::Refusal::Reader in) {
@@ -378,6 +380,8 @@ Result<Decoded> read_frame(schema::PeerFrame::Reader in) {
       // A later version may have a third kind of it.
       if (!in.getAnswer().isPayload() && !in.getAnswer().isFailure()) break;
       return Decoded(read_answer(in.getAnswer()));
+    case schema::PeerFrame::PROOF:
+      return Decoded(Proof{string_of(in.getProof().getNonce()), string_of(in.getProof().getCode())});
     case schema::PeerFrame::CANCEL:
       return Decoded(Cancel{in.getCancel().getNumber()});
     default:
@@ -441,6 +445,15 @@ Frame encode(const Hello& hello) {
   out.setStateIndex(hello.state_index.value());
   out.setSettledMembershipIndex(hello.settled_membership.value());
   out.setForCalls(hello.for_calls);
+  if (!hello.nonce.empty()) out.setNonce(as_data(hello.nonce));
+  return capnp::messageToFlatArray(builder);
+}
+
+Frame encode(const Proof& proof) {
+  capnp::MallocMessageBuilder builder;
+  auto out = builder.initRoot<schema::PeerFrame>().initProof();
+  out.setNonce(as_data(proof.nonce));
+  out.setCode(as_data(proof.code));
   return capnp::messageToFlatArray(builder);
 }
 

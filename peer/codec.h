@@ -40,8 +40,16 @@ struct Hello {
   Index state_index = {};              ///< likewise
   Index settled_membership = {};       ///< as membership_index, of the newest one known to be committed
   bool for_calls = false;              ///< the connection carries calls, not raft's messages
+  std::string nonce = {};              ///< of a dialling side that has a shared secret
 
   friend bool operator==(const Hello&, const Hello&) = default;
+};
+
+/// That the sender has the shared secret: peer/shared_secret.h.
+struct Proof {
+  std::string nonce;  ///< of the accepting side
+  std::string code;
+  friend bool operator==(const Proof&, const Proof&) = default;
 };
 
 enum class RefusalReason : std::uint8_t {
@@ -52,7 +60,7 @@ enum class RefusalReason : std::uint8_t {
   kOtherData,
   kSecondCopy,
   kOtherState,
-  kEncryption  ///< plaintext where only TLS is taken, or a certificate for another host
+  kEncryption  ///< plaintext where only TLS is taken, a certificate for another host, no shared secret
 };
 
 /// "wrong_cluster"
@@ -107,11 +115,12 @@ struct Cancel {
 constexpr std::size_t kMaxCallBytes = limits::kMaxPeerFrameBytes - limits::kKiB;
 
 using Frame = kj::Array<capnp::word>;
-using Decoded = std::variant<Hello, Refusal, raft::Message, Alive, SecondCopy, Call, Answer, Cancel>;
+using Decoded = std::variant<Hello, Refusal, raft::Message, Alive, SecondCopy, Call, Answer, Cancel, Proof>;
 
 Frame encode(const Hello& hello);
 Frame encode(const Refusal& refusal);
 Frame encode(const Alive& alive);
+Frame encode(const Proof& proof);
 Frame encode(const SecondCopy& copy);
 /// Copies each payload once, straight into the frame.
 Frame encode(const raft::Message& message);

@@ -14,6 +14,7 @@
 #include "node/ports/transport.h"
 #include "peer/calls.h"
 #include "peer/handshake.h"
+#include "peer/shared_secret.h"
 #include "raft/messages.h"
 
 namespace holdfast::peer {
@@ -105,6 +106,7 @@ struct Context {
   Callback<bool(const Hello&)> met;
   Calls calls;
   const net::Encryption encryption;
+  const SharedSecret secret;
   node::MemberTraffic traffic = {};
 };
 

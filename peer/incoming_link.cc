@@ -61,10 +61,14 @@ void IncomingLink::on_greeting() {
   if (!decoded) {
     return close(decoded.error().message);
   }
-  if (const auto* hello = std::get_if<Hello>(&*decoded)) {
-    return on_hello(*hello);
+  if (!secret_.hello() && !std::holds_alternative<Hello>(*decoded)) {
+    return close("it did not begin with a handshake");
   }
-  close("it did not begin with a handshake");
+  const auto proof = secret_.as_accepting(*decoded);
+  if (!proof) return reply_refusal(*secret_.hello(), {RefusalReason::kEncryption, proof.error().message});
+  if (!*proof) return on_hello(*secret_.hello());
+  static_cast<void>(stream_.send(encode(**proof)));  // a failure shows in the next read
+  stream_.when_readable([this] { on_greeting(); });
 }
 
 void IncomingLink::on_hello(const Hello& hello) {

@@ -66,6 +66,7 @@ class IncomingLink {
   void close(const std::string& reason);
 
   Context& context_;
+  SecretCheck secret_{context_.secret};
   Owner& owner_;
   net::StreamCounters counters_;  // outlives the stream
   net::FramedStream stream_;

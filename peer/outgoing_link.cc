@@ -73,7 +73,7 @@ void OutgoingLink::on_dialled(Result<net::Socket> socket) {
   options.max_frame_bytes = kMaxGreetingBytes;
   options.max_queue_bytes = context_.max_queue_bytes;
   stream_.emplace(std::move(*socket), options);
-  if (auto sent = stream_->send(encode(hello_of(context_.self, peer_.id, {peer_}))); !sent) {
+  if (auto sent = stream_->send(encode(secret_.greet(hello_of(context_.self, peer_.id, {peer_})))); !sent) {
     return give_up(sent.error().message);
   }
   stream_->when_readable([this] { on_greeting(); });
@@ -91,6 +91,12 @@ void OutgoingLink::on_greeting() {
   const auto decoded = decode(**frame);
   if (!decoded) {
     return give_up(decoded.error().message);
+  }
+  const auto proof = secret_.as_dialling(*decoded);
+  if (!proof) return on_refusal({RefusalReason::kEncryption, proof.error().message});
+  if (*proof) {
+    static_cast<void>(stream_->send(encode(**proof)));  // a failure shows in the next read
+    return stream_->when_readable([this] { on_greeting(); });
   }
   if (const auto* refusal = std::get_if<Refusal>(&*decoded)) {
     return on_refusal(*refusal);

@@ -57,6 +57,7 @@ class OutgoingLink {
   void pause();
 
   Context& context_;
+  SecretCheck secret_{context_.secret};
   Peer peer_;
   node::TrafficCounters& traffic_;
   TrafficMeter meter_;

@@ -30,6 +30,7 @@ struct Options {
       limits::kMaxPeerFrameBytes;   ///< to one member; beyond it messages are dropped
   std::uint64_t seed = 1;           ///< of the pauses between attempts
   net::Encryption encryption = {};  ///< both ways
+  SharedSecret secret = {};
 };
 
 /// Carries messages between members. Each member dials every other and sends on the connection it dialled; it

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/seeded_bug.h"
 #include "raft/quorum.h"
 #include "rpc/propose.h"
 
@@ -184,6 +185,11 @@ void Call::start() {
   if (options_.reach == Reach::kCluster) {
     if (Result<void> fits = check_size(request_, context_); !fits) return finish(fail(fits.error()));
   }
+  if (options_.caller && !options_.caller->token_hash.empty()) {
+    user_ = context_.gate.identify(options_, request_);
+    if (options_.reach == Reach::kCluster && waits_without_bound(request_))
+      login_ = context_.gate.hold(*options_.caller);
+  }
   if (order_) place_ = order_->enter();
   attempt();
 }
@@ -207,7 +213,43 @@ void Call::attempt() {
   find_leader();
 }
 
+Result<void> Call::check_rights() {
+  const std::uint64_t revision = context_.node.machine().auth().revision();
+  if (revision == judged_at_ || !options_.caller) return {};
+  if (!user_) user_ = context_.gate.identify(options_, request_);
+  Result<void> allowed = context_.gate.check(*options_.caller, user_, request_);
+  if (allowed) judged_at_ = revision;
+  return allowed;
+}
+
+/// A token may have ended in what this member had not applied yet when the read came.
+Result<void> Call::check_again() {
+  if (!waits_without_bound(request_) && context_.gate.identify(options_, request_) != user_) {
+    user_ = {};
+    judged_at_ = 0;
+  }
+  return check_rights();
+}
+
+void Call::confirm_refusal(Duration within) {
+  const bool lacks_login = options_.caller->token_index > context_.node.machine().applied();
+  // What needs no quorum is refused without one, too.
+  const bool needs_quorum = lacks_login || answered_by(request_) != AnsweredBy::kThisMember;
+  context_.node.linearizable_read(
+      needs_quorum ? within : std::min<Duration>(within, kPatienceHere),
+      guard([this, needs_quorum](Result<void> confirmed) {
+        if (!confirmed && needs_quorum) return settle(std::move(confirmed.error()));
+        const Result<void> allowed = check_rights();
+        settle(allowed ? Error{Errc::kUnavailable,
+                               "this member had to catch up with the caller's rights; ask again"}
+                       : allowed.error());
+      }));
+}
+
 void Call::attempt_here(Duration within) {
+  if (Result<void> allowed = check_rights(); !allowed) {
+    return options_.at_once ? finish(fail(std::move(allowed.error()))) : confirm_refusal(within);
+  }
   is_sent_ = true;
   passed_to_ = MemberId();
   times_.sent_at(context_.loop.recent());
@@ -283,6 +325,17 @@ void Call::returned(PassedOn outcome) {
 void Call::ended_here(Result<Answer> answer) {
   pending_ = nullptr;
   const auto work = std::move(work_);
+  if (options_.caller && context_.has_users()) {
+    // A claim that was cancelled may have lost its right.
+    const bool has_no_effect =
+        if_lost(request_) == IfLost::kAskAgain || (!answer && answer.error().code == Errc::kCancelled);
+    const bool is_final = answer || !is_safe_to_retry(answer.error().code);
+    if (has_no_effect && is_final &&
+        !(HOLDFAST_SEEDED_BUG(follower_reads_by_a_stale_role) && !context_.node.is_leader())) {
+      if (Result<void> allowed = check_again(); !allowed) return settle(std::move(allowed.error()));
+    }
+    if (answer) context_.gate.filter(user_, *answer);
+  }
   if (!answer) return settle(std::move(answer.error()));
   finish(std::move(answer));
 }
@@ -302,7 +355,8 @@ void Call::settle(Error error) {
     return;
   }
   // That the last attempt had no effect says nothing of those before it.
-  const bool said_nothing = options_.reach == Reach::kCluster && is_safe_to_retry(error.code);
+  const bool said_nothing =
+      options_.reach == Reach::kCluster && (is_safe_to_retry(error.code) || is_access_refusal(error.code));
   if (may_have_acted_ && said_nothing) return finish(fail(may_have_acted(error)));
   finish(fail(may_ask ? no_leader(error) : std::move(error)));
 }
@@ -387,6 +441,21 @@ void Pending::end_in_turn(std::size_t cost, Callback<Result<Answer>()> make) {
 void Pending::begin_in_turn(std::size_t cost, Callback<void(Pending)> begin) {
   in_turn(cost, std::move(begin));
 }
+
+UserId Pending::user() const { return call_ ? call_->user_ : UserId(); }
+
+std::optional<state::Author> Pending::author() const {
+  const state::Machine& machine = call_->context_.node.machine();
+  if (!call_->options_.caller || machine.feature_level() < state::level::kUsers) return std::nullopt;
+  state::Author author{call_->user_};
+  if (!author.user) return author;
+  if (const auth::User* const known = machine.auth().find(author.user)) author.name = known->name;
+  if (const auto* const transact = std::get_if<Transact>(&call_->request_))
+    author.reads = reads_of(*transact);
+  return author;
+}
+
+Result<void> Pending::check_rights() { return call_ ? call_->check_rights() : Result<void>(); }
 
 void Pending::keep(std::shared_ptr<void> work) {
   if (call_) call_->work_ = std::move(work);

@@ -45,6 +45,12 @@ class Pending {
   void reached(Point point);
   /// `work` is destroyed with the call, or when it has ended.
   void keep(std::shared_ptr<void> work);
+  /// Who asks; zero: nobody who is logged in.
+  UserId user() const;
+  /// For the command that the call proposes. Requires: is_wanted().
+  std::optional<state::Author> author() const;
+  /// Asks again, if rights have changed: for what takes effect later, and not by a command.
+  Result<void> check_rights();
 
  private:
   friend Call;
@@ -59,6 +65,9 @@ class Pending {
 /// leader and hands the answer back, unless it can answer by itself. What certainly had no effect is tried
 /// again until the call's time is over, but not by a member that is stopping: it refuses, so that the caller
 /// goes to another one. What may have had an effect is reported as unknown.
+///
+/// The member that answers checks the caller's rights. A read is checked again by the state that answers it,
+/// a write when it is applied.
 ///
 /// Whoever takes calls in, by whatever protocol, derives from this. Destroying it ends the waiting; what is
 /// in the log takes effect all the same. Thread: the loop's.
@@ -90,6 +99,11 @@ class Call {
   void tell_slow(const Result<Answer>& answer, Instant ended) const;
   void attempt();
   void attempt_here(Duration within);
+  Result<void> check_rights();
+  Result<void> check_again();
+  /// This member may lack the login or the right that the caller was told of: it brings itself up to date
+  /// first.
+  void confirm_refusal(Duration within);
   void find_leader();
   void pass_on(const node::LeaderInfo& leader);
   /// Returns: whether it may go to that leader now; else it has been seen to.
@@ -114,6 +128,10 @@ class Call {
   WriteOrder* order_;
   WriteOrder::Number place_ = 0;  // in order_; zero: none
   bool is_under_way_ = false;     // there
+
+  UserId user_;
+  std::uint64_t judged_at_ = 0;  // the revision of the rights by which it was let in here
+  std::shared_ptr<void> login_;  // in use while it waits: Gate::hold()
 
   bool tried_here_ = false;  // without leading
   bool is_sent_ = false;     // somebody who can carry it out has it, in the attempt under way

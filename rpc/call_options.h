@@ -20,6 +20,14 @@ struct Caller {
   std::vector<std::string> names = {};  ///< its other ones, each with its kind: "dns:web-1.svc"
   std::uint64_t connection = 0;         ///< for fair shares; ServiceContext::admit() chooses it
 
+  // A connection has another Caller for the token that its calls show: Gate::with_token().
+  std::string token_hash = {};  ///< empty: it shows none
+  Index token_index = {};       ///< of the entry that made the token, as the token says
+  bool lasts = false;           ///< one stream or wait, which goes on when the token has ended
+  mutable UserId proven = {};   ///< whom the token stood for when it was last found
+  mutable std::string last_token = {};
+  mutable std::shared_ptr<const Caller> with_last_token = {};  ///< owners: this one and its calls
+
   friend bool operator==(const Caller&, const Caller&) = default;
 };
 
@@ -38,6 +46,8 @@ struct CallOptions {
   /// Only the leader of this term is to take it; zero: any leader. So a write that was passed on cannot
   /// overtake one that the same leader refused in an earlier term.
   Term term;
+  /// A refusal is not confirmed with the leader first: the caller needs its answer before start() returns.
+  bool at_once = false;
 
   node::FairTaskQueue::Owner connection() const { return caller ? caller->connection : 0; }
 };

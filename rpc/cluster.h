@@ -108,6 +108,8 @@ struct OwnStatus {
 };
 /// Asks every member for its own status, for two fifths of the call's time.
 struct ShowStatus {
+  bool for_alarms = false;  ///< only etcd's alarms are told of it, which every user may see
+
   void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
 };
 

@@ -81,7 +81,8 @@ Result<LeaseList> ListLeases::look(ServiceContext& context) const {
   }
   LeaseList list{{}, context.node.machine().revision()};
   for (const auto& [id, lease] : all) {
-    if (!lease.ending) list.leases.push_back({id, lease.ttl, context.node.remaining(id), {}});
+    if (!lease.ending && lease.owner != lease::kOfLogin)
+      list.leases.push_back({id, lease.ttl, context.node.remaining(id), {}});
   }
   return list;
 }
@@ -94,7 +95,7 @@ Result<AttachedKeys> ListAttachedKeys::look(ServiceContext& context) const {
 Result<LeaseIds> ListLeaseIds::look(ServiceContext& context) const {
   std::vector<std::pair<milliseconds, LeaseId>> live;
   for (const auto& [id, lease] : context.node.machine().leases().all()) {
-    if (!lease.ending) live.emplace_back(context.node.remaining(id), id);
+    if (!lease.ending && lease.owner != lease::kOfLogin) live.emplace_back(context.node.remaining(id), id);
   }
   std::sort(live.begin(), live.end());
   LeaseIds answer;

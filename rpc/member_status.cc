@@ -62,6 +62,10 @@ MemberStatus own_status(const ServiceContext& context) {
   status.first_watchable = context.node.machine().first_watchable();
   status.history_limits = context.node.history_limits();
   status.max_message_bytes = context.limits.frame_bytes();
+  if (leader) status.leader_endpoint = leader->client_endpoint;
+  status.auth_mode = context.node.machine().auth().mode();
+  status.checks_members = context.identity.checks_members;
+  status.would_refuse = context.gate.would_refuse();
   for (const raft::FollowerStatus& follower : context.node.followers()) {
     for (MemberStatus::Other& other : status.others) {
       if (other.id == follower.id) other.match = follower.match;

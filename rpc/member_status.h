@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "auth/auth_table.h"
 #include "base/ids.h"
 #include "node/condition.h"
 #include "node/history/history_limits.h"
@@ -45,6 +46,10 @@ struct MemberStatus {
   Revision first_watchable;             ///< zero: a member of an older version does not say
   node::HistoryLimits history_limits;   ///< both are given
   std::uint64_t max_message_bytes = 0;  ///< that it takes from a client; 0: an older version does not say
+  std::string leader_endpoint;
+  auth::Mode auth_mode = auth::Mode::kOff;
+  bool checks_members = false;            ///< see Identity
+  std::vector<std::string> would_refuse;  ///< see Gate
 };
 
 struct ClusterStatus {

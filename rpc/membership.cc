@@ -236,6 +236,7 @@ class MembershipChange {
 
  private:
   void attempt() {
+    if (auto allowed = pending_.check_rights(); !allowed) return end(fail(allowed.error()));
     const raft::Membership& now = context_.node.membership();
     if (!now.outgoing_voters.empty()) {
       return settle(fail(Errc::kChangeInProgress,

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "node/grants.h"
+#include "rpc/auth/requests.h"
 #include "rpc/cluster.h"
 #include "rpc/keys.h"
 #include "rpc/leases.h"
@@ -19,6 +20,7 @@
 #include "rpc/services.h"
 #include "rpc/transactions.h"
 #include "rpc/watch.h"
+#include "state/access.h"
 #include "state/command.h"
 #include "state/reply.h"
 
@@ -117,6 +119,13 @@ using Methods = Table<
     Row<"transfer_leadership", TransferLeadership, LeadershipTransferred, AnsweredBy::kLeader>,
     Row<"await_endpoints", AwaitEndpoints, Endpoints, AnsweredBy::kThisMember>,
     Row<"show_status", ShowStatus, ClusterStatus, AnsweredBy::kThisMember>,
+    // Users and roles
+    Row<"log_in", LogIn, IssuedToken, AnsweredBy::kLeader>,
+    Row<"log_out", LogOut, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"issue_token", IssueToken, IssuedToken, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"change_auth", ChangeAuth, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"show_auth", ShowAuth, AuthView, AnsweredBy::kLeader>,
+    Row<"check_right", CheckRight, RightVerdict, AnsweredBy::kAnyMember>,
     // A member
     Row<"own_status", OwnStatus, MemberStatus, AnsweredBy::kThisMember>,
     Row<"check_health", CheckHealth, Health, AnsweredBy::kThisMember>,
@@ -136,23 +145,15 @@ using Answer =
                  state::LeaseGranted, KeptAlive, LeaseDetails, LeaseList, node::Grant, LockList, ServiceList,
                  InstanceList, Position, MemberList, MemberChanged, LeadershipTransferred, MemberStatus,
                  ClusterStatus, OpenedWatch, KeysHash, LeaseIds, AttachedKeys, Endpoints, Health, Admitted,
-                 StateDigest, std::shared_ptr<const Backup>, Caller>;
+                 StateDigest, std::shared_ptr<const Backup>, Caller, IssuedToken, AuthView, RightVerdict>;
 
 /// Errors: of the request itself. Nothing was tried.
 Result<void> validate(const Request& request);
 
-/// Something that a request reads, changes or administers. Who may ask is decided by all of these.
-struct Use {
-  enum class How : std::uint8_t { kRead, kWrite, kAdminister };
-  enum class What : std::uint8_t { kKeys, kServices, kLocks, kLeases, kCluster };
-
-  How how;
-  What what;
-  config::KeyRange range = {};  ///< of names
-  LeaseId lease = {};           ///< of leases; zero: all
-  friend bool operator==(const Use&, const Use&) = default;
-};
+using state::Use;
 /// Each row has a function for this in uses.cc. None: everybody may ask.
 std::vector<Use> uses_of(const Request& request);
+/// The keys that the answer to a transaction may show.
+std::vector<Right> reads_of(const Transact& request);
 
 }  // namespace holdfast::rpc

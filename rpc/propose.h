@@ -36,6 +36,7 @@ void propose(ServiceContext& context, state::Operation operation, const CallOpti
                 operation = std::move(operation), pending = std::move(pending), then]() mutable {
     if (!pending.is_wanted()) return context.writes.done(bytes);
     pending.reached(Pending::Point::kProposed);
+    auto author = pending.author();
     auto applied = [&context, bytes, then, pending = std::move(pending)](state::Reply reply) mutable {
       context.writes.done(bytes);
       if (!pending.is_wanted()) return;
@@ -46,7 +47,7 @@ void propose(ServiceContext& context, state::Operation operation, const CallOpti
       then(std::move(pending), std::move(*expected));
     };
     const Duration left = std::max<Duration>(deadline - context.loop.now(), Duration(0));
-    context.node.propose(std::move(operation), stamp, left, std::move(applied));
+    context.node.propose(std::move(operation), stamp, left, std::move(applied), std::move(author));
   };
   context.writes.admit(options.connection(), bytes, std::move(write));
 }

@@ -20,6 +20,7 @@
 #include "node/ports/backups.h"
 #include "node/ports/storage_use.h"
 #include "node/ports/transport.h"
+#include "rpc/auth/gate.h"
 #include "rpc/call_options.h"
 #include "rpc/cluster.h"
 #include "rpc/loop.h"
@@ -71,6 +72,7 @@ struct Identity {
   std::string client_endpoint;
   std::vector<raft::Member> founders = {};  ///< of the cluster; empty: not known here
   bool members_use_tls = false;             ///< between each other
+  bool checks_members = false;              ///< its members' port takes only who proves to be one
 };
 
 /// What a member says of its data directory, and makes from it.
@@ -110,7 +112,8 @@ struct ServiceContext {
         others(others_in),
         answers(loop_in, kAnswersAtATime),
         writes(loop_in),
-        endpoints(loop_in, node_in) {}
+        endpoints(loop_in, node_in),
+        gate(*this, loop_in) {}
 
   /// Of one connection: reads of one key, or what costs as much.
   static constexpr std::size_t kAnswersAtATime = 32;
@@ -133,6 +136,7 @@ struct ServiceContext {
   Counters counters;
   SlowCalls slow_calls;
   const node::MemberTraffic* traffic = nullptr;  ///< with the other members; null: not counted
+  Gate gate;
 
   /// For a new connection, whatever it speaks.
   std::shared_ptr<const Caller> admit(Caller caller) {
@@ -144,6 +148,7 @@ struct ServiceContext {
   Term term() const { return node.term(); }
   Revision revision() const { return node.machine().revision(); }  ///< the newest that it has
   Revision first_watchable() const { return node.machine().first_watchable(); }
+  bool has_users() const { return node.machine().auth().revision() != 0; }
   /// Zero: it knows none.
   MemberId leader() const {
     const auto known = node.leader();

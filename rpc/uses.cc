@@ -7,65 +7,64 @@ namespace holdfast::rpc {
 
 namespace {
 
-using How = Use::How;
-using What = Use::What;
-
-class Uses {
+class RequestUses : public state::Uses {
  public:
-  std::vector<Use> found;
+  using Uses::add;  // of requests that are operations of the log
 
   // --- Keys
-  void add(const config::Put& put) {
-    keys(How::kWrite, config::KeyRange::one(put.key));
-    attach(put.lease);
-  }
-  void add(const DeleteRange& request) { keys(How::kWrite, request.remove.range); }
+  void add(const DeleteRange& request) { add(request.remove); }
   void add(const GetRange& get) { keys(How::kRead, get.range); }
   /// Everybody's history ends there.
   void add(const Compact&) { cluster(How::kAdminister); }
   void add(const Transact& request) {
-    Reads reads{request.reads};
-    add(request.transaction, reads);
+    add(request.transaction);
+    for (const Right& read : reads_of(request)) keys(How::kRead, {read.begin, read.end});
+    if (found.empty()) login();
   }
   void add(const ListChanges& list) { keys(How::kRead, list.range); }
-  void add(const FindRevision&) {}
+  void add(const FindRevision&) { login(); }
   void add(const WatchKeys& watch) { keys(How::kRead, watch.options.range); }
-  void add(const HashKeys&) { cluster(How::kRead); }
+  void add(const HashKeys&) { cluster(How::kAdminister); }
 
-  // --- Leases
-  void add(const state::GrantLease& grant) { lease(How::kWrite, grant.id); }
-  void add(const state::RevokeLease& revoke) { lease(How::kWrite, revoke.lease); }
+  // --- Leases. Of these lists, and those of locks and services, a user gets what it may read:
+  // Gate::filter().
   void add(const KeepAlive& request) {
-    for (const LeaseId id : request.leases) lease(How::kWrite, id);
+    for (const LeaseId id : request.leases) found.push_back({How::kWrite, What::kRenewal, {}, id});
+    if (found.empty()) login();
   }
   void add(const ShowLease& show) { lease(How::kRead, show.lease); }
-  void add(const ListLeases&) { lease(How::kRead, {}); }
-  void add(const ListLeaseIds&) { lease(How::kRead, {}); }
+  void add(const ListLeases&) { login(); }
+  void add(const ListLeaseIds&) { login(); }
   void add(const ListAttachedKeys& list) { lease(How::kRead, list.lease); }
 
   // --- Locks
-  void add(const AcquireLock& request) {
-    names(How::kWrite, What::kLocks, request.acquire.lock);
-    attach(request.acquire.lease);
+  void add(const AcquireLock& request) { add(request.acquire); }
+  void add(const ShowLocks& show) {
+    show.lock.empty() ? login() : names(How::kRead, What::kLocks, show.lock);
   }
-  void add(const state::CancelAcquire& cancel) { names(How::kWrite, What::kLocks, cancel.lock); }
-  void add(const state::ReleaseLock& release) { names(How::kWrite, What::kLocks, release.lock); }
-  void add(const ShowLocks& show) { names(How::kRead, What::kLocks, show.lock); }
 
   // --- Services
-  void add(const state::RegisterInstance& wish) {
-    names(How::kWrite, What::kServices, wish.service);
-    attach(wish.instance.lease);
-  }
-  void add(const state::DeregisterInstance& wish) { names(How::kWrite, What::kServices, wish.service); }
-  void add(const state::SetMaintenance& wish) { names(How::kWrite, What::kServices, wish.service); }
-  void add(const ListServices&) { names(How::kRead, What::kServices, {}); }
+  void add(const ListServices&) { login(); }
   void add(const ResolveService& resolve) { names(How::kRead, What::kServices, resolve.service); }
   void add(const WatchService& watch) { names(How::kRead, What::kServices, watch.service); }
 
+  // --- Users and roles
+  void add(const LogIn&) {}
+  void add(const LogOut&) { login(); }
+  void add(const IssueToken&) { cluster(How::kAdminister); }
+  void add(const ChangeAuth& request) { add(request.change); }
+  void add(const ShowAuth& show) {
+    if (show.subject == ShowAuth::Subject::kCaller) return login();
+    if (show.subject > ShowAuth::Subject::kRole) return cluster(How::kAdminister);
+    names(How::kRead, show.subject == ShowAuth::Subject::kUser ? What::kUser : What::kRole, show.name);
+  }
+  void add(const CheckRight& check) { names(How::kRead, What::kUser, check.user); }
+
   // --- The cluster, and a member of it
+  /// By it probes see that reads are served.
   void add(const NewestRevision&) {}
-  void add(const ListMembers&) { cluster(How::kRead); }
+  /// A member that joins asks it, and so do etcd's clients before they log in.
+  void add(const ListMembers&) {}
   void add(const AddMember&) { cluster(How::kAdminister); }
   void add(const PromoteMember&) { cluster(How::kAdminister); }
   void add(const RemoveMember&) { cluster(How::kAdminister); }
@@ -73,74 +72,55 @@ class Uses {
   void add(const TransferLeadership&) { cluster(How::kAdminister); }
   /// By it every client follows the cluster.
   void add(const AwaitEndpoints&) {}
-  void add(const ShowStatus&) { cluster(How::kRead); }
+  void add(const ShowStatus& show) { show.for_alarms ? login() : cluster(How::kRead); }
   /// By it clients choose a member, and members ask each other for a sign of life.
   void add(const OwnStatus&) {}
   /// By it load balancers choose one.
   void add(const CheckHealth&) {}
-  void add(const ReadMetrics&) { cluster(How::kRead); }
-  void add(const DigestState&) { cluster(How::kRead); }
+  void add(const ReadMetrics&) {}
+  void add(const DigestState&) { cluster(How::kAdminister); }
   void add(const WriteCheckpoint&) { cluster(How::kAdminister); }
   /// It has everything, secrets too.
   void add(const MakeBackup&) { cluster(How::kAdminister); }
   void add(const ShowCaller&) {}
-
- private:
-  /// What the steps read, one after the other. A request that was not checked may have fewer.
-  struct Reads {
-    const std::vector<Transact::Read>& all;
-    std::size_t taken = 0;
-
-    Transact::Read next() { return taken < all.size() ? all[taken++] : Transact::Read(); }
-  };
-
-  void keys(How how, config::KeyRange range) { found.push_back({how, What::kKeys, std::move(range), {}}); }
-  /// `name`: empty: all.
-  void names(How how, What what, const std::string& name) {
-    found.push_back(
-        {how, what, name.empty() ? config::KeyRange::prefix("") : config::KeyRange::one(name), {}});
-  }
-  void lease(How how, LeaseId id) { found.push_back({how, What::kLeases, {}, id}); }
-  void cluster(How how) { found.push_back({how, What::kCluster, {}, {}}); }
-  /// What is attached to a lease ends with it.
-  void attach(LeaseId id) {
-    if (id) lease(How::kWrite, id);
-  }
-
-  /// Both branches: which one runs is known only when it runs.
-  void add(const state::Transaction& transaction, Reads& reads) {
-    for (const state::Compare& compare : transaction.compares) {
-      if (compare.target == state::Compare::Target::kLockToken) {
-        names(How::kRead, What::kLocks, compare.range.begin);
-      } else {
-        keys(How::kRead, compare.range);
-      }
-    }
-    for (const auto* const steps : {&transaction.then, &transaction.otherwise}) {
-      for (const state::Step& step : *steps) {
-        std::visit([&](const auto& kind) { add(kind, reads); },
-                   static_cast<const state::Step::variant&>(step));
-      }
-    }
-  }
-  void add(const state::PutStep& put, Reads& reads) {
-    keys(How::kWrite, config::KeyRange::one(put.key));
-    attach(put.lease);
-    if (reads.next().wants_replaced) keys(How::kRead, config::KeyRange::one(put.key));
-  }
-  void add(const state::DeleteStep& remove, Reads& reads) {
-    keys(How::kWrite, remove.range);
-    if (reads.next().wants_replaced) keys(How::kRead, remove.range);
-  }
-  void add(const state::ReadStep&, Reads& reads) { keys(How::kRead, reads.next().get.range); }
 };
+
+/// `rest`: what the steps from here on read, one after the other. A request that was not checked may have
+/// fewer.
+void add_reads(const state::Transaction& transaction, std::span<const Transact::Read>& rest,
+               std::vector<Right>& found) {
+  const auto add = [&found](const config::KeyRange& range) {
+    found.push_back({Right::Kind::kKeys, Right::kRead, range.begin, range.end});
+  };
+  for (const auto* const steps : {&transaction.then, &transaction.otherwise}) {
+    for (const state::Step& step : *steps) {
+      if (const auto* const nested = std::get_if<state::Transaction>(&step)) {
+        add_reads(*nested, rest, found);
+        continue;
+      }
+      const Transact::Read read = rest.empty() ? Transact::Read() : rest.front();
+      rest = rest.subspan(rest.empty() ? 0 : 1);
+      if (std::holds_alternative<state::ReadStep>(step)) add(read.get.range);
+      if (!read.wants_replaced) continue;
+      if (const auto* const put = std::get_if<state::PutStep>(&step)) add(config::KeyRange::one(put->key));
+      if (const auto* const remove = std::get_if<state::DeleteStep>(&step)) add(remove->range);
+    }
+  }
+}
 
 }  // namespace
 
 std::vector<Use> uses_of(const Request& request) {
-  Uses uses;
+  RequestUses uses;
   std::visit([&uses](const auto& asked) { uses.add(asked); }, request);
   return std::move(uses.found);
+}
+
+std::vector<Right> reads_of(const Transact& request) {
+  std::span<const Transact::Read> rest = request.reads;
+  std::vector<Right> found;
+  add_reads(request.transaction, rest, found);
+  return found;
 }
 
 }  // namespace holdfast::rpc

@@ -27,8 +27,15 @@ node::WatchPlace place_of(ServiceContext& context, const CallOptions& call) {
 
 }  // namespace
 
-Watch::Watch(ServiceContext& context, const CallOptions& options, bool is_counted)
-    : context_(context), connection_(options.connection()), is_counted_(is_counted) {
+Watch::Watch(ServiceContext& context, const CallOptions& options, bool is_counted, UserId user,
+             std::vector<Use> uses)
+    : context_(context),
+      connection_(options.connection()),
+      is_counted_(is_counted),
+      caller_(options.caller),
+      user_(user),
+      uses_(std::move(uses)),
+      login_(caller_ ? context.gate.hold(*caller_) : nullptr) {
   if (is_counted_) ++context_.watches[connection_].count;
 }
 
@@ -52,11 +59,24 @@ void Watch::tell_again() {
   }));
 }
 
+std::optional<Error> Watch::lost_right() {
+  const auth::AuthTable& table = context_.node.machine().auth();
+  if (table.revision() == judged_at_ || !caller_) return std::nullopt;
+  // A certificate stands for whom the table says; a token for whom it stood, also when it has ended.
+  if (caller_->token_hash.empty()) user_ = table.holder_of(caller_->user, caller_->names);
+  if (const Result<void> allowed = context_.gate.check(*caller_, user_, uses_); !allowed)
+    return allowed.error();
+  judged_at_ = table.revision();
+  return std::nullopt;
+}
+
 node::ConfigBatch Watch::take_keys(std::size_t most_bytes) {
+  if (auto lost = lost_right()) return {{}, {}, false, std::move(lost)};
   return context_.node.watches().take_config(in_hub_, most_bytes);
 }
 
 node::RegistryBatch Watch::take_instances(std::size_t most) {
+  if (auto lost = lost_right()) return {{}, {}, false, std::move(lost)};
   return context_.node.watches().take_registry(in_hub_, most);
 }
 
@@ -70,7 +90,8 @@ void WatchKeys::start(ServiceContext& context, const CallOptions& call, Duration
                    if (!pending.is_wanted()) return;
                    if (goes_on && is_counted) goes_on = check_room(context, call);
                    if (!goes_on) return pending.end(fail(std::move(goes_on.error())));
-                   auto watch = std::make_shared<Watch>(context, call, is_counted);
+                   auto watch =
+                       std::make_shared<Watch>(context, call, is_counted, pending.user(), uses_of(*this));
                    const node::WatchPlace place = is_counted ? place_of(context, call) : 0;
                    watch->in_hub_ = context.node.watches().open_config(options, *watch, place);
                    const Revision before = options.from ? options.from.previous() : Revision();
@@ -82,7 +103,7 @@ void WatchService::start(ServiceContext& context, const CallOptions& call, Durat
   Result<void> valid = check_cluster(context, cluster);
   if (valid) valid = check_room(context, call);
   if (!valid) return pending.end(fail(std::move(valid.error())));
-  auto watch = std::make_shared<Watch>(context, call, true);
+  auto watch = std::make_shared<Watch>(context, call, true, pending.user(), uses_of(*this));
   watch->in_hub_ = context.node.watches().open_registry(service, *watch);
   pending.end(Answer(OpenedWatch{std::move(watch), {context.identity.cluster, {}, 0}}));
 }

@@ -4,12 +4,15 @@
 #include <memory>
 #include <string>
 
+#include <optional>
+#include <vector>
 #include "base/ids.h"
 #include "base/time.h"
 #include "node/lifetime.h"
 #include "node/watch/watch_hub.h"
 #include "rpc/call_options.h"
 #include "rpc/cluster.h"
+#include "state/access.h"
 
 namespace holdfast::rpc {
 
@@ -32,7 +35,8 @@ class Watch final : private node::WatchSink {
     ~Listener() = default;
   };
 
-  Watch(ServiceContext& context, const CallOptions& options, bool is_counted);
+  Watch(ServiceContext& context, const CallOptions& options, bool is_counted, UserId user,
+        std::vector<state::Use> uses);
   ~Watch() override;
   Watch(const Watch&) = delete;
   Watch& operator=(const Watch&) = delete;
@@ -41,6 +45,7 @@ class Watch final : private node::WatchSink {
   void tell(Listener& listener);
   /// It hears in a further turn, whether or not there is something.
   void tell_again();
+  /// Both end the watch once its client may not read what it watches.
   node::ConfigBatch take_keys(std::size_t most_bytes);
   node::RegistryBatch take_instances(std::size_t most);
   /// Of a watch of keys: WatchHub::position().
@@ -51,10 +56,16 @@ class Watch final : private node::WatchSink {
   friend struct WatchService;
 
   void ready() override { tell_again(); }
+  std::optional<Error> lost_right();
 
   ServiceContext& context_;
   const node::FairTaskQueue::Owner connection_;
   const bool is_counted_;
+  const std::shared_ptr<const Caller> caller_;  // owners: see CallOptions
+  UserId user_;
+  const std::vector<state::Use> uses_;
+  std::uint64_t judged_at_ = 0;        // a revision of the rights
+  const std::shared_ptr<void> login_;  // Gate::hold()
   node::WatchId in_hub_ = 0;
   Listener* listener_ = nullptr;
   bool is_told_early_ = false;  // before there was a listener

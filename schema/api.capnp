@@ -25,6 +25,7 @@ struct Call {
   session @1 :UInt64;
   sequence @2 :UInt64;
   acknowledgedBelow @3 :UInt64;
+  token @4 :Text;                  # of Auth.logIn or Auth.issueToken; without one, the client's certificate says who it is
 }
 
 struct Done {
@@ -49,6 +50,7 @@ interface Holdfast {
   cluster @4 () -> (cluster :Cluster);
   # The same services, answered by this node alone: never passed on, refused with not_leader instead. For members.
   here @5 () -> (holdfast :Holdfast);
+  auth @6 () -> (auth :Auth);
 }
 
 # ---------------------------------------------------------------------------------------------------------------
@@ -270,6 +272,7 @@ interface Cluster {
   # Answered by this node for itself, without a quorum.
   self @0 () -> (member :MemberStatus);
   # Answered by this node after asking every other member for its self, for at most half of the timeout.
+  # A caller who may not ask gets an exception whose text begins with the error's name: "permission_denied: ".
   status @1 (call :Call) -> (status :Status);
   # Where the caller reaches this node from, as this node sees it: "host:port".
   whoAmI @2 () -> (address :Text);
@@ -336,6 +339,10 @@ interface Cluster {
     maxMessageBytes @15 :UInt64;   # it ends a connection on which a larger one comes; 0: 4 MiB
     lastTerm @16 :UInt64; lastIndex @17 :UInt64;   # of the newest entry in its log, committed or not; 0: an older version
     voters @18 :List(UInt64);      # ids, by its own log; those that join or leave, too
+    leaderEndpoint @19 :Text;      # where clients reach the leader; empty: not known
+    authMode @20 :Auth.Mode;
+    checksMembers @21 :Bool;       # its members' port takes only who proves to be a member
+    wouldRefuse @22 :List(Text);   # in the mode warn: whom it has let pass of late, and why it would not have
   }
   # name: for scripts, one of docs/HEALTH.md, or of a newer version; reason: for people.
   struct Condition { name @0 :Text; reason @1 :Text; }
@@ -348,4 +355,37 @@ interface Cluster {
     matchIndex @2 :UInt64;         # a leader's: it durably has the log up to here; 0: not known
   }
   enum Role { follower @0; preCandidate @1; candidate @2; leader @3; unknown @4; }
+}
+
+# ---------------------------------------------------------------------------------------------------------------
+
+# Users, roles and rights: docs/USERS.md.
+interface Auth {
+  # The token lasts for 5 minutes after its last use. reuse: one that this host got for the same password will do.
+  logIn @0 (call :Call, user :Text, password :Text, reuse :Bool) -> (outcome :Outcome(Token));
+  # Ends the token of this call.
+  logOut @1 (call :Call) -> (outcome :Outcome(Done));
+  # A token that ends after ttlMs, used or not.
+  issueToken @2 (call :Call, user :Text, ttlMs :UInt64) -> (outcome :Outcome(Token));
+  # name: of the user or role. items: roles, or names of certificates. password: of addUser and setPassword; empty: none.
+  change @3 (call :Call, action :Action, name :Text, items :List(Text), rights :List(Right), password :Text)
+      -> (outcome :Outcome(Done));
+  # The caller or a user, with its roles; a role; all users; or all roles.
+  show @4 (call :Call, subject :Subject, name :Text) -> (outcome :Outcome(View));
+  check @5 (call :Call, user :Text, right :Right) -> (outcome :Outcome(Verdict));
+
+  enum Action {
+    addUser @0; removeUser @1; setPassword @2; endTokens @3; grantRoles @4; revokeRoles @5; addNames @6; removeNames @7;
+    addRole @8; removeRole @9; grantRights @10; setRights @11; revokeRights @12; enable @13; warn @14; disable @15;
+  }
+  enum Subject { caller @0; user @1; role @2; users @3; roles @4; }
+  enum Mode { off @0; warn @1; on @2; }
+  enum Kind { keys @0; services @1; locks @2; cluster @3; }
+  # On the names [begin, end); an empty end: to the last one.
+  struct Right { kind @0 :Kind; read @1 :Bool; write @2 :Bool; administer @3 :Bool; begin @4 :Data; end @5 :Data; }
+  struct Token { token @0 :Text; }
+  struct User { name @0 :Text; roles @1 :List(Text); names @2 :List(Text); hasPassword @3 :Bool; }
+  struct Role { name @0 :Text; rights @1 :List(Right); }
+  struct View { mode @0 :Mode; revision @1 :UInt64; users @2 :List(User); roles @3 :List(Role); }
+  struct Verdict { allowed @0 :Bool; reason @1 :Text; }
 }

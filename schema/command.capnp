@@ -33,9 +33,25 @@ struct Command {
     transaction @25 :Transaction;
     # By an owner whose registration ended: from feature level 6 on.
     registerAgain :group { registration @26 :RegisterInstance; registeredAt @27 :UInt64; }
+    # From feature level 7 on.
+    changeAuth @28 :ChangeAuth;
+    addToken @29 :AddToken;
+    endToken @30 :Data;            # its hash
   }
   wallTimeMs @23 :UInt64;          # Unix time by the leader's clock, from feature level 5 on: for people only
+  byClient @31 :Bool;              # from feature level 7 on: rights are checked. Not set in the members' own commands
+  author @32 :Author;              # of a client who was logged in
 }
+
+struct Author {
+  user @0 :UInt64;
+  name @1 :Text;
+  reads @2 :List(StoredRight);     # what the answer to a transaction shows
+}
+struct StoredRight { kind @0 :UInt8; read @1 :Bool; write @2 :Bool; administer @3 :Bool; begin @4 :Data; end @5 :Data; }
+struct StoredRights { rights @0 :List(StoredRight); }  # a cell of the checkpoint
+struct ChangeAuth { action @0 :UInt8; name @1 :Text; items @2 :List(Text); rights @3 :List(StoredRight); passwordHash @4 :Text; }
+struct AddToken { hash @0 :Data; user @1 :Text; ttlMs @2 :UInt64; passwordHash @3 :Text; }
 
 struct Put {
   key @0 :Data;

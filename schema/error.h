@@ -1,5 +1,7 @@
 #pragma once
 
+#include <optional>
+#include <string_view>
 #include "base/result.h"
 #include "schema/api.capnp.h"
 #include "schema/fields.h"
@@ -15,6 +17,18 @@ inline void write_error(const Error& error, schema::Error::Builder out) {
 
 inline Error read_error(schema::Error::Reader error) {
   return {static_cast<Errc>(error.getCode()), string_of(error.getMessage()), Revision(error.getRevision())};
+}
+
+/// A method without an outcome refuses a caller by an exception: "permission_denied: ...".
+inline std::optional<Error> access_refusal_in(const kj::Exception& exception) {
+  constexpr std::string_view kRemote = "remote exception: ";
+  std::string_view text = exception.getDescription().cStr();
+  if (text.starts_with(kRemote)) text.remove_prefix(kRemote.size());
+  for (const Errc code : {Errc::kNotLoggedIn, Errc::kInvalidToken, Errc::kPermissionDenied}) {
+    const std::string start = std::string(name_of(code)) + ": ";
+    if (text.starts_with(start)) return Error{code, std::string(text.substr(start.size()))};
+  }
+  return std::nullopt;
 }
 
 }  // namespace holdfast

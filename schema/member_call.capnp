@@ -18,6 +18,9 @@ struct Caller {
   address @0 :Text;                # "host:port" that the connection comes from
   user @1 :Text;                   # the common name of a verified certificate; empty: there is none
   names @2 :List(Text);            # its other names, each with its kind: "dns:web-1.svc"
+  tokenHash @3 :Data;              # empty: it has shown no token
+  proven @4 :UInt64;               # the user whom that token stood for earlier on this connection; 0: none
+  lasts @5 :Bool;                  # a stream or a wait, which goes on as that user when the token has ended
 }
 
 struct MemberAnswer {

@@ -17,6 +17,7 @@ struct PeerFrame {
     call @5 :Call;                 # from the dialling side
     answer @6 :Answer;             # from the accepting side
     cancel @7 :Cancel;             # from the dialling side: nobody waits for the answer
+    proof @8 :Proof;               # of the shared secret: from the accepting side after a Hello with a nonce, then from the other
   }
 
   struct Call {
@@ -35,6 +36,7 @@ struct PeerFrame {
     message @1 :Text;
     revision @2 :UInt64;
   }
+  struct Proof { nonce @0 :Data; code @1 :Data; }  # nonce: of the accepting side only
   struct Cancel { number @0 :UInt64; }
 }
 
@@ -57,6 +59,7 @@ struct Hello {
   stateIndex @15 :UInt64;          # if new: of the last entry in the state that the sender begins with; 0: without one
   settledMembershipIndex @16 :UInt64;  # as membershipIndex, of the newest that the sender knows to be committed
   forCalls @17 :Bool;              # the connection carries calls; set in the answer too. Only to members of feature level 5 or more
+  nonce @18 :Data;                 # from a dialling side that has a shared secret: docs/formats/PEER.md
 
   # new: named as a founder, with nothing in its log. founded: it has a log, or joins a cluster that has one.
   enum Founding { unknown @0; new @1; founded @2; }

@@ -142,6 +142,7 @@ Result<void> Server::take_ports() {
   peer_options.timing.alive_interval = std::clamp(options_.election_timeout, kLeastAlive, kMostAlive);
   peer_options.seed = random_seed();
   peer_options.encryption = encryption_.members;
+  peer_options.secret = {options_.peer_secret, options_.is_peer_secret_optional};
   auto transport = peer::Transport::open(loop_, std::move(peer_options), logging_);
   if (!transport) return blame("--peer-listen", transport.error());
   transport_ = *std::move(transport);
@@ -202,12 +203,16 @@ void Server::make_api_server() {
   rpc::Identity identity{disk_.identity.cluster,      disk_.identity.member,
                          disk_.identity.name,         client_endpoint_,
                          founders_of(disk_.identity), encryption_.members.use != net::Encryption::Use::kOff};
+  identity.checks_members =
+      (!options_.peer_secret.empty() && !options_.is_peer_secret_optional) ||
+      (encryption_.members.use == net::Encryption::Use::kRequired && !options_.peer_tls.is_automatic);
   rpc::DataDirectory data_directory{backups_.get(), storage_use, &disk_.log->counters(),
                                     &disk_.checkpoint->counters()};
   api_server_ = std::make_unique<rpc::ApiServer>(loop_, *node_, std::move(identity), logging_,
                                                  std::move(data_directory), &transport_->calls(),
                                                  encryption_.clients, options_.requests);
   api_server_->context().slow_calls.tell(logging_, options_.slow);
+  api_server_->context().gate.open(secrets_, logging_);
   api_server_->context().traffic = &transport_->traffic();
   std::vector<std::string> host_names = options_.allow_host;
   if (options_.advertise) host_names.push_back(options_.advertise->host);

@@ -23,6 +23,7 @@
 #include "server/options/options.h"
 #include "server/options/refusals.h"
 #include "server/protocols.h"
+#include "server/secrets.h"
 #include "server/start/boot.h"
 #include "server/start/promotion.h"
 
@@ -111,6 +112,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   std::unique_ptr<peer::Transport> transport_;
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<Backups> backups_;
+  Argon2Secrets secrets_{loop_};
   std::unique_ptr<rpc::ApiServer> api_server_;
   std::unique_ptr<Promotion> promotion_;
   std::unique_ptr<Protocols> protocols_;

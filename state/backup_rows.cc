@@ -24,6 +24,11 @@ Result<bool> BackupRows::take(std::size_t table, const Row& row) {
     if (auto whole = read.complete(table); !whole) return fail(whole.error());
     return false;
   }
+  if (table == kTokensTable) {
+    RowReader read(row);
+    read.view();
+    return !read_token(read).lease;  // logins are left out
+  }
   return table != kMembersTable && table != kMemberLevelsTable && table != kHistoryMarksTable;
 }
 

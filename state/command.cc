@@ -38,6 +38,23 @@ Result<void> check_readable(std::uint16_t format, std::uint16_t supported) {
                                      "; start the version of Holdfast that the other members run");
 }
 
+void write_author(const Author& author, schema::Command::Builder to) {
+  to.setByClient(true);
+  if (!author.user) return;
+  auto out = to.initAuthor();
+  out.setUser(author.user.value());
+  out.setName(as_text(author.name));
+  if (!author.reads.empty()) write_rights(author.reads, out.initReads(author.reads.size()));
+}
+
+std::optional<Author> read_author(schema::Command::Reader from) {
+  if (!from.getByClient()) return std::nullopt;
+  if (!from.hasAuthor()) return Author();
+  const auto in = from.getAuthor();
+  return Author{UserId(in.getUser()), string_of(in.getName()),
+                in.hasReads() ? read_rights(in.getReads()) : std::vector<Right>()};
+}
+
 Result<Decoded> read_command(schema::Command::Reader from, const Blob& bytes, std::uint16_t supported) {
   const std::uint16_t level = from.getFormatVersion();
   if (auto readable = check_readable(level, supported); !readable) return fail(readable.error());
@@ -54,7 +71,8 @@ Result<Decoded> read_command(schema::Command::Reader from, const Blob& bytes, st
   return Decoded{{{LeaseId(from.getSession()), from.getSequence(), from.getAcknowledgedBelow()},
                   time_of(from.getClusterTimeMs()),
                   *std::move(operation),
-                  time_of(from.getWallTimeMs())},
+                  time_of(from.getWallTimeMs()),
+                  read_author(from)},
                  level};
 }
 
@@ -69,7 +87,8 @@ Result<Blob> encode(const Command& command) {
   capnp::word scratch[512] = {};
   capnp::MallocMessageBuilder message(kj::arrayPtr(scratch, 512));
   auto to = message.initRoot<schema::Command>();
-  to.setFormatVersion(level_of(command.operation));
+  to.setFormatVersion(std::max(level_of(command.operation), command.author ? level::kUsers : level::kFirst));
+  if (command.author) write_author(*command.author, to);
   to.setClusterTimeMs(count_of(command.time));
   to.setWallTimeMs(count_of(command.wall_time));
   to.setSession(command.stamp.session.value());

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <variant>
 
+#include <optional>
 #include "base/blob.h"
 #include "base/result.h"
 #include "base/time.h"
@@ -11,6 +12,7 @@
 #include "state/operations/begin_epoch.h"
 #include "state/operations/begin_restored.h"
 #include "state/operations/cancel_acquire.h"
+#include "state/operations/change_auth.h"
 #include "state/operations/compact_history.h"
 #include "state/operations/compare_states.h"
 #include "state/operations/delete.h"
@@ -24,6 +26,7 @@
 #include "state/operations/revoke_lease.h"
 #include "state/operations/set_maintenance.h"
 #include "state/operations/time_out_waiters.h"
+#include "state/operations/tokens.h"
 #include "state/operations/transaction.h"
 #include "state/stamp.h"
 
@@ -33,16 +36,26 @@ namespace holdfast::state {
 
 /// Everything there is to know of an operation is in its header: state/operations/operation.h. The order is
 /// of no account.
-using Operation = std::variant<GrantLease, RevokeLease, EndLeases, config::Put, config::Delete,
-                               RegisterInstance, DeregisterInstance, lock::Acquire, CancelAcquire,
-                               ReleaseLock, TimeOutWaiters, AnnounceMember, RaiseFeatureLevel, CompareStates,
-                               BeginEpoch, CompactHistory, BeginRestored, SetMaintenance, Transaction>;
+using Operation =
+    std::variant<GrantLease, RevokeLease, EndLeases, config::Put, config::Delete, RegisterInstance,
+                 DeregisterInstance, lock::Acquire, CancelAcquire, ReleaseLock, TimeOutWaiters,
+                 AnnounceMember, RaiseFeatureLevel, CompareStates, BeginEpoch, CompactHistory, BeginRestored,
+                 SetMaintenance, Transaction, auth::Change, AddToken, EndToken>;
+
+/// The client who asks for a command, from level::kUsers on. Its rights are checked when the command is
+/// applied.
+struct Author {
+  UserId user = {};               ///< zero: it was not logged in
+  std::string name = {};          ///< of that user, for who reads the log
+  std::vector<Right> reads = {};  ///< what the answer to a transaction shows, which its steps do not say
+};
 
 struct Command {
   Stamp stamp;
   ClusterTime time{0};  ///< stamped by the leader when it proposes
   Operation operation;
-  WallTime wall_time{0};  ///< as time; zero below level::kSecondRelease
+  WallTime wall_time{0};              ///< as time; zero below level::kSecondRelease
+  std::optional<Author> author = {};  ///< none: a member's own command, which asks nobody
 };
 
 /// A command, and the feature level that it says it needs.

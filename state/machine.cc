@@ -6,6 +6,8 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/seeded_bug.h"
+#include "state/access.h"
 #include "state/machine_impl.h"
 
 namespace holdfast::state {
@@ -34,9 +36,13 @@ Applied Machine::apply(Index index, const Blob& bytes) {
   machine.applied = index;
   machine.time = std::max(machine.time, command->time);
   machine.wall_time = std::max(machine.wall_time, command->wall_time);
+  machine.author = command->author ? command->author->user : UserId();
 
   if (const auto allowed = check_level(decoded->level, machine.feature_level); !allowed) {
     applied.reply = fail(allowed.error());
+  } else if (auto admitted = check_access(machine, *command);
+             !admitted && !HOLDFAST_SEEDED_BUG(rights_not_checked_at_apply)) {
+    applied.reply = fail(std::move(admitted).error());
   } else if (const LeaseId session = command->stamp.session; session && !machine.leases.is_live(session)) {
     applied.reply = no_lease(session);
   } else if (session && machine.leases.find(session)->chosen) {

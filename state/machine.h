@@ -22,7 +22,7 @@
 #include "state/reply.h"
 #include "state/tables.h"
 
-/// The replicated machine: applies committed commands to the four tables. The same commands give the same
+/// The replicated machine: applies committed commands to the tables. The same commands give the same
 /// tables, replies and events on every member, whatever its clock, its hash seeds or its disk.
 namespace holdfast::state {
 
@@ -88,6 +88,9 @@ class Machine {
   const config::ConfigTable& config() const;
   const registry::RegistryTable& registry() const;
   const lock::LockTable& locks() const;
+  const auth::AuthTable& auth() const;
+  /// For state/access.h, which looks at several.
+  const Tables& tables() const;
   const History& history() const;
   /// Which leader made which revisions.
   const Epochs& epochs() const;

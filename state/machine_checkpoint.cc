@@ -69,6 +69,22 @@ void load_registry(registry::RegistryTable& registry, std::size_t table, RowRead
   registry.marks().load(std::move(key), read_departure(read));
 }
 
+void load_auth(auth::AuthTable& auth, std::size_t table, RowReader& read) {
+  if (table == kUsersTable) {
+    const UserId id(read.number());
+    return auth.load(id, read_user(read));
+  }
+  const std::string key = read.text();
+  table == kRolesTable ? auth.load(key, read_role(read)) : auth.load(key, read_token(read));
+}
+
+void load_claim(lock::LockTable& locks, std::size_t table, RowReader& read) {
+  std::string lock = read.text();
+  const std::uint64_t number = read.number();
+  if (table == kLockHoldersTable) return locks.load_holder(std::move(lock), read_holder(read, Token(number)));
+  locks.load_waiter(std::move(lock), read_waiter(read, number));
+}
+
 void load_outcome(Sessions& sessions, RowReader& read) {
   const LeaseId session(read.number());
   const std::uint64_t sequence = read.number();
@@ -98,6 +114,9 @@ Machine::Impl::Meta Machine::Impl::meta() const {
                  {"backup_made", backup_made},
                  {"wall_time_ms", static_cast<std::uint64_t>(wall_time.count())},
                  {"values_first_revision", first_with_values.value()}});
+  }
+  if (feature_level >= level::kUsers) {
+    meta.insert({{"auth_mode", static_cast<std::uint64_t>(auth.mode())}, {"auth_revision", auth.revision()}});
   }
   return meta;
 }
@@ -141,6 +160,9 @@ Index Machine::Impl::freeze() {
   registry.marks().flag_changes().freeze();
   registry.marks().departure_changes().freeze();
   locks.freeze();
+  auth.changes().users.freeze();
+  auth.changes().roles.freeze();
+  auth.changes().tokens.freeze();
   sessions.changes().freeze();
   sessions.outcome_changes().freeze();
   member_changes.freeze();
@@ -170,6 +192,9 @@ std::vector<RowChange> Machine::Impl::take_rows(std::size_t most) {
   registry::OperatorMarks& marks = registry.marks();
   append(rows, kMaintenanceTable, marks.flag_changes().take(marks.flags(), left()));
   append(rows, kDeparturesTable, marks.departure_changes().take(marks.departures(), left()));
+  append(rows, kUsersTable, auth.changes().users.take(auth.users(), left()));
+  append(rows, kRolesTable, auth.changes().roles.take(auth.roles(), left()));
+  append(rows, kTokensTable, auth.changes().tokens.take(auth.tokens(), left()));
   return rows;
 }
 
@@ -197,18 +222,15 @@ Result<void> Machine::Impl::load(std::size_t table, const Row& row) {
     case kDeparturesTable:
       load_registry(registry, table, read);
       break;
-    case kLockHoldersTable: {
-      std::string lock = read.text();
-      const Token token(read.number());
-      locks.load_holder(std::move(lock), read_holder(read, token));
+    case kLockHoldersTable:
+    case kLockWaitersTable:
+      load_claim(locks, table, read);
       break;
-    }
-    case kLockWaitersTable: {
-      std::string lock = read.text();
-      const lock::Ticket ticket = read.number();
-      locks.load_waiter(std::move(lock), read_waiter(read, ticket));
+    case kUsersTable:
+    case kRolesTable:
+    case kTokensTable:
+      load_auth(auth, table, read);
       break;
-    }
     case kSessionsTable: {
       const LeaseId session(read.number());
       sessions.load(session, read.number());
@@ -303,6 +325,8 @@ Result<void> Machine::Impl::finish_loading() {
   config.redone();
   // Absent below the level that brings them.
   backup_made = loaded_meta_["backup_made"];
+  auth.load(std::min(read_enum<auth::Mode>(loaded_meta_["auth_mode"]), auth::Mode::kOn),
+            loaded_meta_["auth_revision"]);
   is_history_limited = loaded_meta_["history_limited"] != 0;
   history_marks.load_end({ClusterTime(static_cast<std::int64_t>(loaded_meta_["history_changed_ms"])),
                           loaded_meta_["history_bytes"]});

@@ -76,10 +76,14 @@ void Machine::checkpoint_durable(std::size_t keep_history_bytes) {
   impl_->history.checkpoint_durable(keep_history_bytes);
 }
 bool Machine::trim_history() { return impl_->history.trim(); }
+const auth::AuthTable& Machine::auth() const { return impl_->auth; }
+const Tables& Machine::tables() const { return *impl_; }
+
 std::size_t Machine::rows_pending() const {
   return impl_->leases.pending() + impl_->config.stale_rows().lag() + impl_->registry.pending() +
          impl_->locks.pending() + impl_->sessions.pending() + impl_->member_changes.pending() +
-         impl_->member_level_changes.pending() + impl_->epochs.pending() + impl_->history_marks.pending();
+         impl_->member_level_changes.pending() + impl_->epochs.pending() + impl_->history_marks.pending() +
+         impl_->auth.pending();
 }
 
 Result<void> Machine::load(std::size_t table, const Row& row) { return impl_->load(table, row); }

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "command.capnp.h"
+#include "schema/auth.h"
 #include "schema/fields.h"
 #include "snapshot.capnp.h"
 #include "state/feature_level.h"
@@ -73,7 +75,8 @@ const std::vector<TableDescription>& table_descriptions() {
        {{"id", kInteger},
         {"ttl_ms", kInteger},
         {"ending", kInteger},
-        {"chosen", kInteger, level::kSecondRelease}},
+        {"chosen", kInteger, level::kSecondRelease},
+        {"owner", kInteger, level::kUsers}},
        1},
       {"config",
        {{"key", kText},
@@ -115,7 +118,8 @@ const std::vector<TableDescription>& table_descriptions() {
         {"owner", kText},
         {"attempt", kInteger},
         {"since_ms", kInteger},
-        {"deadline_ms", kInteger}},
+        {"deadline_ms", kInteger},
+        {"user", kInteger, level::kUsers}},
        2},
       {"sessions", {{"lease", kInteger}, {"acknowledged_below", kInteger}}, 1},
       {"outcomes", {{"session", kInteger}, {"sequence", kInteger}, {"reply", kBytes}}, 2},
@@ -131,6 +135,15 @@ const std::vector<TableDescription>& table_descriptions() {
        {{"service", kText}, {"id", kText}, {"time_ms", kInteger}, {"deregistered", kInteger}},
        2,
        kThirdRelease},
+      {"users",
+       {{"id", kInteger}, {"name", kText}, {"password_hash", kText}, {"roles", kBytes}, {"names", kBytes}},
+       1,
+       level::kUsers},
+      {"roles", {{"name", kText}, {"rights", kBytes}}, 1, level::kUsers},
+      {"tokens",
+       {{"hash", kBytes}, {"user", kInteger}, {"lease", kInteger}, {"ends_ms", kInteger}},
+       1,
+       level::kUsers},
   };
   return descriptions;
 }
@@ -143,12 +156,14 @@ void add_key(Row& row, std::pair<std::string, std::string> key) {
 void add_key(Row& row, lock::ClaimKey key) { add(row, std::move(key.first), cell(key.second)); }
 void add_key(Row& row, const OutcomeKey& key) { add(row, cell(key.first.value()), cell(key.second)); }
 void add_key(Row& row, MemberId id) { add(row, cell(id.value())); }
+void add_key(Row& row, UserId id) { add(row, cell(id.value())); }
 void add_key(Row& row, Revision revision) { add(row, cell(revision.value())); }
 
 void add_cells(Row& row, std::uint64_t meta) { add(row, cell(meta)); }
 
 void add_cells(Row& row, const lease::Lease& lease) {
-  add(row, cell(lease.ttl), cell(std::uint64_t{lease.ending}), cell(std::uint64_t{lease.chosen}));
+  add(row, cell(lease.ttl), cell(std::uint64_t{lease.ending}), cell(std::uint64_t{lease.chosen}),
+      cell(lease.owner.value()));
 }
 
 void add_cells(Row& row, const config::KeyValue& put) {
@@ -170,7 +185,7 @@ void add_cells(Row& row, const lock::Holder& holder) {
 
 void add_cells(Row& row, const lock::Waiter& waiter) {
   add(row, cell(waiter.lease.value()), cell(static_cast<std::uint64_t>(waiter.mode)), waiter.owner,
-      cell(waiter.attempt), cell(waiter.since), cell(waiter.deadline));
+      cell(waiter.attempt), cell(waiter.since), cell(waiter.deadline), cell(waiter.user.value()));
 }
 
 void add_cells(Row& row, const Session& session) { add(row, cell(session.acknowledged_below)); }
@@ -184,6 +199,18 @@ void add_cells(Row& row, const registry::MaintenanceFlag& flag) { add(row, cell(
 
 void add_cells(Row& row, const registry::Departure& departure) {
   add(row, cell(departure.time), cell(departure.deregistered.value()));
+}
+
+void add_cells(Row& row, const auth::User& user) {
+  add(row, user.name, user.password_hash, tags_blob(user.roles), tags_blob(user.names));
+}
+void add_cells(Row& row, const auth::Rights& rights) {
+  capnp::MallocMessageBuilder message(128);
+  write_rights(rights, message.initRoot<schema::StoredRights>().initRights(rights.size()));
+  add(row, blob_of(message));
+}
+void add_cells(Row& row, const auth::AccessToken& token) {
+  add(row, cell(token.user.value()), cell(token.lease.value()), cell(token.ends));
 }
 
 const Cell* RowReader::next() {
@@ -234,7 +261,7 @@ Result<void> RowReader::complete(std::size_t table) const {
 lease::Lease read_lease(RowReader& row, LeaseId id) {
   const milliseconds ttl = row.time();
   const bool ending = row.number() != 0;
-  return lease::Lease{id, ttl, ending, row.number() != 0};
+  return lease::Lease{id, ttl, ending, row.number() != 0, UserId(row.number())};
 }
 
 config::KeyValue read_put(RowReader& row, std::string_view key) {
@@ -287,6 +314,7 @@ lock::Waiter read_waiter(RowReader& row, lock::Ticket ticket) {
   waiter.attempt = row.number();
   waiter.since = row.time();
   waiter.deadline = read_optional_time(row);
+  waiter.user = UserId(row.number());
   return waiter;
 }
 
@@ -308,6 +336,19 @@ registry::MaintenanceFlag read_flag(RowReader& row) { return {read_optional_time
 registry::Departure read_departure(RowReader& row) {
   const ClusterTime time = row.time();
   return {time, Revision(row.number())};
+}
+
+auth::User read_user(RowReader& row) {
+  const auto texts = [](auto from) { return read_texts(from.getTags()); };
+  return {row.text(), row.text(), read_cell<schema::Tags>(row, texts), read_cell<schema::Tags>(row, texts)};
+}
+
+auth::Rights read_role(RowReader& row) {
+  return read_cell<schema::StoredRights>(row, [](auto from) { return read_rights(from.getRights()); });
+}
+
+auth::AccessToken read_token(RowReader& row) {
+  return {UserId(row.number()), LeaseId(row.number()), row.time()};
 }
 
 }  // namespace holdfast::state

@@ -32,6 +32,9 @@ enum TableId : std::size_t {
   kHistoryMarksTable,
   kMaintenanceTable,
   kDeparturesTable,
+  kUsersTable,
+  kRolesTable,
+  kTokensTable,
 };
 
 // Appends the cells of the key: what a removal carries.
@@ -41,6 +44,7 @@ void add_key(Row& row, std::pair<std::string, std::string> key);
 void add_key(Row& row, lock::ClaimKey key);
 void add_key(Row& row, const OutcomeKey& key);
 void add_key(Row& row, MemberId id);
+void add_key(Row& row, UserId id);
 void add_key(Row& row, Revision revision);
 
 // Appends the other cells of the row.
@@ -56,6 +60,9 @@ void add_cells(Row& row, const MemberAddress& member);
 void add_cells(Row& row, const HistoryMarks::Mark& mark);
 void add_cells(Row& row, const registry::MaintenanceFlag& flag);
 void add_cells(Row& row, const registry::Departure& departure);
+void add_cells(Row& row, const auth::User& user);
+void add_cells(Row& row, const auth::Rights& rights);
+void add_cells(Row& row, const auth::AccessToken& token);
 
 /// Reads the cells of one row; after the first that does not fit, everything read is empty and complete()
 /// fails.
@@ -92,5 +99,8 @@ MemberAddress read_member(RowReader& row);
 HistoryMarks::Mark read_mark(RowReader& row);
 registry::MaintenanceFlag read_flag(RowReader& row);
 registry::Departure read_departure(RowReader& row);
+auth::User read_user(RowReader& row);
+auth::Rights read_role(RowReader& row);
+auth::AccessToken read_token(RowReader& row);
 
 }  // namespace holdfast::state

@@ -54,6 +54,13 @@ Revision Tables::first_readable() const {
   return std::min(revision, std::max(first_watchable, first_with_values.previous()));
 }
 
+LeaseId Tables::new_lease_id() const {
+  for (std::uint64_t attempt = 0;; ++attempt) {
+    const LeaseId id = epochs.lease_granted_at(applied, attempt);
+    if (id && !leases.find(id)) return id;
+  }
+}
+
 void Tables::end_leases(const std::vector<LeaseId>& ending) {
   // All are marked before anything is removed, so that a lock does not pass from one of them to another.
   for (const LeaseId lease : ending) leases.end(lease);
@@ -65,6 +72,7 @@ void Tables::end_leases(const std::vector<LeaseId>& ending) {
   };
   for (const LeaseId lease : ending) {
     if (!leases.find(lease)) continue;
+    auth.end_lease(lease);
     if (!HOLDFAST_SEEDED_BUG(lease_ends_without_its_attachments)) detach_from(lease);
     if (!has_attachments(*this, lease)) leases.remove(lease);
   }

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "auth/auth_table.h"
 #include "base/changed_rows.h"
 #include "base/ids.h"
 #include "base/result.h"
@@ -38,7 +39,7 @@ struct Tables {
   Revision at() const { return revision.next(); }
   /// The revision that the running command leaves behind, going by its changes up to now.
   Revision left_at() const;
-  lock::LockTable::Moment moment() const { return {at(), time, is_live}; }
+  lock::LockTable::Moment moment() const { return {at(), time, is_live, author}; }
   registry::Moment registry_moment() const {
     const bool is_third = feature_level >= level::kThirdRelease;
     return {at(), time, is_third, is_third ? wall_time : WallTime(0)};
@@ -47,12 +48,15 @@ struct Tables {
   /// The lowest revision as of which the configuration can be read.
   Revision first_readable() const;
 
+  /// An id that no lease had before.
+  LeaseId new_lease_id() const;
   /// Ends leases and removes what is attached to them: all at one revision, unless a lease has more than one
   /// command may remove (state/removal_room.h). Below level::kSecondRelease that is limits::kLeaseEndBatch
   /// things. A lease that has more stays, and is dead for every purpose.
   void end_leases(const std::vector<LeaseId>& ending);
 
   Index applied;  ///< the running command's
+  UserId author;  ///< of the running command; zero: nobody who was logged in
   ClusterTime time{0};
   WallTime wall_time{0};  ///< of the newest command; never goes back
   Revision revision;
@@ -60,6 +64,7 @@ struct Tables {
   config::ConfigTable config;
   registry::RegistryTable registry;
   lock::LockTable locks;
+  auth::AuthTable auth;
   Sessions sessions;
 
   std::map<MemberId, MemberAddress, std::less<>> members;

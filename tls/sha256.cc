@@ -2,6 +2,8 @@
 
 #include <openssl/evp.h>
 
+#include <openssl/hmac.h>
+#include <openssl/rand.h>
 #include "base/check.h"
 #include "tls/pem.h"
 
@@ -33,6 +35,22 @@ std::string Sha256::finish() {
   auto* const out = reinterpret_cast<unsigned char*>(digest.data());
   INVARIANT(EVP_DigestFinal_ex(state_->context.get(), out, nullptr) == 1, kNeverFails);
   return digest;
+}
+
+std::string hmac_sha256(std::string_view key, std::string_view message) {
+  std::string code(Sha256::kBytes, '\0');
+  const bool made = HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
+                         reinterpret_cast<const unsigned char*>(message.data()), message.size(),
+                         reinterpret_cast<unsigned char*>(code.data()), nullptr) != nullptr;
+  INVARIANT(made, "anybody could give a proof that is all zeros");
+  return code;
+}
+
+std::string random_bytes(std::size_t count) {
+  std::string bytes(count, '\0');
+  const int made = RAND_bytes(reinterpret_cast<unsigned char*>(bytes.data()), static_cast<int>(count));
+  INVARIANT(made == 1, "a secret could be guessed");
+  return bytes;
 }
 
 }  // namespace holdfast::tls

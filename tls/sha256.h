@@ -25,4 +25,8 @@ class Sha256 {
   std::unique_ptr<State> state_;
 };
 
+std::string hmac_sha256(std::string_view key, std::string_view message);
+/// From the system's generator: for salts, tokens and challenges.
+std::string random_bytes(std::size_t count);
+
 }  // namespace holdfast::tls

@@ -127,6 +127,13 @@ BackupTransfer::BackupTransfer(Engine& engine, std::uint64_t number, client::Bac
       retry_(session::Repeat::kRead, engine.call_deadline(), Random(number)) {}
 
 kj::Promise<Result<client::BackupInfo>> BackupTransfer::begin() {
+  if (engine_.login().is_due()) {
+    return engine_.login().ensure().then([this](Result<void> done) -> kj::Promise<Begun> {
+      if (done) return begin();
+      engine_.discard(number_);
+      return Begun(fail(std::move(done.error())));
+    });
+  }
   return engine_.calls()
       .link(retry_.deadline())
       .then([this](Result<kj::Own<Link>> link) -> kj::Promise<Begun> {
@@ -143,7 +150,7 @@ kj::Promise<Result<client::BackupInfo>> BackupTransfer::ask(kj::Own<Link> link) 
   silent_ = when_silent(kj::addRef(*link), engine_.loop().timer(), patience).fork();
   auto request = link->cluster().backupRequest();
   const auto left = std::chrono::duration_cast<milliseconds>(retry_.deadline() - now());
-  Attempt{*link, std::max(left, milliseconds(1)), {}}.fill(request.initCall());
+  Attempt{*link, engine_.login().token(), std::max(left, milliseconds(1)), {}}.fill(request.initCall());
   request.setSerializable(options_.serializable);
   Link& used = *link;
   return send(ask_for_outcome<client::BackupInfo>(kj::mv(request),
@@ -165,6 +172,7 @@ kj::Promise<Result<client::BackupInfo>> BackupTransfer::settle(Link& link, Begun
     return begun;
   }
   const Instant at = now();
+  if (at < retry_.deadline() && engine_.login().retries_after(begun.error().code)) return begin();
   const Decision decision = retry_.after(Outcome::error(begun.error().code), at);
   if (decision.elsewhere && begun.error().code != Errc::kOverloaded) {
     engine_.calls().leave(link, begun.error().message);

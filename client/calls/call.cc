@@ -15,6 +15,8 @@ using session::Repeat;
 
 namespace {
 
+constexpr int kMostLogins = 2;
+
 /// With another member to try, no attempt takes more than half of what is left; but each gets a fair chance.
 constexpr milliseconds kFairChance{500};
 /// A call unanswered for so long makes the caller ask whether the member is there at all; a process that is
@@ -50,6 +52,7 @@ void Attempt::fill(schema::Call::Builder call) const {
   call.setSession(stamp.session.value());
   call.setSequence(stamp.sequence);
   call.setAcknowledgedBelow(stamp.acknowledged_below);
+  if (!token.empty()) call.setToken(as_text(token));
 }
 
 /// What came of an attempt, and whether the member is to blame.
@@ -75,6 +78,7 @@ struct Call::Got {
     if (exception.getType() == kj::Exception::Type::UNIMPLEMENTED) {
       return answer(unknown_call());  // it did nothing
     }
+    if (auto refusal = access_refusal_in(exception)) return answer(std::move(refusal));
     return silence(exception.getDescription().cStr());
   }
 };
@@ -113,7 +117,22 @@ void Call::begin() {
   });
 }
 
+void Call::await_login() {
+  auto late =
+      caller_.loop_.timer().afterDelay(delay(now(), request_.deadline)).then([this]() -> Result<void> {
+        return fail(Errc::kUnavailable, "no member took the login in time: " + caller_.channel_.describe());
+      });
+  when(caller_.login_.ensure().exclusiveJoin(kj::mv(late)), [this](Result<void> done) {
+    if (done) return attempt();
+    give(retry_.ambiguous() ? unknown(done.error().message) : named(done.error().code, done.error().message));
+  });
+}
+
 void Call::attempt() {
+  if (!request_.is_login) {
+    if (caller_.login_.is_due()) return await_login();
+    caller_.login_.look_again();
+  }
   link_ = caller_.channel_.current();
   if (link_.get() != nullptr) {
     return send();
@@ -134,7 +153,8 @@ void Call::send() {
   const Duration left = std::clamp<Duration>(request_.deadline - start, Duration(0), kLongestAttempt);
   limit_ = attempt_limit(left, request_.repeat != Repeat::kNever && caller_.channel_.has_choice());
   may_leave_ = limit_ < left;
-  Attempt attempt{*link_, for_the_member(limit_), {}, retry_.ambiguous()};
+  token_of_ = start;
+  Attempt attempt{*link_, caller_.login_.token(), for_the_member(limit_), {}, retry_.ambiguous()};
   if (stamp_.get() != nullptr) {
     attempt.stamp = stamp_->stamp();
   }
@@ -208,7 +228,7 @@ void Call::attempted(Got got) {
 /// "No such lease" under a stamp may speak of the session or of the lease that the request names.
 void Call::ask_whose_lease(Got got) {
   auto asked = link_->leases().keepAliveRequest();
-  asked.initCall().setTimeoutMs(static_cast<std::uint32_t>(kFairChance.count()));
+  Attempt{*link_, caller_.login_.token(), kFairChance, {}}.fill(asked.initCall());
   asked.initLeases(1).set(0, stamp_->session().value());
   using Kind = Outcome::Kind;
   auto session = asked.send().then(
@@ -228,6 +248,11 @@ void Call::ask_whose_lease(Got got) {
 void Call::decide(Got got) {
   if (!got.error) {
     return give(std::nullopt);
+  }
+  if (!request_.is_login && logins_ < kMostLogins &&
+      caller_.login_.retries_after(got.error->code, token_of_)) {
+    ++logins_;
+    return await_login();
   }
   const Instant at = now();
   const Decision decision = retry_.after(got.outcome, at);

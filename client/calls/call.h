@@ -27,12 +27,14 @@ struct Request {
   Instant deadline = kNever;
   /// The request names a lease other than the session's, so lease_not_found may mean that one.
   bool names_lease = false;
+  bool is_login = false;  ///< and so does not wait for one
 };
 
 /// One try at one member.
 struct Attempt {
   Link& link;
-  milliseconds timeout{0};  ///< for the member to answer within
+  const std::string& token;  ///< empty: none
+  milliseconds timeout{0};   ///< for the member to answer within
   session::Stamp stamp;
   /// An earlier attempt may have taken effect.
   bool repeated = false;
@@ -77,6 +79,7 @@ class Call : private net::DirectQuestion::Listener {
   template <typename T, typename Next>
   void when(kj::Promise<T> promise, Next next);
   void attempt();
+  void await_login();
   void send();
   void answered(kj::Maybe<kj::Exception> failure, capnp::AnyPointer::Reader results) override;
   void lost(std::string why);
@@ -98,6 +101,8 @@ class Call : private net::DirectQuestion::Listener {
   std::optional<net::DirectQuestion> question_;
   Duration limit_{0};
   Instant sent_at_;         ///< by the loop's clock
+  int logins_ = 0;          ///< that refusals have led to
+  Instant token_of_;        ///< when the last attempt took its token
   bool may_leave_ = false;  ///< there is time for another member, should this one be silent
   kj::Canceler waits_;      ///< for anything but an answer
 };

@@ -5,8 +5,8 @@
 
 namespace holdfast::sdk {
 
-Caller::Caller(net::EventLoop& loop, Channel& channel, Random random)
-    : loop_(loop), channel_(channel), random_(random), alarm_(loop), tasks_(*this) {}
+Caller::Caller(net::EventLoop& loop, Channel& channel, Login& login, Random random)
+    : loop_(loop), channel_(channel), login_(login), random_(random), alarm_(loop), tasks_(*this) {}
 
 Caller::~Caller() noexcept(false) = default;
 

@@ -9,6 +9,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "client/calls/call.h"
+#include "client/calls/login.h"
 #include "client/calls/stamps.h"
 #include "client/link/channel.h"
 #include "net/alarm.h"
@@ -20,7 +21,7 @@ namespace holdfast::sdk {
 /// of it. Thread: the I/O thread.
 class Caller final : private kj::TaskSet::ErrorHandler {
  public:
-  Caller(net::EventLoop& loop, Channel& channel, Random random);
+  Caller(net::EventLoop& loop, Channel& channel, Login& login, Random random);
   ~Caller() noexcept(false);
   /// `stamps`: null if the client has no sessions.
   void use_stamps(Stamps* stamps) { stamps_ = stamps; }
@@ -42,6 +43,7 @@ class Caller final : private kj::TaskSet::ErrorHandler {
 
   net::EventLoop& loop_;
   Channel& channel_;
+  Login& login_;
   Random random_;
   Stamps* stamps_ = nullptr;
   kj::List<Call, &Call::link> sent_;

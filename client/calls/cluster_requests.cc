@@ -76,7 +76,11 @@ client::ClusterStatus read_status(schema::Cluster::Status::Reader status) {
     result.members.push_back({member.getId(), string_of(member.getName()), string_of(member.getEndpoint()),
                               role_name(member.getRole()), member.getTerm(), member.getCommitIndex(),
                               member.getAppliedIndex(), member.getHealthy(), read_conditions(member)});
-    read_storage(member, result.members.back());
+    client::MemberInfo& info = result.members.back();
+    read_storage(member, info);
+    info.auth_mode = static_cast<client::AuthMode>(member.getAuthMode());
+    info.checks_members = member.getChecksMembers();
+    info.would_refuse = read_texts(member.getWouldRefuse());
   }
   return result;
 }

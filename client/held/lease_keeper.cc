@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "base/limits.h"
+#include "client/calls/call.h"
 #include "client/calls/exchange.h"
 #include "client/calls/wire.h"
 #include "client/clock.h"
@@ -74,8 +75,8 @@ BootAlarm::~BootAlarm() { state_->cancel(); }
 
 void BootAlarm::set(Instant when) { state_->set(when); }
 
-LeaseKeeper::LeaseKeeper(net::EventLoop& loop, Channel& channel)
-    : loop_(loop), channel_(channel), tasks_(*this), alarm_(loop.io(), [this]() {
+LeaseKeeper::LeaseKeeper(net::EventLoop& loop, Channel& channel, Login& login)
+    : loop_(loop), channel_(channel), login_(login), tasks_(*this), alarm_(loop.io(), [this]() {
         armed_ = kNever;
         tasks_.add(kj::evalLater([this]() { tick(); }));
       }) {}
@@ -138,7 +139,7 @@ void LeaseKeeper::lose_unsafe(Instant at) {
   }
   for (LeaseId lease : unsafe) {
     lose(lease, {Errc::kUnavailable,
-                 "no keepalive was acknowledged in time: the lease may have ended; " + channel_.describe(),
+                 "no keepalive was acknowledged in time: the lease may have ended; " + describe(),
                  {}});
   }
 }
@@ -188,8 +189,7 @@ kj::Promise<void> LeaseKeeper::send(std::vector<LeaseId> batch, Duration patienc
         auto& used = *link;
         Instant sent_at = now();
         auto request = link->leases().keepAliveRequest();
-        request.initCall().setTimeoutMs(
-            static_cast<std::uint32_t>(std::max<std::int64_t>(1, patient.count())));
+        Attempt{used, login_.token(), std::max(patient, milliseconds(1)), {}}.fill(request.initCall());
         auto leases = request.initLeases(static_cast<unsigned>(batch.size()));
         for (unsigned i = 0; i < leases.size(); ++i) {
           leases.set(i, batch[i].value());
@@ -203,8 +203,14 @@ kj::Promise<void> LeaseKeeper::send(std::vector<LeaseId> batch, Duration patienc
               return fail(Errc::kUnknown, "no answer to a keepalive");
             }))
             .then([this, batch, sent_at, &used](Renewals renewals) {
+              const bool is_refused = !renewals && is_access_refusal(renewals.error().code);
+              refusal_ = is_refused ? renewals.error().message : "";
               if (renewals && renewals->size() == batch.size()) {
                 acknowledged(batch, *renewals, sent_at);
+              } else if (is_refused) {
+                if (login_.retries_after(renewals.error().code, sent_at))
+                  tasks_.add(login_.ensure().ignoreResult());
+                failed(batch);
               } else {
                 // A member without a leader cannot confirm anything: another may.
                 channel_.leave(used, renewals ? "it answered a keepalive wrongly" : renewals.error().message);

@@ -10,6 +10,7 @@
 #include "base/callback.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "client/calls/login.h"
 #include "client/held/lease_state.h"
 #include "client/link/channel.h"
 #include "client/session/safe_until.h"
@@ -42,7 +43,7 @@ class BootAlarm {
 class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
  public:
   /// Errors: as BootAlarm.
-  LeaseKeeper(net::EventLoop& loop, Channel& channel);
+  LeaseKeeper(net::EventLoop& loop, Channel& channel, Login& login);
 
   /// `sent_at`: when the grant was first sent. `state` is told how long the lease is safe; null: nobody asks.
   /// `on_lost` runs at most once, on the loop, and may call keep() and drop(); the lease is no longer kept by
@@ -59,7 +60,7 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
   /// Done when the next keepalive was acknowledged. Returns: false if the lease was lost or dropped.
   kj::Promise<bool> confirmed(LeaseId lease);
   /// What became of the last attempts to reach each member.
-  std::string describe() const { return channel_.describe(); }
+  std::string describe() const { return refusal_.empty() ? channel_.describe() : refusal_; }
 
  private:
   struct Kept {
@@ -89,6 +90,8 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
 
   net::EventLoop& loop_;
   Channel& channel_;
+  Login& login_;
+  std::string refusal_;  ///< of the last keepalive, if this client was not let in
   std::map<LeaseId, Kept> kept_;
   kj::TaskSet tasks_;
   Instant armed_ = kNever;

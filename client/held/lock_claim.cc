@@ -158,14 +158,15 @@ kj::Promise<Result<HeldLock>> LockClaim::wait_over(kj::Own<Link> link) {
   auto useless = link->useless().then([]() {
     return Ended{fail(Errc::kUnknown, "the member no longer answers, or follows another leader"), true};
   });
-  auto waiting = kj::evalNow([this, &used]() {
-                   return send(ask(Attempt{used, engine_.options().call_timeout, {}, asked_}));
-                 })
-                     .then([](Result<Token> outcome) { return Ended{std::move(outcome)}; },
-                           [](kj::Exception&& exception) {
-                             return Ended{fail(Errc::kUnknown, exception.getDescription().cStr()), true};
-                           })
-                     .exclusiveJoin(kj::mv(useless));
+  auto waiting =
+      kj::evalNow([this, &used]() {
+        return send(ask(Attempt{used, engine_.login().token(), engine_.options().call_timeout, {}, asked_}));
+      })
+          .then([](Result<Token> outcome) { return Ended{std::move(outcome)}; },
+                [](kj::Exception&& exception) {
+                  return Ended{fail(Errc::kUnknown, exception.getDescription().cStr()), true};
+                })
+          .exclusiveJoin(kj::mv(useless));
   if (deadline_ != kNever) {
     Instant end = std::max(deadline_, now()) + kGrace;
     waiting = waiting.exclusiveJoin(engine_.loop().timer().afterDelay(delay(now(), end)).then([this]() {
@@ -196,6 +197,12 @@ kj::Promise<Result<HeldLock>> LockClaim::after_attempt(Link& link, Result<Token>
     return granted(*outcome);
   }
   Error& error = outcome.error();
+  if (engine_.login().retries_after(error.code)) {
+    return engine_.login().ensure().then([this](Result<void> done) -> kj::Promise<Held> {
+      if (!done && !outlasts(done.error())) return Held(fail(named(done.error().code, done.error().message)));
+      return after(kBeforeNewLease, &LockClaim::queue);
+    });
+  }
   // On full disks nobody joins a queue; but an earlier attempt may have.
   const bool refused = error.code == Errc::kDiskFull && !trouble_;
   const bool again = !refused && may_pass(error.code);

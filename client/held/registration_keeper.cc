@@ -242,10 +242,12 @@ kj::Promise<void> RegistrationKeeper::register_again() {
           stop(std::move(done.error()));
           return kj::READY_NOW;
         }
-        // One that was taken before goes on trying: a renewed certificate brings it back.
-        if (!done && !was_taken_ && !may_pass(done.error())) {
+        // One that was taken before outlasts a refused certificate: a renewed one brings it back.
+        if (!done && (was_taken_ ? is_access_refusal(done.error().code) : !may_pass(done.error()))) {
           revoke_later();
-          stop({Errc::kInvalidArgument, std::move(done.error().message), {}});
+          stop({is_access_refusal(done.error().code) ? Errc::kPermissionDenied : Errc::kInvalidArgument,
+                std::move(done.error().message),
+                {}});
           return kj::READY_NOW;
         }
         if (!done && done.error().code == Errc::kLeaseNotFound) {

@@ -66,6 +66,10 @@ kj::Promise<void> Subscription::serve() {
     return kj::READY_NOW;
   }
   // Once it has begun it goes on for ever.
+  if (engine_.login().is_due()) {
+    return engine_.login().ensure().then(
+        [this](Result<void> done) { return done ? serve() : again(nullptr, std::move(done.error())); });
+  }
   Instant deadline = begun_ ? kNever : retry_.deadline();
   return engine_.calls().link(deadline).then([this](Result<kj::Own<Link>> link) -> kj::Promise<void> {
     if (!link) {
@@ -82,7 +86,7 @@ kj::Promise<void> Subscription::serve_over(kj::Own<Link> link) {
   Link& used = *link;
   auto subscribed =
       kj::evalNow([this, &used]() {
-        return subscribe(Attempt{used, engine_.options().call_timeout, {}});
+        return subscribe(Attempt{used, engine_.login().token(), engine_.options().call_timeout, {}});
       })
           .catch_([](kj::Exception&& exception) -> Handle {
             return fail(Errc::kUnknown, exception.getDescription().cStr());
@@ -118,6 +122,10 @@ kj::Promise<void> Subscription::serve_over(kj::Own<Link> link) {
 kj::Promise<void> Subscription::again(Link* link, Error error) {
   if (over_) {
     return kj::READY_NOW;
+  }
+  if (engine_.login().retries_after(error.code)) {
+    error.code = Errc::kUnavailable;
+    link = nullptr;  // the member is not to blame
   }
   if (!may_recover(error.code)) {
     give_up(std::move(error));

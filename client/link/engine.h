@@ -42,6 +42,7 @@ class Engine final : private kj::TaskSet::ErrorHandler {
 
   net::EventLoop& loop() { return loop_; }
   Channel& calls() { return calls_; }
+  Login& login() { return login_; }
   LeaseKeeper& keeper() { return keeper_; }
   /// Every call of a user goes through here.
   Caller& caller() {
@@ -95,6 +96,7 @@ class Engine final : private kj::TaskSet::ErrorHandler {
   Channel calls_;
   Channel keepalives_;
   Caller caller_;
+  Login login_;
   LeaseKeeper keeper_;
   Stamps stamps_;
   LeaderFinder leader_finder_;

@@ -65,6 +65,9 @@ kj::Promise<std::string> LeaderFinder::ask(Link& link) {
         self.getMember().getLeader().size() == 0) {
       return std::string();
     }
+    if (self.getMember().getLeaderEndpoint().size() != 0)
+      return string_of(self.getMember().getLeaderEndpoint());
+    // An older member, whose status needs no right.
     auto request = link.cluster().statusRequest();
     request.initCall().setTimeoutMs(static_cast<std::uint32_t>(kPatience.count()));
     return request.send().then([this](auto&& response) {

@@ -40,6 +40,11 @@ typename Service::Client Link::service(kj::StringPtr method) {
       .castAs<Service>();
 }
 
+schema::Auth::Client& Link::auth() {
+  if (!auth_) auth_.emplace(service<schema::Auth>("auth"));
+  return *auth_;
+}
+
 void Link::ask_if_there() {
   if (asked_if_there_) return;
   asked_if_there_ = loop_.now();

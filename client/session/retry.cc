@@ -36,6 +36,8 @@ Decision Retry::after(Outcome outcome, Instant now) {
     case Outcome::Kind::kError:
       break;
   }
+  // The right may have ended after an earlier attempt took effect.
+  if (is_access_refusal(outcome.code) && ambiguous_) return {.action = Action::kGiveUnknown};
   if (is_unknown(outcome.code)) {
     return lost(now);
   }

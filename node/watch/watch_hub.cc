@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include <set>
 #include "node/lifetime.h"
 #include "node/watch/config_watchers.h"
 #include "node/watch/registry_watchers.h"
@@ -35,6 +36,11 @@ class WatchHub::Impl {
   /// From here on the watch may be told again.
   void taking(WatchId id) { sinks_.at(id).told = false; }
 
+  void wake_all() {
+    std::set<WatchId> in_order;  // the same in every run of a simulation
+    for (const auto& [id, sink] : sinks_) in_order.insert(id);
+    for (const WatchId id : in_order) notify(id);
+  }
   Instant now() const { return loop_.now(); }
   ConfigWatchers& config() { return config_; }
   RegistryWatchers& registry() { return registry_; }
@@ -116,6 +122,7 @@ RegistryBatch WatchHub::take_registry(WatchId watch, std::size_t most_changes) {
 
 void WatchHub::close(WatchId watch) { impl_->close(watch); }
 
+void WatchHub::wake_all() { impl_->wake_all(); }
 void WatchHub::count(Held& held) const {
   impl_->config().count(held);
   impl_->registry().count(held);

@@ -63,7 +63,8 @@ struct ConfigBatch {
 struct RegistryBatch {
   std::vector<registry::Change> changes;  ///< the newest state of each instance that changed
   Revision revision;
-  bool complete = false;  ///< with this batch, every instance was told at least once
+  bool complete = false;            ///< with this batch, every instance was told at least once
+  std::optional<Error> ended = {};  ///< the watch is over: its client may not read on
 };
 
 class WatchHub {
@@ -91,6 +92,8 @@ class WatchHub {
   RegistryBatch take_registry(WatchId watch, std::size_t most_changes);
 
   void close(WatchId watch);
+  /// Tells every sink, whether or not there is something to take: rights have changed.
+  void wake_all();
   void count(Held& held) const;
 
   // --- From the node ---

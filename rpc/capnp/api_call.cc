@@ -65,8 +65,7 @@ kj::Promise<void> answer(ClientConnection& connection, Reach reach, const ApiMet
     method.fill(fail(std::move(request.error())), context.getResults(kShortAnswer));
     return kj::READY_NOW;
   }
-  CallOptions options = method.read_options(params);
-  options.caller = connection.caller;
+  CallOptions options = options_of(connection, method.read_call(params));
   options.reach = reach;
   context.releaseParams();
   if (!direct) {

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "rpc/capnp/client_connection.h"
 
 namespace holdfast::rpc {
 
@@ -15,8 +16,8 @@ using Key = std::pair<std::uint64_t, std::uint16_t>;
 
 struct ApiTable {
   ApiTable() {
-    for (const auto& methods :
-         {config_methods(), lease_methods(), lock_methods(), registry_methods(), cluster_methods()}) {
+    for (const auto& methods : {config_methods(), lease_methods(), lock_methods(), registry_methods(),
+                                cluster_methods(), auth_methods()}) {
       for (const ApiMethod& method : methods) add(method);
     }
   }
@@ -38,9 +39,10 @@ const ApiTable& table() {
 }  // namespace
 
 kj::Exception exception_of(const Error& error) {
+  const std::string name = is_access_refusal(error.code) ? std::string(name_of(error.code)) + ": " : "";
   const bool is_leaving = error.code == Errc::kStopping;
   return kj::Exception(is_leaving ? kj::Exception::Type::DISCONNECTED : kj::Exception::Type::FAILED, __FILE__,
-                       __LINE__, kj::heapString(error.message.c_str()));
+                       __LINE__, kj::heapString((name + error.message).c_str()));
 }
 
 CallOptions read_options(schema::Call::Reader call) {
@@ -51,6 +53,14 @@ CallOptions read_options(schema::Call::Reader call) {
   options.stamp.session = LeaseId(call.getSession());
   options.stamp.sequence = call.getSequence();
   options.stamp.acknowledged_below = call.getAcknowledgedBelow();
+  return options;
+}
+
+CallOptions options_of(const ClientConnection& connection, schema::Call::Reader call) {
+  CallOptions options = read_options(call);
+  options.caller = call.hasToken()
+                       ? connection.context.gate.with_token(connection.caller, call.getToken().cStr())
+                       : connection.caller;
   return options;
 }
 

@@ -39,6 +39,8 @@ void refuse(RawContext context, const Error& error) {
 kj::Exception exception_of(const Error& error);
 
 CallOptions read_options(schema::Call::Reader call);
+/// With the caller, and the token that it shows.
+CallOptions options_of(const ClientConnection& connection, schema::Call::Reader call);
 void write_options(const CallOptions& options, schema::Call::Builder call);
 
 struct ApiMethod {
@@ -50,7 +52,7 @@ struct ApiMethod {
 
   // Of the side that is called.
   Result<Request> (*read)(capnp::AnyPointer::Reader params) = nullptr;
-  CallOptions (*read_options)(capnp::AnyPointer::Reader params) = nullptr;
+  schema::Call::Reader (*read_call)(capnp::AnyPointer::Reader params) = nullptr;
   capnp::MessageSize (*answer_size)(const Answer& answer) = nullptr;
   /// Throws the error if the method's results have no place for one.
   void (*fill)(const Result<Answer>& answer, capnp::AnyPointer::Builder results) = nullptr;
@@ -87,9 +89,9 @@ struct MethodCodec {
     }
   }
 
-  static CallOptions options(capnp::AnyPointer::Reader params) {
+  static schema::Call::Reader call(capnp::AnyPointer::Reader params) {
     if constexpr (requires(typename Params::Reader typed) { typed.getCall(); }) {
-      return read_options(params.getAs<Params>().getCall());
+      return params.getAs<Params>().getCall();
     }
     return {};
   }
@@ -139,7 +141,7 @@ ApiMethod api_method(kj::StringPtr name) {
   method.interface_id = capnp::typeId<Interface>();
   method.number = schema::method_number<Interface>(name);
   method.read = Codec::read;
-  method.read_options = Codec::options;
+  method.read_call = Codec::call;
   method.answer_size = Codec::size;
   method.fill = Codec::fill;
   method.request = Request(std::in_place_type<typename M::Request>).index();
@@ -163,6 +165,7 @@ std::vector<ApiMethod> lease_methods();
 std::vector<ApiMethod> lock_methods();
 std::vector<ApiMethod> registry_methods();
 std::vector<ApiMethod> cluster_methods();
+std::vector<ApiMethod> auth_methods();
 
 /// Returns: null if this version has no such method.
 const ApiMethod* find_method(std::uint64_t interface_id, std::uint16_t number);

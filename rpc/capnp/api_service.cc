@@ -43,6 +43,10 @@ class Bootstrap final : public schema::Holdfast::Server {
     context.getResults().setCluster(service<schema::Cluster>(*connection_, reach_));
     return kj::READY_NOW;
   }
+  kj::Promise<void> auth(AuthContext context) override {
+    context.getResults().setAuth(service<schema::Auth>(*connection_, reach_));
+    return kj::READY_NOW;
+  }
   kj::Promise<void> here(HereContext context) override {
     context.getResults().setHoldfast(kj::heap<Bootstrap>(kj::addRef(*connection_), Reach::kThisMember));
     return kj::READY_NOW;
@@ -60,7 +64,8 @@ const std::map<std::uint16_t, std::uint64_t>& interfaces() {
       {schema::method_number<Holdfast>("config"), capnp::typeId<schema::Config>()},
       {schema::method_number<Holdfast>("registry"), capnp::typeId<schema::Registry>()},
       {schema::method_number<Holdfast>("locks"), capnp::typeId<schema::Locks>()},
-      {schema::method_number<Holdfast>("cluster"), capnp::typeId<schema::Cluster>()}};
+      {schema::method_number<Holdfast>("cluster"), capnp::typeId<schema::Cluster>()},
+      {schema::method_number<Holdfast>("auth"), capnp::typeId<schema::Auth>()}};
   return all;
 }
 

@@ -68,8 +68,7 @@ kj::Promise<void> answer_backup(ClientConnection& connection, RawContext context
   using Results = schema::Cluster::BackupResults;
   context.allowCancellation();
   const auto params = context.getParams().getAs<schema::Cluster::BackupParams>();
-  CallOptions options = read_options(params.getCall());
-  options.caller = connection.caller;
+  const CallOptions options = options_of(connection, params.getCall());
   return ask(connection.context, MakeBackup{params.getSerializable()}, options)
       .then([context](Result<Answer> made) mutable {
         if (!made) return refuse<Results>(context, made.error());

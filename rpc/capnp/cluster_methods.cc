@@ -82,6 +82,10 @@ MemberStatus read_status(schema::Cluster::MemberStatus::Reader in) {
   status.history_limits.age = milliseconds(in.getHistoryLimits().getAgeMs());
   status.history_limits.bytes = in.getHistoryLimits().getBytes();
   status.max_message_bytes = in.getMaxMessageBytes();
+  status.leader_endpoint = string_of(in.getLeaderEndpoint());
+  status.auth_mode = read_enum<auth::Mode>(in.getAuthMode());
+  status.checks_members = in.getChecksMembers();
+  status.would_refuse = read_texts(in.getWouldRefuse());
   return status;
 }
 
@@ -113,6 +117,10 @@ void write_status(const MemberStatus& status, schema::Cluster::MemberStatus::Bui
   }
   if (status.first_watchable) write_storage(status, out);
   out.setMaxMessageBytes(status.max_message_bytes);
+  out.setLeaderEndpoint(as_text(status.leader_endpoint));
+  out.setAuthMode(static_cast<schema::Auth::Mode>(status.auth_mode));
+  out.setChecksMembers(status.checks_members);
+  write_texts(status.would_refuse, out.initWouldRefuse(status.would_refuse.size()));
 }
 
 using Cluster = schema::Cluster;

@@ -21,13 +21,25 @@ struct ShortMessage {
 
 void write_caller(const Caller& caller, schema::Caller::Builder out) {
   out.setAddress(as_text(caller.address));
+  if (!caller.token_hash.empty()) {
+    out.setTokenHash(as_data(caller.token_hash));
+    out.setProven(caller.proven.value());
+    out.setLasts(caller.lasts);
+  }
   if (caller.user.empty() && caller.names.empty()) return;
   out.setUser(as_text(caller.user));
   write_texts(caller.names, out.initNames(static_cast<unsigned>(caller.names.size())));
 }
 
 Caller read_caller(schema::Caller::Reader in) {
-  return {string_of(in.getAddress()), string_of(in.getUser()), read_texts(in.getNames()), 0};
+  return {string_of(in.getAddress()),
+          string_of(in.getUser()),
+          read_texts(in.getNames()),
+          0,
+          string_of(in.getTokenHash()),
+          {},
+          in.getLasts(),
+          UserId(in.getProven())};
 }
 
 }  // namespace
@@ -56,10 +68,13 @@ Result<MemberCall> decode_member_call(const Blob& call) {
       call, [](schema::MemberCall::Reader in) -> Result<MemberCall> {
         const ApiMethod* const method = find_method(in.getInterfaceId(), in.getMethod());
         if (!method || method->local) return MemberCall{nullptr, fail(Errc::kNotEnabled, {}), {}, {}};
-        MemberCall found{method, method->read(in.getParams()), method->read_options(in.getParams()),
+        MemberCall found{method, method->read(in.getParams()),
+                         read_options(method->read_call(in.getParams())),
                          std::make_shared<Caller>(read_caller(in.getCaller()))};
         found.options.reach = Reach::kThisMember;
         found.caller->connection = in.getConnection();
+        // A member's own call. The released versions name no caller either, but do name its connection.
+        if (!in.hasCaller() && in.getConnection() == 0) found.caller = nullptr;
         found.options.term = Term(in.getTerm());
         return found;
       });

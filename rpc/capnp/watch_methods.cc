@@ -65,6 +65,14 @@ class WatchStream : public schema::Handle::Server,
                     private Watch::Listener,
                     private net::CallPipeline::Listener {
  protected:
+  /// Closes it, and tells the watcher why.
+  template <typename Watcher>
+  void end(const Error& why) {
+    close();
+    net::SharedCall ended(capnp::typeId<Watcher>(), schema::method_number<Watcher>("ended"), kShortAnswer);
+    write_error(why, ended.params().initAs<typename Watcher::EndedParams>().initError());
+    call(ended);
+  }
   WatchStream(kj::Own<ClientConnection> connection, std::shared_ptr<Watch> watch,
               capnp::Capability::Client watcher);
   ~WatchStream() noexcept(false);
@@ -115,7 +123,6 @@ class KeysStream final : public WatchStream {
   bool has_left() const override { return !batch_.changes.empty() || batch_.ended; }
   bool has_caught_up();
   void send_slice();
-  void send_end();
 
   const bool previous_;
   node::ConfigBatch batch_;
@@ -151,8 +158,7 @@ bool KeysStream::next() {
   if (sent_of_batch_ < batch_.changes.size() || !batch_.ended) {
     send_slice();
   } else {
-    close();
-    send_end();
+    end<schema::Config::Watcher>(*batch_.ended);
   }
   return true;
 }
@@ -188,18 +194,15 @@ void KeysStream::send_slice() {
   }
 }
 
-void KeysStream::send_end() {
-  net::SharedCall ended(capnp::typeId<schema::Config::Watcher>(),
-                        schema::method_number<schema::Config::Watcher>("ended"), kShortAnswer);
-  write_error(*batch_.ended, ended.params().initAs<schema::Config::Watcher::EndedParams>().initError());
-  call(ended);
-}
-
 bool InstancesStream::next() {
   if (sent_of_batch_ == batch_.changes.size()) {
     batch_ = taking().take_instances(kMaxInstancesPerBatch);
     sent_of_batch_ = 0;
     // A service without instances is told once, too.
+    if (batch_.ended) {
+      end<schema::Registry::Watcher>(*batch_.ended);
+      return true;
+    }
     if (batch_.changes.empty() && (told_complete_ || !batch_.complete)) return false;
   }
   send_slice();
@@ -325,12 +328,6 @@ node::ConfigWatchOptions read_watch(ConfigParams::Reader params, Revision from) 
   return options;
 }
 
-CallOptions options_of(const ClientConnection& connection, schema::Call::Reader call) {
-  CallOptions options = read_options(call);
-  options.caller = connection.caller;
-  return options;
-}
-
 /// `newest`: of the cluster, if the watch begins after it: this member may not have come so far.
 kj::Promise<void> open_watch(ClientConnection& connection, RawContext context, WatchKeys asked,
                              const Position& newest = {}) {
@@ -378,7 +375,7 @@ kj::Promise<void> watch_registry(ClientConnection& connection, RawContext contex
   const auto params = context.getParams().getAs<schema::Registry::WatchParams>();
   return ask(connection.context,
              WatchService{string_of(params.getService()), ClusterId(params.getClusterId())},
-             options_of(connection, {}))
+             options_of(connection, params.getCall()))
       .then([connection = kj::addRef(connection), context](Result<Answer> opened) mutable {
         if (!opened) return refuse<RegistryResults>(context, opened.error());
         const auto& watch = std::get<OpenedWatch>(*opened);

@@ -50,8 +50,11 @@ std::unique_ptr<net::Http2Exchange> GrpcService::open(net::Http2Stream& stream, 
     refuse_grpc(stream, unknown_method(path));
     return std::make_unique<Answered>(stream);
   }
-  const Invocation invocation{context_, caller_, parse_grpc_timeout(head.find("grpc-timeout")),
-                              head.find("hasleader") == "true", is_encrypted_};
+  std::string_view token = head.find("token");
+  if (token.empty()) token = head.find("authorization");
+  const Invocation invocation{context_, context_.gate.with_token(caller_, token, method->outlasts_token()),
+                              parse_grpc_timeout(head.find("grpc-timeout")), head.find("hasleader") == "true",
+                              is_encrypted_};
   // A stream waits for a leader as long as one that is there may: etcd's clients take this answer for final.
   if (invocation.needs_leader && !method->is_stream() && lacks_leader(context_)) {
     refuse_grpc(stream, refusals::kNoLeader.status());

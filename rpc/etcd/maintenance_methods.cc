@@ -175,7 +175,7 @@ class ListAlarms final : public Work {
     }
     auto work = std::make_unique<ListAlarms>(invocation, responder, asked);
     // None ends because somebody says so: those that had no reason are gone already.
-    asked.action() == pb::AlarmRequest::GET ? work->ask() : work->finish({});
+    work->ask();
     return work;
   }
 
@@ -189,10 +189,12 @@ class ListAlarms final : public Work {
  private:
   void ask() {
     options_.timeout = std::min<Duration>(options_.timeout, kAskMembersFor);
-    calls_.ask(ShowStatus{}, options_, [this](Result<Answer> answer) {
-      if (!answer) return responder_.end(status_of(answer.error()));
-      finish(std::get<ClusterStatus>(*answer).members);
-    });
+    calls_.ask(ShowStatus{.for_alarms = asked_.action() == pb::AlarmRequest::GET}, options_,
+               [this](Result<Answer> answer) {
+                 if (!answer) return responder_.end(status_of(answer.error()));
+                 if (asked_.action() != pb::AlarmRequest::GET) return finish({});
+                 finish(std::get<ClusterStatus>(*answer).members);
+               });
   }
 
   void finish(const std::vector<MemberStatus>& members) {

@@ -86,6 +86,8 @@ struct Method {
   bool is_stream() const { return streams_requests || streams_answers; }
   /// Its caller says when it ends.
   bool lasts() const { return is_stream() || may_wait; }
+  /// It goes on when its token has ended. So does each watch, but their stream opens no new one.
+  bool outlasts_token() const { return lasts() && name != "Watch"; }
 };
 
 /// Each service has a file with this name, and a function in methods.cc's list.

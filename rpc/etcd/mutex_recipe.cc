@@ -128,11 +128,13 @@ void MutexRecipe::found(const RangePage& page) {
 void MutexRecipe::wait(Revision from) {
   responder_.joined_queue();
   Status refused;
+  CallOptions at_once = options_;
+  at_once.at_once = true;
   for (const std::string_view key : {previous_->key(), std::string_view(key_)}) {
     WatchKeys request{{config::KeyRange::one(key), from}, {}, false};
     request.options.no_puts = true;
     // Answered at once: there is nothing to compare.
-    calls_.ask(std::move(request), options_, [&, this](Result<Answer> opened) {
+    calls_.ask(std::move(request), at_once, [&, this](Result<Answer> opened) {
       if (!opened) {
         refused = status_of(opened.error());
         return;
@@ -189,6 +191,7 @@ void MutexRecipe::clean_up() {
 void MutexRecipe::remove() {
   CallOptions options = options_;
   options.timeout = kRemovalTimeout;
+  options.caller = nullptr;  // also when its caller has lost the right to the key
   const auto removed = [this](Result<Answer> answer) {
     if (!answer && is_unknown(answer.error().code)) return remove();
     destroy_soon();

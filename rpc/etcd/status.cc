@@ -3,6 +3,36 @@
 namespace holdfast::rpc::etcd {
 namespace {
 
+const Refusal* auth_refusal_of(Errc code) {
+  using namespace refusals;
+  switch (code) {
+    case Errc::kNotLoggedIn:
+      return &kUserEmpty;
+    case Errc::kInvalidToken:
+      return &kInvalidToken;
+    case Errc::kWrongPassword:
+      return &kAuthFailed;
+    case Errc::kPermissionDenied:
+      return &kPermissionDenied;
+    case Errc::kUserNotFound:
+      return &kUserNotFound;
+    case Errc::kUserExists:
+      return &kUserExists;
+    case Errc::kRoleNotFound:
+      return &kRoleNotFound;
+    case Errc::kRoleExists:
+      return &kRoleExists;
+    case Errc::kNotGranted:
+      return &kRoleNotGranted;
+    case Errc::kWouldLockOut:
+      return &kInvalidAuthManagement;
+    case Errc::kAuthOff:
+      return &kAuthNotEnabled;
+    default:
+      return nullptr;
+  }
+}
+
 const Refusal* refusal_of(Errc code) {
   using namespace refusals;
   switch (code) {
@@ -47,7 +77,7 @@ const Refusal* refusal_of(Errc code) {
     case Errc::kStateDiffers:
       return &kCorrupt;
     default:
-      return nullptr;
+      return auth_refusal_of(code);
   }
 }
 

@@ -87,6 +87,17 @@ constexpr Refusal kTimedOut{Code::kUnavailable, "etcdserver: request timed out"}
 constexpr Refusal kStopped{Code::kUnavailable, "etcdserver: server stopped"};
 constexpr Refusal kUnhealthy{Code::kUnavailable, "etcdserver: unhealthy cluster"};
 constexpr Refusal kCorrupt{Code::kDataLoss, "etcdserver: corrupt cluster"};
+constexpr Refusal kUserEmpty{Code::kInvalidArgument, "etcdserver: user name is empty"};
+constexpr Refusal kInvalidToken{Code::kUnauthenticated, "etcdserver: invalid auth token"};
+constexpr Refusal kAuthFailed{Code::kInvalidArgument,
+                              "etcdserver: authentication failed, invalid user ID or password"};
+constexpr Refusal kPermissionDenied{Code::kPermissionDenied, "etcdserver: permission denied"};
+constexpr Refusal kUserNotFound{Code::kFailedPrecondition, "etcdserver: user name not found"};
+constexpr Refusal kUserExists{Code::kFailedPrecondition, "etcdserver: user name already exists"};
+constexpr Refusal kRoleNotFound{Code::kFailedPrecondition, "etcdserver: role name not found"};
+constexpr Refusal kRoleExists{Code::kFailedPrecondition, "etcdserver: role name already exists"};
+constexpr Refusal kRoleNotGranted{Code::kFailedPrecondition, "etcdserver: role is not granted to the user"};
+constexpr Refusal kInvalidAuthManagement{Code::kInvalidArgument, "etcdserver: invalid auth management"};
 
 }  // namespace refusals
 

@@ -44,6 +44,10 @@ class TranslatedCall final : public Work, private Call {
 
  private:
   void answered(Result<Answer> answer) override {
+    // A method may have words of its own for an error.
+    if constexpr (requires { Translation::refusal(answer.error()); }) {
+      if (!answer) return responder_.end(Translation::refusal(answer.error()));
+    }
     if (!answer) return responder_.end(status_of(answer.error()));
     typename Translation::Answered out;
     Status status;

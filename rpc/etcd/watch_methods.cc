@@ -96,6 +96,15 @@ bool begins_now(const pb::WatchRequest& request) {
 }
 
 /// What it takes while it waits.
+/// Go's client logs in again on exactly these texts.
+std::string why_not_opened(const Error& error) {
+  if (!is_access_refusal(error.code)) return "etcdserver: " + error.message;
+  const std::string code = error.code == Errc::kNotLoggedIn    ? "InvalidArgument"
+                           : error.code == Errc::kInvalidToken ? "Unauthenticated"
+                                                               : "PermissionDenied";
+  return "rpc error: code = " + code + " desc = " + status_of(error).message;
+}
+
 std::size_t cost_of(const pb::WatchRequest& request) { return sizeof(request) + request.ByteSizeLong(); }
 
 void write_event(const config::Change& change, bool previous, ::mvccpb::Event& out) {
@@ -140,6 +149,7 @@ CallOptions WatchStream::options() const {
   CallOptions options;
   options.timeout = kConfirmTimeout;
   options.caller = caller_;
+  options.at_once = true;
   return options;
 }
 
@@ -169,7 +179,9 @@ void WatchStream::requests_ended() {
 void WatchStream::serve() {
   while (!is_over_ && !requests_.empty()) {
     if (!responder_.has_room()) return wait_for_room();
-    if (confirmed_ == 0 && begins_now(requests_.front())) return confirm();
+    // The caller's login or right may be newer than what this member has.
+    const bool needs_right = requests_.front().has_create_request() && context_.has_users();
+    if (confirmed_ == 0 && (needs_right || begins_now(requests_.front()))) return confirm();
     const pb::WatchRequest request = std::move(requests_.front());
     requests_.pop_front();
     request_bytes_ -= cost_of(request);
@@ -235,7 +247,7 @@ void WatchStream::open(std::int64_t id, const pb::WatchCreateRequest& asked, con
   if (asked.progress_notify()) wanted.progress = progress_interval(id);
   // Answered at once: there is nothing to compare.
   calls_.ask(std::move(request), options(), [&, this](Result<Answer> opened) {
-    if (!opened) return refuse_watch("etcdserver: " + opened.error().message);
+    if (!opened) return refuse_watch(why_not_opened(opened.error()));
     responder_.send(created);
     watches_[id] = std::make_unique<Watched>(*this, id, asked, std::get<OpenedWatch>(*opened).watch);
   });

@@ -5,6 +5,8 @@
 #include <charconv>
 #include <utility>
 
+#include <strings.h>
+#include "base/text.h"
 #include "rpc/http/v1/native_json.h"
 
 namespace holdfast::rpc::http {
@@ -73,6 +75,8 @@ kj::Promise<void> send_answer(kj::HttpService::Response& response, const kj::Htt
                               unsigned status, kj::StringPtr type, std::string body) {
   kj::HttpHeaders headers(table);
   headers.set(kj::HttpHeaderId::CONTENT_TYPE, type);
+  // Not Basic: a browser would ask for a password, and then send it for any page.
+  if (status == 401) headers.add("WWW-Authenticate", "Bearer");
   return send_answer(response, headers, status, std::move(body));
 }
 
@@ -126,6 +130,16 @@ std::vector<std::string_view> parameters(kj::StringPtr url, std::string_view nam
     values.push_back(parameter.substr(std::min(parameter.size(), equals + 1)));
   }
   return values;
+}
+
+Authorization::Authorization(const kj::HttpHeaders& headers) {
+  headers.forEach([this](kj::StringPtr name, kj::StringPtr value) {
+    if (strcasecmp(name.cStr(), "Authorization") != 0) return;
+    const std::string_view whole = trimmed(value.cStr());
+    text = whole.substr(whole.rfind(' ') + 1);
+    is_basic = strncasecmp(value.cStr(), "Basic ", 6) == 0;
+    if (is_basic && !read_base64(std::exchange(text, {}), text)) text.clear();
+  });
 }
 
 }  // namespace holdfast::rpc::http

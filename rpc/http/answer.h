@@ -33,4 +33,12 @@ std::string_view path_of(kj::StringPtr url);
 /// for "verbose" in "/readyz?verbose".
 std::vector<std::string_view> parameters(kj::StringPtr url, std::string_view name);
 
+/// What a request's header Authorization says.
+struct Authorization {
+  explicit Authorization(const kj::HttpHeaders& headers);
+
+  bool is_basic = false;
+  std::string text;  ///< of Basic: "USER:PASSWORD"; else a token, with or without "Bearer" before it
+};
+
 }  // namespace holdfast::rpc::http

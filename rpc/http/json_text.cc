@@ -32,7 +32,8 @@ Result<Json> parse_json(std::string_view text) {
     return fail(Errc::kInvalidArgument, bound.what);
   } catch (const Json::exception& error) {
     if (text.find('\0') != std::string_view::npos) return fail(Errc::kInvalidArgument, "not UTF-8");
-    const std::string_view what = error.what();  // "[json.exception.parse_error.101] parse error at line .."
+    std::string_view what = error.what();  // "[json.exception.parse_error.101] parse error at line .."
+    what = what.substr(0, what.find("; last read"));  // which may be a password
     const std::size_t id = what.find("] ");
     return fail(Errc::kInvalidArgument,
                 std::string(id == std::string_view::npos ? what : what.substr(id + 2)));

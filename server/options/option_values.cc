@@ -5,7 +5,9 @@
 #include <string_view>
 #include <utility>
 
+#include <cstring>
 #include "base/member_name.h"
+#include "base/read_file.h"
 #include "base/text.h"
 #include "server/listening.h"
 #include "server/options/tls_options.h"
@@ -169,6 +171,30 @@ Applied apply_allowed_hosts(const std::string& text, Options& options) {
   return {};
 }
 
+Applied apply_peer_secret_file(const std::string& path, Options& options) {
+  constexpr std::size_t kLeastBytes = 32;
+  const auto bytes = read_file(path, limits::kKiB);
+  if (!bytes) return fail(Errc::kInvalidArgument, path + " cannot be read: " + std::strerror(bytes.error()));
+  // A text means the same with a line end or a byte order mark.
+  std::string_view secret = *bytes;
+  if (is_utf8(secret)) secret = trimmed(secret.substr(secret.starts_with("\xEF\xBB\xBF") ? 3 : 0));
+  if (secret.size() < kLeastBytes || secret.size() > limits::kKiB) {
+    return fail(Errc::kInvalidArgument,
+                path + " must have 32 to 1024 random bytes: head -c 32 /dev/urandom >" + path);
+  }
+  options.peer_secret = secret;
+  return {};
+}
+
+Applied apply_peer_secret(const std::string& text, Options& options) {
+  if (text != "optional" && text != "required")
+    return fail(Errc::kInvalidArgument,
+                "write optional or required; the secret itself is in --peer-secret-file");
+  if (options.peer_secret.empty()) return fail(Errc::kInvalidArgument, "it needs --peer-secret-file");
+  options.is_peer_secret_optional = text == "optional";
+  return {};
+}
+
 std::vector<OptionValue> options_of_member() {
   return {
       {"name", "NAME", "Name of this member [n1]", apply_name},
@@ -188,6 +214,11 @@ std::vector<OptionValue> options_of_member() {
        [](const std::string& text, Options& options) {
          return apply_advertised(text, options.peer_advertise);
        }},
+      {"peer-secret-file", "FILE",
+       "32 random bytes, the same on all members, by which they know each other without TLS",
+       apply_peer_secret_file},
+      {"peer-secret", "MODE", "required, or optional while a cluster moves to the secret [required]",
+       apply_peer_secret},
       {"allow-host", "NAME,...",
        "Names by which web pages may call this member on a loopback address, for example that of a proxy in "
        "front of it [localhost and that of --advertise]",

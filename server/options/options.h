@@ -66,6 +66,8 @@ struct Options {
   std::string certs;                       ///< directory whose files complete the two below
   PortTls client_tls;                      ///< of `listen`, and of what this member asks at others' ports
   PortTls peer_tls;                        ///< between members
+  std::string peer_secret;                 ///< what its file has
+  bool is_peer_secret_optional = false;
 };
 
 /// Looks up an environment variable.

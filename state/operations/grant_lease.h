@@ -38,11 +38,9 @@ struct OperationTraits<GrantLease> {
 
   static Reply apply(const GrantLease& grant, Tables& tables) {
     if (tables.leases.find(grant.id)) return lease_exists(grant.id);
-    LeaseId id = grant.id;
-    for (std::uint64_t attempt = 0; !id || tables.leases.find(id); ++attempt) {
-      id = tables.epochs.lease_granted_at(tables.applied, attempt);
-    }
-    tables.leases.grant(id, grant.ttl, bool(grant.id));
+    const LeaseId id = grant.id ? grant.id : tables.new_lease_id();
+    tables.leases.grant(id, grant.ttl, bool(grant.id),
+                        tables.auth.mode() == auth::Mode::kOff ? UserId() : tables.author);
     return LeaseGranted{id, grant.ttl};
   }
 };

@@ -1,12 +1,12 @@
 # The production code under the simulated world, compiled a second time: with the hooks for its seeded_bugs, and with an
 # INVARIANT that ends the run and not the process. Nothing else may link it.
 set(simulated)
-foreach(module base lease lock registry config state raft node storage client/session)
+foreach(module base lease lock registry config auth state raft node storage client/session)
   file(GLOB_RECURSE module_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${module}/*.cc)
   list(APPEND simulated ${module_sources})
 endforeach()
 # What is behind the clients' protocol.
-file(GLOB calls CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/rpc/*.cc ${CMAKE_SOURCE_DIR}/rpc/reads/*.cc)
+file(GLOB calls CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/rpc/*.cc ${CMAKE_SOURCE_DIR}/rpc/reads/*.cc ${CMAKE_SOURCE_DIR}/rpc/auth/*.cc)
 list(APPEND simulated ${calls})
 list(REMOVE_ITEM simulated ${CMAKE_SOURCE_DIR}/base/check.cc)
 # The disk under the crash tests of storage/.

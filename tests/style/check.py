@@ -6,24 +6,24 @@ import shutil
 import subprocess
 import sys
 
-MODULES = ("base schema raft lease lock registry config state node storage tls net peer rpc client "
+MODULES = ("base schema raft lease lock registry config auth state node storage tls net peer rpc client "
            "server cli examples tests bench packaging").split()
 
-DOMAINS = {"lease", "lock", "registry", "config"}
+DOMAINS = {"lease", "lock", "registry", "config", "auth"}
 # Who may include whom: a folder, or a folder with a path inside it, and the folders it may name. It may always name itself.
 EDGES = {
     "base": set(),
     "schema": {"base", "raft/types.h"},
     "raft": {"base"},
-    "lease": {"base"}, "lock": {"base"}, "registry": {"base"}, "config": {"base"},
+    "lease": {"base"}, "lock": {"base"}, "registry": {"base"}, "config": {"base"}, "auth": {"base"},
     "state": {"base", "schema"} | DOMAINS,
-    "state/operations": {"base", "schema/fields.h", "schema/instance.h", "schema/lock.h"} | DOMAINS,
+    "state/operations": {"base", "schema/fields.h", "schema/instance.h", "schema/lock.h", "schema/auth.h"} | DOMAINS,
     "node/ports": {"base", "raft"},
     "node": {"base", "raft", "state"} | DOMAINS,
     "storage": {"base", "schema", "raft", "node/ports", "state/rows.h", "tls/sha256.h"},
     "tls": {"base"},
     "net": {"base", "tls"},
-    "peer": {"base", "schema", "net", "node/ports", "raft"},
+    "peer": {"base", "schema", "net", "node/ports", "raft", "tls/sha256.h"},
     "rpc": {"base", "node", "state", "raft", "schema/instance.h"} | DOMAINS,
     "rpc/capnp": {"base", "schema", "net", "node", "state", "raft"} | DOMAINS,
     "rpc/etcd": {"base", "net", "node", "state", "raft", "tls/sha256.h"} | DOMAINS,
@@ -40,8 +40,8 @@ EDGES = {
 # What a folder may name of its own module, if not all of it.
 OWN_MODULE = {
     "client/session": r"client/session/",  # knows no network
-    "rpc": r"rpc/(reads/)?[^/]+$",  # knows no protocol
-    "rpc/etcd": r"rpc/((etcd|reads)/)?[^/]+$|rpc/etcd/api/",
+    "rpc": r"rpc/((reads|auth)/)?[^/]+$",  # knows no protocol
+    "rpc/etcd": r"rpc/((etcd|reads|auth)/)?[^/]+$|rpc/etcd/api/",
 }
 # Others' headers, and the folders that may include them.
 THIRD_PARTY = {
@@ -49,6 +49,7 @@ THIRD_PARTY = {
     "asio": {"net", "peer", "client", "server"},
     "kj/": {"schema", "net", "peer", "rpc/capnp", "rpc/http", "client", "server", "state", "bench"},
     "capnp/": {"schema", "net", "peer", "rpc/capnp", "rpc/http", "client", "server", "state", "storage"},
+    "argon2.h": {"server"},
     "spdlog/": {"server"},
     "toml++/": {"server", "cli"},
     "CLI/": {"server", "cli", "examples", "bench"},

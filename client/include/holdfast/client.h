@@ -13,6 +13,7 @@
 #include "holdfast/tls.h"
 #include "holdfast/transaction.h"
 #include "holdfast/types.h"
+#include "holdfast/users.h"
 #include "holdfast/watch.h"
 
 namespace holdfast::client {
@@ -29,11 +30,12 @@ struct Options {
   /// Where the client's callbacks run; none: on its I/O thread, which they must not block.
   std::function<void(std::function<void()>)> executor = {};
   TlsOptions tls = {};  ///< not given: connections are in plaintext
+  Credentials credentials = {};
 };
 
-/// What variables say: HOLDFAST_ENDPOINTS, HOLDFAST_TIMEOUT, and HOLDFAST_TLS, _CERTS, _CA, _CERT, _KEY, _CRL
-/// and _AUTO_TLS, as the options of the holdfast command. What none of them names is as in `defaults`.
-/// Errors: kInvalidArgument, naming the variable.
+/// What variables say: HOLDFAST_ENDPOINTS, HOLDFAST_TIMEOUT, HOLDFAST_USER, _PASSWORD_FILE, _TOKEN_FILE, and
+/// HOLDFAST_TLS, _CERTS, _CA, _CERT, _KEY, _CRL and _AUTO_TLS, as the options of the holdfast command. What
+/// none of them names is as in `defaults`. Errors: kInvalidArgument, naming the variable.
 Result<Options> options_from_environment(Options defaults = {});
 
 /// A connection to a Holdfast cluster. It owns one I/O thread, follows the leader, and moves to another
@@ -103,6 +105,20 @@ class Client {
   /// Ends a lock() that waits in the queue, from another thread: it returns kCancelled.
   void cancel_waiting_locks();
   Result<std::vector<LockInfo>> locks(std::string_view name = {});
+
+  // Users and roles. Once they are enabled, any call may fail with kNotLoggedIn, kInvalidToken,
+  // kWrongPassword or
+  // kPermissionDenied.
+  /// Errors: kUserNotFound, kUserExists, kRoleNotFound, kRoleExists, kNotGranted, kWouldLockOut.
+  Result<void> change_auth(AuthChange change);
+  Result<AuthInfo> show_auth(AuthSubject subject, std::string name = {});
+  Result<RightCheck> check_right(std::string user, Right right);
+  /// Returns: a token for other clients, which lasts for 5 minutes after its last use. Errors: kAuthOff.
+  Result<std::string> log_in(std::string user, std::string password);
+  /// Ends the token that this client shows.
+  Result<void> log_out();
+  /// Returns: a token that ends after `ttl`, for a program that cannot log in.
+  Result<std::string> issue_token(std::string user, milliseconds ttl);
 
   // Cluster.
   Result<ClusterStatus> status();

@@ -9,6 +9,8 @@
 /// What a client hears of the cluster's members. Included by holdfast/types.h.
 namespace holdfast::client {
 
+enum class AuthMode : std::uint8_t { kOff, kWarn, kOn };
+
 /// What keeps a member from doing its part.
 struct Condition {
   std::string name;    ///< for programs: "no_leader", "behind", ...; docs/HEALTH.md lists them
@@ -40,6 +42,10 @@ struct MemberInfo {
   std::optional<StorageUse> storage = {};
   std::optional<HistoryLimits> history_limits = {};  ///< that it applies when it leads
   std::uint64_t history_first_revision = 0;          ///< the lowest that can be watched from
+  AuthMode auth_mode = AuthMode::kOff;
+  bool checks_members = false;  ///< its members' port takes only who proves to be a member
+  std::vector<std::string> would_refuse =
+      {};  ///< with kWarn: whom it has let pass of late, and why it would not
 };
 /// How one of the options' endpoints is.
 struct EndpointHealth {

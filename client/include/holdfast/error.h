@@ -39,6 +39,17 @@ enum class Errc {
                     ///< cluster
   kLeaseExists,     ///< the number that a lease was to have is taken
   kFutureRevision,  ///< there is no such revision yet
+  kNotLoggedIn,
+  kInvalidToken,   ///< it has ended, or never was
+  kWrongPassword,  ///< or there is no such user
+  kPermissionDenied,
+  kAuthOff,  ///< nobody logs in before authentication is enabled
+  kUserNotFound,
+  kUserExists,
+  kRoleNotFound,
+  kRoleExists,
+  kNotGranted,    ///< the role or right that was to be revoked
+  kWouldLockOut,  ///< nobody could administer the cluster
 };
 
 std::string_view name_of(Errc code);

@@ -66,8 +66,13 @@ kj::HttpHeaders gateway_headers(const kj::HttpHeaderTable& table) {
   return headers;
 }
 
-EtcdExchange::EtcdExchange(Client& client, const etcd::Method& method, kj::HttpService::Response& response)
-    : client_(client), method_(method), response_(response), counted_(client.context, method) {}
+EtcdExchange::EtcdExchange(Client& client, std::shared_ptr<const Caller> caller, const etcd::Method& method,
+                           kj::HttpService::Response& response)
+    : client_(client),
+      caller_(std::move(caller)),
+      method_(method),
+      response_(response),
+      counted_(client.context, method) {}
 
 kj::Promise<void> EtcdExchange::run(kj::AsyncInputStream& body) {
   if (method_.lasts()) {
@@ -94,8 +99,8 @@ void EtcdExchange::leave() {
 void EtcdExchange::begin(const google::protobuf::Message* request) {
   if (status_) return;
   work_ = method_.begin(
-      {.context = client_.context, .caller = client_.caller, .is_encrypted = client_.access.is_encrypted},
-      *this, request);
+      {.context = client_.context, .caller = caller_, .is_encrypted = client_.access.is_encrypted}, *this,
+      request);
 }
 
 // --- Requests

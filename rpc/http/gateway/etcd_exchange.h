@@ -18,7 +18,8 @@ namespace holdfast::rpc::http {
 /// {"result":{..}}, and a last one {"error":{..}} if it failed; its request may have several objects.
 class EtcdExchange final : private etcd::Responder {
  public:
-  EtcdExchange(Client& client, const etcd::Method& method, kj::HttpService::Response& response);
+  EtcdExchange(Client& client, std::shared_ptr<const Caller> caller, const etcd::Method& method,
+               kj::HttpService::Response& response);
   ~EtcdExchange() = default;
   KJ_DISALLOW_COPY(EtcdExchange);
 
@@ -57,6 +58,7 @@ class EtcdExchange final : private etcd::Responder {
   void wake();
 
   Client& client_;
+  const std::shared_ptr<const Caller> caller_;  // owners: see CallOptions
   const etcd::Method& method_;
   kj::HttpService::Response& response_;
   etcd::CountedCall counted_;

@@ -14,7 +14,7 @@ class EtcdGateway final : public kj::HttpService {
  public:
   explicit EtcdGateway(Client& client) : client_(client) {}
 
-  kj::Promise<void> request(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& /*headers*/,
+  kj::Promise<void> request(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
                             kj::AsyncInputStream& body, Response& response) override {
     if (verb == kj::HttpMethod::OPTIONS) {  // a browser's question before it sends a request
       return send_answer(response, gateway_headers(client_.headers), 200, "");
@@ -30,7 +30,11 @@ class EtcdGateway final : public kj::HttpService {
     }
     const etcd::Method* const method = etcd::find_method(grpc);
     if (!method) return refuse(response, 501, etcd::unknown_method(grpc));
-    auto exchange = kj::heap<EtcdExchange>(client_, *method, response);
+    // Basic is for a proxy in front, or left over from etcd's API v2.
+    const Authorization shown(headers);
+    auto caller = client_.context.gate.with_token(client_.caller, shown.is_basic ? "" : shown.text,
+                                                  method->outlasts_token());
+    auto exchange = kj::heap<EtcdExchange>(client_, std::move(caller), *method, response);
     auto done = exchange->run(body);
     return done.attach(kj::mv(exchange));
   }

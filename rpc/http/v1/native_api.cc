@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/limits.h"
+#include "rpc/capnp/api_call.h"
 #include "rpc/http/answer.h"
 #include "rpc/http/client.h"
 #include "rpc/http/v1/native_events.h"
@@ -95,7 +96,9 @@ class NativeApi final : public kj::HttpService {
     return send_error(response, client_.headers, error);
   }
   /// `body` is there until it is answered.
-  kj::Promise<void> call(const NativeMethod& method, std::string_view body, Response& response);
+  kj::Promise<Result<std::string>> token_of(const Authorization& shown);
+  kj::Promise<void> call(const NativeMethod& method, std::string_view body, const std::string& token,
+                         Response& response);
   kj::Promise<void> answer(const NativeMethod& method, std::string_view body, const Results& results,
                            Response& response);
   kj::Promise<void> stream(Request request, const NativeMethod& method, Response& response);
@@ -117,9 +120,8 @@ class NativeApi final : public kj::HttpService {
   std::map<unsigned, DynamicCapability::Client> services_;  // by the method that returns each
 };
 
-kj::Promise<void> NativeApi::request(kj::HttpMethod verb, kj::StringPtr url,
-                                     const kj::HttpHeaders& /*headers*/, kj::AsyncInputStream& body,
-                                     Response& response) {
+kj::Promise<void> NativeApi::request(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
+                                     kj::AsyncInputStream& body, Response& response) {
   constexpr std::string_view kRoot = "/v1/";
   const std::string_view path = path_of(url);
   const std::string_view name = path.substr(std::min(path.size(), kRoot.size()));
@@ -145,15 +147,41 @@ kj::Promise<void> NativeApi::request(kj::HttpMethod verb, kj::StringPtr url,
   auto text = kj::heap<std::string>();
   auto read = read_all(body, *text, most);
   return read
-      .then([this, &method = found->second, &text = *text, &response, too_large](bool whole) {
-        return whole ? call(method, text, response) : refuse(response, too_large);
+      .then([this, &method = found->second, &text = *text, &response, too_large,
+             shown = Authorization(headers)](bool whole) {
+        if (!whole) return refuse(response, too_large);
+        return token_of(shown).then([this, &method, &text, &response](Result<std::string> token) {
+          return token ? call(method, text, *token, response) : refuse(response, token.error());
+        });
       })
       .attach(kj::mv(text));
 }
 
-kj::Promise<void> NativeApi::call(const NativeMethod& method, std::string_view body, Response& response) {
+kj::Promise<Result<std::string>> NativeApi::token_of(const Authorization& shown) {
+  // Without users Basic is for a proxy in front, and must not make a call need a leader.
+  if (!shown.is_basic || !client_.context.has_users())
+    return Result<std::string>(shown.is_basic ? "" : shown.text);
+  const std::size_t colon = shown.text.find(':');
+  if (colon == std::string::npos)
+    return Result<std::string>(fail(Errc::kNotLoggedIn, "Basic is followed by USER:PASSWORD in base64"));
+  return ask(client_.context, LogIn{shown.text.substr(0, colon), shown.text.substr(colon + 1), true},
+             client_.options())
+      .then([](Result<Answer> answer) -> Result<std::string> {
+        if (answer) return std::get<IssuedToken>(*answer).text;
+        if (answer.error().code == Errc::kAuthOff) return "";
+        // What is unknown of the login is not unknown of the call.
+        return fail(is_unknown(answer.error().code) ? Errc::kUnavailable : answer.error().code,
+                    answer.error().message);
+      });
+}
+
+kj::Promise<void> NativeApi::call(const NativeMethod& method, std::string_view body, const std::string& token,
+                                  Response& response) {
   Request request = service(method).newRequest(method.method);
   if (auto read = read_json(body, request); !read) return refuse(response, read.error());
+  if (!token.empty() && request.getSchema().findFieldByName("call") != nullptr) {
+    request.get("call").as<DynamicStruct>().as<schema::Call>().setToken(as_text(token));
+  }
   switch (method.answer) {
     case NativeMethod::Answer::kEvents:
       return stream(kj::mv(request), method, response);

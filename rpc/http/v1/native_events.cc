@@ -4,6 +4,7 @@
 
 #include "rpc/http/answer.h"
 #include "rpc/http/v1/native_json.h"
+#include "schema/error.h"
 
 namespace holdfast::rpc::http {
 
@@ -83,6 +84,12 @@ unsigned status_of(Errc code) {
   switch (code) {
     case Errc::kInvalidArgument:
       return 400;
+    case Errc::kNotLoggedIn:
+    case Errc::kInvalidToken:
+    case Errc::kWrongPassword:
+      return 401;
+    case Errc::kPermissionDenied:
+      return 403;
     case Errc::kLimitExceeded:
       return 413;
     case Errc::kKeyNotFound:
@@ -92,6 +99,9 @@ unsigned status_of(Errc code) {
     case Errc::kLockNotFound:
     case Errc::kMemberNotFound:
     case Errc::kFutureRevision:
+    case Errc::kUserNotFound:
+    case Errc::kRoleNotFound:
+    case Errc::kNotGranted:
       return 404;
     case Errc::kRevisionMismatch:
     case Errc::kLockHeld:
@@ -105,6 +115,10 @@ unsigned status_of(Errc code) {
     case Errc::kNotEnabled:
     case Errc::kHistoryChanged:
     case Errc::kLeaseExists:
+    case Errc::kAuthOff:
+    case Errc::kUserExists:
+    case Errc::kRoleExists:
+    case Errc::kWouldLockOut:
       return 409;
     case Errc::kCompacted:
       return 410;
@@ -137,6 +151,7 @@ kj::Promise<void> send_error(Response& response, const kj::HttpHeaderTable& tabl
 }
 
 Error error_of(const kj::Exception& exception) {
+  if (auto refusal = access_refusal_in(exception)) return *refusal;
   const Errc code =
       exception.getType() == kj::Exception::Type::OVERLOADED ? Errc::kOverloaded : Errc::kUnknown;
   return {code, std::string("the call broke off: ") + exception.getDescription().cStr()};

@@ -1,0 +1,305 @@
+#include "auth/auth_table.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+#include "base/limits.h"
+#include "base/seeded_bug.h"
+
+namespace holdfast::auth {
+
+namespace {
+
+using Action = Change::Action;
+
+tl::unexpected<Error> too_many(const std::string& things, std::size_t most) {
+  return fail(Errc::kLimitExceeded,
+              "there can be at most " + std::to_string(most) + " " + things + "; remove some");
+}
+
+tl::unexpected<Error> root_stays() {
+  return fail(Errc::kWouldLockOut, "the user root and its role root stay while authentication is enabled");
+}
+
+void insert_sorted(std::vector<std::string>& items, const std::string& item) {
+  const auto place = std::lower_bound(items.begin(), items.end(), item);
+  if (place == items.end() || *place != item) items.insert(place, item);
+}
+
+Result<void> edit_rights(Rights& rights, const Change& change) {
+  const auto by_range = [](const Right& a, const Right& b) {
+    return std::tie(a.kind, a.begin, a.end) < std::tie(b.kind, b.begin, b.end);
+  };
+  for (const Right& right : change.rights) {
+    auto place = std::lower_bound(rights.begin(), rights.end(), right, by_range);
+    if (place == rights.end() || by_range(right, *place))
+      place = rights.insert(place, {right.kind, 0, right.begin, right.end});
+    if (change.action != Action::kRevokeRights) {
+      place->access = right.access | (change.action == Action::kGrantRights ? place->access : 0);
+    } else if ((place->access & right.access) != 0) {
+      place->access &= ~right.access;
+    } else {
+      return fail(Errc::kNotGranted, "role " + change.name + " was not granted " + right_text(right) +
+                                         "; holdfast role list shows what can be revoked");
+    }
+    if (place->access == 0) rights.erase(place);
+  }
+  if (rights.size() > limits::kMaxGrants) return too_many("rights of a role", limits::kMaxGrants);
+  return {};
+}
+
+/// A right of these roles that has the name `at`; null: none has.
+const Right* right_at(const AuthTable::Roles& all, const std::vector<std::string>& roles, Right::Kind kind,
+                      unsigned access, std::string_view at) {
+  for (const std::string& name : roles) {
+    const auto role = all.find(name);
+    if (role == all.end()) continue;
+    for (const Right& right : role->second) {
+      if (right.kind == kind && (right.access & access) != 0 && right.begin <= at &&
+          (right.end.empty() || at < right.end))
+        return &right;
+    }
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+bool has_role(const User& user, std::string_view role) {
+  return std::binary_search(user.roles.begin(), user.roles.end(), role);
+}
+
+tl::unexpected<Error> no_user(const std::string& name) {
+  return fail(Errc::kUserNotFound, "there is no user " + name + "; holdfast user add makes one");
+}
+
+tl::unexpected<Error> no_role(const std::string& name) {
+  return fail(Errc::kRoleNotFound, "there is no role " + name + "; holdfast role add makes one");
+}
+
+bool AuthTable::allows(const std::vector<std::string>& roles, Right::Kind kind, unsigned access,
+                       std::string_view begin, std::string_view end) const {
+  if (std::find(roles.begin(), roles.end(), kRoot) != roles.end()) return true;
+  // No name is empty, and etcd's clients write "all" as "from the zero byte on".
+  if (begin.empty()) begin = std::string_view("\0", 1);
+  for (const unsigned bit : {Right::kRead, Right::kWrite, Right::kAdminister}) {
+    if ((access & bit) == 0) continue;
+    std::string_view covered = begin;
+    do {
+      const Right* const right = right_at(roles_, roles, kind, bit, covered);
+      if (right == nullptr) return false;
+      covered = right->end;
+    } while (!covered.empty() && (end.empty() || covered < end));
+  }
+  return true;
+}
+
+const User* AuthTable::find(UserId id) const {
+  const auto found = users_.find(id);
+  return found == users_.end() ? nullptr : &found->second;
+}
+
+UserId AuthTable::id_of(std::string_view name) const {
+  const auto found = by_name_.find(name);
+  return found == by_name_.end() ? UserId() : found->second;
+}
+
+UserId AuthTable::holder_of(std::string_view common_name, const std::vector<std::string>& names) const {
+  if (const UserId id = id_of(common_name)) return id;
+  for (const std::string& name : names) {
+    if (const auto found = by_certificate_.find(name); found != by_certificate_.end()) return found->second;
+  }
+  return {};
+}
+
+template <typename Condition>
+void AuthTable::end_tokens_if(const Condition& ends) {
+  for (auto next = tokens_.begin(); next != tokens_.end();) {
+    const auto& [hash, token] = *next++;
+    if (ends(token)) end_token(hash);
+  }
+}
+
+Result<void> AuthTable::apply(const Change& change, UserId by) {
+  auto done = change.is_of_user()   ? change_user(change, by)
+              : change.is_of_mode() ? change_mode(change, by)
+                                    : change_role(change, by);
+  if (done) ++revision_;
+  return done;
+}
+
+Result<void> AuthTable::add_user(const Change& change) {
+  if (id_of(change.name)) return fail(Errc::kUserExists, "there is a user " + change.name + " already");
+  if (users_.size() >= limits::kMaxUsers) return too_many("users", limits::kMaxUsers);
+  set_user(UserId(revision_ + 1), User{change.name, change.password_hash});
+  return {};
+}
+
+Result<void> AuthTable::change_user(const Change& change, UserId by) {
+  if (change.action == Action::kAddUser) return add_user(change);
+  const UserId id = id_of(change.name);
+  if (!id) return no_user(change.name);
+  const User before = users_.at(id);
+  std::optional<User> after;
+  if (change.action != Action::kRemoveUser) {
+    if (auto edited = edit(after.emplace(before), change); !edited) return edited;
+  }
+  const bool is_enabled = mode_ != Mode::kOff;
+  if (is_enabled && before.name == kRoot && has_role(before, kRoot) && !(after && has_role(*after, kRoot)))
+    return root_stays();
+  if (!after && before.name != kRoot && HOLDFAST_SEEDED_BUG(token_outlives_its_user)) {
+    by_name_.erase(before.name);
+    return {};
+  }
+  set_user(id, std::move(after));
+  const bool ends_tokens = change.action <= Action::kEndTokens;
+  if (is_enabled && administers_cluster(before) && change.action != Action::kGrantRoles &&
+      change.action != Action::kAddNames) {
+    // An administrator who has come by a token, and ends it, needs another way in.
+    if (auto safe = check_administered(ends_tokens && by == id ? UserId() : by); !safe) {
+      set_user(id, before);
+      return safe;
+    }
+  }
+  if (ends_tokens) end_tokens_if([id](const AccessToken& token) { return token.user == id; });
+  return {};
+}
+
+Result<void> AuthTable::edit(User& user, const Change& change) const {
+  if (change.action == Action::kSetPassword) user.password_hash = change.password_hash;
+  for (const std::string& item : change.items) {
+    if (change.action == Action::kGrantRoles) {
+      if (item != kRoot && !roles_.contains(item)) return no_role(item);
+      insert_sorted(user.roles, item);
+    } else if (change.action == Action::kAddNames) {
+      const User* const other = find(holder_of({}, {item}));
+      if (other != nullptr && other->name != user.name)
+        return fail(Errc::kUserExists, item + " stands for user " + other->name + " already");
+      insert_sorted(user.names, item);
+    } else if (std::erase(change.action == Action::kRevokeRoles ? user.roles : user.names, item) == 0) {
+      return fail(Errc::kNotGranted, "user " + user.name + " does not have " + item);
+    }
+  }
+  if (std::max(user.roles.size(), user.names.size()) > limits::kMaxGrants)
+    return too_many("roles or certificate names of a user", limits::kMaxGrants);
+  return {};
+}
+
+Result<void> AuthTable::change_role(const Change& change, UserId by) {
+  const auto found = roles_.find(change.name);
+  if (change.action == Action::kAddRole) {
+    if (found != roles_.end()) return fail(Errc::kRoleExists, "there is a role " + change.name + " already");
+    if (roles_.size() >= limits::kMaxRoles) return too_many("roles", limits::kMaxRoles);
+    set_role(change.name, Rights());
+    return {};
+  }
+  const bool removes = change.action == Action::kRemoveRole;
+  if (removes && change.name == kRoot && mode_ != Mode::kOff) return root_stays();
+  if (found == roles_.end()) return no_role(change.name);
+  const Rights before = found->second;
+  std::optional<Rights> after;
+  if (!removes) {
+    if (auto edited = edit_rights(after.emplace(before), change); !edited) return edited;
+  }
+  const bool administered =
+      mode_ != Mode::kOff && allows({change.name}, Right::Kind::kCluster, Right::kAdminister);
+  set_role(change.name, std::move(after));
+  if (auto safe = administered ? check_administered(by) : Result<void>(); !safe) {
+    set_role(change.name, before);
+    return safe;
+  }
+  for (auto& [id, user] : users_) {
+    if (!removes || !has_role(user, change.name)) continue;
+    changes_.users.touch(id, &user);
+    std::erase(user.roles, change.name);
+  }
+  return {};
+}
+
+Result<void> AuthTable::change_mode(const Change& change, UserId by) {
+  if (change.action == Action::kDisable) {
+    mode_ = Mode::kOff;
+    end_tokens_if([](const AccessToken& token) { return bool(token.lease); });
+    return {};
+  }
+  if (!change.name.empty()) {
+    by = id_of(change.name);
+    if (!by) return no_user(change.name);
+    if (!has_role(users_.at(by), kRoot))
+      return fail(Errc::kNotGranted, "user " + change.name + " does not have the role root");
+  }
+  if (auto safe = check_administered(by); !safe) return safe;
+  mode_ = change.action == Action::kEnable ? Mode::kOn : Mode::kWarn;
+  return {};
+}
+
+Result<void> AuthTable::check_administered(UserId by) const {
+  for (const auto& [id, user] : users_) {
+    if ((id == by || !user.password_hash.empty()) && administers_cluster(user)) return {};
+  }
+  return fail(Errc::kWouldLockOut,
+              "nobody could administer the cluster; first give the role root to a user who has a password, "
+              "or whose certificate you use: holdfast user grant USER root");
+}
+
+void AuthTable::set_user(UserId id, std::optional<User> user) {
+  const User* const before = find(id);
+  user ? changes_.users.touch(id, before) : changes_.users.touch_erased(id, users_.at(id));
+  if (before != nullptr) {
+    by_name_.erase(before->name);
+    for (const std::string& name : before->names) by_certificate_.erase(name);
+    users_.erase(id);
+  }
+  if (user) load(id, *std::move(user));
+}
+
+void AuthTable::set_role(const std::string& name, std::optional<Rights> rights) {
+  const auto found = roles_.find(name);
+  if (rights) {
+    changes_.roles.touch(name, found == roles_.end() ? nullptr : &found->second);
+    load(name, *std::move(rights));
+  } else {
+    changes_.roles.touch_erased(name, found->second);
+    roles_.erase(found);
+  }
+}
+
+void AuthTable::add_token(const std::string& hash, const AccessToken& token) {
+  end_token(hash);
+  changes_.tokens.touch(hash, nullptr);
+  load(hash, token);
+}
+
+void AuthTable::end_token(const std::string& hash) {
+  const auto found = tokens_.find(hash);
+  if (found == tokens_.end()) return;
+  changes_.tokens.touch_erased(found->first, found->second);
+  by_lease_.erase(found->second.lease);
+  tokens_.erase(found);
+}
+
+void AuthTable::end_lease(LeaseId lease) {
+  if (const auto found = by_lease_.find(lease); found != by_lease_.end()) end_token(found->second);
+}
+
+void AuthTable::forget_ended_tokens(WallTime now) {
+  end_tokens_if([now](const AccessToken& token) { return !token.lease && token.ends <= now; });
+}
+
+void AuthTable::load(Mode mode, std::uint64_t revision) {
+  mode_ = mode;
+  revision_ = revision;
+}
+
+void AuthTable::load(UserId id, User user) {
+  by_name_[user.name] = id;
+  for (const std::string& name : user.names) by_certificate_[name] = id;
+  users_[id] = std::move(user);
+}
+
+void AuthTable::load(const std::string& hash, const AccessToken& token) {
+  tokens_[hash] = token;
+  if (token.lease) by_lease_[token.lease] = hash;
+}
+
+}  // namespace holdfast::auth

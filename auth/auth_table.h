@@ -1,0 +1,148 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+#include "base/changed_rows.h"
+#include "base/ids.h"
+#include "base/result.h"
+#include "base/right.h"
+#include "base/time.h"
+
+/// Users, their roles, the rights of these, and the tokens that stand for users.
+namespace holdfast::auth {
+
+/// The role that may do everything, whether or not it was added. etcd's clients have a user of that name,
+/// too.
+constexpr std::string_view kRoot = "root";
+
+/// The numbers of both enums are stored: DO NOT CHANGE THEM.
+enum class Mode : std::uint8_t { kOff = 0, kWarn = 1, kOn = 2 };
+
+struct Change {
+  enum class Action : std::uint8_t {
+    kAddUser = 0,  ///< with `password_hash`
+    kRemoveUser,
+    kSetPassword,  ///< `password_hash`; ends the user's tokens
+    kEndTokens,
+    kGrantRoles,  ///< `items`
+    kRevokeRoles,
+    kAddNames,  ///< `items`: of certificates, each with its kind
+    kRemoveNames,
+    kAddRole,
+    kRemoveRole,   ///< from all users, too
+    kGrantRights,  ///< `rights`, added to what the role has on the same ranges
+    kSetRights,    ///< in its place
+    kRevokeRights,
+    kEnable,  ///< `name`, if there is one, must be a user with the role root
+    kWarn,
+    kDisable,
+  };
+  Action action = Action::kAddUser;
+  std::string name = {};  ///< of the user, or of the role
+  std::vector<std::string> items = {};
+  std::vector<Right> rights = {};
+  std::string password_hash = {};  ///< salted; empty: the user has no password
+
+  bool is_of_user() const { return action <= Action::kRemoveNames; }
+  bool is_of_rights() const { return action >= Action::kGrantRights && action <= Action::kRevokeRights; }
+  bool is_of_mode() const { return action >= Action::kEnable; }
+};
+
+struct User {
+  std::string name;
+  std::string password_hash = {};
+  std::vector<std::string> roles = {};  ///< sorted, as the next
+  std::vector<std::string> names = {};
+};
+
+using Rights = std::vector<Right>;  ///< of a role: sorted, one for each range
+
+/// What stands for a user in calls. It is kept by its hash.
+struct AccessToken {
+  UserId user;
+  LeaseId lease = {};  ///< of a login, which ends with it
+  WallTime ends{0};    ///< of one without a lease
+};
+
+class AuthTable {
+ public:
+  using Users = std::map<UserId, User, std::less<>>;
+  using Roles = std::map<std::string, Rights, std::less<>>;
+  using Tokens = std::map<std::string, AccessToken, std::less<>>;
+
+  /// `by`: who asks, and so has a way to log in. A refusal changes nothing.
+  /// Errors: kUserNotFound, kUserExists, kRoleNotFound, kRoleExists, kNotGranted, kWouldLockOut,
+  /// kLimitExceeded.
+  Result<void> apply(const Change& change, UserId by);
+  /// Requires: the user exists.
+  void add_token(const std::string& hash, const AccessToken& token);
+  void end_token(const std::string& hash);
+  void end_lease(LeaseId lease);
+  void forget_ended_tokens(WallTime now);
+
+  Mode mode() const { return mode_; }
+  /// Grows with every Change.
+  std::uint64_t revision() const { return revision_; }
+  const Users& users() const { return users_; }
+  const Roles& roles() const { return roles_; }
+  const Tokens& tokens() const { return tokens_; }
+  /// Null, and zero for the next two: there is none.
+  const User* find(UserId id) const;
+  UserId id_of(std::string_view name) const;
+  UserId holder_of(std::string_view common_name, const std::vector<std::string>& names) const;
+  /// Whether the rights of these roles, taken together, cover [begin, end) for each bit of `access`.
+  bool allows(const std::vector<std::string>& roles, Right::Kind kind, unsigned access,
+              std::string_view begin = {}, std::string_view end = {}) const;
+  bool administers_cluster(const User& user) const {
+    return allows(user.roles, Right::Kind::kCluster, Right::kAdminister);
+  }
+
+  // The checkpoint: see base/changed_rows.h.
+  void load(Mode mode, std::uint64_t revision);
+  void load(UserId id, User user);
+  void load(std::string role, Rights rights) { roles_[std::move(role)] = std::move(rights); }
+  void load(const std::string& hash, const AccessToken& token);
+  struct Changes {
+    ChangedRows<UserId, User> users;
+    ChangedRows<std::string, Rights> roles;
+    ChangedRows<std::string, AccessToken> tokens;
+  };
+  Changes& changes() { return changes_; }
+  std::size_t pending() const {
+    return changes_.users.pending() + changes_.roles.pending() + changes_.tokens.pending();
+  }
+
+ private:
+  Result<void> add_user(const Change& change);
+  Result<void> change_user(const Change& change, UserId by);
+  Result<void> edit(User& user, const Change& change) const;
+  Result<void> change_role(const Change& change, UserId by);
+  Result<void> change_mode(const Change& change, UserId by);
+  /// Errors: kWouldLockOut, unless an administrator has a password or is `by`.
+  Result<void> check_administered(UserId by) const;
+  /// None: it is removed.
+  void set_user(UserId id, std::optional<User> user);
+  void set_role(const std::string& name, std::optional<Rights> rights);
+  template <typename Condition>
+  void end_tokens_if(const Condition& ends);
+
+  Mode mode_ = Mode::kOff;
+  std::uint64_t revision_ = 0;
+  Users users_;
+  Roles roles_;
+  Tokens tokens_;
+  std::map<std::string, UserId, std::less<>> by_name_;
+  std::map<std::string, UserId, std::less<>> by_certificate_;
+  std::map<LeaseId, std::string> by_lease_;
+  Changes changes_;
+};
+
+bool has_role(const User& user, std::string_view role);
+tl::unexpected<Error> no_user(const std::string& name);
+tl::unexpected<Error> no_role(const std::string& name);
+
+}  // namespace holdfast::auth

@@ -1,0 +1,190 @@
+#include "cli/users/credentials.h"
+
+#include <sys/signalfd.h>
+#include <termios.h>
+#include <unistd.h>
+#include <algorithm>
+#include <csignal>
+#include <cstdlib>
+#include <filesystem>
+#include <iostream>
+#include "base/read_file.h"
+#include "cli/arguments.h"
+#include "cli/guard/boot_clock.h"
+#include "cli/input_file.h"
+#include "cli/new_file.h"
+#include "cli/quoted_text.h"
+
+namespace holdfast::cli {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+/// A file for each cluster, with three lines: the token, the user, and the endpoints that may be sent the
+/// token.
+fs::path directory_of_logins() {
+  for (const auto& [name, below] :
+       {std::pair("XDG_STATE_HOME", "holdfast/logins"), std::pair("HOME", ".local/state/holdfast/logins")}) {
+    const char* const value = std::getenv(name);
+    if (value != nullptr && *value != '\0') return fs::path(value) / below;
+  }
+  return {};
+}
+
+/// Returns: the newest file that fits; empty: none does.
+std::string find_saved_login(const Options& options) {
+  std::error_code error;
+  std::pair<fs::file_time_type, std::string> newest(fs::file_time_type::min(), "");
+  for (const auto& entry : fs::directory_iterator(directory_of_logins(), error)) {
+    const std::vector<std::string> lines = CLI::detail::split(read_file(entry.path()).value_or(""), '\n');
+    if (lines.size() < 3 || (!options.user.empty() && options.user != lines[1])) continue;
+    const std::vector<std::string> known = split_list(lines[2]);
+    const auto is_known = [&known](const std::string& one) {
+      return std::count(known.begin(), known.end(), one) > 0;
+    };
+    if (std::all_of(options.endpoints.begin(), options.endpoints.end(), is_known))
+      newest = std::max(newest, {entry.last_write_time(error), entry.path()});
+  }
+  return newest.second;
+}
+
+client::Result<std::string> read_secret(const std::string& path) {
+  const auto secret = read_secret_file(path);
+  if (!secret) return invalid(secret.error().message);
+  return *secret;
+}
+
+/// A signal takes effect when the terminal shows what is typed again.
+std::string ask_unseen(const std::string& prompt) {
+  sigset_t ending;
+  sigset_t mask;
+  sigemptyset(&ending);
+  for (const int signal : {SIGINT, SIGTERM, SIGQUIT, SIGTSTP}) sigaddset(&ending, signal);
+  sigprocmask(SIG_BLOCK, &ending, &mask);
+  const int signals = signalfd(-1, &ending, SFD_CLOEXEC);
+  termios shown{};
+  tcgetattr(STDIN_FILENO, &shown);
+  termios unseen = shown;
+  unseen.c_lflag &= ~static_cast<tcflag_t>(ECHO);
+  tcsetattr(STDIN_FILENO, TCSANOW, &unseen);
+  std::cerr << one_line(prompt) << ": ";
+  std::array<bool, 2> readable{};
+  while (!readable[0] && !readable[1])
+    readable = wait_readable(std::array{STDIN_FILENO, signals}, kLongestWait);
+  std::string line;
+  if (!readable[1]) std::getline(std::cin, line);
+  std::cerr << "\n";
+  tcsetattr(STDIN_FILENO, TCSANOW, &shown);
+  close(signals);
+  sigprocmask(SIG_SETMASK, &mask, nullptr);
+  return line;
+}
+
+client::Result<void> check_user(const std::string& user) {
+  if (user.find(':') == std::string::npos) return {};
+  return invalid(
+      "a user's name comes without a password, which everybody could see in ps; give it by --password-file, "
+      "or type it when asked");
+}
+
+struct LoginArguments {
+  std::string user;
+};
+
+int log_in(Context& context, const LoginArguments& arguments) {
+  const Options& options = context.options;
+  fs::path path = options.token_file;
+  if (path.empty()) {
+    std::error_code error;
+    if (fs::create_directories(directory_of_logins(), error); error)
+      return wrong_usage("there is no home directory to keep the token in; give --token-file");
+    path = directory_of_logins() / fs::path(options.endpoints.front()).filename();
+  }
+  if (const auto good = check_user(arguments.user); !good) return wrong_usage(good.error().message);
+  const auto password = read_password(options.password_file, "password of " + arguments.user);
+  if (!password) return wrong_usage(password.error().message);
+  client::Client client = context.connect();
+  const auto token = client.log_in(arguments.user, *password);
+  if (!token) return fail(token.error());
+  std::vector<std::string> endpoints = options.endpoints;
+  const auto membership = client.members().value_or(client::Membership());
+  for (const auto& member : membership.members) endpoints.push_back(member.endpoint);
+  NewFile file(path);
+  auto saved = file.create();
+  if (saved)
+    saved =
+        file.write(*token + "\n" +
+                   (options.token_file.empty() ? arguments.user + "\n" + joined(endpoints, ",") + "\n" : ""));
+  if (saved) saved = file.commit();
+  if (!saved) return fail(saved.error());
+  context.output.show(
+      [&] {
+        return "logged in as " + printable(arguments.user) + ", until 5 minutes after the last command\n";
+      },
+      [&] {
+        return Json{{"user", arguments.user}, {"token_file", path.string()}};
+      });
+  return kDone;
+}
+
+int log_out(Context& context, const NoArguments&) {
+  if (context.options.credentials.token.empty())
+    return fail({client::Errc::kNotLoggedIn, "nobody is logged in at these endpoints"});
+  const auto done = context.connect().log_out();
+  if (!done && done.error().code != client::Errc::kInvalidToken) return fail(done.error());
+  std::error_code error;
+  if (fs::path(context.options.token_file).parent_path() == directory_of_logins())
+    fs::remove(context.options.token_file, error);
+  context.output.show([] { return "logged out\n"; }, [] { return Json::object(); });
+  return kDone;
+}
+
+}  // namespace
+
+client::Result<std::string> read_password(const std::string& file, const std::string& prompt) {
+  if (!file.empty()) return read_secret(file);
+  if (!is_interactive())
+    return invalid("there is no terminal to ask for the " + prompt + "; give --password-file");
+  std::string password = ask_unseen(prompt);
+  if (password.empty()) return invalid("the password is empty");
+  return password;
+}
+
+client::Result<void> find_credentials(Options& options) {
+  if (auto good = check_user(options.user); !good) return good;
+  const bool has_password = !options.user.empty() && !options.password_file.empty();
+  if (!has_password && options.token_file.empty()) options.token_file = find_saved_login(options);
+  const bool has_token = !has_password && !options.token_file.empty();
+  if (!has_token && options.user.empty()) return {};
+  const auto secret = has_token ? read_secret(options.token_file)
+                                : read_password(options.password_file, "password of " + options.user);
+  if (!secret) return tl::unexpected(secret.error());
+  options.credentials =
+      has_token ? client::Credentials{.token = *secret} : client::Credentials{options.user, *secret};
+  if (!has_token) options.token_file.clear();
+  return {};
+}
+
+void add_credential_options(CLI::App& app, Options& options) {
+  app.add_option("--user", options.user, "Log in as this user")->envname("HOLDFAST_USER")->type_name("NAME");
+  app.add_option("--password-file", options.password_file,
+                 "Has that user's password; without it, it is asked for")
+      ->envname("HOLDFAST_PASSWORD_FILE")
+      ->type_name("FILE");
+  app.add_option("--token-file", options.token_file, "Has a token, in their place (that of holdfast login)")
+      ->envname("HOLDFAST_TOKEN_FILE")
+      ->type_name("FILE");
+}
+
+void add_login_commands(CLI::App& app, Chosen& chosen) {
+  auto arguments = std::make_shared<LoginArguments>();
+  CLI::App* command = app.add_subcommand("login", "Log in, and keep the token for the commands that follow");
+  command->footer(
+      "The token is kept below ~/.local/state/holdfast, or in --token-file, for you alone to read.");
+  command->add_option("USER", arguments->user)->required();
+  choose(command, chosen, arguments, log_in);
+  choose(app.add_subcommand("logout", "End that token"), chosen, std::make_shared<NoArguments>(), log_out);
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,314 @@
+#include "cli/users/user_commands.h"
+
+#include <memory>
+#include <vector>
+#include "cli/arguments.h"
+#include "cli/command.h"
+#include "cli/quoted_text.h"
+#include "cli/table.h"
+#include "cli/users/credentials.h"
+
+/// user, role, auth, whoami.
+namespace holdfast::cli {
+
+namespace {
+
+using Action = client::AuthChange::Action;
+using client::AuthSubject;
+
+struct AuthArguments {
+  client::AuthChange change;  ///< its name is that of the other commands, too
+  std::string done;           ///< what is said of the change, after the name
+  std::string access;
+  std::vector<std::string> scopes;
+  std::string password_file;
+  bool no_password = false;
+  bool undoes = false;  ///< --remove, --revoke
+  bool warns = false;
+  std::optional<milliseconds> ttl;
+};
+
+int send_change(Context& context, const client::AuthChange& change, const std::string& done) {
+  if (const auto changed = context.connect().change_auth(change); !changed) return fail(changed.error());
+  const std::string kind = change.action < Action::kAddRole ? "user" : "role";
+  context.output.show([&] { return kind + " " + printable(change.name) + done + "\n"; },
+                      [&] {
+                        return Json{{kind, change.name}};
+                      });
+  return kDone;
+}
+
+int change(Context& context, const AuthArguments& arguments) {
+  client::AuthChange wanted = arguments.change;
+  if (arguments.undoes) wanted.action = Action::kRemoveNames;
+  for (const std::string& scope : arguments.scopes) {
+    const auto right = client::parse_right(arguments.access, scope);
+    if (!right) return wrong_usage(right.error().message);
+    wanted.rights.push_back(*right);
+  }
+  return send_change(context, wanted, arguments.done);
+}
+
+int change_with_password(Context& context, const AuthArguments& arguments) {
+  client::AuthChange wanted = arguments.change;
+  if (!arguments.no_password) {
+    if (wanted.name.find(':') != std::string::npos)
+      return wrong_usage(
+          "the name of a user with a password has no colon; the password is asked for, or in "
+          "--password-file");
+    const auto password = read_password(arguments.password_file, "new password of " + wanted.name);
+    if (!password) return wrong_usage(password.error().message);
+    if (arguments.password_file.empty() && read_password("", "the same again").value_or("") != *password)
+      return wrong_usage("the two passwords differ");
+    wanted.password = *password;
+  }
+  return send_change(context, wanted, arguments.done);
+}
+
+int issue_token(Context& context, const AuthArguments& arguments) {
+  if (arguments.undoes)
+    return send_change(context, {Action::kEndTokens, arguments.change.name}, ": all tokens ended");
+  if (!arguments.ttl) return wrong_usage("say with --ttl how long the token lasts, for example --ttl 365d");
+  const auto token = context.connect().issue_token(arguments.change.name, *arguments.ttl);
+  if (!token) return fail(token.error());
+  context.output.show([&] { return *token + "\n"; },
+                      [&] {
+                        return Json{{"user", arguments.change.name}, {"token", *token}};
+                      });
+  return kDone;
+}
+
+std::string to_text(const client::AuthInfo& info) {
+  Table users({"USER", "PASSWORD", "ROLES", "CERTIFICATES"});
+  for (const client::UserInfo& user : info.users)
+    users.add({user.name, user.has_password ? "yes" : "no", or_dash(joined(user.roles, ",")),
+               or_dash(joined(user.names, ","))});
+  Table roles({"ROLE", "RIGHT"});
+  for (const client::RoleInfo& role : info.roles) {
+    if (role.rights.empty()) roles.add({role.name, "-"});
+    for (const client::Right& right : role.rights) roles.add({role.name, to_string(right)});
+  }
+  return users.text() + (info.users.empty() || info.roles.empty() ? "" : "\n") + roles.text();
+}
+
+Json to_json(const client::AuthInfo& info) {
+  const auto user = [](const client::UserInfo& one) {
+    return Json{{"name", one.name},
+                {"has_password", one.has_password},
+                {"roles", one.roles},
+                {"certificates", one.names}};
+  };
+  const auto role = [](const client::RoleInfo& one) {
+    return Json{
+        {"name", one.name},
+        {"rights", list_json(one.rights, [](const client::Right& right) { return to_string(right); })}};
+  };
+  return {{"auth", mode_text(info.mode)},
+          {"users", list_json(info.users, user)},
+          {"roles", list_json(info.roles, role)}};
+}
+
+template <AuthSubject kOne, AuthSubject kAll>
+int list(Context& context, const AuthArguments& arguments) {
+  const auto info =
+      context.connect().show_auth(arguments.change.name.empty() ? kAll : kOne, arguments.change.name);
+  if (!info) return fail(info.error());
+  const bool is_nobody = kAll == AuthSubject::kCaller && info->users.empty();
+  context.output.show(
+      [&] { return is_nobody ? "nobody; this cluster lets everybody do everything\n" : to_text(*info); },
+      [&] { return to_json(*info); });
+  return kDone;
+}
+
+int check(Context& context, const AuthArguments& arguments) {
+  const auto right = client::parse_right(arguments.access, arguments.scopes.front());
+  if (!right) return wrong_usage(right.error().message);
+  const auto found = context.connect().check_right(arguments.change.name, *right);
+  if (!found) return fail(found.error());
+  context.output.show([&] { return (found->allowed ? "yes: " : "no: ") + one_line(found->reason) + "\n"; },
+                      [&] {
+                        return Json{{"allowed", found->allowed}, {"reason", found->reason}};
+                      });
+  return found->allowed ? kDone : kRefused;
+}
+
+int show_mode(Output& output, client::AuthMode mode) {
+  const std::string text = mode == client::AuthMode::kWarn
+                               ? "only warns: everybody passes, and holdfast status names who would not"
+                               : std::string("is ") + mode_text(mode);
+  output.show([&] { return "authentication " + text + "\n"; },
+              [&] {
+                return Json{{"auth", mode_text(mode)}};
+              });
+  return kDone;
+}
+
+int enable(Context& context, const AuthArguments& arguments) {
+  client::Client client = context.connect();
+  const auto status = client.status();  // first: afterwards this client may not be let in
+  if (const auto done = client.change_auth({arguments.warns ? Action::kWarn : Action::kEnable}); !done)
+    return fail(done.error());
+  if (const std::string warning = status ? open_ports_warning(*status) : ""; !warning.empty())
+    complain(warning);
+  return show_mode(context.output, arguments.warns ? client::AuthMode::kWarn : client::AuthMode::kOn);
+}
+
+int disable(Context& context, const AuthArguments&) {
+  const auto done = context.connect().change_auth({Action::kDisable});
+  return done ? show_mode(context.output, client::AuthMode::kOff) : fail(done.error());
+}
+
+int auth_status(Context& context, const AuthArguments&) {
+  const auto info = context.connect().show_auth(AuthSubject::kCaller);
+  if (!info && info.error().code != client::Errc::kNotLoggedIn) return fail(info.error());
+  return show_mode(context.output, info ? info->mode : client::AuthMode::kOn);
+}
+
+/// One command while it is defined.
+struct Definition {
+  Definition(CLI::App& parent, Chosen& chosen, const char* name, const char* description,
+             int (*run)(Context&, const AuthArguments&))
+      : command(*parent.add_subcommand(name, description)) {
+    choose(&command, chosen, arguments, run);
+  }
+
+  Definition& of(const char* word, bool is_required = true) {
+    command.add_option(word, arguments->change.name)->required(is_required);
+    return *this;
+  }
+  Definition& does(Action action, const char* done) {
+    arguments->change.action = action;
+    arguments->done = done;
+    return *this;
+  }
+  Definition& with_items(const char* word, const char* description = "") {
+    command.add_option(word, arguments->change.items, description)->required();
+    return *this;
+  }
+  /// Returns: SCOPE.
+  CLI::Option* with_rights() {
+    command.add_option("ACCESS", arguments->access, "Some of read,write,administer; none implies another")
+        ->required();
+    return command
+        .add_option(
+            "SCOPE", arguments->scopes,
+            "keys:PREFIX, services:PREFIX, locks:PREFIX or cluster; key:NAME for one, key-range:BEGIN..END")
+        ->required();
+  }
+  void with_password() {
+    CLI::Option* file =
+        command
+            .add_option("--password-file", arguments->password_file,
+                        "Has the new password; -: standard input. Your own stands before the command")
+            ->type_name("FILE");
+    command
+        .add_flag("--no-password", arguments->no_password,
+                  "Only a certificate or a token stands for the user")
+        ->excludes(file);
+  }
+  CLI::Option* with_undo(const char* flag, const char* description) {
+    return command.add_flag(flag, arguments->undoes, description);
+  }
+
+  CLI::App& command;
+  std::shared_ptr<AuthArguments> arguments = std::make_shared<AuthArguments>();  // owners: see choose()
+};
+
+void add_users(CLI::App& users, Chosen& chosen) {
+  Definition(users, chosen, "add", "Add a user", change_with_password)
+      .of("USER")
+      .does(Action::kAddUser, " added")
+      .with_password();
+  Definition(users, chosen, "remove", "Remove a user", change)
+      .of("USER")
+      .does(Action::kRemoveUser, " removed")
+      .command.alias("rm");
+  Definition(users, chosen, "passwd", "Set a user's password, and end its tokens", change_with_password)
+      .of("USER")
+      .does(Action::kSetPassword, ": password changed")
+      .with_password();
+  Definition(users, chosen, "grant", "Give roles to a user", change)
+      .of("USER")
+      .does(Action::kGrantRoles, ": granted")
+      .with_items("ROLE");
+  Definition(users, chosen, "revoke", "Take roles from a user", change)
+      .of("USER")
+      .does(Action::kRevokeRoles, ": revoked")
+      .with_items("ROLE");
+  Definition(users, chosen, "cert", "Let certificates with these names stand for a user", change)
+      .of("USER")
+      .does(Action::kAddNames, ": certificates changed")
+      .with_items("NAME", "uri:spiffe://.., dns:.., ip:.. or email:..")
+      .with_undo("--remove", "Let them not");
+  Definition token(users, chosen, "token", "Print a new token, once, for a program that cannot log in",
+                   issue_token);
+  CLI::Option* ttl = add_duration(token.of("USER").command, "--ttl", token.arguments->ttl, Zero::kRefused,
+                                  "It ends after this long");
+  token.with_undo("--revoke", "End all tokens and logins of the user instead")->excludes(ttl);
+  Definition(users, chosen, "list", "Show all users, or one with its rights",
+             list<AuthSubject::kUser, AuthSubject::kUsers>)
+      .of("USER", false)
+      .command.alias("ls");
+}
+
+void add_roles(CLI::App& roles, Chosen& chosen) {
+  Definition(roles, chosen, "add", "Add a role", change).of("ROLE").does(Action::kAddRole, " added");
+  Definition(roles, chosen, "remove", "Remove a role, also from all users", change)
+      .of("ROLE")
+      .does(Action::kRemoveRole, " removed")
+      .command.alias("rm");
+  Definition(roles, chosen, "grant", "Give rights to a role", change)
+      .of("ROLE")
+      .does(Action::kGrantRights, ": granted")
+      .with_rights();
+  Definition(roles, chosen, "revoke", "Take rights from a role", change)
+      .of("ROLE")
+      .does(Action::kRevokeRights, ": revoked")
+      .with_rights();
+  Definition(roles, chosen, "list", "Show the rights of all roles, or of one",
+             list<AuthSubject::kRole, AuthSubject::kRoles>)
+      .of("ROLE", false)
+      .command.alias("ls");
+}
+
+void add_modes(CLI::App& auth, Chosen& chosen) {
+  const Definition enabling(auth, chosen, "enable", "Let clients do only what their roles allow", enable);
+  enabling.command.add_flag("--warn", enabling.arguments->warns,
+                            "Let everybody pass, and name in status and the log who would not");
+  const Definition disabling(auth, chosen, "disable", "Let everybody do everything", disable);
+  const Definition showing(auth, chosen, "status", "Show whether authentication is enabled", auth_status);
+  Definition(auth, chosen, "check", "Say whether a user has a right, and why; exit status 0 or 1", check)
+      .of("USER")
+      .with_rights()
+      ->expected(1)
+      ->multi_option_policy();
+}
+
+}  // namespace
+
+const char* mode_text(client::AuthMode mode) {
+  return mode == client::AuthMode::kOff ? "off" : mode == client::AuthMode::kWarn ? "warn" : "on";
+}
+
+std::string open_ports_warning(const client::ClusterStatus& status) {
+  std::vector<std::string> open;
+  for (const client::MemberInfo& member : status.members) {
+    if (member.healthy && !member.checks_members) open.push_back(member.name);
+  }
+  if (open.empty()) return "";
+  return "anybody who reaches the members' port of " + joined(open, ", ") +
+         " is root; start all members with --certs or --peer-secret-file";
+}
+
+void add_user_commands(CLI::App& app, Chosen& chosen) {
+  add_users(*app.add_subcommand("user", "Add, change and show users")->require_subcommand(1), chosen);
+  add_roles(*app.add_subcommand("role", "Add, change and show roles and their rights")->require_subcommand(1),
+            chosen);
+  add_modes(
+      *app.add_subcommand("auth", "Turn authentication on or off, and check rights")->require_subcommand(1),
+      chosen);
+  const Definition who(app, chosen, "whoami", "Show whom the cluster takes you for, and your rights",
+                       list<AuthSubject::kCaller, AuthSubject::kCaller>);
+}
+
+}  // namespace holdfast::cli

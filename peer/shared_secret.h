@@ -1,0 +1,48 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include "base/result.h"
+#include "peer/codec.h"
+
+/// Members without TLS prove to each other that they are members.
+namespace holdfast::peer {
+
+struct SharedSecret {
+  std::string bytes = {};    ///< empty: there is none
+  bool is_optional = false;  ///< members that have none are taken too, while a cluster moves
+
+  bool is_required() const { return !bytes.empty() && !is_optional; }
+};
+
+/// One side of one connection, until the other has proved that it has the secret, or need not.
+///
+///     dialling                        accepting
+///     Hello with a nonce      -->
+///                             <--     Proof with a nonce
+///     Proof                   -->     only here the Hello counts
+///                             <--     Hello, or Refusal
+class SecretCheck {
+ public:
+  explicit SecretCheck(const SharedSecret& secret) : secret_(secret) {}
+
+  /// Begins the dialling side. Returns: the Hello to send.
+  Hello greet(Hello hello);
+  /// Takes a frame of the handshake. Returns: what to send before the next is read; nullopt: the dialling
+  /// side may believe this frame, the accepting side hello(). Errors: kPermissionDenied.
+  Result<std::optional<Proof>> as_dialling(const Decoded& frame);
+  /// Requires: the first frame is a Hello.
+  Result<std::optional<Proof>> as_accepting(const Decoded& frame);
+  /// The dialling side's, once there is one.
+  const std::optional<Hello>& hello() const { return hello_; }
+
+ private:
+  /// Over the side, so that no proof serves as the other's, the cluster, both members and both nonces.
+  std::string code(char side) const;
+
+  const SharedSecret& secret_;
+  std::optional<Hello> hello_;
+  std::string nonce_;  // of the accepting side
+};
+
+}  // namespace holdfast::peer

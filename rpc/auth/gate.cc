@@ -1,0 +1,206 @@
+#include "rpc/auth/gate.h"
+
+#include <algorithm>
+#include <bit>
+#include <charconv>
+#include <chrono>
+#include "base/text.h"
+#include "rpc/call_sequence.h"
+#include "rpc/membership.h"
+#include "rpc/service_context.h"
+
+namespace holdfast::rpc {
+
+namespace {
+
+constexpr std::chrono::minutes kRenewLoginsEvery{1};
+constexpr std::chrono::minutes kWarningsKept{10};
+constexpr std::size_t kMostWarned = 100;
+constexpr std::size_t kLongestToken = 128;
+
+/// A member that etcd's API has added has no name until it starts and says it, before it has any way to log
+/// in.
+bool names_awaited_member(const Request& request, const raft::Membership& membership) {
+  const auto* const add = std::get_if<AddMember>(&request);
+  return add != nullptr && std::any_of(membership.learners.begin(), membership.learners.end(),
+                                       [add](const raft::Member& member) {
+                                         return member.peer_address == add->peer_address &&
+                                                is_named_for_address(member);
+                                       });
+}
+
+}  // namespace
+
+std::string host_of(const Caller& caller) { return caller.address.substr(0, caller.address.rfind(':')); }
+
+Gate::Gate(ServiceContext& context, Loop& loop)
+    : context_(context), passwords_(loop), renewals_(std::make_unique<CallSequence>(context)) {}
+Gate::~Gate() = default;
+
+void Gate::open(Secrets& secrets, LogSink& logging) {
+  secrets_ = &secrets;
+  logging_ = &logging;
+}
+
+const auth::AuthTable& Gate::table() const { return context_.node.machine().auth(); }
+
+std::string Gate::hash_of(std::string_view token) const {
+  return secrets_->digest(token.substr(0, token.find('.')));
+}
+
+std::shared_ptr<const Caller> Gate::with_token(const std::shared_ptr<const Caller>& caller,
+                                               std::string_view token, bool lasts) const {
+  if (token.empty() || secrets_ == nullptr) return caller;
+  token = token.substr(0, kLongestToken);
+  if (!lasts && is_same_secret(token, caller->last_token)) return caller->with_last_token;
+  std::uint64_t index = 0;
+  std::from_chars(token.data() + (token.find('.') + 1), token.data() + token.size(), index);
+  auto shown = std::make_shared<const Caller>(Caller{
+      caller->address, caller->user, caller->names, caller->connection, hash_of(token), Index(index), lasts});
+  if (lasts) return shown;
+  caller->last_token = token;
+  return caller->with_last_token = shown;
+}
+
+const auth::AccessToken* Gate::find_token(const std::string& hash) const {
+  const auto found = table().tokens().find(hash);
+  if (found == table().tokens().end()) return nullptr;
+  const auth::AccessToken& token = found->second;
+  return token.lease || token.ends > context_.node.wall_time() ? &token : nullptr;
+}
+
+UserId Gate::identify(const CallOptions& options, const Request& request) {
+  const Caller& caller = *options.caller;
+  if (caller.token_hash.empty()) return table().holder_of(caller.user, caller.names);
+  if (const auth::AccessToken* const token = find_token(caller.token_hash)) {
+    caller.proven = token->user;
+    if (token->lease && options.reach == Reach::kCluster) renew(token->lease);
+    return caller.proven;
+  }
+  return caller.lasts || std::holds_alternative<KeepAlive>(request) ? caller.proven : UserId();
+}
+
+Result<void> Gate::check(const Caller& caller, UserId user, const Request& request) {
+  if (table().mode() == auth::Mode::kOff || names_awaited_member(request, context_.node.membership()))
+    return {};
+  return check(caller, user, uses_of(request));
+}
+
+Result<void> Gate::check(const Caller& caller, UserId user, std::span<const Use> uses) {
+  if (table().mode() == auth::Mode::kOff) return {};
+  Result<void> allowed = state::check_access(context_.node.machine().tables(), user, uses);
+  if (allowed) return allowed;
+  // Also while it only warns, so that the client logs in again.
+  if (!user && !caller.token_hash.empty())
+    return fail(Errc::kInvalidToken, "the token has ended or never was; log in again: holdfast login USER");
+  if (!user && !caller.user.empty()) {
+    allowed =
+        fail(Errc::kPermissionDenied, "the certificate is for " + caller.user +
+                                          ", who is no user; log in, or have an administrator add that user");
+  }
+  if (table().mode() == auth::Mode::kOn) return allowed;
+  warn(caller, user, allowed.error());
+  return {};
+}
+
+void Gate::filter(UserId user, Answer& answer) const {
+  if (table().mode() != auth::Mode::kOn) return;
+  const auto hides = [&](Use::What what, const std::string& name, LeaseId lease = {}) {
+    return !state::has_access(context_.node.machine().tables(), user,
+                              {Use::How::kRead, what, config::KeyRange::one(name), lease});
+  };
+  if (auto* const services = std::get_if<ServiceList>(&answer)) {
+    std::erase_if(services->services,
+                  [&](const auto& one) { return hides(Use::What::kServices, one.first); });
+  } else if (auto* const locks = std::get_if<LockList>(&answer)) {
+    std::erase_if(locks->locks, [&](const LockDetails& one) { return hides(Use::What::kLocks, one.lock); });
+  } else if (auto* const leases = std::get_if<LeaseList>(&answer)) {
+    std::erase_if(leases->leases,
+                  [&](const LeaseDetails& one) { return hides(Use::What::kLeases, {}, one.lease); });
+  } else if (auto* const ids = std::get_if<LeaseIds>(&answer)) {
+    std::erase_if(ids->leases, [&](LeaseId one) { return hides(Use::What::kLeases, {}, one); });
+  }
+}
+
+void Gate::renew(LeaseId login) {
+  const Instant now = context_.loop.recent();
+  const auto [last, is_first] = renewed_.try_emplace(login, now);
+  if (!is_first && now - last->second < kRenewLoginsEvery) return;
+  last->second = now;
+  tick_later();
+  renewals_->ask(KeepAlive{{login}}, {}, [](const Result<Answer>&) {});  // a login outlasts four that fail
+}
+
+std::shared_ptr<void> Gate::hold(const Caller& caller) {
+  if (find_token(caller.token_hash) == nullptr) return nullptr;
+  std::weak_ptr<void>& known = held_[caller.token_hash];
+  std::shared_ptr<void> held = known.expired() ? std::make_shared<char>() : known.lock();
+  known = held;
+  tick_later();
+  return held;
+}
+
+void Gate::tick_later() {
+  if (!tick_) tick_ = context_.loop.after(kRenewLoginsEvery, [this] { renew_held(); });
+}
+
+void Gate::renew_held() {
+  const auto fired = std::move(tick_);
+  const Instant now = context_.loop.now();
+  std::erase_if(renewed_, [now](const auto& one) { return now - one.second >= kRenewLoginsEvery; });
+  std::erase_if(held_, [](const auto& one) { return one.second.expired(); });
+  std::erase_if(logins_, [this](const auto& one) { return find_token(hash_of(one.second)) == nullptr; });
+  for (const auto& [hash, holders] : held_) {
+    if (const auth::AccessToken* const token = find_token(hash); token != nullptr && token->lease)
+      renew(token->lease);
+  }
+  if (!renewed_.empty() || !held_.empty() || !logins_.empty()) tick_later();
+}
+
+std::optional<std::string> Gate::find_login(const std::string& key) {
+  const auto found = logins_.find(key);
+  const auth::AccessToken* const token =
+      found == logins_.end() ? nullptr : find_token(hash_of(found->second));
+  if (token == nullptr || context_.node.remaining(token->lease) < kRenewLoginsEvery) return std::nullopt;
+  return found->second;
+}
+
+void Gate::remember_login(const std::string& key, const std::string& token) {
+  logins_[key] = token;
+  tick_later();
+}
+
+void Gate::tell_wrong_password(const PasswordQueue::Source& source) {
+  const std::uint64_t count = passwords_.failures(source);
+  if (!std::has_single_bit(count)) return;
+  // What is no user's name may be a password that was typed in the wrong place.
+  const std::string user = table().id_of(source.user) ? source.user : "(unknown)";
+  logging_->write(LogLevel::kWarn, "wrong_password",
+                  {{"user", user}, {"host", source.host}, {"in_a_row", count}});
+}
+
+void Gate::warn(const Caller& caller, UserId user, const Error& refusal) {
+  const Instant now = context_.loop.recent();
+  const auth::User* const known = table().find(user);
+  const std::string name = known != nullptr ? known->name : caller.user;
+  const std::string client = (name.empty() ? "" : name + " at ") + host_of(caller);
+  const std::string why = refusal.code == Errc::kNotLoggedIn ? "does not log in" : refusal.message;
+  if (!warned_.contains(client)) {
+    std::erase_if(warned_, [now](const auto& one) { return now - one.second.last > kWarningsKept; });
+    if (warned_.size() == kMostWarned) return;
+    if (logging_ != nullptr)
+      logging_->write(LogLevel::kWarn, "would_refuse", {{"client", client}, {"reason", why}});
+  }
+  warned_[client] = {why, now};
+}
+
+std::vector<std::string> Gate::would_refuse() const {
+  std::vector<std::string> lines;
+  if (table().mode() != auth::Mode::kWarn) return lines;
+  for (const auto& [client, warned] : warned_) {
+    if (context_.loop.recent() - warned.last <= kWarningsKept) lines.push_back(client + ": " + warned.why);
+  }
+  return lines;
+}
+
+}  // namespace holdfast::rpc

@@ -1,0 +1,83 @@
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+#include "base/logging.h"
+#include "rpc/auth/password_queue.h"
+#include "rpc/auth/secrets.h"
+#include "rpc/call_options.h"
+#include "rpc/methods.h"
+
+namespace holdfast::rpc {
+
+class CallSequence;
+
+/// Finds out who a caller is and whether it may ask, by this member's state; keeps the logins alive that are
+/// used here. Thread: the loop's.
+class Gate {
+ public:
+  Gate(ServiceContext& context, Loop& loop);
+  ~Gate();
+  Gate(const Gate&) = delete;
+  Gate& operator=(const Gate&) = delete;
+
+  /// Both outlive it. Without them nobody logs in here.
+  void open(Secrets& secrets, LogSink& logging);
+  Secrets* secrets() const { return secrets_; }
+  PasswordQueue& passwords() { return passwords_; }
+
+  /// The caller of a call that shows `token`, which may be empty. A connection's last token is not hashed
+  /// again.
+  std::shared_ptr<const Caller> with_token(const std::shared_ptr<const Caller>& caller,
+                                           std::string_view token, bool lasts = false) const;
+  /// Zero: nobody. A token counts before a certificate. A login that is found is in use, and so is renewed.
+  UserId identify(const CallOptions& options, const Request& request);
+  /// Errors: kNotLoggedIn, kInvalidToken, kPermissionDenied.
+  Result<void> check(const Caller& caller, UserId user, const Request& request);
+  Result<void> check(const Caller& caller, UserId user, std::span<const Use> uses);
+  /// Takes out of a list what the user may not read.
+  void filter(UserId user, Answer& answer) const;
+  /// The caller's login is in use for as long as the result lives. Owners: its watches and waits.
+  std::shared_ptr<void> hold(const Caller& caller);
+
+  /// Logins that are given again for the same password from the same host, by a digest of these.
+  std::optional<std::string> find_login(const std::string& key);
+  void remember_login(const std::string& key, const std::string& token);
+  void tell_wrong_password(const PasswordQueue::Source& source);
+  /// In the mode kWarn: who was let pass in the last ten minutes.
+  std::vector<std::string> would_refuse() const;
+
+ private:
+  struct Warned {
+    std::string why;
+    Instant last;
+  };
+
+  const auth::AuthTable& table() const;
+  const auth::AccessToken* find_token(const std::string& hash) const;
+  std::string hash_of(std::string_view token) const;
+  void renew(LeaseId login);
+  void renew_held();
+  void tick_later();
+  void warn(const Caller& caller, UserId user, const Error& refusal);
+
+  ServiceContext& context_;
+  Secrets* secrets_ = nullptr;
+  LogSink* logging_ = nullptr;
+  PasswordQueue passwords_;
+  std::map<LeaseId, Instant> renewed_;               // within the last minute or two
+  std::map<std::string, std::weak_ptr<void>> held_;  // by the token's hash
+  std::map<std::string, std::string> logins_;
+  std::map<std::string, Warned> warned_;  // by user and host
+  std::unique_ptr<Loop::Timer> tick_;
+  std::unique_ptr<CallSequence> renewals_;
+};
+
+std::string host_of(const Caller& caller);
+
+}  // namespace holdfast::rpc

@@ -1,0 +1,252 @@
+#include "rpc/auth/requests.h"
+
+#include <algorithm>
+#include <utility>
+#include "base/text.h"
+#include "rpc/propose.h"
+#include "rpc/wire_size.h"
+
+namespace holdfast::rpc {
+
+namespace {
+
+using PasswordOutcome = PasswordQueue::Outcome;
+
+Duration time_until(const ServiceContext& context, Instant deadline) {
+  return std::max<Duration>(deadline - context.loop.now(), Duration(0));
+}
+
+PasswordQueue::Source source_of(const CallOptions& options, const std::string& user) {
+  return {options.caller ? host_of(*options.caller) : "", user};
+}
+
+Result<void> check_secrets(const ServiceContext& context) {
+  if (context.gate.secrets() != nullptr) return {};
+  return fail(Errc::kNotEnabled, "this member checks no passwords");
+}
+
+Result<void> check_password(const std::string& password) {
+  return state::check_size("the password", password.size(), limits::kMaxPasswordBytes);
+}
+
+void write(ServiceContext& context, state::Operation operation, const CallOptions& options, Duration within,
+           Pending pending) {
+  propose<state::Done>(context, std::move(operation), options, within, std::move(pending),
+                       [](Pending wanted, const state::Done& done) { wanted.end(Answer(done)); });
+}
+
+/// `reuse_key`: for Gate::remember_login(); empty: it is not remembered.
+template <typename Reply>
+void add_token(ServiceContext& context, state::AddToken add, CallOptions options, Duration within,
+               Pending pending, const std::string& reuse_key = {}) {
+  const std::string letters = context.gate.secrets()->new_token();
+  add.hash = context.gate.secrets()->digest(letters);
+  options.stamp = {};  // a remembered outcome would be that of other letters
+  propose<Reply>(context, std::move(add), options, within, std::move(pending),
+                 [&context, letters, reuse_key](Pending wanted, const Reply&) {
+                   const std::string token =
+                       letters + "." + std::to_string(context.node.machine().applied().value());
+                   if (!reuse_key.empty()) context.gate.remember_login(reuse_key, token);
+                   wanted.end(Answer(IssuedToken{token}));
+                 });
+}
+
+/// A login between its steps. `asked` and `options` are the call's, which is there while the answer is
+/// wanted.
+struct LoginAttempt {
+  ServiceContext& context;
+  const LogIn& asked;
+  const CallOptions& options;
+  Instant deadline;
+  Pending pending;
+  PasswordQueue::Source source;
+  std::string password_hash = {};  ///< the user's; empty: there is none
+  std::string reuse_key = {};
+
+  void enqueue() && {
+    const auth::AuthTable& table = context.node.machine().auth();
+    if (table.mode() == auth::Mode::kOff) return pending.end(state::auth_off());
+    Gate& gate = context.gate;
+    if (auto able = state::all_of(check_secrets(context), gate.passwords().check_room(source)); !able)
+      return pending.end(fail(able.error()));
+    if (const auth::User* const user = table.find(table.id_of(asked.user)))
+      password_hash = user->password_hash;
+    if (asked.reuse && !password_hash.empty()) {
+      reuse_key = gate.secrets()->digest(source.host + ' ' + password_hash + ' ' + asked.password);
+      // A quick answer to the right password would let a guesser skip its delay.
+      const auto token = gate.passwords().failures(source) == 0 ? gate.find_login(reuse_key) : std::nullopt;
+      if (token) return pending.end(Answer(IssuedToken{*token}));
+    }
+    pending.reached(Pending::Point::kQueued);
+    const PasswordQueue::Source from = source;
+    gate.passwords().add(from, [self = std::move(*this)]() mutable { return std::move(self).verify(); });
+  }
+
+  bool verify() && {
+    if (!pending.is_wanted()) return false;
+    const std::string hash = password_hash;
+    context.gate.secrets()->verify_password(
+        asked.password, hash,
+        [self = std::move(*this)](Result<bool> is_right) mutable { self.verified(is_right); });
+    return true;
+  }
+
+  void verified(const Result<bool>& is_right) {
+    context.gate.passwords().done(!is_right   ? PasswordOutcome::kNone
+                                  : *is_right ? PasswordOutcome::kRight
+                                              : PasswordOutcome::kWrong);
+    if (!is_right) return pending.end(fail(is_right.error()));
+    if (!*is_right) {
+      context.gate.tell_wrong_password(source);
+      return pending.end(state::wrong_password());
+    }
+    if (!pending.is_wanted()) return;
+    add_token<state::LeaseGranted>(context, {{}, asked.user, limits::kLoginTtl, password_hash}, options,
+                                   time_until(context, deadline), std::move(pending), reuse_key);
+  }
+};
+
+/// The role root has every right, whatever it was granted.
+AuthView::Role view_of_role(const auth::AuthTable& table, const std::string& name) {
+  using enum Right::Kind;
+  if (name == auth::kRoot)
+    return {name,
+            {{kKeys, Right::kAll}, {kServices, Right::kAll}, {kLocks, Right::kAll}, {kCluster, Right::kAll}}};
+  return {name, table.roles().at(name)};
+}
+
+std::size_t bytes_of(const AuthView& view) {
+  constexpr std::size_t kAround = 32;
+  std::size_t bytes = 0;
+  for (const AuthView::User& user : view.users) {
+    bytes += kAround + wire_bytes(user.name);
+    for (const auto* const texts : {&user.roles, &user.names}) {
+      for (const std::string& text : *texts) bytes += wire_bytes(text);
+    }
+  }
+  for (const AuthView::Role& role : view.roles) {
+    bytes += kAround + wire_bytes(role.name);
+    for (const Right& right : role.rights) bytes += kAround + right.begin.size() + right.end.size();
+  }
+  return bytes;
+}
+
+Result<Answer> show(const auth::AuthTable& table, const ShowAuth& asked, UserId caller) {
+  using Subject = ShowAuth::Subject;
+  AuthView view{table.mode(), table.revision(), {}, {}};
+  const auto add_user = [&view](const auth::User& user) {
+    view.users.push_back({user.name, user.roles, user.names, !user.password_hash.empty()});
+  };
+  if (asked.subject == Subject::kUsers) {
+    for (const auto& [id, user] : table.users()) add_user(user);
+    std::sort(view.users.begin(), view.users.end(),
+              [](const auto& a, const auto& b) { return a.name < b.name; });
+  } else if (asked.subject == Subject::kRoles) {
+    for (const auto& [name, rights] : table.roles()) view.roles.push_back(view_of_role(table, name));
+  } else if (asked.subject == Subject::kRole) {
+    if (asked.name != auth::kRoot && !table.roles().contains(asked.name)) return auth::no_role(asked.name);
+    view.roles.push_back(view_of_role(table, asked.name));
+  } else if (const auth::User* const user =
+                 table.find(asked.subject == Subject::kUser ? table.id_of(asked.name) : caller)) {
+    add_user(*user);
+    for (const std::string& role : user->roles) view.roles.push_back(view_of_role(table, role));
+  } else if (asked.subject == Subject::kUser) {
+    return auth::no_user(asked.name);
+  }
+  if (bytes_of(view) <= kMaxAnswerBytes) return Answer(std::move(view));
+  return fail(Errc::kLimitExceeded, "the users and roles do not fit an answer of " +
+                                        std::to_string(kMaxAnswerBytes) + " bytes; ask for one by name");
+}
+
+}  // namespace
+
+Result<void> LogIn::validate() const {
+  return state::all_of(state::check_size("the user's name", user.size(), limits::kMaxNameBytes),
+                       check_password(password));
+}
+
+void LogIn::start(ServiceContext& context, const CallOptions& options, Duration within,
+                  Pending pending) const {
+  if (auto valid = validate(); !valid) return pending.end(fail(valid.error()));
+  LoginAttempt attempt{
+      context, *this, options, context.loop.now() + within, std::move(pending), source_of(options, user)};
+  context.node.linearizable_read(within, [attempt = std::move(attempt)](Result<void> confirmed) mutable {
+    if (!confirmed) return attempt.pending.end(fail(confirmed.error()));
+    if (attempt.pending.is_wanted()) std::move(attempt).enqueue();
+  });
+}
+
+void LogOut::start(ServiceContext& context, const CallOptions& options, Duration within,
+                   Pending pending) const {
+  write(context, state::EndToken{options.caller ? options.caller->token_hash : ""}, options, within,
+        std::move(pending));
+}
+
+void IssueToken::start(ServiceContext& context, const CallOptions& options, Duration within,
+                       Pending pending) const {
+  if (auto able = check_secrets(context); !able) return pending.end(fail(able.error()));
+  add_token<state::Done>(context, {{}, user, ttl}, options, within, std::move(pending));
+}
+
+Result<void> ChangeAuth::validate() const {
+  const bool takes_password =
+      change.action == auth::Change::Action::kAddUser || change.action == auth::Change::Action::kSetPassword;
+  if (!password.empty() && !takes_password)
+    return fail(Errc::kInvalidArgument, "this action takes no password");
+  return state::all_of(state::OperationTraits<auth::Change>::validate(change), check_password(password));
+}
+
+void ChangeAuth::start(ServiceContext& context, const CallOptions& options, Duration within,
+                       Pending pending) const {
+  if (password.empty()) return write(context, change, options, within, std::move(pending));
+  PasswordQueue& queue = context.gate.passwords();
+  const PasswordQueue::Source source = source_of(options, "");
+  if (auto able = state::all_of(validate(), check_secrets(context), queue.check_room(source)); !able)
+    return pending.end(fail(able.error()));
+  pending.reached(Pending::Point::kQueued);
+  auto hashed = [&context, options, hashed_change = change, deadline = context.loop.now() + within,
+                 pending = std::move(pending)](Result<std::string> hash) mutable {
+    context.gate.passwords().done(PasswordOutcome::kNone);
+    if (!hash) return pending.end(fail(hash.error()));
+    hashed_change.password_hash = *std::move(hash);
+    write(context, std::move(hashed_change), options, time_until(context, deadline), std::move(pending));
+  };
+  queue.add(source, [&context, text = password, hashed = std::move(hashed)]() mutable {
+    context.gate.secrets()->hash_password(std::move(text), std::move(hashed));
+    return true;
+  });
+}
+
+void ShowAuth::start(ServiceContext& context, const CallOptions&, Duration within, Pending pending) const {
+  context.node.linearizable_read(
+      within, [this, &context, pending = std::move(pending)](Result<void> confirmed) mutable {
+        if (!confirmed) return pending.end(fail(confirmed.error()));
+        pending.end_in_turn(ServiceContext::kAnswersAtATime, [this, &context, caller = pending.user()] {
+          return show(context.node.machine().auth(), *this, caller);
+        });
+      });
+}
+
+Result<RightVerdict> CheckRight::look(ServiceContext& context) const {
+  if (auto valid = state::check_right(right); !valid) return fail(valid.error());
+  const state::Tables& tables = context.node.machine().tables();
+  const UserId id = tables.auth.id_of(user);
+  if (!id) return auth::no_user(user);
+  std::vector<Use> uses;
+  for (const Use::How how : {Use::How::kRead, Use::How::kWrite, Use::How::kAdminister}) {
+    if ((right.access & static_cast<unsigned>(how)) != 0)
+      uses.push_back({how, static_cast<Use::What>(right.kind), {right.begin, right.end}});
+  }
+  if (auto allowed = state::check_access(tables, id, uses); !allowed)
+    return RightVerdict{false, allowed.error().message};
+  const std::vector<std::string>& roles = tables.auth.find(id)->roles;
+  const auto alone = std::find_if(roles.begin(), roles.end(), [&](const std::string& role) {
+    return tables.auth.allows({role}, right.kind, right.access, right.begin, right.end);
+  });
+  return RightVerdict{true,
+                      "user " + user + " has " + right_text(right) +
+                          (alone != roles.end() ? " by the role " + *alone
+                                                : " by the roles " + joined(roles, ", ") + " together")};
+}
+
+}  // namespace holdfast::rpc

@@ -1,0 +1,88 @@
+#pragma once
+
+#include <string>
+#include <vector>
+#include "auth/auth_table.h"
+#include "rpc/call_options.h"
+
+/// Logging in, and looking after users and roles.
+namespace holdfast::rpc {
+
+struct ServiceContext;
+class Pending;
+
+/// Letters, a dot, and the index of the entry that made it.
+struct IssuedToken {
+  std::string text;
+};
+
+/// Errors: kWrongPassword, kAuthOff, kOverloaded.
+struct LogIn {
+  std::string user;
+  std::string password;
+  bool reuse = false;  ///< a login that this host got for the same password will do
+
+  Result<void> validate() const;
+  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+};
+
+/// Ends the caller's token.
+struct LogOut {
+  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+};
+
+struct IssueToken {
+  std::string user;
+  milliseconds ttl{0};
+
+  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+};
+
+struct ChangeAuth {
+  auth::Change change;
+  std::string password = {};  ///< becomes the change's hash; empty: none
+
+  Result<void> validate() const;
+  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+};
+
+struct AuthView {
+  struct User {
+    std::string name;
+    std::vector<std::string> roles;
+    std::vector<std::string> names;
+    bool has_password = false;
+  };
+  struct Role {
+    std::string name;
+    auth::Rights rights;
+  };
+  auth::Mode mode = auth::Mode::kOff;
+  std::uint64_t revision = 0;
+  std::vector<User> users;  ///< by name, as the next
+  std::vector<Role> roles;
+};
+
+struct ShowAuth {
+  /// One user comes with its roles.
+  enum class Subject : std::uint8_t { kCaller, kUser, kRole, kUsers, kRoles };
+  Subject subject = Subject::kCaller;
+  std::string name = {};
+
+  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+};
+
+struct RightVerdict {
+  bool allowed = false;
+  std::string reason;
+};
+
+/// Whether a user has a right, or will have it once authentication is enabled.
+struct CheckRight {
+  std::string user;
+  Right right;
+
+  Result<RightVerdict> look(ServiceContext& context) const;
+};
+
+}  // namespace holdfast::rpc

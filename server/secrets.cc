@@ -1,0 +1,89 @@
+#include "server/secrets.h"
+
+#include <argon2.h>
+#include <sys/resource.h>
+#include <unistd.h>
+#include <array>
+#include <memory>
+#include <system_error>
+#include <utility>
+#include "tls/sha256.h"
+
+namespace holdfast::server {
+
+namespace {
+
+// A hash names them, so they can be raised without touching those that there are.
+constexpr std::uint32_t kPasses = 2;
+constexpr std::uint32_t kMemoryKiB = 19 * 1024;
+constexpr std::size_t kSaltBytes = 16;
+constexpr std::size_t kHashBytes = 32;
+constexpr int kNiceness = 5;
+constexpr std::size_t kTokenLetters = 32;  // of four bits each
+
+tl::unexpected<Error> cannot_hash() {
+  return fail(Errc::kOverloaded, "this member lacks the memory to check a password; try again later");
+}
+
+Result<std::string> argon2_of(const std::string& password) {
+  const std::string salt = tls::random_bytes(kSaltBytes);
+  std::array<char, 128> encoded{};
+  const int status =
+      argon2id_hash_encoded(kPasses, kMemoryKiB, 1, password.data(), password.size(), salt.data(),
+                            salt.size(), kHashBytes, encoded.data(), encoded.size());
+  if (status != ARGON2_OK) return cannot_hash();
+  return std::string(encoded.data());
+}
+
+Result<bool> matches(const std::string& password, const std::string& hash) {
+  if (hash.empty()) return argon2_of(password) ? Result<bool>(false) : cannot_hash();
+  const int status = argon2id_verify(hash.c_str(), password.data(), password.size());
+  if (status == ARGON2_MEMORY_ALLOCATION_ERROR) return cannot_hash();
+  return status == ARGON2_OK;
+}
+
+}  // namespace
+
+template <typename T, typename Work>
+void Argon2Secrets::off_the_loop(Work work, Callback<void(Result<T>)> done) {
+  // The callback stays with the loop; the thread writes the outcome, and says so.
+  auto outcome = std::make_unique<Result<T>>(cannot_hash());
+  Result<T>& written = *outcome;
+  finish_ = [outcome = std::move(outcome), done = std::move(done)]() mutable { done(std::move(*outcome)); };
+  auto tell = lifetime_.guard([this] { std::exchange(finish_, {})(); });
+  try {
+    thread_ = std::jthread([this, &written, work = std::move(work), tell]() mutable {
+      setpriority(PRIO_PROCESS, gettid(), kNiceness);
+      written = work();
+      loop_.post(tell);
+    });
+  } catch (const std::system_error&) {
+    loop_.post(tell);
+  }
+}
+
+void Argon2Secrets::hash_password(std::string password, Callback<void(Result<std::string>)> done) {
+  off_the_loop<std::string>([password = std::move(password)] { return argon2_of(password); },
+                            std::move(done));
+}
+
+void Argon2Secrets::verify_password(std::string password, std::string hash,
+                                    Callback<void(Result<bool>)> done) {
+  off_the_loop<bool>(
+      [password = std::move(password), hash = std::move(hash)] { return matches(password, hash); },
+      std::move(done));
+}
+
+std::string Argon2Secrets::new_token() {
+  std::string letters = tls::random_bytes(kTokenLetters);
+  for (char& letter : letters) letter = static_cast<char>('a' + (letter & 15));
+  return letters;
+}
+
+std::string Argon2Secrets::digest(std::string_view text) {
+  tls::Sha256 digest;
+  digest.add(text);
+  return digest.finish();
+}
+
+}  // namespace holdfast::server

@@ -1,0 +1,31 @@
+#pragma once
+
+#include <string>
+#include <thread>
+#include "net/event_loop.h"
+#include "node/lifetime.h"
+#include "rpc/auth/secrets.h"
+
+namespace holdfast::server {
+
+/// Passwords by argon2id, each on a thread of low priority that ends with it. Requires: one at a time.
+class Argon2Secrets final : public rpc::Secrets {
+ public:
+  explicit Argon2Secrets(net::EventLoop& loop) : loop_(loop) {}
+
+  void hash_password(std::string password, Callback<void(Result<std::string>)> done) override;
+  void verify_password(std::string password, std::string hash, Callback<void(Result<bool>)> done) override;
+  std::string new_token() override;
+  std::string digest(std::string_view text) override;
+
+ private:
+  template <typename T, typename Work>
+  void off_the_loop(Work work, Callback<void(Result<T>)> done);
+
+  net::EventLoop& loop_;
+  Callback<void()> finish_;
+  node::Lifetime lifetime_;
+  std::jthread thread_;
+};
+
+}  // namespace holdfast::server

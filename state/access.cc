@@ -1,0 +1,196 @@
+#include "state/access.h"
+
+#include <algorithm>
+#include <variant>
+#include "base/text.h"
+
+namespace holdfast::state {
+
+namespace {
+
+using How = Use::How;
+using What = Use::What;
+
+constexpr std::size_t kMostNamed = 3;
+constexpr std::size_t kShownOfRight = 300;
+
+/// `names`: a sorted container, or null.
+template <typename Names, typename NameOf>
+bool allows_all(const auth::AuthTable& auth, const auth::User& user, Right::Kind kind, How how,
+                const Names* names, const NameOf& name_of) {
+  if (names == nullptr || names->empty()) return true;
+  const auto allows = [&](const auto& first, const auto& last) {
+    return auth.allows(user.roles, kind, static_cast<unsigned>(how), name_of(first),
+                       std::string(name_of(last)) + '\0');
+  };
+  // As a rule one right has them all.
+  return allows(*names->begin(), *names->rbegin()) ||
+         std::all_of(names->begin(), names->end(), [&](const auto& one) { return allows(one, one); });
+}
+
+bool may_use_lease(const Tables& tables, UserId id, const auth::User& user, const Use& use) {
+  const lease::Lease* const lease = tables.leases.find(use.lease);
+  if (lease == nullptr || lease->owner == id) return true;
+  if (lease->owner == lease::kOfLogin || (lease->owner && use.what == What::kSession)) return false;
+  if (!lease->owner && use.what == What::kRenewal) return true;
+  const auto itself = [](const auto& key) { return std::string_view(key); };
+  const auto first = [](const auto& pair) { return std::string_view(pair.first); };
+  return allows_all(tables.auth, user, Right::Kind::kKeys, use.how, tables.config.attached_to(use.lease),
+                    itself) &&
+         allows_all(tables.auth, user, Right::Kind::kServices, use.how,
+                    tables.registry.attached_to(use.lease), first) &&
+         allows_all(tables.auth, user, Right::Kind::kLocks, use.how, tables.locks.attached_to(use.lease),
+                    first);
+}
+
+/// So a lock that was taken before authentication was enabled stays held, also by a client that cannot log
+/// in.
+bool renews_ownerless_leases(const Tables& tables, std::span<const Use> uses) {
+  bool has_any = false;
+  for (const Use& use : uses) {
+    const lease::Lease* const lease = tables.leases.find(use.lease);
+    if (use.what != What::kRenewal || (lease != nullptr && lease->owner)) return false;
+    has_any = has_any || lease != nullptr;
+  }
+  return has_any;
+}
+
+bool may_use(const Tables& tables, UserId id, const auth::User& user, const Use& use) {
+  switch (use.what) {
+    case What::kLeases:
+    case What::kRenewal:
+    case What::kSession:
+      return may_use_lease(tables, id, user, use);
+    case What::kUser:
+      return use.range.begin == user.name || tables.auth.administers_cluster(user);
+    case What::kRole:
+      return auth::has_role(user, use.range.begin) || tables.auth.administers_cluster(user);
+    case What::kLogin:
+      return true;
+    default:
+      return tables.auth.allows(user.roles, static_cast<Right::Kind>(use.what),
+                                static_cast<unsigned>(use.how), use.range.begin, use.range.end) ||
+             (use.how == How::kAdminister && tables.auth.administers_cluster(user));
+  }
+}
+
+std::string why_denied(const Tables& tables, const auth::User& user, Use use) {
+  const std::string lease = "lease " + hex(use.lease.value(), 16);
+  if (use.what == What::kSession)
+    return "user " + user.name + " may not write under " + lease +
+           ", which is another's session; grant a lease for it";
+  if (use.what == What::kLeases || use.what == What::kRenewal) {
+    return "user " + user.name + " did not grant " + lease + ", and may not " +
+           (use.how == How::kRead ? "read" : "write") + " all that is attached to it";
+  }
+  if (use.what > What::kCluster) use = {How::kAdminister, What::kCluster};
+  const Right missing{static_cast<Right::Kind>(use.what), static_cast<unsigned>(use.how), use.range.begin,
+                      use.range.end};
+  use.how = How::kAdminister;
+  std::vector<std::string> granters;
+  for (const auto& [id, other] : tables.auth.users()) {
+    if (may_use(tables, id, other, use)) granters.push_back(other.name);
+    if (granters.size() == kMostNamed) break;
+  }
+  return "user " + user.name + " lacks the right " + right_text(missing).substr(0, kShownOfRight) +
+         (granters.empty() ? "" : "; " + joined(granters, " or ") + " can grant it");
+}
+
+}  // namespace
+
+bool has_access(const Tables& tables, UserId user, const Use& use) {
+  const auth::User* const found = tables.auth.find(user);
+  return found != nullptr && may_use(tables, user, *found, use);
+}
+
+Result<void> check_access(const Tables& tables, UserId user, std::span<const Use> uses) {
+  const auth::User* const found = tables.auth.find(user);
+  if (found == nullptr) {
+    if (uses.empty() || renews_ownerless_leases(tables, uses)) return {};
+    if (user) return fail(Errc::kPermissionDenied, "the user was removed");
+    return fail(
+        Errc::kNotLoggedIn,
+        "this cluster wants to know who asks; log in (holdfast login USER), or show a user's certificate");
+  }
+  for (const Use& use : uses) {
+    if (!may_use(tables, user, *found, use))
+      return fail(Errc::kPermissionDenied, why_denied(tables, *found, use));
+  }
+  return {};
+}
+
+Result<void> check_access(const Tables& tables, const Command& command) {
+  if (!command.author || tables.auth.mode() != auth::Mode::kOn) return {};
+  Uses uses;
+  std::visit(
+      [&uses](const auto& operation) {
+        // What has no rule of its own, a compaction for one, concerns everybody.
+        if constexpr (requires { uses.add(operation); }) {
+          uses.add(operation);
+        } else {
+          uses.cluster(How::kAdminister);
+        }
+      },
+      command.operation);
+  for (const Right& read : command.author->reads) uses.keys(How::kRead, {read.begin, read.end});
+  if (command.stamp.session) uses.found.push_back({How::kWrite, What::kSession, {}, command.stamp.session});
+  return check_access(tables, command.author->user, uses.found);
+}
+
+void Uses::names(How how, What what, const std::string& name) {
+  found.push_back({how, what, name.empty() ? config::KeyRange::prefix("") : config::KeyRange::one(name)});
+}
+
+void Uses::attach(LeaseId id) {
+  if (id) lease(How::kWrite, id);
+}
+
+void Uses::add(const config::Put& put) {
+  keys(How::kWrite, config::KeyRange::one(put.key));
+  attach(put.lease);
+}
+
+void Uses::add(const Transaction& transaction) {
+  for (const Compare& compare : transaction.compares) {
+    if (compare.target == Compare::Target::kLockToken) {
+      names(How::kRead, What::kLocks, compare.range.begin);
+    } else {
+      keys(How::kRead, compare.range);
+    }
+  }
+  for (const auto* const steps : {&transaction.then, &transaction.otherwise}) {
+    for (const Step& step : *steps) {
+      if (const auto* const nested = std::get_if<Transaction>(&step)) add(*nested);
+      if (const auto* const remove = std::get_if<DeleteStep>(&step)) keys(How::kWrite, remove->range);
+      if (const auto* const put = std::get_if<PutStep>(&step)) {
+        keys(How::kWrite, config::KeyRange::one(put->key));
+        attach(put->lease);
+      }
+    }
+  }
+}
+
+void Uses::add(const lock::Acquire& acquire) {
+  names(How::kWrite, What::kLocks, acquire.lock);
+  attach(acquire.lease);
+}
+
+void Uses::add(const RegisterInstance& wish) {
+  names(How::kWrite, What::kServices, wish.service);
+  attach(wish.instance.lease);
+}
+
+void Uses::add(const auth::Change& change) {
+  if (!change.is_of_rights() || change.rights.empty()) return cluster(How::kAdminister);
+  for (const Right& right : change.rights) {
+    found.push_back({How::kAdminister,
+                     static_cast<What>(std::min(right.kind, Right::Kind::kCluster)),
+                     {right.begin, right.end}});
+  }
+}
+
+void Uses::add(const AddToken& token) {
+  if (token.password_hash.empty()) cluster(How::kAdminister);
+}
+
+}  // namespace holdfast::state

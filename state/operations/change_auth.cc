@@ -1,0 +1,77 @@
+#include "state/operations/change_auth.h"
+
+#include <string>
+#include <tuple>
+#include <vector>
+
+namespace holdfast::state {
+
+namespace {
+
+Result<void> check_certificate_name(const std::string& name) {
+  for (const std::string_view kind : {"dns:", "uri:", "ip:", "email:"}) {
+    if (name.starts_with(kind) && name.size() > kind.size()) return {};
+  }
+  return fail(Errc::kInvalidArgument,
+              "a certificate's name begins with dns:, uri:, ip: or email:, which " + name + " does not");
+}
+
+void end_claims_without_right(Tables& tables) {
+  std::vector<std::tuple<std::string, LeaseId, std::uint64_t>> ending;
+  for (const auto& [name, lock] : tables.locks.all()) {
+    for (const auto& [ticket, waiter] : lock.queue.waiters()) {
+      const auth::User* const user = tables.auth.find(waiter.user);
+      if (user == nullptr ||
+          !tables.auth.allows(user->roles, Right::Kind::kLocks, Right::kWrite, name, name + '\0')) {
+        ending.emplace_back(name, waiter.lease, waiter.attempt);
+      }
+    }
+  }
+  for (const auto& [name, lease, attempt] : ending)
+    tables.locks.cancel(name, lease, attempt, tables.moment(), tables.lock_changes);
+}
+
+}  // namespace
+
+Result<void> check_right(const Right& right) {
+  if (right.kind > Right::Kind::kCluster || right.access == 0)
+    return fail(Errc::kInvalidArgument,
+                "a right is to read, write or administer keys, services, locks or the cluster");
+  if (right.kind == Right::Kind::kCluster && !(right.begin + right.end).empty())
+    return fail(Errc::kInvalidArgument, "a right on the cluster has no range");
+  if (!right.end.empty() && right.end <= right.begin)
+    return fail(Errc::kInvalidArgument, "the range of a right ends before it begins");
+  return all_of(check_size("the begin of a right's range", right.begin.size(), limits::kMaxNameBytes),
+                check_size("the end of a right's range", right.end.size(), limits::kMaxNameBytes + 1));
+}
+
+Result<void> OperationTraits<auth::Change>::validate(const auth::Change& change) {
+  using Action = auth::Change::Action;
+  const bool takes_items = change.action >= Action::kGrantRoles && change.is_of_user();
+  if (change.action > Action::kDisable)
+    return fail(Errc::kInvalidArgument, "this version does not know the action");
+  if (change.items.empty() == takes_items || change.rights.empty() == change.is_of_rights()) {
+    return fail(Errc::kInvalidArgument,
+                "roles and names are given as items, rights as rights, and other actions take neither");
+  }
+  Result<void> valid =
+      check_count("the change", change.items.size() + change.rights.size(), "grants", limits::kMaxGrants);
+  if (valid && !(change.is_of_mode() && change.name.empty()))
+    valid = check_name("the name of the user or role", change.name);
+  for (const std::string& item : change.items) {
+    if (valid) valid = check_name("the name of a role or certificate", item);
+    if (valid && change.action == Action::kAddNames) valid = check_certificate_name(item);
+  }
+  for (const Right& right : change.rights) {
+    if (valid) valid = check_right(right);
+  }
+  return valid;
+}
+
+Reply OperationTraits<auth::Change>::apply(const auth::Change& change, Tables& tables) {
+  if (auto done = tables.auth.apply(change, tables.author); !done) return fail(std::move(done).error());
+  if (tables.auth.mode() == auth::Mode::kOn) end_claims_without_right(tables);
+  return Done{tables.left_at()};
+}
+
+}  // namespace holdfast::state

@@ -1,0 +1,91 @@
+#pragma once
+
+#include <algorithm>
+#include <string>
+#include "state/operations/operation.h"
+
+namespace holdfast::state {
+
+/// Answered with the lease of a login, else with Done.
+struct AddToken {
+  std::string hash;
+  std::string user;
+  milliseconds ttl{0};
+  /// Of a login: what the password was checked against, and the user must still have. Empty: an administrator
+  /// issues a token that has no lease, and ends by the calendar.
+  std::string password_hash = {};
+};
+
+struct EndToken {
+  std::string hash;
+};
+
+inline tl::unexpected<Error> wrong_password() {
+  return fail(Errc::kWrongPassword, "the user name or the password is wrong");
+}
+inline tl::unexpected<Error> auth_off() {
+  return fail(Errc::kAuthOff, "authentication is not enabled, and nobody needs to log in");
+}
+
+template <>
+struct OperationTraits<AddToken> {
+  static std::uint16_t level_of(const AddToken&) { return level::kUsers; }
+
+  static Result<void> validate(const AddToken& add) {
+    if (add.ttl < limits::kMinLeaseTtl || add.ttl > limits::kMaxLeaseTtl)
+      return fail(Errc::kInvalidArgument, "a token lasts between 100ms and 2500000h");
+    return check_name("the user's name", add.user);
+  }
+
+  static void encode(const AddToken& add, auto to) {
+    auto out = to.initAddToken();
+    out.setHash(as_data(add.hash));
+    out.setUser(as_text(add.user));
+    out.setTtlMs(count_of(add.ttl));
+    out.setPasswordHash(as_text(add.password_hash));
+  }
+  static bool is_in(auto from) { return from.isAddToken(); }
+  static Result<AddToken> decode(auto from, const Blob&) {
+    const auto in = from.getAddToken();
+    return AddToken{string_of(in.getHash()), string_of(in.getUser()), time_of(in.getTtlMs()),
+                    string_of(in.getPasswordHash())};
+  }
+
+  static Reply apply(const AddToken& add, Tables& tables) {
+    const UserId user = tables.auth.id_of(add.user);
+    if (add.password_hash.empty()) return user ? issue(add, user, tables) : auth::no_user(add.user);
+    if (tables.auth.mode() == auth::Mode::kOff) return auth_off();
+    if (!user || tables.auth.find(user)->password_hash != add.password_hash) return wrong_password();
+    const LeaseId lease = tables.new_lease_id();
+    tables.leases.grant(lease, add.ttl, false, lease::kOfLogin);
+    tables.auth.add_token(add.hash, {user, lease});
+    return LeaseGranted{lease, add.ttl};
+  }
+
+  static Reply issue(const AddToken& add, UserId user, Tables& tables) {
+    tables.auth.forget_ended_tokens(tables.wall_time);
+    if (auto room = check_count("the cluster", tables.auth.tokens().size() + 1, "tokens", limits::kMaxTokens);
+        !room)
+      return fail(room.error());
+    tables.auth.add_token(add.hash, {user, {}, tables.wall_time + std::min(add.ttl, limits::kMaxLeaseTtl)});
+    return Done{tables.left_at()};
+  }
+};
+
+template <>
+struct OperationTraits<EndToken> {
+  static std::uint16_t level_of(const EndToken&) { return level::kUsers; }
+  static Result<void> validate(const EndToken&) { return {}; }
+
+  static void encode(const EndToken& end, auto to) { to.setEndToken(as_data(end.hash)); }
+  static bool is_in(auto from) { return from.isEndToken(); }
+  static Result<EndToken> decode(auto from, const Blob&) { return EndToken{string_of(from.getEndToken())}; }
+
+  /// A login's lease is left to end.
+  static Reply apply(const EndToken& end, Tables& tables) {
+    tables.auth.end_token(end.hash);
+    return Done{tables.left_at()};
+  }
+};
+
+}  // namespace holdfast::state
