@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 #include <utility>
+
 #include "base/limits.h"
 #include "base/seeded_bug.h"
 

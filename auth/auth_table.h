@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 #include <vector>
+
 #include "base/changed_rows.h"
 #include "base/ids.h"
 #include "base/result.h"
@@ -15,8 +16,7 @@
 /// Users, their roles, the rights of these, and the tokens that stand for users.
 namespace holdfast::auth {
 
-/// The role that may do everything, whether or not it was added. etcd's clients have a user of that name,
-/// too.
+/// The role that may do everything, whether or not it was added. etcd has a user of that name, too.
 constexpr std::string_view kRoot = "root";
 
 /// The numbers of both enums are stored: DO NOT CHANGE THEM.
@@ -90,9 +90,11 @@ class AuthTable {
   const Users& users() const { return users_; }
   const Roles& roles() const { return roles_; }
   const Tokens& tokens() const { return tokens_; }
-  /// Null, and zero for the next two: there is none.
+  /// Null: there is none.
   const User* find(UserId id) const;
+  /// Zero: there is none.
   UserId id_of(std::string_view name) const;
+  /// The user for whom a certificate stands: by its common name, else by the first other name that is listed.
   UserId holder_of(std::string_view common_name, const std::vector<std::string>& names) const;
   /// Whether the rights of these roles, taken together, cover [begin, end) for each bit of `access`.
   bool allows(const std::vector<std::string>& roles, Right::Kind kind, unsigned access,

@@ -5,6 +5,7 @@
 
 #include <cerrno>
 #include <cstring>
+
 #include "base/limits.h"
 #include "base/text.h"
 

@@ -1,9 +1,11 @@
 #pragma once
 
+#include <tl/expected.hpp>
+
 #include <cstddef>
 #include <cstdint>
 #include <string>
-#include <tl/expected.hpp>
+
 #include "base/result.h"
 
 namespace holdfast {

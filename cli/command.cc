@@ -1,12 +1,13 @@
 #include "cli/command.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <utility>
 
-#include <unistd.h>
-#include <filesystem>
 #include "cli/quoted_text.h"
 #include "cli/tls_options.h"
 

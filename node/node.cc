@@ -63,6 +63,7 @@ std::optional<Duration> Node::leaderless() const { return impl_->leaderless(); }
 std::vector<std::string> Node::awaited_founders() const { return impl_->awaited_founders(); }
 std::vector<raft::FollowerStatus> Node::followers() const { return impl_->followers(); }
 bool Node::is_leader() const { return impl_->is_leader(); }
+bool Node::is_serving_leader() const { return impl_->is_serving_leader(); }
 Term Node::term() const { return impl_->term(); }
 std::vector<Condition> Node::conditions() const { return conditions_of(impl_->facts()); }
 bool Node::reaches(MemberId member) const { return impl_->reaches(member); }

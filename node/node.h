@@ -162,6 +162,8 @@ class Node {
   /// not wait.
   std::vector<std::string> awaited_founders() const;
   bool is_leader() const;
+  /// It leads, and has applied all that earlier leaders committed.
+  bool is_serving_leader() const;
   /// The newest that it knows.
   Term term() const;
   /// What keeps this member from doing its part, the gravest first; none: it is healthy.

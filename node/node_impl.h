@@ -54,6 +54,7 @@ class Node::Impl final : public DriverListener {
   std::optional<LeaderInfo> leader() const;
   bool is_stopping() const { return stopping_; }
   bool is_leader() const { return driver_.role() == raft::Role::kLeader; }
+  bool is_serving_leader() const { return is_serving_leader_; }
   Term term() const { return driver_.term(); }
   std::uint16_t announced_level() const { return announced_level_; }
   raft::Status status() const { return driver_.status(); }

@@ -2,6 +2,7 @@
 
 #include <optional>
 #include <string>
+
 #include "base/result.h"
 #include "peer/codec.h"
 

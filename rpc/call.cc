@@ -125,6 +125,14 @@ void run(ServiceContext& context, const Asked& asked, const CallOptions& options
   }
 }
 
+/// A new leader may not have applied the end of a token, or the feature level from which commands name their
+/// author. With that level and no users it may go on: a command without a user is judged when it is applied.
+bool may_have_stale_rights(const ServiceContext& context) {
+  if (context.node.is_serving_leader() || HOLDFAST_SEEDED_BUG(new_leader_judges_by_stale_rights))
+    return false;
+  return context.has_users() || context.node.machine().feature_level() < state::level::kUsers;
+}
+
 Error not_leader_here(const node::Node& node) {
   const auto leader = node.leader();
   return {Errc::kNotLeader,
@@ -204,6 +212,9 @@ void Call::attempt() {
   if (options_.term && options_.term != node.term()) return finish(fail(not_leader_here(node)));
   if (node.is_leader()) {
     if (order_ && !is_its_turn(context_.identity.member, node.term())) return;
+    if (by == AnsweredBy::kLeader && options_.caller && may_have_stale_rights(context_)) {
+      return settle({Errc::kUnavailable, "the new leader is catching up with its log; try again"});
+    }
     return attempt_here(remaining());
   }
   if (by == AnsweredBy::kAnyMember && !std::exchange(tried_here_, true)) {

@@ -63,7 +63,7 @@ std::optional<Error> Watch::lost_right() {
   const auth::AuthTable& table = context_.node.machine().auth();
   if (table.revision() == judged_at_ || !caller_) return std::nullopt;
   // A certificate stands for whom the table says; a token for whom it stood, also when it has ended.
-  if (caller_->token_hash.empty()) user_ = table.holder_of(caller_->user, caller_->names);
+  if (caller_->token_hash.empty() || !user_) user_ = context_.gate.user_of(*caller_);
   if (const Result<void> allowed = context_.gate.check(*caller_, user_, uses_); !allowed)
     return allowed.error();
   judged_at_ = table.revision();

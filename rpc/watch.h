@@ -2,10 +2,10 @@
 
 #include <cstddef>
 #include <memory>
-#include <string>
-
 #include <optional>
+#include <string>
 #include <vector>
+
 #include "base/ids.h"
 #include "base/time.h"
 #include "node/lifetime.h"

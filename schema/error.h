@@ -2,6 +2,7 @@
 
 #include <optional>
 #include <string_view>
+
 #include "base/result.h"
 #include "schema/api.capnp.h"
 #include "schema/fields.h"

@@ -3,10 +3,12 @@
 #include <argon2.h>
 #include <sys/resource.h>
 #include <unistd.h>
+
 #include <array>
 #include <memory>
 #include <system_error>
 #include <utility>
+
 #include "tls/sha256.h"
 
 namespace holdfast::server {

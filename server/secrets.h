@@ -2,6 +2,7 @@
 
 #include <string>
 #include <thread>
+
 #include "net/event_loop.h"
 #include "node/lifetime.h"
 #include "rpc/auth/secrets.h"

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <variant>
+
 #include "base/text.h"
 
 namespace holdfast::state {
@@ -43,8 +44,7 @@ bool may_use_lease(const Tables& tables, UserId id, const auth::User& user, cons
                     first);
 }
 
-/// So a lock that was taken before authentication was enabled stays held, also by a client that cannot log
-/// in.
+/// A lock that was taken before authentication was enabled stays held, also by a client that cannot log in.
 bool renews_ownerless_leases(const Tables& tables, std::span<const Use> uses) {
   bool has_any = false;
   for (const Use& use : uses) {

@@ -4,6 +4,7 @@
 #include <span>
 #include <string>
 #include <vector>
+
 #include "state/command.h"
 #include "state/tables.h"
 
@@ -77,7 +78,7 @@ class Uses {
 /// The one decision, whatever the mode. `user`: zero, or removed: nobody.
 /// Errors: kNotLoggedIn; kPermissionDenied, naming the right that is missing and who can grant it.
 Result<void> check_access(const Tables& tables, UserId user, std::span<const Use> uses);
-/// The same without the reason, which takes its time.
+/// The same without the reason, which is slow to find.
 bool has_access(const Tables& tables, UserId user, const Use& use);
 /// Of a command that is to be applied: it passes unless a client asks and the mode is kOn.
 Result<void> check_access(const Tables& tables, const Command& command);

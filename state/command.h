@@ -1,9 +1,9 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <variant>
 
-#include <optional>
 #include "base/blob.h"
 #include "base/result.h"
 #include "base/time.h"

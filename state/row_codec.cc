@@ -61,15 +61,13 @@ lock::Mode read_mode(RowReader& row) {
   return lock::Mode::kExclusive;
 }
 
-}  // namespace
-
-// In the order of TableId. Durable: a table or a column is only ever added, behind the others, with the
+// In the order of TableId. Durable: a table or a column is only ever added, after the others, with the
 // feature level that brings it; nothing of it may be in a row below that level. docs/formats/IMAGE.md,
 // "Versions".
-const std::vector<TableDescription>& table_descriptions() {
+std::vector<TableDescription> first_tables() {
   using enum ColumnType;
   using level::kThirdRelease;
-  static const std::vector<TableDescription> descriptions = {
+  return {
       {"meta", {{"name", kText}, {"value", kInteger}}, 1},
       {"leases",
        {{"id", kInteger},
@@ -125,6 +123,13 @@ const std::vector<TableDescription>& table_descriptions() {
       {"outcomes", {{"session", kInteger}, {"sequence", kInteger}, {"reply", kBytes}}, 2},
       {"members", {{"id", kInteger}, {"name", kText}, {"client_endpoint", kText}}, 1},
       {"member_levels", {{"id", kInteger}, {"feature_level", kInteger}}, 1},
+  };
+}
+
+std::vector<TableDescription> tables_of_later_levels() {
+  using enum ColumnType;
+  using level::kThirdRelease;
+  return {
       {"epochs", {{"first_revision", kInteger}, {"epoch", kInteger}}, 1, level::kSecondRelease},
       {"history_marks",
        {{"first_revision", kInteger}, {"time_ms", kInteger}, {"bytes", kInteger}},
@@ -145,6 +150,16 @@ const std::vector<TableDescription>& table_descriptions() {
        1,
        level::kUsers},
   };
+}
+
+}  // namespace
+
+const std::vector<TableDescription>& table_descriptions() {
+  static const std::vector<TableDescription> descriptions = [] {
+    std::vector<TableDescription> all = first_tables();
+    for (TableDescription& later : tables_of_later_levels()) all.push_back(std::move(later));
+    return all;
+  }();
   return descriptions;
 }
 

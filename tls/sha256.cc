@@ -1,9 +1,9 @@
 #include "tls/sha256.h"
 
 #include <openssl/evp.h>
-
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
+
 #include "base/check.h"
 #include "tls/pem.h"
 

@@ -3,11 +3,13 @@
 #include <sys/signalfd.h>
 #include <termios.h>
 #include <unistd.h>
+
 #include <algorithm>
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
 #include <iostream>
+
 #include "base/read_file.h"
 #include "cli/arguments.h"
 #include "cli/guard/boot_clock.h"

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <string>
+
 #include "cli/command.h"
 
 /// Who the command is. No password or token is ever an argument or a variable.

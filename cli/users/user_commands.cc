@@ -2,6 +2,7 @@
 
 #include <memory>
 #include <vector>
+
 #include "cli/arguments.h"
 #include "cli/command.h"
 #include "cli/quoted_text.h"

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <string>
+
 #include "holdfast/cluster_types.h"
 
 namespace holdfast::cli {

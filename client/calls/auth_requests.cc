@@ -1,4 +1,5 @@
 #include <utility>
+
 #include "base/right.h"
 #include "client/calls/wire.h"
 #include "client/client_impl.h"

@@ -1,6 +1,7 @@
 #include "client/calls/login.h"
 
 #include <utility>
+
 #include "base/text.h"
 #include "client/calls/caller.h"
 #include "client/calls/wire.h"

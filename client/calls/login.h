@@ -1,8 +1,10 @@
 #pragma once
 
 #include <kj/async.h>
+
 #include <optional>
 #include <string>
+
 #include "base/result.h"
 #include "base/time.h"
 #include "holdfast/users.h"

@@ -1,4 +1,5 @@
 #include "client/calls/wire.h"
+
 #include "base/right.h"
 
 namespace holdfast::sdk {

@@ -65,11 +65,11 @@ kj::Promise<void> Subscription::serve() {
   if (over_) {
     return kj::READY_NOW;
   }
-  // Once it has begun it goes on for ever.
   if (engine_.login().is_due()) {
     return engine_.login().ensure().then(
         [this](Result<void> done) { return done ? serve() : again(nullptr, std::move(done.error())); });
   }
+  // Once it has begun it goes on for ever.
   Instant deadline = begun_ ? kNever : retry_.deadline();
   return engine_.calls().link(deadline).then([this](Result<kj::Own<Link>> link) -> kj::Promise<void> {
     if (!link) {

@@ -1,11 +1,11 @@
 #include "node/watch/watch_hub.h"
 
 #include <deque>
+#include <set>
 #include <unordered_map>
 #include <utility>
 #include <variant>
 
-#include <set>
 #include "node/lifetime.h"
 #include "node/watch/config_watchers.h"
 #include "node/watch/registry_watchers.h"

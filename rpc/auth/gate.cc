@@ -4,6 +4,7 @@
 #include <bit>
 #include <charconv>
 #include <chrono>
+
 #include "base/text.h"
 #include "rpc/call_sequence.h"
 #include "rpc/membership.h"
@@ -18,8 +19,7 @@ constexpr std::chrono::minutes kWarningsKept{10};
 constexpr std::size_t kMostWarned = 100;
 constexpr std::size_t kLongestToken = 128;
 
-/// A member that etcd's API has added has no name until it starts and says it, before it has any way to log
-/// in.
+/// A member added over etcd's API has no name until it starts and says it, and it cannot log in for that.
 bool names_awaited_member(const Request& request, const raft::Membership& membership) {
   const auto* const add = std::get_if<AddMember>(&request);
   return add != nullptr && std::any_of(membership.learners.begin(), membership.learners.end(),
@@ -69,9 +69,15 @@ const auth::AccessToken* Gate::find_token(const std::string& hash) const {
   return token.lease || token.ends > context_.node.wall_time() ? &token : nullptr;
 }
 
+UserId Gate::user_of(const Caller& caller) const {
+  if (caller.token_hash.empty()) return table().holder_of(caller.user, caller.names);
+  const auth::AccessToken* const token = find_token(caller.token_hash);
+  return token != nullptr ? token->user : UserId();
+}
+
 UserId Gate::identify(const CallOptions& options, const Request& request) {
   const Caller& caller = *options.caller;
-  if (caller.token_hash.empty()) return table().holder_of(caller.user, caller.names);
+  if (caller.token_hash.empty()) return user_of(caller);
   if (const auth::AccessToken* const token = find_token(caller.token_hash)) {
     caller.proven = token->user;
     if (token->lease && options.reach == Reach::kCluster) renew(token->lease);

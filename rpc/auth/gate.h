@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 #include <vector>
+
 #include "base/logging.h"
 #include "rpc/auth/password_queue.h"
 #include "rpc/auth/secrets.h"
@@ -35,7 +36,9 @@ class Gate {
   /// again.
   std::shared_ptr<const Caller> with_token(const std::shared_ptr<const Caller>& caller,
                                            std::string_view token, bool lasts = false) const;
-  /// Zero: nobody. A token counts before a certificate. A login that is found is in use, and so is renewed.
+  /// Zero: nobody. A token counts before a certificate.
+  UserId user_of(const Caller& caller) const;
+  /// The same for a call, which renews the login. Streams, waits and keepalives outlast their token.
   UserId identify(const CallOptions& options, const Request& request);
   /// Errors: kNotLoggedIn, kInvalidToken, kPermissionDenied.
   Result<void> check(const Caller& caller, UserId user, const Request& request);

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+
 #include "base/callback.h"
 #include "base/result.h"
 #include "rpc/loop.h"

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+
 #include "base/text.h"
 #include "rpc/propose.h"
 #include "rpc/wire_size.h"
@@ -51,11 +52,10 @@ void add_token(ServiceContext& context, state::AddToken add, CallOptions options
                  });
 }
 
-/// A login between its steps. `asked` and `options` are the call's, which is there while the answer is
-/// wanted.
+/// A login between its steps. `options` are the call's, which is there while the answer is wanted.
 struct LoginAttempt {
   ServiceContext& context;
-  const LogIn& asked;
+  LogIn asked;
   const CallOptions& options;
   Instant deadline;
   Pending pending;
@@ -83,10 +83,12 @@ struct LoginAttempt {
   }
 
   bool verify() && {
-    if (!pending.is_wanted()) return false;
+    // A guess that missed the remembered logins counts, also if its caller has not waited for the verdict.
+    if (!pending.is_wanted() && reuse_key.empty()) return false;
+    const std::string password = asked.password;
     const std::string hash = password_hash;
     context.gate.secrets()->verify_password(
-        asked.password, hash,
+        password, hash,
         [self = std::move(*this)](Result<bool> is_right) mutable { self.verified(is_right); });
     return true;
   }

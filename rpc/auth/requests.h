@@ -2,6 +2,7 @@
 
 #include <string>
 #include <vector>
+
 #include "auth/auth_table.h"
 #include "rpc/call_options.h"
 

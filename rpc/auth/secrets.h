@@ -2,6 +2,7 @@
 
 #include <string>
 #include <string_view>
+
 #include "base/callback.h"
 #include "base/result.h"
 

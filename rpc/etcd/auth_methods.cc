@@ -1,4 +1,5 @@
 #include <string>
+
 #include "rpc/etcd/api/auth.pb.h"
 #include "rpc/etcd/header.h"
 #include "rpc/etcd/translated_call.h"

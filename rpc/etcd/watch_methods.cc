@@ -95,7 +95,6 @@ bool begins_now(const pb::WatchRequest& request) {
   return request.has_create_request() && request.create_request().start_revision() == 0;
 }
 
-/// What it takes while it waits.
 /// Go's client logs in again on exactly these texts.
 std::string why_not_opened(const Error& error) {
   if (!is_access_refusal(error.code)) return "etcdserver: " + error.message;
@@ -105,6 +104,7 @@ std::string why_not_opened(const Error& error) {
   return "rpc error: code = " + code + " desc = " + status_of(error).message;
 }
 
+/// What it takes while it waits.
 std::size_t cost_of(const pb::WatchRequest& request) { return sizeof(request) + request.ByteSizeLong(); }
 
 void write_event(const config::Change& change, bool previous, ::mvccpb::Event& out) {

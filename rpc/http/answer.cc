@@ -1,11 +1,12 @@
 #include "rpc/http/answer.h"
 
+#include <strings.h>
+
 #include <algorithm>
 #include <cctype>
 #include <charconv>
 #include <utility>
 
-#include <strings.h>
 #include "base/text.h"
 #include "rpc/http/v1/native_json.h"
 

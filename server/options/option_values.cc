@@ -1,11 +1,11 @@
 #include "server/options/option_values.h"
 
 #include <charconv>
+#include <cstring>
 #include <set>
 #include <string_view>
 #include <utility>
 
-#include <cstring>
 #include "base/member_name.h"
 #include "base/read_file.h"
 #include "base/text.h"

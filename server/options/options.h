@@ -2,11 +2,11 @@
 
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include <map>
 #include "base/endpoint.h"
 #include "base/limits.h"
 #include "base/logging.h"

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+
 #include "state/operations/operation.h"
 
 namespace holdfast::state {

@@ -107,8 +107,7 @@ class Client {
   Result<std::vector<LockInfo>> locks(std::string_view name = {});
 
   // Users and roles. Once they are enabled, any call may fail with kNotLoggedIn, kInvalidToken,
-  // kWrongPassword or
-  // kPermissionDenied.
+  // kWrongPassword or kPermissionDenied.
   /// Errors: kUserNotFound, kUserExists, kRoleNotFound, kRoleExists, kNotGranted, kWouldLockOut.
   Result<void> change_auth(AuthChange change);
   Result<AuthInfo> show_auth(AuthSubject subject, std::string name = {});

@@ -44,8 +44,8 @@ struct MemberInfo {
   std::uint64_t history_first_revision = 0;          ///< the lowest that can be watched from
   AuthMode auth_mode = AuthMode::kOff;
   bool checks_members = false;  ///< its members' port takes only who proves to be a member
-  std::vector<std::string> would_refuse =
-      {};  ///< with kWarn: whom it has let pass of late, and why it would not
+  /// With kWarn: the clients that it let pass in the last ten minutes and would have refused, and why.
+  std::vector<std::string> would_refuse = {};
 };
 /// How one of the options' endpoints is.
 struct EndpointHealth {

@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 #include <vector>
+
 #include "holdfast/cluster_types.h"
 #include "holdfast/result.h"
 
