@@ -146,7 +146,7 @@ std::vector<TableDescription> tables_of_later_levels() {
        level::kUsers},
       {"roles", {{"name", kText}, {"rights", kBytes}}, 1, level::kUsers},
       {"tokens",
-       {{"hash", kBytes}, {"user", kInteger}, {"lease", kInteger}, {"ends_ms", kInteger}},
+       {{"hash", kText}, {"user", kInteger}, {"lease", kInteger}, {"ends_ms", kInteger}},
        1,
        level::kUsers},
   };
