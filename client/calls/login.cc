@@ -63,6 +63,8 @@ void Login::begin() {
     // A client may have its password before the cluster has users, or a version that knows of them.
     if (!got && got.error().code != Errc::kAuthOff && got.error().code != Errc::kNotEnabled) {
       failure_ = got.error();
+      if (failure_->code == Errc::kWrongPassword && credentials_.password.empty())
+        failure_->message = "user " + credentials_.user + " was named without a password or a token";
       return;
     }
     failure_.reset();

@@ -208,9 +208,7 @@ kj::Promise<void> LeaseKeeper::send(std::vector<LeaseId> batch, Duration patienc
               if (renewals && renewals->size() == batch.size()) {
                 acknowledged(batch, *renewals, sent_at);
               } else if (is_refused) {
-                if (login_.retries_after(renewals.error().code, sent_at))
-                  tasks_.add(login_.ensure().ignoreResult());
-                failed(batch);
+                refused(batch, std::move(renewals.error()), sent_at);
               } else {
                 // A member without a leader cannot confirm anything: another may.
                 channel_.leave(used, renewals ? "it answered a keepalive wrongly" : renewals.error().message);
@@ -265,6 +263,24 @@ void LeaseKeeper::failed(const std::vector<LeaseId>& batch) {
     if (auto found = kept_.find(lease); found != kept_.end()) {
       found->second.safety.failed(at);
     }
+  }
+}
+
+void LeaseKeeper::refused(const std::vector<LeaseId>& batch, Error why, Instant sent_at) {
+  failed(batch);
+  if (!login_.retries_after(why.code, sent_at)) return give_up(batch, why);
+  tasks_.add(login_.ensure().then([this, batch](Result<void> done) {
+    if (!done && is_access_refusal(done.error().code)) give_up(batch, done.error());
+  }));
+}
+
+/// A member that serves has refused them, so nothing extends these leases, and none will say that they ended.
+void LeaseKeeper::give_up(const std::vector<LeaseId>& batch, const Error& why) {
+  const Instant at = now();
+  for (const LeaseId lease : batch) {
+    const auto found = kept_.find(lease);
+    if (found != kept_.end() && !found->second.safety.is_safe(at))
+      lose(lease, {Errc::kLeaseNotFound, "the lease cannot be renewed: " + why.message, {}});
   }
 }
 

@@ -85,6 +85,8 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
   static std::vector<Renewal> read_renewals(schema::Leases::KeptAlive::Reader kept);
   void acknowledged(const std::vector<LeaseId>& batch, const std::vector<Renewal>& renewals, Instant sent_at);
   void failed(const std::vector<LeaseId>& batch);
+  void refused(const std::vector<LeaseId>& batch, Error why, Instant sent_at);
+  void give_up(const std::vector<LeaseId>& batch, const Error& why);
   void lose(LeaseId lease, Error why);
   void taskFailed(kj::Exception&&) override {}
 
