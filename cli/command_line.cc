@@ -151,9 +151,10 @@ std::string describe(const CLI::ParseError& error, const CLI::App& app, const Wo
   return message + "; see " + full_name(*words.command) + " --help";
 }
 
-/// Not those that ask no member, or only what everybody may.
+/// Not those that find their own, ask no member, or ask only what everybody may.
 bool needs_credentials(const CLI::App& command) {
-  for (const std::string name : {"login", "health", "version", "completion", "cert", "snapshot show"}) {
+  for (const std::string name :
+       {"login", "logout", "health", "version", "completion", "cert", "snapshot show"}) {
     if (full_name(command).starts_with("holdfast " + name)) return false;
   }
   return true;
@@ -196,7 +197,8 @@ int run(int argc, char** argv) {
   options.has_timeout = app.get_option("--timeout")->count() > 0;
   make_endpoints_plain(options);
   if (needs_credentials(*words.command)) {
-    if (const auto found = find_credentials(options); !found) return wrong_usage(found.error().message);
+    if (const auto found = find_credentials(options, words.named); !found)
+      return wrong_usage(found.error().message);
   }
   Context context{options, Output(options.format), std::move(words.wrapped)};
   const int status = chosen(context);

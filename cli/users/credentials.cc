@@ -96,14 +96,15 @@ struct LoginArguments {
 
 int log_in(Context& context, const LoginArguments& arguments) {
   const Options& options = context.options;
+  if (const auto good = check_user(arguments.user); !good) return wrong_usage(good.error().message);
   fs::path path = options.token_file;
+  if (path == "-") return wrong_usage("login prints no token; holdfast user token does");
   if (path.empty()) {
     std::error_code error;
     if (fs::create_directories(directory_of_logins(), error); error)
       return wrong_usage("there is no home directory to keep the token in; give --token-file");
     path = directory_of_logins() / fs::path(options.endpoints.front()).filename();
   }
-  if (const auto good = check_user(arguments.user); !good) return wrong_usage(good.error().message);
   const auto password = read_password(options.password_file, "password of " + arguments.user);
   if (!password) return wrong_usage(password.error().message);
   client::Client client = context.connect();
@@ -130,14 +131,26 @@ int log_in(Context& context, const LoginArguments& arguments) {
   return kDone;
 }
 
+/// One that has ended by itself is no failure.
+client::Result<void> end_token(Options options, const std::string& file) {
+  const auto token = read_secret(file);
+  if (!token) return tl::unexpected(token.error());
+  options.credentials = {.token = *token};
+  auto done = Context{options, Output(options.format), {}}.connect().log_out();
+  return done || done.error().code == client::Errc::kInvalidToken ? client::Result<void>() : done;
+}
+
+/// Ends every saved login that fits, or an older one, perhaps of another user, would take its place.
 int log_out(Context& context, const NoArguments&) {
-  if (context.options.credentials.token.empty())
-    return fail({client::Errc::kNotLoggedIn, "nobody is logged in at these endpoints"});
-  const auto done = context.connect().log_out();
-  if (!done && done.error().code != client::Errc::kInvalidToken) return fail(done.error());
-  std::error_code error;
-  if (fs::path(context.options.token_file).parent_path() == directory_of_logins())
-    fs::remove(context.options.token_file, error);
+  const Options& options = context.options;
+  std::string file = options.token_file.empty() ? find_saved_login(options) : options.token_file;
+  if (file.empty()) return fail({client::Errc::kNotLoggedIn, "nobody is logged in at these endpoints"});
+  while (!file.empty()) {
+    if (const auto ended = end_token(options, file); !ended) return fail(ended.error());
+    std::error_code error;
+    const bool was_saved = fs::path(file).parent_path() == directory_of_logins() && fs::remove(file, error);
+    file = was_saved ? find_saved_login(options) : "";
+  }
   context.output.show([] { return "logged out\n"; }, [] { return Json::object(); });
   return kDone;
 }
@@ -153,8 +166,16 @@ client::Result<std::string> read_password(const std::string& file, const std::st
   return password;
 }
 
-client::Result<void> find_credentials(Options& options) {
+client::Result<void> find_credentials(Options& options, const std::vector<std::string>& typed) {
   if (auto good = check_user(options.user); !good) return good;
+  const auto is_typed = [&typed](const char* option) {
+    return std::count(typed.begin(), typed.end(), option) > 0;
+  };
+  // Who is named on the command line goes before who is named by variables.
+  if (is_typed("--user") && !is_typed("--token-file")) options.token_file.clear();
+  if (is_typed("--token-file") && !is_typed("--user")) options.user.clear();
+  if (is_typed("--password-file") && options.user.empty() && !options.password_file.empty())
+    return invalid("--password-file needs --user here; a new password's file stands after the command");
   const bool has_password = !options.user.empty() && !options.password_file.empty();
   if (!has_password && options.token_file.empty()) options.token_file = find_saved_login(options);
   const bool has_token = !has_password && !options.token_file.empty();
@@ -164,7 +185,7 @@ client::Result<void> find_credentials(Options& options) {
   if (!secret) return tl::unexpected(secret.error());
   options.credentials =
       has_token ? client::Credentials{.token = *secret} : client::Credentials{options.user, *secret};
-  if (!has_token) options.token_file.clear();
+  (has_token ? options.password_file : options.token_file).clear();  // COMMAND is to be the same user
   return {};
 }
 
@@ -174,7 +195,8 @@ void add_credential_options(CLI::App& app, Options& options) {
                  "Has that user's password; without it, it is asked for")
       ->envname("HOLDFAST_PASSWORD_FILE")
       ->type_name("FILE");
-  app.add_option("--token-file", options.token_file, "Has a token, in their place (that of holdfast login)")
+  app.add_option("--token-file", options.token_file,
+                 "Has a token, in place of a user and a password (the one of holdfast login)")
       ->envname("HOLDFAST_TOKEN_FILE")
       ->type_name("FILE");
 }
@@ -186,7 +208,8 @@ void add_login_commands(CLI::App& app, Chosen& chosen) {
       "The token is kept below ~/.local/state/holdfast, or in --token-file, for you alone to read.");
   command->add_option("USER", arguments->user)->required();
   choose(command, chosen, arguments, log_in);
-  choose(app.add_subcommand("logout", "End that token"), chosen, std::make_shared<NoArguments>(), log_out);
+  choose(app.add_subcommand("logout", "End the login, and remove its token"), chosen,
+         std::make_shared<NoArguments>(), log_out);
 }
 
 }  // namespace holdfast::cli

@@ -161,7 +161,9 @@ int disable(Context& context, const AuthArguments&) {
 
 int auth_status(Context& context, const AuthArguments&) {
   const auto info = context.connect().show_auth(AuthSubject::kCaller);
-  if (!info && info.error().code != client::Errc::kNotLoggedIn) return fail(info.error());
+  const bool is_refused = !info && (info.error().code == client::Errc::kNotLoggedIn ||
+                                    info.error().code == client::Errc::kPermissionDenied);
+  if (!info && !is_refused) return fail(info.error());
   return show_mode(context.output, info ? info->mode : client::AuthMode::kOn);
 }
 
@@ -240,7 +242,7 @@ void add_users(CLI::App& users, Chosen& chosen) {
       .of("USER")
       .does(Action::kAddNames, ": certificates changed")
       .with_items("NAME", "uri:spiffe://.., dns:.., ip:.. or email:..")
-      .with_undo("--remove", "Let them not");
+      .with_undo("--remove", "Take these names from the user instead");
   Definition token(users, chosen, "token", "Print a new token, once, for a program that cannot log in",
                    issue_token);
   CLI::Option* ttl = add_duration(token.of("USER").command, "--ttl", token.arguments->ttl, Zero::kRefused,
@@ -308,7 +310,7 @@ void add_user_commands(CLI::App& app, Chosen& chosen) {
   add_modes(
       *app.add_subcommand("auth", "Turn authentication on or off, and check rights")->require_subcommand(1),
       chosen);
-  const Definition who(app, chosen, "whoami", "Show whom the cluster takes you for, and your rights",
+  const Definition who(app, chosen, "whoami", "Show your user, roles and rights",
                        list<AuthSubject::kCaller, AuthSubject::kCaller>);
 }
 
