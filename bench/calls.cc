@@ -10,11 +10,16 @@ void record(Recorder& recorder, const Failure& failure, Instant due, Instant now
   }
 }
 
+void fill_call(const Load& load, schema::Call::Builder call) {
+  call.setTimeoutMs(load.call_timeout.count());
+  if (!load.credentials.token.empty()) call.setToken(load.credentials.token);
+}
+
 capnp::Request<schema::Config::PutParams, schema::Config::PutResults> put_request(
     const Load& load, schema::Config::Client& config, std::string_view key, std::string_view value) {
   auto request =
       config.putRequest(capnp::MessageSize{kSmall.wordCount + value.size() / sizeof(capnp::word), 0});
-  request.initCall().setTimeoutMs(load.call_timeout.count());
+  fill_call(load, request.initCall());
   auto put = request.initPut();
   put.setKey(bytes_of(key));
   put.setValue(bytes_of(value));
@@ -23,7 +28,7 @@ capnp::Request<schema::Config::PutParams, schema::Config::PutResults> put_reques
 
 kj::Promise<std::uint64_t> grant(const Load& load, Services& services, milliseconds ttl) {
   auto request = services.leases.grantRequest(kSmall);
-  request.initCall().setTimeoutMs(load.call_timeout.count());
+  fill_call(load, request.initCall());
   request.setTtlMs(ttl.count());
   return request.send().then([](auto&& response) {
     auto outcome = response.getOutcome();
@@ -34,7 +39,7 @@ kj::Promise<std::uint64_t> grant(const Load& load, Services& services, milliseco
 
 kj::Promise<Failure> revoke(const Load& load, Services& services, std::uint64_t lease) {
   auto request = services.leases.revokeRequest(kSmall);
-  request.initCall().setTimeoutMs(load.call_timeout.count());
+  fill_call(load, request.initCall());
   request.setLease(lease);
   return request.send().then([](auto&& response) { return failure_of(response); });
 }
@@ -42,7 +47,7 @@ kj::Promise<Failure> revoke(const Load& load, Services& services, std::uint64_t 
 kj::Promise<Failure> keep_alive(const Load& load, Services& services,
                                 const std::vector<std::uint64_t>& leases) {
   auto request = services.leases.keepAliveRequest(capnp::MessageSize{kSmall.wordCount + leases.size(), 0});
-  request.initCall().setTimeoutMs(load.call_timeout.count());
+  fill_call(load, request.initCall());
   auto list = request.initLeases(static_cast<unsigned>(leases.size()));
   for (unsigned i = 0; i < list.size(); ++i) list.set(i, leases[i]);
   return request.send().then([](auto&& response) -> Failure {
@@ -58,7 +63,7 @@ kj::Promise<Failure> keep_alive(const Load& load, Services& services,
 kj::Promise<Failure> register_instance(const Load& load, Services& services, kj::StringPtr service,
                                        kj::StringPtr id, std::uint64_t lease) {
   auto request = services.registry.registerRequest(kSmall);
-  request.initCall().setTimeoutMs(load.call_timeout.count());
+  fill_call(load, request.initCall());
   request.setService(service);
   auto instance = request.initInstance();
   instance.setId(id);
@@ -76,7 +81,7 @@ kj::Promise<Failure> register_instance(const Load& load, Services& services, kj:
 kj::Promise<Failure> deregister_instance(const Load& load, Services& services, kj::StringPtr service,
                                          kj::StringPtr id, std::uint64_t lease) {
   auto request = services.registry.deregisterRequest(kSmall);
-  request.initCall().setTimeoutMs(load.call_timeout.count());
+  fill_call(load, request.initCall());
   request.setService(service);
   request.setId(id);
   request.setLease(lease);

@@ -41,6 +41,9 @@ inline capnp::Data::Reader bytes_of(std::string_view text) {
   return {reinterpret_cast<const kj::byte*>(text.data()), text.size()};
 }
 
+/// What goes with every call.
+void fill_call(const Load& load, schema::Call::Builder call);
+
 capnp::Request<schema::Config::PutParams, schema::Config::PutResults> put_request(
     const Load& load, schema::Config::Client& config, std::string_view key, std::string_view value);
 /// Errors: a kj exception, since a run cannot do without the lease.

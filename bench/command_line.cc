@@ -4,6 +4,7 @@
 #include <iostream>
 #include <map>
 
+#include "base/read_file.h"
 #include "bench/library.h"
 #include "client/link/encryption.h"
 
@@ -66,6 +67,21 @@ void add_tls_options(CLI::App& app, client::TlsOptions& tls) {
   add_file("--key", tls.key, "HOLDFAST_KEY", "file: its private key");
   add_file("--crl", tls.crl, "HOLDFAST_CRL", "file: certificates that were revoked");
   app.add_flag("--auto-tls", tls.auto_tls, "Encrypt, and take any certificate")->envname("HOLDFAST_AUTO_TLS");
+}
+
+void add_credential_options(CLI::App& app, client::Credentials& credentials) {
+  app.add_option("--user", credentials.user, "name to log in with")->envname("HOLDFAST_USER");
+  const auto add_file = [&app](const char* name, std::string& secret, const char* variable,
+                               const char* description) {
+    const auto read = [name, &secret](const std::string& path) {
+      const auto found = read_secret_file(path);
+      if (!found) throw CLI::ValidationError(name, found.error().message);
+      secret = *found;
+    };
+    app.add_option_function<std::string>(name, read, description)->envname(variable);
+  };
+  add_file("--password-file", credentials.password, "HOLDFAST_PASSWORD_FILE", "file: that user's password");
+  add_file("--token-file", credentials.token, "HOLDFAST_TOKEN_FILE", "file: a token, in place of both");
 }
 
 CLI::App* add_operation(CLI::App& app, Load& load, Op op, const char* name, const char* description) {
@@ -153,6 +169,8 @@ void set_defaults(const CLI::App& app, Load& load) {
 
 /// Why the options do not fit together; empty: they do.
 std::string conflict(const Load& load) {
+  if (!load.credentials.user.empty() && load.credentials.password.empty() && load.credentials.token.empty())
+    return "--user needs --password-file";
   if (load.live && load.duration == Duration(0))
     return "churn --live runs for a --duration, not for a --total";
   if (load.library && !is_library_op(load.op))
@@ -175,6 +193,7 @@ std::optional<CommandLine> read_command_line(int argc, char** argv, int& status)
   app.add_option("--endpoints", endpoints, "HOST:PORT[,...]")->envname("HOLDFAST_ENDPOINTS");
   add_options(app, line.load, seconds);
   add_tls_options(app, line.load.tls);
+  add_credential_options(app, line.load.credentials);
   add_call_operations(app, line.load);
   add_lease_operations(app, line.load);
   add_watch(app, line.load);

@@ -17,16 +17,25 @@ constexpr milliseconds kStatusTimeout{2000};
 std::optional<Endpoint> find_leader(net::EventLoop& loop, const Endpoint& member,
                                     const net::Encryption& encryption) {
   net::RpcConnection connection(loop.run_until(net::connect(loop, member, kConnectTimeout, encryption)));
-  auto request =
-      connection.bootstrap().castAs<schema::Holdfast>().clusterRequest().send().getCluster().statusRequest();
+  const auto answer = [&loop,
+                       &member]<typename Params, typename Results>(capnp::Request<Params, Results> request) {
+    using Response = capnp::Response<Results>;
+    auto timeout = loop.timer().afterDelay(net::to_kj(kStatusTimeout)).then([&member]() -> Response {
+      throw kj::Exception(kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__,
+                          kj::str(member.to_string(), " does not answer"));
+    });
+    return loop.run_until(request.send().exclusiveJoin(kj::mv(timeout)));
+  };
+  auto cluster = connection.bootstrap().castAs<schema::Holdfast>().clusterRequest().send().getCluster();
+  // This needs no right, unlike the status of all.
+  const auto self = answer(cluster.selfRequest());
+  if (self.getMember().getLeader().size() == 0) return {};
+  if (auto leader = parse_endpoint(self.getMember().getLeaderEndpoint().cStr())) return *leader;
+  if (self.getMember().getAuthMode() != schema::Auth::Mode::OFF) return {};
+  // An older member does not say where the leader is.
+  auto request = cluster.statusRequest();
   request.initCall().setTimeoutMs(kStatusTimeout.count());
-  auto timeout = loop.timer()
-                     .afterDelay(net::to_kj(kStatusTimeout))
-                     .then([&member]() -> capnp::Response<schema::Cluster::StatusResults> {
-                       throw kj::Exception(kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__,
-                                           kj::str(member.to_string(), " does not answer"));
-                     });
-  const auto response = loop.run_until(request.send().exclusiveJoin(kj::mv(timeout)));
+  const auto response = answer(kj::mv(request));
   for (const auto other : response.getStatus().getMembers()) {
     if (other.getRole() != schema::Cluster::Role::LEADER) continue;
     if (auto leader = parse_endpoint(other.getEndpoint().cStr())) return *leader;

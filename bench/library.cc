@@ -26,6 +26,7 @@ client::Options options_of(const Load& load) {
   for (const Endpoint& endpoint : load.endpoints) options.endpoints.push_back(endpoint.to_string());
   options.call_timeout = load.call_timeout;
   options.tls = load.tls;
+  options.credentials = load.credentials;
   return options;
 }
 
@@ -125,6 +126,16 @@ class LibraryRun {
 
 bool is_library_op(Op op) {
   return op == Op::kPut || op == Op::kGet || op == Op::kMixed || op == Op::kLock || op == Op::kContended;
+}
+
+Result<Load> with_token(Load load) {
+  client::Credentials& who = load.credentials;
+  if (who.user.empty() || !who.token.empty()) return load;
+  const auto token = client::Client(options_of(load)).log_in(who.user, who.password);
+  if (!token && token.error().code != client::Errc::kAuthOff)
+    return fail(Errc::kUnavailable, token.error().message);
+  who.token = token.value_or("");
+  return load;
 }
 
 Result<void> run_library(const Load& load, Recorder& recorder) { return LibraryRun(load, recorder).run(); }

@@ -66,7 +66,7 @@ kj::Promise<void> LiveInstances::keep_renewing(std::size_t group, Instant due) {
 
 kj::Promise<std::uint64_t> LiveInstances::count() {
   auto request = connections_.of(0).registry.servicesRequest(kSmall);
-  request.initCall().setTimeoutMs(load_.call_timeout.count());
+  fill_call(load_, request.initCall());
   return request.send().then([](auto&& response) {
     auto outcome = response.getOutcome();
     KJ_REQUIRE(outcome.isOk(), "the services cannot be listed", outcome.getError().getMessage());

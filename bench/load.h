@@ -8,6 +8,7 @@
 #include "base/endpoint.h"
 #include "base/time.h"
 #include "holdfast/tls.h"
+#include "holdfast/users.h"
 #include "net/encryption.h"
 
 namespace holdfast::bench {
@@ -30,8 +31,9 @@ enum class Op {
 struct Load {
   Op op = Op::kPut;
   std::vector<Endpoint> endpoints;
-  client::TlsOptions tls;      ///< for the client library
-  net::Encryption encryption;  ///< the same, for raw calls
+  client::TlsOptions tls;           ///< for the client library
+  net::Encryption encryption;       ///< the same, for raw calls
+  client::Credentials credentials;  ///< raw calls show only the token
   std::size_t connections = 100;
   std::size_t in_flight = 1000;  ///< over all connections
   std::uint64_t total = 200'000;

@@ -49,7 +49,9 @@ Result<Summary> run(const Load& load, Recorder::OnProgress on_progress) {
     if (load.library) {
       if (auto done = run_library(load, recorder); !done) return tl::unexpected(done.error());
     } else {
-      run_raw(load, recorder);
+      const auto logged_in = with_token(load);
+      if (!logged_in) return tl::unexpected(logged_in.error());
+      run_raw(*logged_in, recorder);
     }
     return std::move(recorder.summary());
   } catch (const kj::Exception& exception) {

@@ -13,7 +13,7 @@ kj::Promise<Failure> read_once(const Load& load, kj::Own<net::MessageStream> str
   auto service = connection->direct_caller().service(
       {capnp::typeId<schema::Holdfast>(), schema::method_number<schema::Holdfast>("config")});
   auto request = service.castAs<schema::Config>().getRequest(kSmall);
-  request.initCall().setTimeoutMs(load.call_timeout.count());
+  fill_call(load, request.initCall());
   auto get = request.initGet();
   get.setSerializable(true);
   auto range = get.initRange();

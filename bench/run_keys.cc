@@ -58,7 +58,7 @@ class KeyCall {
   template <typename Params>
   typename Params::Builder params(const Load& load) {
     auto params = call_->params().initAs<Params>();
-    params.initCall().setTimeoutMs(load.call_timeout.count());
+    fill_call(load, params.initCall());
     return params;
   }
   /// From the key to the key with a zero byte after it.

@@ -102,7 +102,7 @@ std::string prefix_of(const Load& load, std::uint64_t number) {
 kj::Promise<schema::Handle::Client> watch(const Load& load, Services& services, const std::string& prefix,
                                           Arrivals& arrivals) {
   auto request = services.config.watchRequest(kSmall);
-  request.initCall().setTimeoutMs(load.call_timeout.count());
+  fill_call(load, request.initCall());
   std::string end = prefix;
   ++end.back();  // '0' follows '/'
   auto range = request.initRange();

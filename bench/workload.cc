@@ -49,7 +49,7 @@ class LockWorkload final : public LeasedWorkload {
     const bool contended = load_.op == Op::kContended;
     const std::string name = contended ? "bench" : "bench-" + std::to_string(worker);
     auto request = services.locks.acquireRequest(kSmall);
-    request.initCall().setTimeoutMs(load_.call_timeout.count());
+    fill_call(load_, request.initCall());
     auto acquire = request.initAcquire();
     acquire.setLock(name.c_str());
     acquire.setLease(leases_of(worker).front());
@@ -59,7 +59,7 @@ class LockWorkload final : public LeasedWorkload {
       auto outcome = response.getOutcome();
       if (outcome.isError()) return failure_of(response);
       auto release = services.locks.releaseRequest(kSmall);
-      release.initCall().setTimeoutMs(load_.call_timeout.count());
+      fill_call(load_, release.initCall());
       release.setLock(name.c_str());
       release.setToken(outcome.getOk().getToken());
       return release.send().then([](auto&& released) { return failure_of(released); });
