@@ -5,6 +5,7 @@ import subprocess
 import unittest
 
 from cluster import BIN, Cluster
+from with_users import WithUsers
 
 KEYS = ["op", "count", "errors", "seconds", "rate", "p50_us", "p99_us", "p999_us", "max_us"]
 
@@ -171,6 +172,23 @@ class Failover(unittest.TestCase):
             self.assertEqual(late.returncode, 3)
             self.assertIn(b"--kill-after", late.stderr)
             cluster.ok("put", "k", "nobody was killed")
+
+
+class Users(unittest.TestCase):
+    def test_every_operation_runs_as_a_user_who_has_no_right_on_the_cluster(self):
+        with WithUsers(members=1) as cluster:
+            cluster.add_user("ana", "read,write keys:/bench/ services: locks:")
+            cluster.enable()
+            token, cluster.variables = cluster.issue("ana"), {}
+            small = ("--in-flight", 2, "--total", 4)
+            for words in (["get"], ["lock"], ["lease"], ["keepalive"], ["churn"], ["connect"], ["watch", "--watchers", 2], ["put", "--library"]):
+                done = bench(cluster, *words, *small, "--token-file", token)
+                self.assertEqual(done.returncode, 0, done)
+            for words in (["put"], ["put", "--library"]):
+                done = bench(cluster, *words, *small, *cluster.options_of("ana"))
+                self.assertEqual(done.returncode, 0, done)
+            done = bench(cluster, "put", *small)
+            self.assertEqual((done.returncode, b"log in" in done.stderr), (1, True), done)
 
 
 if __name__ == "__main__":

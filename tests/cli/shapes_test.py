@@ -254,12 +254,13 @@ class Members(SingleNode):
 class Status(SingleNode):
     def test_status(self):
         status = self.ok("status")
-        self.assert_keys(status, "cluster_id", "leader", "members", "history")
+        self.assert_keys(status, "cluster_id", "leader", "members", "history", "auth")
         self.assertRegex(status["cluster_id"], LEASE)
         self.assertEqual(len(status["members"]), 1)
         member = status["members"][0]
         self.assert_keys(member, "id", "name", "endpoint", "role", "term", "commit_index", "applied_index", "healthy", "conditions",
-                         "storage")
+                         "storage", "checks_members", "would_refuse")
+        self.assertEqual((status["auth"], member["checks_members"], member["would_refuse"]), ("off", False, []))
         self.assert_keys(member["storage"], "log", "history", "state", "unused")
         self.assertRegex(member["id"], LEASE)
         self.assertEqual(status["leader"], member["name"])

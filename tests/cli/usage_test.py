@@ -48,6 +48,26 @@ class Usage(unittest.TestCase):
         self.refused("lock", says=["NAME"])
         self.refused("lock", "x", "--", says=["COMMAND"])
 
+    def test_users_rights_and_their_files_are_checked(self):
+        self.refused("user", "add", says=["USER"])
+        self.refused("user", "add", "ana", says=["no terminal", "--password-file"])
+        self.refused("user", "add", "ana", "--no-password", "--password-file", "f", says=["--no-password"])
+        self.refused("user", "grant", "ana", says=["ROLE"])
+        self.refused("user", "token", "ana", says=["--ttl"])
+        self.refused("role", "grant", "shop", "read", says=["SCOPE"])
+        self.refused("role", "grant", "shop", "raed", "keys:shop/", says=["raed", "read, write or administer"])
+        self.refused("role", "grant", "shop", "read", "shop/", says=["shop/", "keys:PREFIX"])
+        self.refused("auth", "check", "ana", "read", "keys:a", "keys:b", says=["keys:b"])
+        self.refused("login", "ana", "--token-file", "-", says=["user token"])
+        self.refused("--user", "ana", "get", "k", says=["no terminal", "--password-file"])
+        self.refused("--password-file", "f", "user", "add", "ana", says=["--user"])
+        self.refused("--token-file", self.cluster.dir / "nowhere", "get", "k", says=["nowhere", "No such file"])
+
+    def test_a_password_on_the_command_line_is_refused_and_not_repeated(self):
+        for line in ("--user ana:sesame get k", "login ana:sesame", "user add ana:sesame", "--password=sesame get k"):
+            self.refused(*line.split(), says=["--password-file"])
+            self.assertNotIn(b"sesame", self.cluster.run(*line.split()).err)
+
     def test_a_word_too_many_is_named(self):
         self.refused("frobnicate", says=["frobnicate"])
         self.refused("put", "k", "v", "extra", says=["extra"])
@@ -164,7 +184,8 @@ class Unreachable(unittest.TestCase):
                       ["lease", "list"], ["register", "web", "--id", "a", "--address", "h:1"], ["deregister", "web", "a"], ["maintenance", "web", "a", "on"],
                       ["services"], ["resolve", "web"], ["resolve", "web", "--watch"], ["lock", "x"], ["lock", "x", "--try"],
                       ["lock", "x", "--wait", "1m"], ["locks"], ["status"], ["member", "list"], ["member", "add", "n4", "h:1"], ["member", "promote", "n4"],
-                      ["member", "remove", "n4"], ["member", "replace", "n1", "n4", "h:1"], ["leader", "transfer", "n1"]):
+                      ["member", "remove", "n4"], ["member", "replace", "n1", "n4", "h:1"], ["leader", "transfer", "n1"],
+                      ["whoami"], ["user", "list"], ["role", "add", "shop"], ["auth", "enable"], ["auth", "status"]):
             began = time.monotonic()
             done = cluster.run(*words, options=("--timeout", "300ms"))
             self.assertEqual(done.status, 3, done)

@@ -246,6 +246,7 @@ class Cluster:
     def environment(self, endpoints=None):
         environment = {key: value for key, value in os.environ.items() if not key.startswith("HOLDFAST_")}
         environment["HOLDFAST_ENDPOINTS"] = endpoints or self.endpoints
+        environment["XDG_STATE_HOME"] = str(self.dir / "state")  # for saved logins
         return environment | self.variables
 
     def run(self, *words, endpoints=None, options=(), text=False, stdin=None):

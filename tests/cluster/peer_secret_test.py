@@ -1,0 +1,100 @@
+"""Members prove to each other that they are members: by a shared secret, or by their certificates."""
+import os
+import signal
+import subprocess
+import unittest
+
+from changing import QUICK
+from cluster import PATIENCE, eventually
+from load import Load, stored
+from with_users import WithUsers, needs_openssl
+
+WARNING = "is root; start all members with --certs or --peer-secret-file"
+
+
+class Proving(WithUsers):
+    """Each member has options of its own for the members' port."""
+
+    def __init__(self, *words, **more):
+        super().__init__(*words, **more)
+        self.own = {}
+
+    def tls_words(self, name):
+        return self.own.get(name, [])
+
+    def restart(self, name, *options):
+        assert self.kill(name, signal.SIGTERM) == 0, self.log(name)
+        self.own[name] = options
+        self.start(name)
+
+    def warning(self):
+        return next((line for line in self.run("status", text=True).out.decode().splitlines() if WARNING in line), "")
+
+    def check_is_kept_out(self, name, reason):
+        others = [other for other in self.names if other != name]
+        eventually(lambda: reason in self.log(name) and any(reason in self.log(other) for other in others), f"both sides say: {reason}")
+        self.ok("put", "kept", "out", endpoints=",".join(map(self.endpoint, others)), options=("--timeout", "15s"))
+        assert self.servers[name].poll() is None and "event=ready" not in self.log(name), self.log(name)
+
+
+class Secret(unittest.TestCase):
+    def test_it_is_introduced_member_by_member_and_then_keeps_others_out(self):
+        with Proving() as cluster:
+            text = os.urandom(16).hex()
+            cluster.secrets.add(text)
+            secret = ("--peer-secret-file", cluster.file("secret", text))
+            self.assertIn(f"n1, n2, n3 {WARNING}", cluster.enable().err.decode())
+            with Load(cluster, writers=1) as load:
+                for options in ((*secret, "--peer-secret", "optional"), secret):
+                    for name in cluster.names:
+                        self.assertIn(name, cluster.warning())
+                        cluster.restart(name, *options)
+                        cluster.await_ready(name)
+                        load.await_more(3)
+            self.assertEqual((load.unknown, stored(cluster)), (set(), load.acknowledged))
+            self.assertEqual((cluster.warning(), cluster.run("auth", "enable").err), ("", b""))
+
+            cluster.restart("n3")
+            cluster.check_is_kept_out("n3", "has no shared secret")
+            cluster.restart("n3", "--peer-secret-file", cluster.file("other", text[::-1]), "--peer-secret", "optional")
+            eventually(lambda: "different secrets" in cluster.log("n3"), "n3 says why it is alone")
+            cluster.check_is_kept_out("n3", "different secrets")
+            cluster.restart("n3", "--peer-secret-file", cluster.file("from windows", f"\ufeff{text}\r\n"))
+            cluster.await_ready("n3")
+
+            cluster.add_name("n4")
+            cluster.ok("member", "add", "n4", cluster.peer("n4"), "--learner")
+            cluster.join("n4", *secret)
+            eventually(lambda: cluster.has("n4", "kept", "out"), "a new member with the secret is let in")
+            for name in cluster.names:
+                cluster.check_no_secret(cluster.log(name).encode(), f"the log of {name}")
+
+    def test_a_member_does_not_start_with_a_secret_that_is_none(self):
+        cluster = Proving(members=1)
+        self.addCleanup(cluster.close)
+        for options, says in ((["--peer-secret-file", cluster.file("short", "x" * 31 + "\n")], b"32 to 1024 random bytes"),
+                              (["--peer-secret-file", cluster.dir / "nowhere"], b"No such file"), (["--peer-secret", "optional"], b"--peer-secret-file")):
+            done = subprocess.run([*cluster.server_words("n1"), *options], capture_output=True, timeout=PATIENCE, check=False)
+            self.assertEqual((done.returncode, says in done.stderr), (2, True), done)
+
+
+@needs_openssl
+class OneAuthority(unittest.TestCase):
+    def test_a_clients_certificate_makes_no_member_even_if_one_authority_signs_both(self):
+        cluster = Proving(options=QUICK)
+
+        def shown(certs):
+            return ["--peer-ca", certs / "ca.pem", "--peer-cert", certs / "cert.pem", "--peer-key", certs / "key.pem"]
+        cluster.own = {name: shown(cluster.certs(name)) for name in cluster.names}
+        with cluster:
+            self.assertEqual((cluster.enable().err, cluster.warning()), (b"", ""))
+            cluster.restart("n3", *shown(cluster.certs("root", "client")))
+            self.assertNotEqual(cluster.servers["n3"].wait(PATIENCE), 0)
+            self.assertIn("is a client's", cluster.log("n3"))
+            cluster.own["n3"] = shown(cluster.certificate("web", "DNS:localhost"))
+            cluster.start("n3")
+            cluster.check_is_kept_out("n3", "is not for the host in its peer address")
+
+
+if __name__ == "__main__":
+    unittest.main()
