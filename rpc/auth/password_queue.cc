@@ -51,7 +51,8 @@ void PasswordQueue::done(Outcome outcome) {
 
 std::uint64_t PasswordQueue::failures(const Source& source) const {
   const auto found = failures_.find(source);
-  return found == failures_.end() ? 0 : found->second.count;
+  if (found == failures_.end() || loop_.now() - found->second.last > kFailuresKept) return 0;
+  return found->second.count;
 }
 
 Instant PasswordQueue::due(const Source& source) const {

@@ -72,7 +72,8 @@ struct LoginAttempt {
     if (const auth::User* const user = table.find(table.id_of(asked.user)))
       password_hash = user->password_hash;
     if (asked.reuse && !password_hash.empty()) {
-      reuse_key = gate.secrets()->digest(source.host + ' ' + password_hash + ' ' + asked.password);
+      reuse_key = gate.secrets()->digest(source.host + ' ' + std::to_string(table.id_of(asked.user).value()) +
+                                         ' ' + password_hash + ' ' + asked.password);
       // A quick answer to the right password would let a guesser skip its delay.
       const auto token = gate.passwords().failures(source) == 0 ? gate.find_login(reuse_key) : std::nullopt;
       if (token) return pending.end(Answer(IssuedToken{*token}));
