@@ -82,6 +82,14 @@ std::vector<state::Operation> invalid_operations() {
       state::TimeOutWaiters{waiters},
       state::TimeOutWaiters{{{std::string(limits::kMaxEntryBytes, 'x'), LeaseId(1), 1}}},
       state::AnnounceMember{MemberId(1), long_name(), "127.0.0.1:1"},
+      auth::Change{auth::Change::Action::kAddUser, long_name()},
+      auth::Change{static_cast<auth::Change::Action>(250), "ana"},
+      auth::Change{auth::Change::Action::kAddNames, "ana", {"without a kind"}},
+      auth::Change{
+          auth::Change::Action::kGrantRights, "shop", {}, {{Right::Kind::kKeys, Right::kRead, "b", "a"}}},
+      auth::Change{
+          auth::Change::Action::kGrantRights, "shop", {}, {{static_cast<Right::Kind>(250), Right::kRead}}},
+      state::AddToken{"hash", "ana", milliseconds(0)},
       state::RaiseFeatureLevel{0},
       state::RaiseFeatureLevel{std::numeric_limits<std::uint16_t>::max()}};
   for (const auto& more : {invalid_instances(), invalid_claims()})
@@ -90,7 +98,7 @@ std::vector<state::Operation> invalid_operations() {
 }
 
 /// These are valid whatever numbers they have.
-constexpr std::size_t kAlwaysValid = 4;  // CompareStates, BeginEpoch, CompactHistory, BeginRestored
+constexpr std::size_t kAlwaysValid = 5;  // CompareStates, BeginEpoch, CompactHistory, BeginRestored, EndToken
 
 }  // namespace
 

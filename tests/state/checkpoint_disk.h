@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <catch2/catch.hpp>
 #include <map>
 #include <string>
@@ -56,7 +57,23 @@ struct CheckpointDisk {
   }
 };
 
+inline void check_equal(const auth::AuthTable& a, const auth::AuthTable& b) {
+  CHECK((a.mode() == b.mode() && a.revision() == b.revision() && a.roles() == b.roles()));
+  CHECK(std::equal(a.users().begin(), a.users().end(), b.users().begin(), b.users().end(),
+                   [](const auto& x, const auto& y) {
+                     return x.first == y.first && x.second.name == y.second.name &&
+                            x.second.password_hash == y.second.password_hash &&
+                            x.second.roles == y.second.roles && x.second.names == y.second.names;
+                   }));
+  CHECK(std::equal(a.tokens().begin(), a.tokens().end(), b.tokens().begin(), b.tokens().end(),
+                   [](const auto& x, const auto& y) {
+                     return x.first == y.first && x.second.user == y.second.user &&
+                            x.second.lease == y.second.lease && x.second.ends == y.second.ends;
+                   }));
+}
+
 inline void check_equal(const Machine& a, const Machine& b) {
+  check_equal(a.auth(), b.auth());
   CHECK(a.applied() == b.applied());
   CHECK(a.revision() == b.revision());
   CHECK(a.time() == b.time());

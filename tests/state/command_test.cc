@@ -48,7 +48,14 @@ std::vector<Operation> one_of_each() {
           CompactHistory{Revision(8)},
           BeginRestored{1000},
           SetMaintenance{"web", "web-1", true},
-          Transaction{{}, {PutStep{"/a", Blob("1"), LeaseId(4), false, false}}, {}}};
+          Transaction{{}, {PutStep{"/a", Blob("1"), LeaseId(4), false, false}}, {}},
+          auth::Change{auth::Change::Action::kGrantRights,
+                       "shop",
+                       {"item"},
+                       {{Right::Kind::kLocks, Right::kAll, "a", "b"}},
+                       "hash"},
+          AddToken{std::string("\xff\0", 2), "ana", milliseconds(1500), "hash"},
+          EndToken{std::string("\xff\0", 2)}};
 }
 
 std::string hex(std::string_view bytes) {
@@ -101,17 +108,28 @@ TEST_CASE("the fields of a command keep their values and their bytes") {
   CHECK(overdue == std::vector<lock::OverdueWaiter>{{"deploy", LeaseId(4), 99}, {"other", LeaseId(5), 98}});
 }
 
+TEST_CASE("a command says who asks: a member, a client who is not logged in, or a user") {
+  const auto round_trip = [](std::optional<Author> author) {
+    return decode(encode(Command{{}, {}, CompareStates{}, {}, std::move(author)}).value()).value().author;
+  };
+  CHECK_FALSE(round_trip(std::nullopt));
+  CHECK(round_trip(Author()).value().user == UserId());
+  const Author ana{UserId(3), "ana", {{Right::Kind::kKeys, Right::kRead, "a", "b"}}};
+  const Author back = round_trip(ana).value();
+  CHECK((back.user == ana.user && back.name == ana.name && back.reads == ana.reads));
+}
+
 // The log of every cluster holds such bytes. If this fails, the schema has further fields, which is harmless
 // (released_format_test.cc reads what released versions wrote), or old logs can no longer be read.
 TEST_CASE("the bytes of a put are those that members expect") {
   const Command command{
       {LeaseId(3), 7, 6}, ClusterTime(1000), config::Put{"/a", Blob("1"), LeaseId(2), Revision(9)}};
   CHECK(hex(encode(command).value().view()) ==
-        "000000001100000000000000080001000100030000000000e803000000000000"
+        "000000001200000000000000080002000100030000000000e803000000000000"
         "0300000000000000070000000000000006000000000000000000000000000000"
-        "0000000000000000000000000000000000000000030002000200000000000000"
-        "010000000000000009000000000000000500000012000000050000000a000000"
-        "2f610000000000003100000000000000");
+        "0000000000000000000000000000000004000000030002000000000000000000"
+        "0200000000000000010000000000000009000000000000000500000012000000"
+        "050000000a0000002f610000000000003100000000000000");
 }
 
 TEST_CASE("bytes that are no command are refused, not followed") {

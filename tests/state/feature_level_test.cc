@@ -45,6 +45,9 @@ bool is_known_at(std::uint16_t level, const RowChange& row) {
     const std::string& name = std::get<std::string>(row.cells.front());
     if (name == "backup_made" || name == "history_limited" || name == "history_bytes") return false;
   }
+  if (row.table == kMetaTable && level < level::kUsers &&
+      std::get<std::string>(row.cells.front()).starts_with("auth_"))
+    return false;
   for (std::size_t i = 0; i < row.cells.size(); ++i) {
     if (table.columns[i].since > level && !is_blank(row.cells[i])) return false;
   }

@@ -29,6 +29,8 @@ class RandomCommands {
       command.stamp = {any_lease(), sequence, newest - std::min(newest, any_number(10))};
     }
     if (absurd_ && random_.chance(3)) command.time = milliseconds::max() - milliseconds(random_.below(3));
+    if (machine.feature_level() >= level::kUsers && random_.chance(20))
+      command.author = Author{machine.auth().id_of(any_user())};
     return command;
   }
 
@@ -110,7 +112,31 @@ class RandomCommands {
     }
     return transaction;
   }
+  std::string any_user() { return "user-" + std::to_string(random_.below(3)); }
+  std::string any_role() { return random_.chance(30) ? "root" : "role-" + std::to_string(random_.below(2)); }
+  Operation any_change_of_users() {
+    using Action = auth::Change::Action;
+    if (random_.chance(5)) return EndToken{any_text("token-")};
+    if (random_.chance(15))
+      return AddToken{any_text("token-"), any_user(), milliseconds(any_number(10'000) >> 1),
+                      random_.chance(50) ? "hash" : ""};
+    auth::Change change{static_cast<Action>(random_.below(16))};
+    // More is added than taken away.
+    if (random_.chance(40)) change.action = random_.chance(50) ? Action::kAddUser : Action::kGrantRoles;
+    if (!change.is_of_mode()) change.name = change.is_of_user() ? any_user() : any_role();
+    if (change.action <= Action::kSetPassword && random_.chance(80)) change.password_hash = "hash";
+    if (change.is_of_user() && change.action >= Action::kGrantRoles)
+      change.items = {change.action >= Action::kAddNames ? any_text("dns:") : any_role()};
+    if (change.is_of_rights()) {
+      Right& right =
+          change.rights.emplace_back(Right{static_cast<Right::Kind>(random_.below(4)),
+                                           static_cast<unsigned>(random_.between(1, Right::kAll))});
+      if (random_.chance(30)) right.begin = any_text("key-");
+    }
+    return change;
+  }
   Operation any_operation(const Machine& machine) {
+    if (random_.chance(6)) return any_change_of_users();
     switch (random_.below(18)) {
       case 0:
       case 1:

@@ -1,0 +1,1 @@
+holdfast_test(auth LINK holdfast_auth)

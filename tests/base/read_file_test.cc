@@ -1,0 +1,42 @@
+#include "base/read_file.h"
+
+#include <catch2/catch.hpp>
+#include <fstream>
+#include <string>
+
+#include "base/limits.h"
+#include "tests/temporary_directory.h"
+
+namespace holdfast {
+namespace {
+
+Result<std::string> secret_in(const std::string& content) {
+  const TemporaryDirectory directory;
+  std::ofstream(directory.file("file")) << content;
+  return read_secret_file(directory.file("file"));
+}
+
+}  // namespace
+
+TEST_CASE("a secret is the first line of its file, with its spaces") {
+  for (const char* content : {" a b ", " a b \n", " a b \r\nmore\n", "\xEF\xBB\xBF a b \r\n"})
+    CHECK(secret_in(content).value() == " a b ");
+  const std::string longest(limits::kMaxPasswordBytes, 'x');
+  CHECK(secret_in(longest + "\n").value() == longest);
+  CHECK(secret_in("\xEF\xBB\xBF" + longest + "\r\n").value() == longest);
+}
+
+TEST_CASE("a file that has no secret is refused by its name, and nothing of it is shown") {
+  for (const std::string& content :
+       {std::string(), std::string("\nhidden"), std::string("hidden\xff"), std::string("hidden\0x", 8),
+        "hidden" + std::string(limits::kMaxPasswordBytes - 5, 'x'),
+        "\xEF\xBB\xBFhidden" + std::string(100'000, 'x')}) {
+    const auto secret = secret_in(content);
+    REQUIRE_FALSE(secret);
+    CHECK_THAT(secret.error().message, Catch::Contains("/file") && !Catch::Contains("hidden"));
+  }
+  CHECK_THAT(read_secret_file(TemporaryDirectory().file("none")).error().message,
+             Catch::Contains("cannot be read"));
+}
+
+}  // namespace holdfast
