@@ -29,6 +29,10 @@ MemberStatus status() {
   status.first_watchable = Revision(2);
   status.history_limits = {milliseconds(1000), 77};
   status.max_message_bytes = 1234;
+  status.leader_endpoint = "h:2379";
+  status.auth_mode = auth::Mode::kWarn;
+  status.checks_members = true;
+  status.would_refuse = {"h: does not log in"};
   return status;
 }
 
@@ -79,7 +83,13 @@ std::vector<Answer> answers() {
           status(),
           ClusterStatus{ClusterId(7), "n1", {status()}},
           Endpoints{{"h1:2379", "h2:2379"}},
-          Caller{"h:1"}};
+          Caller{"h:1"},
+          IssuedToken{"letters.7"},
+          AuthView{auth::Mode::kWarn,
+                   3,
+                   {{"ana", {"shop"}, {"dns:a"}, true}},
+                   {{"shop", {{Right::Kind::kLocks, Right::kAll, "a", "b"}}}}},
+          RightVerdict{true, "why"}};
 }
 
 /// Of the methods that may be asked of another member, whichever was called.
@@ -113,7 +123,8 @@ TEST_CASE("every request that is passed on is the same on the other side") {
   CallOptions options;
   options.timeout = milliseconds(1234);
   options.stamp = {LeaseId(4), 5, 3};
-  options.caller = std::make_shared<const Caller>(Caller{"h:1", "ana", {"dns:a", "uri:b"}, 6});
+  options.caller = std::make_shared<const Caller>(
+      Caller{"h:1", "ana", {"dns:a", "uri:b"}, 6, "hash", {}, true, UserId(8)});
   options.term = Term(7);
   auto left = indices(static_cast<const Request*>(nullptr),
                       []<typename Asked>(Asked*) { return Request(std::in_place_type<Asked>).index(); });
@@ -133,6 +144,13 @@ TEST_CASE("every request that is passed on is the same on the other side") {
     CHECK(encode_member_call(*call->request, same) == bytes);
   }
   CHECK(left.empty());
+}
+
+TEST_CASE("a member's own call stays its own, and that of a client without a name a client's") {
+  CallOptions options;
+  CHECK(decode_member_call(encode_member_call(KeepAlive{}, options)).value().caller == nullptr);
+  options.caller = std::make_shared<const Caller>();
+  CHECK(decode_member_call(encode_member_call(KeepAlive{}, options)).value().caller != nullptr);
 }
 
 TEST_CASE("every answer of another member is the same on this side") {

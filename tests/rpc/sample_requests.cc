@@ -48,6 +48,7 @@ std::vector<Request> sample_requests() {
   lock::Acquire acquire{"l", LeaseId(3), lock::Mode::kExclusive, "me", true, milliseconds(700), 4};
   registry::Instance registered = sample_instance();
   registered.mod_revision = {};
+  const Right right{Right::Kind::kLocks, Right::kAll, "a", "b"};
   return {config::Put{"k", Blob("v"), LeaseId(5), Revision(6)},
           DeleteRange{{config::KeyRange::prefix("k"), std::nullopt, std::nullopt, true}},
           sample_get(),
@@ -83,6 +84,12 @@ std::vector<Request> sample_requests() {
           TransferLeadership{"n2"},
           AwaitEndpoints{{{"h1:2379", "h2:2379"}}},
           ShowStatus{},
+          LogIn{"ana", "password", true},
+          LogOut{},
+          IssueToken{"ana", milliseconds(5000)},
+          ChangeAuth{{auth::Change::Action::kGrantRights, "shop", {"item"}, {right}}, "password"},
+          ShowAuth{ShowAuth::Subject::kRole, "shop"},
+          CheckRight{"ana", right},
           OwnStatus{},
           CheckHealth{},
           ReadMetrics{},

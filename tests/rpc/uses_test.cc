@@ -7,11 +7,13 @@ namespace holdfast::rpc {
 namespace {
 
 std::string text_of(const Use& use) {
-  static const char* const kHow[] = {"read", "write", "administer"};
-  static const char* const kWhat[] = {"keys", "services", "locks", "leases", "cluster"};
+  static const char* const kHow[] = {"", "read", "write", "", "administer"};
+  static const char* const kWhat[] = {"keys",    "services", "locks", "cluster", "leases",
+                                      "renewal", "session",  "user",  "role"};
+  if (use.what == Use::What::kLogin) return "login";
   std::string text = kHow[static_cast<int>(use.how)] + std::string(" ") + kWhat[static_cast<int>(use.what)];
   if (use.lease) return text + " " + std::to_string(use.lease.value());
-  if (use.what == Use::What::kLeases || use.what == Use::What::kCluster) return text;
+  if (use.what == Use::What::kCluster) return text;
   if (use.range == config::KeyRange::prefix("")) return text + " all";
   return text + " " + use.range.begin + (use.range.is_one_key() ? "" : ".." + use.range.end);
 }
@@ -39,18 +41,18 @@ delete_range: write keys k..l;
 get_range: read keys a..b;
 compact: administer cluster;
 transact: read keys k; read keys k..l; read keys k; read keys k; read keys k; read locks l; write keys k; )"
-        R"(write leases 5; read keys k; write keys n; read keys n..o; write keys x..y; read keys x..y; )"
-        R"(read keys a..b; write keys y;
+        R"(write leases 5; write keys n; write keys x..y; write keys y; read keys k; read keys n..o; )"
+        R"(read keys x..y; read keys a..b;
 list_changes: read keys a..b;
-find_revision:
+find_revision: login;
 watch_keys: read keys w/..w0;
-hash_keys: read cluster;
-grant_lease: write leases 77;
+hash_keys: administer cluster;
+grant_lease: login;
 revoke_lease: write leases 11;
-keep_alive: write leases 1; write leases 2;
+keep_alive: write renewal 1; write renewal 2;
 show_lease: read leases 12;
-list_leases: read leases;
-list_lease_ids: read leases;
+list_leases: login;
+list_lease_ids: login;
 list_attached_keys: read leases 13;
 acquire_lock: write locks l; write leases 3;
 cancel_acquire: write locks l;
@@ -59,11 +61,11 @@ show_locks: read locks l;
 register_instance: write services web; write leases 9;
 deregister_instance: write services web;
 set_maintenance: write services web;
-list_services: read services all;
+list_services: login;
 resolve_service: read services web;
 watch_service: read services web;
 newest_revision:
-list_members: read cluster;
+list_members:
 add_member: administer cluster;
 promote_member: administer cluster;
 remove_member: administer cluster;
@@ -71,10 +73,16 @@ replace_member: administer cluster;
 transfer_leadership: administer cluster;
 await_endpoints:
 show_status: read cluster;
+log_in:
+log_out: login;
+issue_token: administer cluster;
+change_auth: administer locks a..b;
+show_auth: read role shop;
+check_right: read user ana;
 own_status:
 check_health:
-read_metrics: read cluster;
-digest_state: read cluster;
+read_metrics:
+digest_state: administer cluster;
 write_checkpoint: administer cluster;
 make_backup: administer cluster;
 show_caller:

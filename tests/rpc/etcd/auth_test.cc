@@ -21,7 +21,7 @@ TEST_CASE("authentication is off, and clients with a password are told so") {
         Status{Code::kFailedPrecondition, "etcdserver: authentication is not enabled"});
 }
 
-TEST_CASE("there are no users and roles, and none can be added") {
+TEST_CASE("a new cluster has no users and roles, and cannot enable authentication") {
   Cluster cluster;
   Member& member = cluster.leader();
   CHECK(ask<pb::AuthUserListResponse>(member, "/etcdserverpb.Auth/UserList", pb::AuthUserListRequest())
@@ -32,8 +32,7 @@ TEST_CASE("there are no users and roles, and none can be added") {
   CHECK(Asked<pb::AuthRoleGetResponse>(member, "/etcdserverpb.Auth/RoleGet", pb::AuthRoleGetRequest())
             .ended() == Status{Code::kFailedPrecondition, "etcdserver: role name not found"});
   CHECK(Asked<pb::AuthUserAddResponse>(member, "/etcdserverpb.Auth/UserAdd", pb::AuthUserAddRequest())
-            .ended()
-            .code == Code::kUnimplemented);
+            .ended() == Status{Code::kInvalidArgument, "etcdserver: user name is empty"});
   CHECK(Asked<pb::AuthEnableResponse>(member, "/etcdserverpb.Auth/AuthEnable", pb::AuthEnableRequest())
             .ended() == Status{Code::kFailedPrecondition, "etcdserver: root user does not exist"});
 }

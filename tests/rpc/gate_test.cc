@@ -1,0 +1,388 @@
+#include "rpc/auth/gate.h"
+
+#include <algorithm>
+#include <catch2/catch.hpp>
+#include <deque>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "rpc/call_sequence.h"
+#include "tests/node/one_node.h"
+#include "tests/rpc/fake_secrets.h"
+#include "tests/rpc/manual_loop.h"
+
+/// Logins and tokens in a cluster of three, on simulated time.
+namespace holdfast::rpc {
+namespace {
+
+using enum auth::Change::Action;
+using std::chrono::minutes;
+using std::chrono::seconds;
+
+const GetRange kGet{config::KeyRange::one("a/k"), {}};
+
+struct GateLog final : LogSink {
+  void write(LogLevel, std::string_view event, std::initializer_list<LogField> fields) override {
+    std::string& line = lines.emplace_back(event);
+    for (const LogField& field : fields) line += " " + field.value;
+  }
+  std::vector<std::string> lines;
+};
+
+struct GatedMember : node::OneNode {
+  GatedMember(MemberId id, const raft::Restored& restored, OtherMembers& others)
+      : node(options_of(id), ports(), restored, std::make_unique<state::Machine>()),
+        context(timers, node, {ClusterId(7), id, "n" + std::to_string(id.value()), "h:1"}, {}, others) {
+    context.gate.open(secrets, told);
+  }
+  node::Options options_of(MemberId id) {
+    node::Options chosen = options();
+    chosen.name = "n" + std::to_string(id.value());
+    chosen.raft.self = id;
+    chosen.raft.seed = id.value();
+    chosen.raft.info.data_id = "data-" + chosen.name;
+    chosen.raft.heartbeat_interval = seconds(3);  // minutes pass in few steps
+    chosen.raft.election_timeout = seconds(15);
+    chosen.wall_clock = [this] {
+      return WallTime(1'700'000'000'000 + (loop.now() - Instant()) / milliseconds(1));
+    };
+    return chosen;
+  }
+
+  test::ManualLoop timers{loop};
+  test::FakeSecrets secrets{loop};
+  GateLog told;
+  node::Node node;
+  ServiceContext context;
+  bool is_cut_off = false;  ///< messages to it wait
+  std::vector<raft::Message> inbox;
+};
+
+/// ana, whose password is "pw", may read and write the keys and locks that begin with a/.
+class Gates : private OtherMembers {
+ public:
+  Gates() {
+    raft::Restored restored;
+    for (const std::uint64_t id : {1, 2, 3})
+      restored.membership.voters.push_back(
+          {MemberId(id), "n" + std::to_string(id), "h:" + std::to_string(id)});
+    for (const raft::Member& voter : restored.membership.voters)
+      members_.emplace_back(voter.id, restored, static_cast<OtherMembers&>(*this)).node.start();
+    for (GatedMember& member : members_) {
+      for (const raft::Member& other : restored.membership.voters) {
+        if (other.id != member.context.identity.member)
+          member.node.peer_connected(other.id, "h:1", {"data-" + other.name, raft::Founding::kNew});
+      }
+    }
+    pass(seconds(60));
+    const std::string hash = test::FakeSecrets::hash_of("pw");
+    change({{kAddUser, "root", {}, {}, hash},
+            {kGrantRoles, "root", {"root"}},
+            {kAddRole, "a"},
+            {kGrantRights,
+             "a",
+             {},
+             {*parse_right("read,write", "keys:a/"), *parse_right("read,write", "locks:a/")}},
+            {kAddUser, "ana", {}, {}, hash},
+            {kGrantRoles, "ana", {"a"}},
+            {kEnable}});
+  }
+
+  struct Asking {
+    explicit Asking(ServiceContext& context) : calls(context) {}
+    std::string verdict() const {
+      return !is_over ? "waits" : answer ? "ok" : std::string(name_of(answer.error().code));
+    }
+
+    bool is_over = false;
+    Result<Answer> answer;
+    CallSequence calls;
+  };
+
+  GatedMember& leader() { return member_that_leads(true); }
+  GatedMember& follower() { return member_that_leads(false); }
+
+  /// A new connection.
+  static std::shared_ptr<const Caller> showing(GatedMember& at, const std::string& token,
+                                               bool lasts = false) {
+    return at.context.gate.with_token(at.context.admit({"client:1"}), token, lasts);
+  }
+  /// `caller`: null: the member itself. Runs for a tenth of a second.
+  std::unique_ptr<Asking> begin(GatedMember& at, std::shared_ptr<const Caller> caller, Request request) {
+    auto asking = std::make_unique<Asking>(at.context);
+    CallOptions options;
+    options.caller = std::move(caller);
+    asking->calls.ask(std::move(request), options, [&asking = *asking](Result<Answer> answer) {
+      asking.answer = std::move(answer);
+      asking.is_over = true;
+    });
+    pass(milliseconds(100));
+    return asking;
+  }
+  std::string ask(GatedMember& at, const std::string& token, Request request) {
+    return begin(at, showing(at, token), std::move(request))->verdict();
+  }
+  template <typename Answered>
+  Answered answer_to(GatedMember& at, const std::string& token, Request request) {
+    const auto asking = begin(at, showing(at, token), std::move(request));
+    REQUIRE(asking->verdict() == "ok");
+    return std::get<Answered>(*asking->answer);
+  }
+  std::string log_in(const std::string& user = "ana", bool reuse = false) {
+    return answer_to<IssuedToken>(leader(), "", LogIn{user, "pw", reuse}).text;
+  }
+  void change(const std::vector<auth::Change>& changes) {
+    for (const auth::Change& one : changes)
+      REQUIRE(begin(leader(), nullptr, ChangeAuth{one})->verdict() == "ok");
+  }
+  LeaseId lease_of(const std::string& token) {
+    return answer_to<state::LeaseGranted>(leader(), token, state::GrantLease{minutes(60)}).lease;
+  }
+  static AcquireLock claim(const std::string& lock, LeaseId lease) {
+    return {{lock, lease, lock::Mode::kExclusive, "", true, {}, 1}};
+  }
+  /// Without using any.
+  std::size_t tokens() { return leader().node.machine().auth().tokens().size(); }
+
+  void pass(Duration time) {
+    const Instant end = now() + time;
+    for (settle(); now() < end; settle()) {
+      Instant next = end;
+      for (const GatedMember& member : members_)
+        next = std::min({next, member.loop.alarm(), member.timers.next()});
+      const Duration step = std::max(Duration(1), next - now());
+      for (GatedMember& member : members_) member.loop.pass(step);
+      for (GatedMember& member : members_) {
+        member.node.on_alarm();
+        member.timers.run_due();
+      }
+    }
+  }
+
+  int renewals_passed_on = 0;
+
+ private:
+  struct Passed final : Waiting {
+    explicit Passed(ServiceContext& context) : calls(context) {}
+    CallSequence calls;
+    node::Lifetime lifetime;
+  };
+
+  Instant now() const { return members_.front().loop.now(); }
+  GatedMember& member_that_leads(bool leads) {
+    const auto found = std::find_if(members_.begin(), members_.end(), [leads](const GatedMember& member) {
+      return member.node.is_leader() == leads;
+    });
+    REQUIRE(found != members_.end());
+    return *found;
+  }
+  void settle() {
+    for (bool is_busy = true; std::exchange(is_busy, false);) {
+      for (GatedMember& member : members_) {
+        if (!member.is_cut_off) {
+          for (raft::Message& message : std::exchange(member.inbox, {}))
+            member.node.receive(std::move(message));
+        }
+        member.settle();
+        for (raft::Message& message : std::exchange(member.transport.sent, {})) {
+          members_.at(message.to.value() - 1).inbox.push_back(std::move(message));
+          is_busy = true;
+        }
+      }
+    }
+  }
+  std::unique_ptr<Waiting> call(const Target& to, const Request& request, const CallOptions& options,
+                                std::optional<Duration>, Callback<void(PassedOn)> done) override {
+    if (std::holds_alternative<KeepAlive>(request)) ++renewals_passed_on;
+    GatedMember& member = members_.at(to.id.value() - 1);
+    auto passed = std::make_unique<Passed>(member.context);
+    CallOptions there = options;
+    if (options.caller) there.caller = std::make_shared<const Caller>(*options.caller);
+    passed->calls.ask(
+        request, there,
+        [&member, &lifetime = passed->lifetime, done = std::move(done)](Result<Answer> answer) mutable {
+          member.loop.post(lifetime.guard([done = std::move(done), answer = std::move(answer)]() mutable {
+            done({PassedOn::Fate::kAnswered, std::move(answer)});
+          }));
+        });
+    return passed;
+  }
+
+  std::deque<GatedMember> members_;
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(Gates, "a login ends five minutes after its last use, at whichever member that was") {
+  GatedMember& at = GENERATE(true, false) ? leader() : follower();
+  const std::string token = log_in();
+  for (int use = 0; use < 2; ++use) {
+    pass(seconds(290));
+    REQUIRE(ask(at, token, kGet) == "ok");
+  }
+  pass(seconds(295));
+  CHECK(tokens() == 1);
+  pass(seconds(10));
+  CHECK(tokens() == 0);
+  CHECK(ask(at, token, kGet) == "invalid_token");
+  CHECK(leader().node.machine().leases().all().empty());
+}
+
+TEST_CASE_METHOD(Gates, "a login that is used all the time is renewed once a minute") {
+  const std::string token = log_in();
+  for (int use = 0; use < 30; ++use) {
+    REQUIRE(ask(follower(), token, kGet) == "ok");
+    pass(seconds(5));
+  }
+  CHECK(renewals_passed_on == 3);
+}
+
+TEST_CASE_METHOD(Gates, "an open watch or a wait for a lock keeps its login alive") {
+  const std::string token = log_in();
+  std::unique_ptr<Asking> open;
+  SECTION("a watch") {
+    open = begin(follower(), showing(follower(), token), WatchKeys{{kGet.range, {}}});
+    REQUIRE(open->verdict() == "ok");
+  }
+  SECTION("a wait") {
+    REQUIRE(ask(leader(), token, claim("a/l", lease_of(token))) == "ok");
+    open = begin(follower(), showing(follower(), token), claim("a/l", lease_of(token)));
+    REQUIRE(open->verdict() == "waits");
+  }
+  pass(minutes(7));
+  CHECK(tokens() == 1);
+  open.reset();
+  pass(seconds(305));
+  CHECK(tokens() == 0);
+}
+
+TEST_CASE_METHOD(Gates, "an issued token ends at its time on every member, used or not") {
+  const std::string token =
+      answer_to<IssuedToken>(follower(), log_in("root"), IssueToken{"ana", minutes(6)}).text;
+  pass(seconds(355));
+  for (GatedMember* at : {&leader(), &follower()}) CHECK(ask(*at, token, kGet) == "ok");
+  pass(seconds(5));
+  for (GatedMember* at : {&leader(), &follower()}) CHECK(ask(*at, token, kGet) == "invalid_token");
+}
+
+TEST_CASE_METHOD(Gates, "a member that has not applied a login waits for it") {
+  GatedMember& behind = follower();
+  behind.is_cut_off = true;
+  const std::string token = log_in();
+  CHECK(token.substr(token.find('.') + 1) == std::to_string(leader().node.machine().applied().value()));
+  const auto watch = begin(behind, showing(behind, token), WatchKeys{{kGet.range, {}}});
+  pass(seconds(2));
+  CHECK(watch->verdict() == "waits");
+  behind.is_cut_off = false;
+  pass(seconds(1));
+  CHECK(watch->verdict() == "ok");
+}
+
+TEST_CASE_METHOD(Gates, "a read at a member that is behind is judged by the state that answers it") {
+  const std::string token = log_in();
+  REQUIRE(ask(follower(), token, kGet) == "ok");
+  follower().is_cut_off = true;
+  const bool ends_token = GENERATE(true, false);
+  change({ends_token ? auth::Change{kEndTokens, "ana"} : auth::Change{kRevokeRoles, "ana", {"a"}}});
+  const auto read = begin(follower(), showing(follower(), token), kGet);
+  follower().is_cut_off = false;
+  pass(seconds(1));
+  CHECK(read->verdict() == (ends_token ? "invalid_token" : "permission_denied"));
+}
+
+TEST_CASE_METHOD(Gates,
+                 "watches and waits end with the right, keepalives with the user, and none with the token") {
+  const std::string token = log_in();
+  const auto connection = showing(follower(), token);
+  const KeepAlive renewal{{lease_of(token)}};
+  const auto watch = answer_to<OpenedWatch>(follower(), token, WatchKeys{{kGet.range, {}}}).watch;
+  REQUIRE(ask(leader(), token, claim("a/l", lease_of(token))) == "ok");
+  const auto wait = begin(follower(), connection, claim("a/l", lease_of(token)));
+  const auto states = [&] {
+    pass(seconds(4));
+    const auto ended = watch->take_keys(100).ended;
+    return std::string(ended ? name_of(ended->code) : "open") + " " + wait->verdict() + " " +
+           begin(follower(), connection, renewal)->verdict();
+  };
+  REQUIRE(ask(follower(), token, LogOut{}) == "ok");
+  CHECK(begin(follower(), connection, kGet)->verdict() == "invalid_token");
+  change({{kAddRole, "other"}});
+  CHECK(states() == "open waits ok");
+  change({{kRevokeRoles, "ana", {"a"}}});
+  CHECK(states() == "permission_denied permission_denied ok");
+  change({{kRemoveUser, "ana"}});
+  CHECK(states() == "permission_denied permission_denied permission_denied");
+}
+
+TEST_CASE_METHOD(Gates, "a wrong password and an unknown user cost a hash each, and the log shows neither") {
+  change({{kAddUser, "certified"}});
+  for (const LogIn& guess : {LogIn{"ana", "hidden"}, LogIn{"hidden", "pw"}, LogIn{"certified", ""}})
+    CHECK(ask(follower(), "", guess) == "wrong_password");
+  CHECK(leader().secrets.verified == 3);
+  CHECK(leader().told.lines == std::vector<std::string>{"wrong_password ana client 1",
+                                                        "wrong_password (unknown) client 1",
+                                                        "wrong_password certified client 1"});
+  CHECK(tokens() == 0);
+}
+
+TEST_CASE_METHOD(Gates, "a login is given again only for the same user and password, and not after a guess") {
+  const std::string token = log_in("ana", true);
+  CHECK(log_in("ana", true) == token);
+  CHECK(leader().secrets.verified == 1);
+  CHECK(log_in("root", true) != token);
+  CHECK(log_in("ana", false) != token);
+  CHECK(ask(leader(), "", LogIn{"ana", "guess", true}) == "wrong_password");
+  CHECK(log_in("ana", true) != token);
+  REQUIRE(ask(leader(), log_in("root"), ChangeAuth{{kSetPassword, "ana"}, "new"}) == "ok");
+  CHECK(ask(leader(), "", LogIn{"ana", "pw", true}) == "wrong_password");
+  CHECK(ask(leader(), "", LogIn{"ana", "new", true}) == "ok");
+}
+
+TEST_CASE_METHOD(Gates, "a certificate stands for its user, unless a token is shown") {
+  change({{kAddNames, "ana", {"dns:shop"}}});
+  const auto verdict = [&](const Caller& certified, const std::string& token = "") {
+    return begin(follower(), follower().context.gate.with_token(follower().context.admit(certified), token),
+                 config::Put{"a/k", {}, {}, {}})
+        ->verdict();
+  };
+  CHECK(verdict({"h:1", "ana"}) == "ok");
+  CHECK(verdict({"h:1", "eve", {"dns:shop"}}) == "ok");
+  CHECK(verdict({"h:1", "eve", {"uri:shop"}}) == "permission_denied");
+  CHECK(verdict({"h:1", "root"}, "none.1") == "invalid_token");
+}
+
+TEST_CASE_METHOD(Gates, "lists show what the user may read, and no logins") {
+  const std::string root = log_in("root");
+  const std::string ana = log_in();
+  for (const std::string name : {"a/l", "b/l"}) {
+    state::RegisterInstance wish{name, {}};
+    wish.instance.id = "1";
+    wish.instance.address = "10.0.0.1";
+    wish.instance.lease = lease_of(root);
+    REQUIRE(ask(leader(), root, claim(name, wish.instance.lease)) == "ok");
+    REQUIRE(ask(leader(), root, wish) == "ok");
+  }
+  change({{kGrantRights, "a", {}, {*parse_right("read", "services:a/")}}});
+  for (const auto& [token, count] : {std::pair(ana, 1U), std::pair(root, 2U)}) {
+    CHECK(answer_to<LockList>(follower(), token, ShowLocks{}).locks.size() == count);
+    CHECK(answer_to<ServiceList>(follower(), token, ListServices{}).services.size() == count);
+    CHECK(answer_to<LeaseList>(follower(), token, ListLeases{}).leases.size() == count);
+    CHECK(answer_to<LeaseIds>(follower(), token, ListLeaseIds{}).leases.size() == count);
+  }
+}
+
+TEST_CASE_METHOD(Gates, "a cluster that only warns lets everybody pass, and names them for ten minutes") {
+  change({{kWarn}});
+  const config::Put put{"b/k", {}, {}, {}};
+  for (const std::string& token : {std::string(), std::string(), log_in(), log_in("root")})
+    CHECK(ask(leader(), token, put) == "ok");
+  CHECK(leader().context.gate.would_refuse() ==
+        std::vector<std::string>{"ana at client: user ana lacks the right write key:b/k; root can grant it",
+                                 "client: does not log in"});
+  CHECK(leader().told.lines.size() == 2);
+  pass(seconds(601));
+  CHECK(leader().context.gate.would_refuse().empty());
+}
+
+}  // namespace holdfast::rpc
