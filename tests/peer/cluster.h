@@ -70,6 +70,7 @@ struct Member {
   Timing timing = quick();
   std::size_t max_queue_bytes = 16 * limits::kMiB;
   net::Encryption encryption;
+  SharedSecret secret;
   Lines lines;
 
   std::unique_ptr<Transport> transport;
@@ -91,6 +92,7 @@ struct Member {
     options.timing = timing;
     options.max_queue_bytes = max_queue_bytes;
     options.encryption = encryption;
+    options.secret = secret;
     options.seed = self.member.value();
     auto opened = Transport::open(loop, std::move(options), lines);
     REQUIRE(opened);

@@ -17,4 +17,13 @@ TEST_CASE("SHA-256 is the standard's, however the bytes are cut") {
   CHECK(digest.finish() == expected);
 }
 
+TEST_CASE("HMAC-SHA-256 is the standard's") {
+  // Ref: RFC 4231, 4.3
+  const std::string expected(
+      "\x5b\xdc\xc1\x46\xbf\x60\x75\x4e\x6a\x04\x24\x26\x08\x95\x75\xc7"
+      "\x5a\x00\x3f\x08\x9d\x27\x39\x83\x9d\xec\x58\xb9\x64\xec\x38\x43",
+      Sha256::kBytes);
+  CHECK(hmac_sha256("Jefe", "what do ya want for nothing?") == expected);
+}
+
 }  // namespace holdfast::tls
