@@ -1,4 +1,6 @@
+#include <algorithm>
 #include <string>
+#include <utility>
 
 #include "rpc/etcd/api/auth.pb.h"
 #include "rpc/etcd/header.h"
@@ -29,10 +31,21 @@ Right right_on(const std::string& key, const std::string& range_end, unsigned ac
   return {Right::Kind::kKeys, access, is_all ? "" : range.begin, range.end};
 }
 
+/// Whether no key can be in it.
+bool is_void(const Right& right) {
+  return !right.end.empty() && right.end <= std::max(right.begin, std::string(1, '\0'));
+}
+
+/// An empty name is no wrong argument to etcd: nobody has it.
+Outcome<Request> change_of(auth::Change change, std::string password = {}) {
+  if (change.name.empty())
+    return refuse(change.is_of_user() ? refusals::kUserNotFound : refusals::kRoleNotFound);
+  return ChangeAuth{std::move(change), std::move(password)};
+}
+
 Outcome<Request> with_password(Action action, const auto& in) {
-  if (in.name().empty()) return refuse(refusals::kUserEmpty);
   if (in.password().empty() && !in.hashedpassword().empty()) return refuse(kHashedPassword);
-  return ChangeAuth{{action, in.name()}, in.password()};
+  return change_of({action, in.name()}, in.password());
 }
 
 Request auth_request(const pb::AuthStatusRequest&) { return ShowAuth{}; }
@@ -45,20 +58,23 @@ Request auth_request(const pb::AuthenticateRequest& in) { return LogIn{in.name()
 Request auth_request(const pb::AuthUserListRequest&) { return ShowAuth{Subject::kUsers}; }
 Request auth_request(const pb::AuthUserGetRequest& in) { return ShowAuth{Subject::kUser, in.name()}; }
 Outcome<Request> auth_request(pb::AuthUserAddRequest in) {
+  if (in.name().empty()) return refuse(refusals::kUserEmpty);
   if (in.options().no_password()) in.clear_password();
   return with_password(Action::kAddUser, in);
 }
 Outcome<Request> auth_request(const pb::AuthUserChangePasswordRequest& in) {
   return with_password(Action::kSetPassword, in);
 }
-Request auth_request(const pb::AuthUserDeleteRequest& in) {
-  return ChangeAuth{{Action::kRemoveUser, in.name()}};
+Outcome<Request> auth_request(const pb::AuthUserDeleteRequest& in) {
+  return change_of({Action::kRemoveUser, in.name()});
 }
-Request auth_request(const pb::AuthUserGrantRoleRequest& in) {
-  return ChangeAuth{{Action::kGrantRoles, in.user(), {in.role()}}};
+Outcome<Request> auth_request(const pb::AuthUserGrantRoleRequest& in) {
+  if (in.role().empty()) return refuse(refusals::kRoleNotFound);
+  return change_of({Action::kGrantRoles, in.user(), {in.role()}});
 }
-Request auth_request(const pb::AuthUserRevokeRoleRequest& in) {
-  return ChangeAuth{{Action::kRevokeRoles, in.name(), {in.role()}}};
+Outcome<Request> auth_request(const pb::AuthUserRevokeRoleRequest& in) {
+  if (in.role().empty()) return refuse(refusals::kRoleNotGranted);
+  return change_of({Action::kRevokeRoles, in.name(), {in.role()}});
 }
 
 Request auth_request(const pb::AuthRoleListRequest&) { return ShowAuth{Subject::kRoles}; }
@@ -67,20 +83,22 @@ Outcome<Request> auth_request(const pb::AuthRoleAddRequest& in) {
   if (in.name().empty()) return refuse(kRoleEmpty);
   return ChangeAuth{{Action::kAddRole, in.name()}};
 }
-Request auth_request(const pb::AuthRoleDeleteRequest& in) {
-  return ChangeAuth{{Action::kRemoveRole, in.role()}};
+Outcome<Request> auth_request(const pb::AuthRoleDeleteRequest& in) {
+  return change_of({Action::kRemoveRole, in.role()});
 }
 Outcome<Request> auth_request(const pb::AuthRoleGrantPermissionRequest& in) {
   const Permission& wanted = in.perm();
   if (!in.has_perm() || !Permission::Type_IsValid(wanted.permtype())) return refuse(kPermissionNotGiven);
   const unsigned access = (wanted.permtype() == Permission::WRITE ? 0 : Right::kRead) |
                           (wanted.permtype() == Permission::READ ? 0 : Right::kWrite);
-  return ChangeAuth{
-      {Action::kSetRights, in.name(), {}, {right_on(wanted.key(), wanted.range_end(), access)}}};
+  const Right right = right_on(wanted.key(), wanted.range_end(), access);
+  if (is_void(right)) return refuse(refusals::kInvalidAuthManagement);
+  return change_of({Action::kSetRights, in.name(), {}, {right}});
 }
-Request auth_request(const pb::AuthRoleRevokePermissionRequest& in) {
-  return ChangeAuth{
-      {Action::kRevokeRights, in.role(), {}, {right_on(in.key(), in.range_end(), Right::kAll)}}};
+Outcome<Request> auth_request(const pb::AuthRoleRevokePermissionRequest& in) {
+  const Right right = right_on(in.key(), in.range_end(), Right::kAll);
+  if (is_void(right)) return refuse(kPermissionNotGranted);
+  return change_of({Action::kRevokeRights, in.role(), {}, {right}});
 }
 
 void write_auth(const Answer&, google::protobuf::Message&) {}

@@ -1,5 +1,7 @@
 #include "rpc/etcd/grpc_service.h"
 
+#include <strings.h>
+
 #include <array>
 #include <charconv>
 #include <chrono>
@@ -35,6 +37,17 @@ class Answered final : public net::Http2Exchange {
   net::Http2Stream& stream_;
 };
 
+/// Empty: the call shows none. Another scheme than Bearer is for a proxy in front.
+std::string_view token_in(const net::HttpHead& head) {
+  if (const std::string_view token = head.find("token"); !token.empty()) return token;
+  const std::string_view shown = head.find("authorization");
+  constexpr std::string_view kBearer = "Bearer ";
+  if (shown.find(' ') == std::string_view::npos) return shown;
+  const bool is_bearer =
+      shown.size() >= kBearer.size() && strncasecmp(shown.data(), kBearer.data(), kBearer.size()) == 0;
+  return is_bearer ? shown.substr(shown.rfind(' ') + 1) : std::string_view();
+}
+
 }  // namespace
 
 std::unique_ptr<net::Http2Exchange> GrpcService::open(net::Http2Stream& stream, const net::HttpHead& head) {
@@ -50,11 +63,9 @@ std::unique_ptr<net::Http2Exchange> GrpcService::open(net::Http2Stream& stream, 
     refuse_grpc(stream, unknown_method(path));
     return std::make_unique<Answered>(stream);
   }
-  std::string_view token = head.find("token");
-  if (token.empty()) token = head.find("authorization");
-  const Invocation invocation{context_, context_.gate.with_token(caller_, token, method->outlasts_token()),
-                              parse_grpc_timeout(head.find("grpc-timeout")), head.find("hasleader") == "true",
-                              is_encrypted_};
+  const Invocation invocation{
+      context_, context_.gate.with_token(caller_, token_in(head), method->outlasts_token()),
+      parse_grpc_timeout(head.find("grpc-timeout")), head.find("hasleader") == "true", is_encrypted_};
   // A stream waits for a leader as long as one that is there may: etcd's clients take this answer for final.
   if (invocation.needs_leader && !method->is_stream() && lacks_leader(context_)) {
     refuse_grpc(stream, refusals::kNoLeader.status());

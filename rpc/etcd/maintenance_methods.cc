@@ -26,6 +26,7 @@ constexpr std::size_t kPieceBytes = 32 << 10;
 constexpr milliseconds kConfirmWithin{1000};
 
 Status no_backup(const Error& error) {
+  if (is_access_refusal(error.code)) return status_of(error);
   const bool lacks_room = error.code == Errc::kOverloaded || error.code == Errc::kStorage;
   return {lacks_room ? Code::kResourceExhausted : Code::kUnavailable, "etcdserver: " + error.message};
 }
@@ -174,7 +175,6 @@ class ListAlarms final : public Work {
       return nullptr;
     }
     auto work = std::make_unique<ListAlarms>(invocation, responder, asked);
-    // None ends because somebody says so: those that had no reason are gone already.
     work->ask();
     return work;
   }
@@ -192,6 +192,7 @@ class ListAlarms final : public Work {
     calls_.ask(ShowStatus{.for_alarms = asked_.action() == pb::AlarmRequest::GET}, options_,
                [this](Result<Answer> answer) {
                  if (!answer) return responder_.end(status_of(answer.error()));
+                 // None ends because somebody says so: those that had no reason are gone already.
                  if (asked_.action() != pb::AlarmRequest::GET) return finish({});
                  finish(std::get<ClusterStatus>(*answer).members);
                });
