@@ -34,6 +34,15 @@ state::Compare is_at(std::string_view key, state::Compare::Target target, Revisi
   return {config::KeyRange::one(key), target, state::Compare::Relation::kEqual, revision.value(), {}};
 }
 
+/// Whether the caller may still write the key that it put at `put_at`: its watches only end with the right to
+/// read. A member that has not applied the put yet may not have that right yet either.
+Result<void> check_right_to(const std::string& key, Revision put_at, ServiceContext& context,
+                            const CallOptions& options) {
+  if (!options.caller || context.revision() < put_at) return {};
+  const Request write = DeleteRange{config::Delete{config::KeyRange::one(key), {}}};
+  return context.gate.check(*options.caller, context.gate.identify(options, write), write);
+}
+
 }  // namespace
 
 config::KeyRange queue_of(const std::string& name) { return config::KeyRange::prefix(name + "/"); }
@@ -119,6 +128,8 @@ void MutexRecipe::found(const RangePage& page) {
   if (!is_there) return fail_with(asked_.lost);
   previous_.reset();
   if (page.entries.size() > 1) previous_ = page.entries.back();
+  if (auto allowed = check_right_to(key_, put_at_, context_, options_); !allowed)
+    tell(refuse(status_of(allowed.error())));
   if (!done_) return clean_up();
   if (previous_) return wait(page.revision.next());
   is_first_ = true;
@@ -154,7 +165,7 @@ void MutexRecipe::ready() {
     const node::ConfigBatch batch = watch->take_keys(limits::kMaxReadPageBytes);
     return !batch.changes.empty() || batch.ended;
   });
-  if (!has_news) return;
+  if (!has_news && check_right_to(key_, put_at_, context_, options_)) return;
   watches_.clear();
   look();
 }
