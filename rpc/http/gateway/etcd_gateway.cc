@@ -32,8 +32,10 @@ class EtcdGateway final : public kj::HttpService {
     if (!method) return refuse(response, 501, etcd::unknown_method(grpc));
     // Basic is for a proxy in front, or left over from etcd's API v2.
     const Authorization shown(headers);
-    auto caller = client_.context.gate.with_token(client_.caller, shown.is_basic ? "" : shown.text,
-                                                  method->outlasts_token());
+    // Here each renewal of a lease is a request of its own, so it is the connection that outlasts the token.
+    // Patroni would lose its leader's key otherwise: it does not log in again when a renewal is refused.
+    const bool lasts = method->outlasts_token() && method->name != "LeaseKeepAlive";
+    auto caller = client_.context.gate.with_token(client_.caller, shown.is_basic ? "" : shown.text, lasts);
     auto exchange = kj::heap<EtcdExchange>(client_, std::move(caller), *method, response);
     auto done = exchange->run(body);
     return done.attach(kj::mv(exchange));
