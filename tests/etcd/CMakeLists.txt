@@ -26,10 +26,11 @@ add_custom_command(
   VERBATIM)
 add_custom_target(etcd_python_messages ALL DEPENDS ${modules})
 holdfast_process_tests(etcd etcdctl python_client go_client kubernetes tls certificates move load_balancer quiet_watch)
+holdfast_process_tests(etcd auth_etcdctl auth_gateway auth_clients auth_streams)
 # What they expect of Holdfast is true of etcd.
 holdfast_process_tests("etcd itself" python_client go_client kubernetes)
 set_tests_properties("etcd itself: python_client" "etcd itself: go_client" "etcd itself: kubernetes" PROPERTIES LABELS etcd ENVIRONMENT_MODIFICATION "AGAINST=set:etcd")
-set_property(TEST "etcd: kubernetes" "etcd itself: kubernetes" "etcd: load_balancer" APPEND PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_append:${messages}")
+set_property(TEST "etcd: kubernetes" "etcd itself: kubernetes" "etcd: load_balancer" "etcd: auth_streams" APPEND PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_append:${messages}")
 
 # `today` draws other operations each day, for a cluster of three; a failure prints its number.
 set(members_1 1)

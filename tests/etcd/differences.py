@@ -129,12 +129,16 @@ class GatewayAnswers(HoldfastAnswers):
 
 # What Debian's etcdctl prints otherwise where Holdfast answers: a command, and what it prints.
 PRINTED = {
-    # There are no users and roles (docs/SECURITY.md).
-    r"(user|role) add .*": "code = Unimplemented desc = etcdserver: there are no users and roles here",
     # A member makes a new address known itself.
     r"member update ADDED .*": "code = Unimplemented desc = etcdserver: a member tells the others its new address itself",
     # A snapshot has Holdfast's own format: `holdfast` reads it, and a new cluster begins with it.
     r"snapshot status .*": "^Error: invalid database",
+    # The role root shows that it may do everything, as in later versions of etcd.
+    r"--user=root:\S+ role get root": r"KV Read:\n\t\[, <open ended>",
+    # A refusal of maintenance has the code and text of every other one, on which clients log in; etcd 3.4.23 gives it the code Unknown.
+    r"--user=ana:\S+ (defrag|endpoint hashkv|snapshot save FILE)": "code = PermissionDenied desc = etcdserver: permission denied",
+    # It takes the right also if the leader stays.
+    r"--user=ana:\S+ move-leader MEMBER0": "code = PermissionDenied desc = etcdserver: permission denied",
     # What can be read has a hash.
     r"endpoint hashkv --rev=\d+": "HASH1\nexit status 0",
 }

@@ -3,22 +3,15 @@
 Ids and other numbers that must differ are named or left out by etcdctl.py; what differs on purpose is in differences.py.
 """
 import contextlib
-import itertools
-import re
-import signal
 import unittest
 
-from cluster import BIN, Running, eventually
-from differences import PRINTED
-from etcdctl import ENVIRONMENT, Etcdctl
+from cluster import BIN
+from etcdctl import Etcdctl
 from servers import AGAINST, three_members
+from side_by_side import SideBySide
 
-LONG_WAIT = 60.0
 
-
-class Commands(unittest.TestCase):
-    maxDiff = None
-
+class Commands(SideBySide):
     @classmethod
     def setUpClass(cls):
         stack = contextlib.ExitStack()
@@ -27,74 +20,12 @@ class Commands(unittest.TestCase):
 
     def setUp(self):
         """Begins at the same revision on both sides, so that only the test that made one too many fails."""
-        self.turns = itertools.count()
+        super().setUp()
         while (revisions := [side.revision() for side in self.sides])[0] != revisions[1]:
             self.sides[revisions.index(min(revisions))].raw("put", "revision", "")
 
     def tearDown(self):
         self.assertEqual(*(side.revision() for side in self.sides), "revisions taken")
-
-    # --- What is compared ---------------------------------------------------------------------------------------------
-
-    def both(self, command, stdin="", member=None):
-        """Gives it to both sides at once, to another of their members each time. Returns: what each prints."""
-        member = next(self.turns) % 3 if member is None else member
-        processes = [side.begin(command, member, stdin) for side in self.sides]
-        return [side.finish(process) for side, process in zip(self.sides, processes)]
-
-    def same(self, *commands, in_any_order=False, **how):
-        """Each must print the same on both sides; `in_any_order`: the lines."""
-        for command in commands:
-            with self.subTest(command):
-                expected, printed = self.both(command, **how)
-                if in_any_order:
-                    expected, printed = ("\n".join(sorted(text.split("\n"))) for text in (expected, printed))
-                other = next((output for pattern, output in PRINTED.items() if re.fullmatch(pattern, command)), None)
-                if other and AGAINST == "holdfast":
-                    self.assertNotRegex(expected, other, "differences.py has it, and there is no difference")
-                    self.assertRegex(printed, other)
-                else:
-                    self.assertEqual(printed, expected)
-
-    def same_once(self, pattern, command, member=0):
-        """For what takes its time: repeats it on each side until it prints that."""
-        printed = []
-        for side in self.sides:
-            def is_so():
-                text = side.finish(side.begin(command, member, ""))
-                return text if re.search(pattern, text) else None
-            printed.append(eventually(is_so, f"{command} prints {pattern}", LONG_WAIT))
-        self.assertEqual(printed[1], printed[0])
-
-    @contextlib.contextmanager
-    def running(self, command, stdin="", member=None):
-        """In the background on both sides. Yields: a function that reads up to a line that has some text, which must be the same lines, and
-        one that ends them."""
-        member = next(self.turns) % 3 if member is None else member
-        processes = [Running(side.words(command, member), ENVIRONMENT, stdin=-1) for side in self.sides]
-
-        def read(last):
-            printed = [[], []]
-            for side, process, lines in zip(self.sides, processes, printed):
-                while not lines or last not in lines[-1]:
-                    lines.append(side.neutral(process.line(LONG_WAIT)))
-            self.assertEqual(printed[1], printed[0])
-
-        def end():
-            for process in processes:
-                process.send(signal.SIGINT)
-            self.assertEqual(*(process.end(LONG_WAIT) for process in processes))
-        try:
-            for process in processes:
-                process.process.stdin.write(stdin.encode())
-                process.process.stdin.flush()
-            yield read, end
-        finally:
-            for process in processes:
-                process.close()
-
-    def revision(self):
-        return self.sides[0].revision()
 
     # --- Keys ---------------------------------------------------------------------------------------------------------
 
@@ -226,10 +157,10 @@ class Commands(unittest.TestCase):
         self.same("alarm list", "alarm disarm", "defrag", "check datascale --load=s --auto-compact --auto-defrag", "version")
         self.same("snapshot save FILE", "snapshot status FILE", "snapshot status FILE -w json")
 
-    def test_users(self):
+    def test_a_cluster_without_users(self):
         self.same("user list", "role list", "user list -w json", "role list -w json", "user get joe", "role get reader", "user delete joe", "role delete reader",
                   "user grant-role joe reader", "user revoke-role joe reader", "role grant-permission reader read a", "role revoke-permission reader a",
-                  "auth enable", "auth disable", "--user=joe:secret get a", "user add joe:secret", "role add reader")
+                  "auth enable", "auth disable", "--user=joe:secret get a")
 
 
 if __name__ == "__main__":

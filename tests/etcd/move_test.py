@@ -16,6 +16,7 @@ class Moving(unittest.TestCase):
         self.machines = Machines()
         self.addCleanup(self.machines.close)
         self.mirror = None
+        self.login = []
 
     def start_etcd(self):
         client, peer = (self.machines.here(f"http://etcd.example:{port}") for port in ("2379", "2380"))
@@ -27,7 +28,7 @@ class Moving(unittest.TestCase):
 
     def etcdctl(self, machine, *words, stdin=""):
         endpoint = self.machines.here(f"{machine}.example:2379")
-        return subprocess.run(["etcdctl", "--dial-timeout=30s", "--command-timeout=30s", f"--endpoints={endpoint}", *words],
+        return subprocess.run(["etcdctl", "--dial-timeout=30s", "--command-timeout=30s", f"--endpoints={endpoint}", *self.login, *words],
                               env=self.machines.environment, input=stdin, capture_output=True, text=True, timeout=60,
                               check=True).stdout
 
@@ -40,6 +41,8 @@ class Moving(unittest.TestCase):
             self.etcdctl("etcd", "put", "dir/2", "changed meanwhile")
             return
         self.machines.type(machine, command)
+        if command.endswith("auth enable"):
+            self.login = ["--user=root:PASSWORD"]
         if command.endswith("get moved"):
             eventually(lambda: self.etcdctl("n1", "get", "moved") == "moved\nyes\n", "the last key has come", 60)
             self.mirror.send(signal.SIGINT)
@@ -71,12 +74,13 @@ class Moving(unittest.TestCase):
             else:
                 self.type(what, content)
 
-        # What etcdctl saved founds a new cluster.
+        # What etcdctl saved founds a new cluster, with its users.
         options = [line for line in named(first, "n5") if not line.startswith(("n", "["))]
         saved = machines.dir / "etcdctl.backup"
         machines.write_file("n5", ['name = "n5"', f'restore = "{saved}"', *options])
         machines.service("n5", "start")
-        machines.type(None, "etcdctl --endpoints=n5.example:2379 endpoint health")
+        machines.type(None, "etcdctl --endpoints=n5.example:2379 --user=ana:PASSWORD get shop/open")
+        self.assertEqual(machines.last.stdout, "shop/open\nyes\n")
         self.assertEqual(self.etcdctl("n5", "get", "dir/2"), "dir/2\nchanged meanwhile\n")
 
 

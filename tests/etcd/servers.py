@@ -31,7 +31,7 @@ def alone(cluster: clusters.Cluster, heartbeat: str, election: str) -> list[str]
 
 class Etcd(clusters.Etcd):
     def command(self, node: int) -> list[str]:
-        return [*super().command(node), *alone(self, "10", "100")]
+        return [*super().command(node), *alone(self, "10", "100"), "--bcrypt-cost", "4"]
 
     def stop(self) -> None:
         """At once: the last one of several would wait 7 s for others to lead."""
@@ -59,6 +59,10 @@ def scratch() -> pathlib.Path:
 def three_members(bin_dir: pathlib.Path, kind: str = AGAINST) -> Cluster:
     """`kind`: holdfast or etcd."""
     return {"holdfast": Holdfast, "etcd": Etcd}[kind](bin_dir, scratch(), 3)
+
+
+def one_member(bin_dir: pathlib.Path, kind: str = AGAINST) -> Cluster:
+    return {"holdfast": Holdfast, "etcd": Etcd}[kind](bin_dir, scratch(), 1)
 
 
 @contextlib.contextmanager
