@@ -50,6 +50,22 @@ lock::Acquire acquire(LeaseId lease, std::uint64_t attempt) {
   return wish;
 }
 
+std::vector<Command> with_users() {
+  using enum auth::Change::Action;
+  const Right right{Right::Kind::kLocks, Right::kWrite, "d", "e"};
+  const Author ana{UserId(1), "ana", {{Right::Kind::kKeys, Right::kRead, "/", ""}}};
+  return {at(1, RaiseFeatureLevel{level::kUsers}),
+          at(2, auth::Change{kAddUser, "ana", {}, {}, "hash"}),
+          at(3, auth::Change{kAddRole, "shop"}),
+          at(4, auth::Change{kGrantRights, "shop", {}, {right}}),
+          at(5, auth::Change{kGrantRoles, "ana", {"root", "shop"}}),
+          at(6, auth::Change{kEnable}),
+          at(7, AddToken{"login", "ana", milliseconds(1000), "hash"}),
+          at(8, AddToken{"issued", "ana", milliseconds(1000)}),
+          {{}, ClusterTime(9), transaction({}), {}, ana},
+          at(10, EndToken{"login"})};
+}
+
 }  // namespace
 
 /// The machine decides alike on every member: two of them apply the same, and so does one that takes over
@@ -88,6 +104,7 @@ std::vector<std::string> apply_seeds() {
                at(4, put), at(5, config::Delete{config::KeyRange::prefix("/"), {}, 1, true})}),
       entries({grant(1), at(2, RaiseFeatureLevel{kSupportedLevel}), at(3, put), at(4, transaction(lease)),
                at(5, transaction(lease), {lease, 1, 0}), at(6, transaction(lease), {lease, 1, 0})}),
+      entries(with_users()),
   };
 }
 

@@ -70,11 +70,13 @@ std::vector<std::string> peer_frame_seeds() {
   knowing.runs = {raft::RunId(8), raft::RunId(9)};
   peer::Hello for_calls = hello;
   for_calls.for_calls = true;
+  for_calls.nonce = "nonce";
   const auto message = [](raft::Body body) {
     return bytes_of(raft::Message{MemberId(1), MemberId(2), Term(3), std::move(body)});
   };
   return {bytes_of(hello),
           bytes_of(knowing),
+          bytes_of(peer::Proof{"nonce", "code"}),
           bytes_of(peer::SecondCopy{"h:2"}),
           bytes_of(peer::Refusal{peer::RefusalReason::kWrongMember, "not you"}),
           message(raft::RequestVote{true, false, Index(5), Term(2)}),

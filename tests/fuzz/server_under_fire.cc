@@ -17,6 +17,7 @@
 #include "schema/fields.h"
 #include "server/loop.h"
 #include "server/protocols.h"
+#include "tests/rpc/fake_secrets.h"
 #include "tests/rpc/memory_stores.h"
 
 namespace holdfast::fuzz {
@@ -38,6 +39,23 @@ struct NoPeers final : node::Transport {
   void set_members(const raft::Membership&, node::MembershipIndex) override {}
   void reconnect(MemberId) override {}
 };
+
+void call_auth(schema::Holdfast::Client api, kj::Vector<kj::Promise<void>>& open) {
+  auto service = api.authRequest().send().getAuth();
+  auto add = service.changeRequest();
+  add.setName("ana");
+  add.setPassword("pw");
+  open.add(add.send().ignoreResult());
+  auto login = service.logInRequest();
+  login.setUser("ana");
+  login.setPassword("pw");
+  open.add(login.send().ignoreResult());
+  auto check = service.checkRequest();
+  check.initCall().setToken("token1.5");
+  check.setUser("ana");
+  check.initRight().setRead(true);
+  open.add(check.send().ignoreResult());
+}
 
 }  // namespace
 
@@ -63,6 +81,7 @@ class ServerUnderFire::Impl final {
     node_loop_.on_alarm([this] { node_->on_alarm(); });
     server_ = std::make_unique<rpc::ApiServer>(
         loop_, *node_, rpc::Identity{options.cluster, self.id, self.name, options.client_endpoint}, logging_);
+    server_->context().gate.open(secrets_, logging_);
     protocols_ = std::make_unique<server::Protocols>(loop_, *server_);
     auto listener = net::Listener::open(loop_, Endpoint{"127.0.0.1", 0}, {},
                                         [this](net::Socket socket) { accept(std::move(socket)); });
@@ -82,6 +101,8 @@ class ServerUnderFire::Impl final {
 
   /// No other member takes part: it leads, unless it was removed, or told of others.
   bool leads() const { return node_->is_leader(); }
+  /// An input has enabled authentication: the next ones would be refused before they reach a method.
+  bool wants_login() const { return node_->machine().auth().mode() == auth::Mode::kOn; }
   rpc::ServiceContext& context() { return server_->context(); }
 
   void take(net::Protocol spoken, std::string_view bytes) {
@@ -135,6 +156,7 @@ class ServerUnderFire::Impl final {
   test::MemoryLog log_;
   test::MemoryCheckpoint checkpoint_;
   test::NoSnapshots snapshots_;
+  test::FakeSecrets secrets_{node_loop_};
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<rpc::ApiServer> server_;
   std::unique_ptr<net::Listener> listener_;
@@ -159,7 +181,7 @@ void ServerUnderFire::take(net::Protocol spoken, std::string_view bytes) {
 }
 
 rpc::ServiceContext& ServerUnderFire::begin_input() {
-  if (++taken_ % kInputsPerNode == 0 || !impl_->leads()) {
+  if (++taken_ % kInputsPerNode == 0 || !impl_->leads() || impl_->wants_login()) {
     impl_.reset();  // one loop a thread
     impl_ = std::make_unique<Impl>();
   }
@@ -221,8 +243,8 @@ std::vector<std::string> ServerUnderFire::record_calls() {
     open.add(service.whoAmIRequest().send().ignoreResult());
   };
   std::vector<std::string> said;
-  for (const auto& calls :
-       std::vector<std::function<void(Holdfast::Client, Open&)>>{config, leases, locks, registry, cluster}) {
+  for (const auto& calls : std::vector<std::function<void(Holdfast::Client, Open&)>>{
+           config, leases, locks, registry, cluster, call_auth}) {
     said.push_back(impl_->record(calls));
   }
   return said;
