@@ -300,7 +300,8 @@ std::string open_ports_warning(const client::ClusterStatus& status) {
   }
   if (open.empty()) return "";
   return "anybody who reaches the members' port of " + joined(open, ", ") +
-         " is root; start all members with --certs or --peer-secret-file";
+         " is root; start all members with --peer-secret-file, or with TLS from an authority that signs no "
+         "clients (--certs)";
 }
 
 void add_user_commands(CLI::App& app, Chosen& chosen) {

@@ -9,7 +9,7 @@ from cluster import PATIENCE, eventually
 from load import Load, stored
 from with_users import WithUsers, needs_openssl
 
-WARNING = "is root; start all members with --certs or --peer-secret-file"
+WARNING = "is root; start all members with --peer-secret-file"
 
 
 class Proving(WithUsers):
@@ -80,7 +80,7 @@ class Secret(unittest.TestCase):
 
 @needs_openssl
 class OneAuthority(unittest.TestCase):
-    def test_a_clients_certificate_makes_no_member_even_if_one_authority_signs_both(self):
+    def test_a_clients_certificate_does_not_stand_for_a_member_and_a_shared_authority_is_warned_of(self):
         cluster = Proving(options=QUICK)
 
         def shown(certs):
@@ -88,6 +88,9 @@ class OneAuthority(unittest.TestCase):
         cluster.own = {name: shown(cluster.certs(name)) for name in cluster.names}
         with cluster:
             self.assertEqual((cluster.enable().err, cluster.warning()), (b"", ""))
+            # Its clients are certified by the members' authority: one whose certificate names a host could claim to have moved there.
+            cluster.restart("n3", "--certs", cluster.certs("n3"), "--tls", "optional", *cluster.own["n3"])
+            eventually(lambda: f"port of n3 {WARNING}" in cluster.warning(), "status warns of n3 alone")
             cluster.restart("n3", *shown(cluster.certs("root", "client")))
             self.assertNotEqual(cluster.servers["n3"].wait(PATIENCE), 0)
             self.assertIn("is a client's", cluster.log("n3"))

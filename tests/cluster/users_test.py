@@ -152,7 +152,7 @@ class Certificates(unittest.TestCase):
             cluster.ok("user", "add", "web", "--no-password")
             cluster.ok("user", "grant", "web", "ana")
             cluster.ok("user", "cert", "web", "uri:spiffe://shop.example/web", "dns:web.shop.example")
-            cluster.enable()
+            self.assertEqual(cluster.enable().err, b"", "members know each other")
 
             def run(certs, *words, **how):
                 return cluster.run_as(None, "--certs", certs, *words, **how)
