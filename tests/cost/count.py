@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """What a put and a get cost a member, counted in instructions by valgrind: no clock, so the same on a busy machine.
 
-    count.py            counts and compares with baseline.json; exit 1 if one has grown by more than a fifth, 77 if it cannot say
+    count.py            counts and compares with baseline.json; exit 1 if one has grown by more than a fifth, or if users add
+                        more than a tenth to a put; 77 if it cannot say
     count.py --print    counts only
     count.py --renew    counts three times and makes the medians the new baseline
 
@@ -23,12 +24,16 @@ TOP = HERE.parent.parent
 os.environ.setdefault("HOLDFAST_BIN", str(TOP / "build" / "release" / "bin"))
 sys.path.insert(0, str(HERE.parent / "cluster"))
 
-from cluster import BIN, Cluster, eventually  # noqa: E402 (it reads HOLDFAST_BIN)
+from cluster import BIN, eventually  # noqa: E402 (it reads HOLDFAST_BIN)
+from with_users import WithUsers  # noqa: E402
 
 BASELINE = HERE / "baseline.json"
 RENEW = "tests/cost/count.py --renew"
 # Far above what one count differs from the next (see README.md), well below what is worth a look.
 TOLERANCE = 0.20
+# What users may add to a put. Figures with this ending are compared with those without it, not with the baseline.
+USERS_TOLERANCE = 0.10
+WITH_USERS = "_with_users"
 MORE_COUNTS = 2
 # Of a run in which another member came to lead: its figures are nobody's.
 MORE_RUNS = 2
@@ -44,22 +49,37 @@ class Cannot(Exception):
     """There is nothing to compare, and why."""
 
 
-class CountedCluster(Cluster):
+class CountedCluster(WithUsers):
     """Three members, each under valgrind. Any may lead."""
 
     counting = False
+
+    def __init__(self, members, users=False):
+        super().__init__(members)
+        self.users = users
 
     def __enter__(self):
         """They have founded their cluster and written a first checkpoint before: what that costs is no part of a put."""
         super().__enter__()
         for name in self.names:
             eventually(lambda: re.search(r"event=feature_level level=(\d+) announced=\1\b", self.log(name)), f"{name} is up to date")
+        if self.users:
+            self.log_in_writer()
         for server in self.servers.values():
             server.terminate()
         for server in self.servers.values():
             server.wait(60)
         self.counting = True
         return super().__enter__()
+
+    def log_in_writer(self):
+        """A usual user: not root, with two roles, and the right that it needs is not its first."""
+        self.add_user("writer", "read,write keys:/app/ keys:/bench/ services:app- locks:app/")
+        self.ok("role", "add", "shared")
+        self.ok("role", "grant", "shared", "read", "keys:/all/", "services:")
+        self.ok("user", "grant", "writer", "shared")
+        self.enable()
+        self.variables = {"HOLDFAST_TOKEN_FILE": str(self.log_in("writer"))}
 
     def server_words(self, name):
         if not self.counting:
@@ -83,7 +103,7 @@ class CountedCluster(Cluster):
     def load(self, leader, operation, total):
         command = [BIN / "holdfast-bench", operation, "--endpoints", self.endpoint(leader), "--connections", "1",
                    "--in-flight", str(BURST), "--total", str(total)]
-        done = subprocess.run(command, capture_output=True, timeout=120, check=False)
+        done = subprocess.run(command, capture_output=True, timeout=120, check=False, env=self.environment())
         assert done.returncode == 0, done
 
     def instructions(self):
@@ -95,10 +115,10 @@ class CountedCluster(Cluster):
         return {name: int(re.search(r"Collected : (\d+)", self.log(name)).group(1)) for name in self.names}
 
 
-def run(loads):
+def run(loads, users=False):
     """Returns: what the leader has executed, and a follower."""
     for _ in range(1 + MORE_RUNS):
-        with CountedCluster(members=3) as cluster:
+        with CountedCluster(members=3, users=users) as cluster:
             before = cluster.elected()
             leader = before[-1]
             for operation, total in loads:
@@ -111,16 +131,17 @@ def run(loads):
 
 
 def count():
-    """Three runs: one with a burst of puts, and two with many puts or gets besides. What a start, an end, a first burst and an
-    image cost is in all of them. Returns: instructions an operation."""
+    """Four runs: one with a burst of puts, and three with many puts, gets, or puts of a user besides. What a start, an end, a first
+    burst and an image cost is in all of them. Returns: instructions an operation."""
     first, puts, gets = ("put", BURST), ("put", PUTS), ("get", GETS)
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        bare, written, read = pool.map(run, [[first], [first, puts], [first, gets]])
+        bare, written, read, by_user = pool.map(run, [[first], [first, puts], [first, gets], [first, puts]], [False, False, False, True])
 
     def each(more, role, operations):
         return round((more[role] - bare[role]) / operations)
     return {"put_leader": each(written, "leader", PUTS), "put_follower": each(written, "follower", PUTS),
-            "get_leader": each(read, "leader", GETS)}
+            "get_leader": each(read, "leader", GETS),
+            "put_leader" + WITH_USERS: each(by_user, "leader", PUTS), "put_follower" + WITH_USERS: each(by_user, "follower", PUTS)}
 
 
 def compiler():
@@ -134,7 +155,7 @@ def renew():
     counts = [count() for _ in range(3)]
     for each in counts:
         print(json.dumps(each))
-    figures = {name: round(statistics.median(each[name] for each in counts)) for name in counts[0]}
+    figures = {name: round(statistics.median(each[name] for each in counts)) for name in counts[0] if not name.endswith(WITH_USERS)}
     BASELINE.write_text(json.dumps({"compiler": compiler(), "instructions": figures}, indent=2) + "\n")
     print(f"{BASELINE.relative_to(TOP)} says now: {json.dumps(figures)}")
 
@@ -151,6 +172,17 @@ def verdict(baseline, counted):
     return lines, grown
 
 
+def verdict_on_users(counted):
+    """Returns: what to tell, a line a figure, and to which figures users add too much."""
+    lines, costly = [], []
+    for name in (name for name in counted if name.endswith(WITH_USERS)):
+        without = counted[name.removesuffix(WITH_USERS)]
+        lines.append(f"{name}: {counted[name]} instructions, {without} without users ({counted[name] / without - 1:+.1%})")
+        if counted[name] > without * (1 + USERS_TOLERANCE):
+            costly.append(name)
+    return lines, costly
+
+
 def compare():
     baseline = json.loads(BASELINE.read_text())
     if compiler() != baseline["compiler"]:
@@ -158,16 +190,20 @@ def compare():
     counted = count()
     lines, grown = verdict(baseline["instructions"], counted)
     for _ in range(MORE_COUNTS):
-        if not grown:
+        if not grown and not verdict_on_users(counted)[1]:
             break
         # What comes in between, an election or a burst that was torn, only adds: the lowest count is the best one.
         again = count()
         counted = {name: min(counted[name], again[name]) for name in counted}
         lines, grown = verdict(baseline["instructions"], counted)
-    print(*lines, sep="\n")
+    user_lines, costly = verdict_on_users(counted)
+    print(*lines, *user_lines, sep="\n")
+    if costly:
+        print(f"users add more than {USERS_TOLERANCE:.0%}: {', '.join(costly)}")
     if grown:
         print(f"grown by more than {TOLERANCE:.0%}: {', '.join(grown)}. If that is meant, say why in the commit, with the new "
               f"baseline: {RENEW}")
+    if grown or costly:
         return 1
     if any(counted[name] < before * (1 - TOLERANCE) for name, before in baseline["instructions"].items()):
         print(f"cheaper than the baseline by more than {TOLERANCE:.0%}: keep that with {RENEW}")

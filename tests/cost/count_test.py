@@ -22,7 +22,8 @@ class Verdict(unittest.TestCase):
         self.enterContext(mock.patch.object(count, "compiler", lambda: "GCC 1"))
 
     def run_main(self, *words, counts=()):
-        counts = [{"put_leader": put, "get_leader": get} for put, get in counts]
+        """`counts`: a put, a get, and a put with users, which without that figure costs the same."""
+        counts = [{"put_leader": put, "get_leader": get, "put_leader_with_users": (*more, put)[0]} for put, get, *more in counts]
         out = io.StringIO()
         with mock.patch.object(count, "count", mock.Mock(side_effect=counts)), mock.patch("sys.argv", ["count.py", *words]), \
                 contextlib.redirect_stdout(out):
@@ -42,6 +43,14 @@ class Verdict(unittest.TestCase):
 
     def test_what_was_disturbed_is_counted_again(self):
         self.assertEqual(self.run_main(counts=[(2000, 500), (1500, 610), (1001, 900)])[0], 0)
+
+    def test_users_may_add_a_tenth_to_the_put_of_the_same_count(self):
+        self.assertEqual(self.run_main(counts=[(1100, 500, 1209)])[0], 0)
+        self.assertEqual(self.run_main(counts=[(900, 500, 1100), (900, 500, 989)])[0], 0)
+        status, said = self.run_main(counts=[(900, 500, 991)] * 3)
+        self.assertEqual(status, 1)
+        self.assertIn("put_leader_with_users: 991 instructions, 900 without users (+10.1%)", said)
+        self.assertIn("users add more than 10%: put_leader_with_users", said)
 
     def test_what_became_much_cheaper_is_to_be_kept(self):
         status, said = self.run_main(counts=[(799, 500)])
@@ -72,7 +81,7 @@ class Run(unittest.TestCase):
         elections = iter(elections)
 
         class Members:
-            def __init__(self, members):
+            def __init__(self, members, users):
                 self.seen = list(next(elections))
 
             def __enter__(self):
