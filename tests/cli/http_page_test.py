@@ -7,7 +7,7 @@ import sys
 import unittest
 
 from cluster import Running
-from keys_page_test import examples
+from pages_test import examples
 from single_node import SingleNode
 
 PROGRAM = re.compile(r"```python\n(.*?)```", re.S)

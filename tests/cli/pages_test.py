@@ -1,4 +1,4 @@
-"""docs/KEYS.md says what its commands print: they run here, one after the other, against a new server."""
+"""Pages of the manual say what their commands print: they run here, one after the other, against a new server."""
 import os
 import pathlib
 import re
@@ -8,7 +8,7 @@ import unittest
 from cluster import BIN, Running
 from single_node import SingleNode
 
-PAGE = pathlib.Path(__file__).parents[2] / "docs" / "KEYS.md"
+DOCS = pathlib.Path(__file__).parents[2] / "docs"
 # What is another one each time.
 VARYING = re.compile(r"\b\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC +[\d.]+[smhd]\b|\b[0-9a-f]{16}\b")
 
@@ -31,14 +31,16 @@ def examples(page):
 
 
 def comparable(lines):
-    """Without what varies, and without the width of columns, which depends on it."""
-    return [re.sub(r" {2,}", "  ", VARYING.sub("*", line)).rstrip() for line in lines]
+    """Without empty lines, what varies, and the width of columns, which depends on it."""
+    return [re.sub(r" {2,}", "  ", VARYING.sub("*", line)).rstrip() for line in lines if line.strip()]
 
 
 class KeysPage(SingleNode):
+    page = "KEYS.md"
+
     def test_every_command_prints_what_the_page_says(self):
         environment = self.cluster.environment() | {"PATH": f"{BIN}:{os.environ['PATH']}", "TZ": "UTC"}
-        found = examples(PAGE.read_text(encoding="utf-8"))
+        found = examples((DOCS / self.page).read_text(encoding="utf-8"))
         self.assertGreater(len(found), 10)
         for command, output in found:
             with self.subTest(command):
@@ -51,6 +53,10 @@ class KeysPage(SingleNode):
                                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=60, check=False)
                     printed = done.stdout.decode().splitlines()
                 self.assertEqual(comparable(printed), comparable(output))
+
+
+class UsersPage(KeysPage):
+    page = "USERS.md"
 
 
 if __name__ == "__main__":
