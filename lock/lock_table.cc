@@ -107,6 +107,7 @@ void LockTable::take_over(const Acquire& acquire, Waiter& waiter, const Moment& 
   if (waiter.deadline) deadlines_.erase({*waiter.deadline, acquire.lock, waiter.ticket});
   waiter.attempt = acquire.attempt;
   waiter.owner = acquire.owner;
+  waiter.user = moment.user;
   waiter.mode = acquire.mode;
   waiter.deadline = deadline_of(acquire, moment.now);
   if (waiter.deadline) deadlines_.emplace(*waiter.deadline, acquire.lock, waiter.ticket);
