@@ -125,12 +125,15 @@ void run(ServiceContext& context, const Asked& asked, const CallOptions& options
   }
 }
 
-/// A new leader may not have applied the end of a token, or the feature level from which commands name their
-/// author. With that level and no users it may go on: a command without a user is judged when it is applied.
-bool may_have_stale_rights(const ServiceContext& context) {
+/// A new leader may not have applied the caller's user, the end of its token, or the feature level from which
+/// commands name their author. With that level and no users an anonymous caller may go on: its command is
+/// judged when it is applied.
+bool may_have_stale_rights(const ServiceContext& context, const Caller& caller) {
   if (context.node.is_serving_leader() || HOLDFAST_SEEDED_BUG(new_leader_judges_by_stale_rights))
     return false;
-  return context.has_users() || context.node.machine().feature_level() < state::level::kUsers;
+  const bool is_anonymous = caller.token_hash.empty() && caller.user.empty() && caller.names.empty();
+  return !is_anonymous || context.has_users() ||
+         context.node.machine().feature_level() < state::level::kUsers;
 }
 
 Error not_leader_here(const node::Node& node) {
@@ -212,7 +215,7 @@ void Call::attempt() {
   if (options_.term && options_.term != node.term()) return finish(fail(not_leader_here(node)));
   if (node.is_leader()) {
     if (order_ && !is_its_turn(context_.identity.member, node.term())) return;
-    if (by == AnsweredBy::kLeader && options_.caller && may_have_stale_rights(context_)) {
+    if (by == AnsweredBy::kLeader && options_.caller && may_have_stale_rights(context_, *options_.caller)) {
       return settle({Errc::kUnavailable, "the new leader is catching up with its log; try again"});
     }
     return attempt_here(remaining());
@@ -250,6 +253,9 @@ void Call::confirm_refusal(Duration within) {
       needs_quorum ? within : std::min<Duration>(within, kPatienceHere),
       guard([this, needs_quorum](Result<void> confirmed) {
         if (!confirmed && needs_quorum) return settle(std::move(confirmed.error()));
+        // A certificate may have stood for another user in the older state.
+        user_ = {};
+        judged_at_ = 0;
         const Result<void> allowed = check_rights();
         settle(allowed ? Error{Errc::kUnavailable,
                                "this member had to catch up with the caller's rights; ask again"}
@@ -297,6 +303,7 @@ void Call::pass_on(const node::LeaderInfo& leader) {
 bool Call::is_its_turn(MemberId leader, Term term) {
   switch (order_->begin(place_, {leader, term}, guard([this] {
                           timer_.reset();
+                          user_ = {};  // it was found in an older state
                           attempt();
                         }))) {
     case WriteOrder::Turn::kNow:
@@ -361,6 +368,12 @@ void Call::settle(Error error) {
   if (may_ask && context_.node.is_stopping()) return finish(fail(stopping_here()));
   if (may_ask && remaining() > kPause) {
     if (std::exchange(is_under_way_, false)) order_->again(place_);
+    // The caller was identified by a state that may have been old. Only a claim that was let in here, and may
+    // be queued, outlasts its token.
+    if (!may_have_acted_ || judged_at_ == 0) {
+      user_ = {};
+      judged_at_ = 0;
+    }
     const milliseconds pause = std::exchange(pause_, std::min(2 * pause_, kPause));
     timer_ = context_.loop.after(pause, [this] { attempt(); });
     return;
