@@ -19,7 +19,7 @@ target_link_libraries(holdfast_simulated PUBLIC holdfast_schema tl::expected SQL
                       PRIVATE holdfast_warnings)
 
 # The simulator is a library, so that more than one program can run worlds.
-file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
+file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/auth/*.cc)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/broken_invariant.cc)
 add_library(holdfast_sim STATIC ${sources})
 target_link_libraries(holdfast_sim PUBLIC holdfast_simulated PRIVATE holdfast_warnings)

@@ -31,18 +31,24 @@ enum class Figure : std::size_t {
   kRestored,        ///< a cluster began with the state of another one
   kPastRead,        ///< a page of keys as they were
   kTransaction,     ///< with an answer that a client heard
+  kAllowed,         ///< a user's call was served
+  kDenied,          ///< it was refused for want of a login or a right
+  kDeniedAtApply,   ///< a command lost its right on the way through the log
+  kWatchDenied,     ///< a watch ended with its right
+  kClaimDenied,     ///< a user's queued claim did
 };
-constexpr std::size_t kFigures = 22;
+constexpr std::size_t kFigures = 27;
 
 using Figures = std::array<std::uint64_t, kFigures>;
 
 /// As a line of figures shows it: "rolled_back".
 constexpr std::string_view name_of(Figure figure) {
   constexpr std::string_view kNames[kFigures] = {
-      "compacted",       "images",      "added",       "promoted",      "removed",     "replaced",
-      "leader_removed",  "rolled_back", "handed_over", "wiped",         "ended",       "put_back",
-      "disks_exchanged", "cloned",      "low_leases",  "history_ended", "watch_ended", "lone_copies",
-      "limited",         "restored",    "past_reads",  "transactions"};
+      "compacted",       "images",         "added",        "promoted",      "removed",     "replaced",
+      "leader_removed",  "rolled_back",    "handed_over",  "wiped",         "ended",       "put_back",
+      "disks_exchanged", "cloned",         "low_leases",   "history_ended", "watch_ended", "lone_copies",
+      "limited",         "restored",       "past_reads",   "transactions",  "allowed",     "denied",
+      "denied_at_apply", "watches_denied", "claims_denied"};
   return kNames[static_cast<std::size_t>(figure)];
 }
 

@@ -56,6 +56,8 @@ std::string_view name_of(Invariant invariant) {
       return "an operator's word";
     case Invariant::kRestored:
       return "restored clusters";
+    case Invariant::kRights:
+      return "rights";
     case Invariant::kAssertion:
       break;
   }

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "node/lifetime.h"
 #include "raft/quorum.h"
+#include "tests/sim/passed_calls.h"
 #include "tests/sim/service.h"
 
 namespace holdfast::sim {
@@ -22,7 +23,10 @@ class Member::Process final : public node::Loop,
         member_(member),
         node_(options_of(member), {*this, *this, *this, *this, *this, logging_}, std::move(found.restored),
               std::move(found.machine)),
-        service_(*this, node_, {{}, member.id(), member.name(), {}}) {}
+        others_(member, member.schedule_, member.network_, member.observer_.find),
+        service_({*this, [this](Duration delay, Callback<void()> task) { after(delay, std::move(task)); },
+                  others_},
+                 node_, {{}, member.id(), member.name(), {}}, Random(member.runs_.back().value())) {}
 
   node::Node& node() { return node_; }
   Service& service() { return service_; }
@@ -169,6 +173,9 @@ class Member::Process final : public node::Loop,
       run([value = std::move(value), done = std::move(done)]() mutable { done(std::move(value)); });
     });
   }
+  void after(Duration delay, Callback<void()> task) {
+    member_.schedule_.at(member_.clock_.when(now() + delay), guarded(std::move(task)));
+  }
   Callback<void()> guarded(Callback<void()> what) {
     return lifetime_.guard([this, what = std::move(what)]() mutable { run(std::move(what)); });
   }
@@ -181,6 +188,7 @@ class Member::Process final : public node::Loop,
   std::deque<Callback<void()>> sockets_;  // and what has come for it
   node::Lifetime lifetime_;
   node::Node node_;
+  PassedCalls others_;
   Service service_;
 };
 

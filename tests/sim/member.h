@@ -36,6 +36,7 @@ class Member {
     std::function<void(Member&)> started;
     /// May it start now? Else it is started again later.
     std::function<bool(const Member&)> may_start;
+    std::function<Member*(MemberId)> find;
   };
 
   /// `founders`: as --cluster names them; none for one that is to join.

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "raft/quorum.h"
+#include "tests/sim/auth/rights_checker.h"
 #include "tests/sim/backup.h"
 #include "tests/sim/transaction_model.h"
 
@@ -22,6 +23,14 @@ Duration at_least(milliseconds ttl) {
 
 }  // namespace
 
+Oracle::Oracle(const Schedule& schedule, Verdict& verdict)
+    : schedule_(schedule),
+      verdict_(verdict),
+      operators_word_(verdict),
+      rights_(std::make_unique<RightsChecker>(verdict)) {}
+
+Oracle::~Oracle() = default;
+
 void Oracle::found(raft::Membership founders, const Backup* backup) {
   if (backup) begin_with(*backup);
   settled_ = founders;
@@ -36,6 +45,7 @@ void Oracle::begin_with(const Backup& backup) {
   }
   machine_.swap(**machine);
   founded_at_ = machine_.applied();
+  rights_->begin_with(machine_);
   changes_ = backup.changes;
   for (const config::Change& change : changes_) versions_.changed(change);
   for (const auto& [key, row] : machine_.config().all()) keys_[key] = row.now.revision();
@@ -118,7 +128,9 @@ void Oracle::apply(const raft::Entry& entry) {
   RanTransaction ran{machine_.revision(), {}, {}, {}};
   if (const auto* transaction = std::get_if<state::Transaction>(&command->operation))
     ran.branches = branches_of(*transaction, versions_.at(ran.before), machine_.locks());
+  rights_->before(*command, machine_);
   state::Applied applied = machine_.apply(entry.index, entry.payload);
+  rights_->after(*command, applied, machine_);
   if (is_too_early && !applied.events.empty())
     verdict_.fail(Invariant::kVersions, "something is written before the cluster has its first revision");
   check_numbers(*command, applied);

@@ -26,6 +26,7 @@ struct TransactionAnswer;
 namespace holdfast::sim {
 
 struct Backup;
+class RightsChecker;
 
 /// How far a clock may be from another's, in thousandths: what the service and the SDK are made for.
 constexpr int kMostDriftPermille = 50;
@@ -34,8 +35,8 @@ constexpr int kMostDriftPermille = 50;
 /// of it, and holds it against what clients were told.
 class Oracle {
  public:
-  Oracle(const Schedule& schedule, Verdict& verdict)
-      : schedule_(schedule), verdict_(verdict), operators_word_(verdict) {}
+  Oracle(const Schedule& schedule, Verdict& verdict);
+  ~Oracle();
 
   /// The cluster begins with these members, and with the state of a backup if there is one.
   void found(raft::Membership founders, const Backup* backup);
@@ -76,6 +77,7 @@ class Oracle {
   /// Every change of the configuration, in order.
   const std::vector<config::Change>& changes() const { return changes_; }
   const Versions& versions() const { return versions_; }
+  const RightsChecker& rights() const { return *rights_; }
 
   // What clients were told. Values are unique in a world: each names its write.
   void write_acknowledged(const std::string& value, Revision revision);
@@ -137,6 +139,7 @@ class Oracle {
   std::vector<config::Change> changes_;
   KeptHistory kept_history_;
   OperatorsWord operators_word_;
+  std::unique_ptr<RightsChecker> rights_;
   Versions versions_;
   std::map<std::pair<LeaseId, std::uint64_t>, RanTransaction> transactions_;  // by their stamps
   std::map<std::string, Revision> written_;                                   // by value

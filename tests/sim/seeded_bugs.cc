@@ -113,7 +113,13 @@ const std::vector<SeededBug>& seeded_bugs() {
       {"maintenance_ends_with_the_lease",
        "an instance in maintenance comes back when its owner registers again", 200},
       {"deregistered_instance_comes_back", "an owner undoes what an operator removed", 200},
+      {"rights_not_checked_at_apply", "a command runs although its right ended before it in the log", 200},
+      // auth
+      {"token_outlives_its_user", "a user that was removed goes on with its token", 200},
       // rpc
+      {"follower_reads_by_a_stale_role", "a follower judges a read by the rights from before it caught up",
+       400},
+      {"new_leader_judges_by_stale_rights", "a new leader judges callers before it has applied its log", 800},
       {"transaction_is_answered_from_the_newest_state", "a transaction's reads see what was written after it",
        200},
       // storage

@@ -2,36 +2,26 @@
 
 #include <utility>
 
-#include "base/check.h"
-
 namespace holdfast::sim {
 
 class Service::Loop final : public rpc::Loop {
  public:
-  explicit Loop(node::Executor& executor) : executor_(executor) {}
-  Instant now() const override { return executor_.now(); }
-  void post(Callback<void()> task) override { executor_.post(std::move(task)); }
-  std::unique_ptr<Timer> after(Duration, Callback<void()>) override {
-    INVARIANT(false, "a call that is for this member only is not tried again");
-    return nullptr;
+  explicit Loop(const Ports& ports) : ports_(ports) {}
+  Instant now() const override { return ports_.executor.now(); }
+  void post(Callback<void()> task) override { ports_.executor.post(std::move(task)); }
+  std::unique_ptr<Timer> after(Duration delay, Callback<void()> task) override {
+    auto timer = std::make_unique<GuardingTimer>();
+    ports_.after(delay, timer->lifetime.guard(std::move(task)));
+    return timer;
   }
 
  private:
-  node::Executor& executor_;
+  struct GuardingTimer final : Timer {
+    node::Lifetime lifetime;
+  };
+
+  const Ports& ports_;
 };
-
-namespace {
-
-class NoOthers final : public rpc::OtherMembers {
- public:
-  std::unique_ptr<Waiting> call(const Target&, const rpc::Request&, const rpc::CallOptions&,
-                                std::optional<Duration>, Callback<void(rpc::PassedOn)>) override {
-    INVARIANT(false, "a call that is for this member only is not passed on");
-    return nullptr;
-  }
-};
-
-}  // namespace
 
 class Service::OneCall final : public rpc::Call {
  public:
@@ -45,11 +35,13 @@ class Service::OneCall final : public rpc::Call {
   Answered answered_;
 };
 
-Service::Service(node::Executor& executor, node::Node& node, rpc::Identity identity)
-    : executor_(executor),
-      loop_(std::make_unique<Loop>(executor)),
-      others_(std::make_unique<NoOthers>()),
-      context_(*loop_, node, std::move(identity), {}, *others_) {}
+Service::Service(Ports ports, node::Node& node, rpc::Identity identity, Random random)
+    : ports_(std::move(ports)),
+      loop_(std::make_unique<Loop>(ports_)),
+      secrets_(ports_.after, random),
+      context_(*loop_, node, std::move(identity), {}, ports_.others) {
+  context_.gate.open(secrets_, logging_);
+}
 
 Service::~Service() = default;
 
@@ -58,10 +50,18 @@ void Service::call(rpc::Request request, Duration timeout, const state::Stamp& s
   options.timeout = timeout;
   options.stamp = stamp;
   options.reach = rpc::Reach::kThisMember;
+  call(std::move(request), options, std::move(answered));
+}
+
+void Service::drop(const void* work) {
+  kept_.remove_if([work](const std::shared_ptr<void>& kept) { return kept.get() == work; });
+}
+
+void Service::call(rpc::Request request, const rpc::CallOptions& options, Answered answered) {
   const std::uint64_t number = ++last_;
   // It must not be destroyed while it answers.
   auto end = [this, number, answered = std::move(answered)](Result<rpc::Answer> answer) mutable {
-    executor_.post(lifetime_.guard([this, number] { calls_.erase(number); }));
+    ports_.executor.post(lifetime_.guard([this, number] { calls_.erase(number); }));
     answered(std::move(answer));
   };
   auto call = std::make_unique<OneCall>(context_, std::move(request), options, std::move(end));

@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "tests/sim/auth/users.h"
 #include "tests/sim/broken_invariant.h"
 #include "tests/sim/past_reader.h"
 #include "tests/sim/service_owner.h"
@@ -15,6 +16,13 @@ namespace holdfast::sim {
 namespace {
 // Far more than any world needs; one that has no end must be found out.
 constexpr std::uint64_t kMostEvents = 3'000'000;
+
+/// Logins aside, which last longer than a world.
+std::size_t count_leases(const state::Machine& machine) {
+  const auto& all = machine.leases().all();
+  return static_cast<std::size_t>(std::count_if(
+      all.begin(), all.end(), [](const auto& one) { return one.second.owner != lease::kOfLogin; }));
+}
 }  // namespace
 
 World::World(std::uint64_t seed, WorldOptions options)
@@ -77,7 +85,8 @@ void World::make_member(const raft::Member& each, std::optional<raft::Membership
       [this](const Member& member) {
         return !member.is_lone_copy(oracle_.membership()) ||
                !who_can_tell(members_, network_, member).empty();
-      }};
+      },
+      [this](MemberId id) { return find(members_, id); }};
   members_.push_back(std::make_unique<Member>(
       members_.size() + 1, schedule_, Clock(schedule_, draw_drift()), network_, verdict_, random_.fork(),
       options, std::move(founders), options_.disk, options_.lax_links, std::move(observer)));
@@ -128,6 +137,10 @@ void World::make_actors() {
   for (int i = 0; i < options_.service_owners; ++i) {
     actors_.push_back(std::make_unique<ServiceOwner>(surroundings(), random_.fork()));
   }
+  if (options_.users == 0) return;
+  const Surroundings of_users = surroundings();
+  for (auto& actor : make_users(of_users, random_.fork(), options_.users))
+    actors_.push_back(std::move(actor));
 }
 
 int World::draw_drift() {
@@ -267,11 +280,11 @@ void World::come_to_rest() {
   for (auto& member : members_) {
     if (low) member->disk().run_low();
   }
-  for (std::size_t i = oracle_.machine().leases().all().size(); low && i > 0; --i) {
+  for (std::size_t i = count_leases(oracle_.machine()); low && i > 0; --i) {
     verdict_.count(Figure::kLowLeases);
   }
   for (auto& actor : actors_) actor->abandon();
-  auto empty = [&] { return oracle_.machine().leases().all().empty(); };
+  auto empty = [&] { return count_leases(oracle_.machine()) == 0; };
   if (!run_until(std::chrono::seconds(20), empty))
     verdict_.fail(Invariant::kNoOrphan,
                   std::string("a lease that nobody keeps does not end") + (low ? ", with low disks" : ""));

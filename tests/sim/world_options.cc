@@ -149,6 +149,12 @@ void draw_services(std::uint64_t seed, WorldOptions& options) {
   if (random.chance(25)) options.service_owners = static_cast<int>(random.between(1, 2));
 }
 
+/// Some worlds have users and roles.
+void draw_users(std::uint64_t seed, WorldOptions& options) {
+  Random random(seed ^ 0xa07ba07ba07b);  // its own: all other worlds stay as they are
+  if (random.chance(20)) options.users = static_cast<int>(random.between(2, 4));
+}
+
 }  // namespace
 
 WorldOptions draw_options(std::uint64_t seed) {
@@ -183,6 +189,7 @@ WorldOptions draw_options(std::uint64_t seed) {
   draw_growth(seed, options);
   draw_versions(seed, options);
   draw_services(seed, options);
+  draw_users(seed, options);
   if (random.chance(50)) options.node.raft.commit_news_delay = milliseconds(random.between(1, 100));
   return options;
 }

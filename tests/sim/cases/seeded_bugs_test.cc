@@ -17,8 +17,8 @@ namespace fs = std::filesystem;
 std::set<std::string> hooks() {
   static const std::regex hook("HOLDFAST_SEEDED_BUG\\((\\w+)\\)");
   std::set<std::string> names;
-  for (const char* module : {"base", "raft", "lease", "lock", "registry", "config", "state", "node", "rpc",
-                             "storage", "client/session"}) {
+  for (const char* module : {"base", "raft", "lease", "lock", "registry", "config", "auth", "state", "node",
+                             "rpc", "storage", "client/session"}) {
     for (const auto& entry : fs::recursive_directory_iterator(fs::path(HOLDFAST_SOURCE_DIR) / module)) {
       const fs::path& path = entry.path();
       const bool source = path.extension() == ".cc" || path.extension() == ".h";
