@@ -23,6 +23,26 @@ bool is_local(const rpc::Request& request) {
          std::holds_alternative<rpc::WatchService>(request);
 }
 
+/// Answered from a state that is confirmed to have all that was committed before.
+bool is_confirmed(const rpc::Request& request) {
+  return std::holds_alternative<rpc::GetRange>(request) ||
+         std::holds_alternative<rpc::ResolveService>(request) ||
+         std::holds_alternative<rpc::KeepAlive>(request);
+}
+
+/// A leader whose disk is slow has not applied, and so not acknowledged, all that is committed. It identifies
+/// writers by what it has applied.
+Index newest_acknowledged(const Surroundings& world) {
+  const node::Node* leader = nullptr;
+  for (const auto& member : world.members) {
+    const node::Node* const node = member->node();
+    if (node != nullptr && node->is_leader() && (leader == nullptr || node->term() > leader->term()))
+      leader = node;
+  }
+  return leader != nullptr && leader->is_serving_leader() ? leader->machine().applied()
+                                                          : world.oracle.committed();
+}
+
 std::string describe(Span span) {
   return " between entries " + std::to_string(span.first.value()) + " and " +
          std::to_string(span.last.value());
@@ -119,6 +139,7 @@ struct CheckedCalls::Begun {
   Credentials shown = {};
   bool was_proven = false;  ///< its connection has used the token while that was valid
   Span span = {};
+  Index identified_from = {};  ///< its credentials count from here to the end of the span
 };
 
 Member& CheckedCalls::choose(bool wants_leader) {
@@ -151,6 +172,8 @@ void CheckedCalls::begin(Member& member, const std::shared_ptr<Begun>& call) {
   call->shown = {options.caller->token_hash, options.caller->user, options.caller->names};
   call->was_proven = bool(options.caller->proven);
   call->span.first = local ? member.node()->machine().applied() : world_.oracle.committed();
+  call->identified_from =
+      local || is_confirmed(asked.request) ? call->span.first : newest_acknowledged(world_);
   member.service().call(asked.request, options, [this, &member, call, local](Result<rpc::Answer> answer) {
     if (local) call->span.last = member.node()->machine().applied();
     if (auto* const opened = answer ? std::get_if<rpc::OpenedWatch>(&*answer) : nullptr) {
@@ -177,7 +200,7 @@ void CheckedCalls::judge(const Begun& call, const Result<rpc::Answer>& answer) {
                            call.member + describe(call.span);
   world_.verdict.trace("answered", what + ": " + (answer ? "ok" : answer.error().message));
   if (const auto* const login = std::get_if<rpc::LogIn>(&asked.request)) judge_login(call, *login, answer);
-  RightsChecker::Users users = rights.identify(call.shown, call.span);
+  RightsChecker::Users users = rights.identify(call.shown, {call.identified_from, call.span.last});
   // Keepalives end with the user, not with the token.
   if (std::holds_alternative<rpc::KeepAlive>(asked.request) && !asked.token.empty()) {
     users.merge(rights.identify(call.shown, {Index(), call.span.last}));
