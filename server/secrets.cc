@@ -1,8 +1,6 @@
 #include "server/secrets.h"
 
 #include <argon2.h>
-#include <sys/resource.h>
-#include <unistd.h>
 
 #include <array>
 #include <memory>
@@ -20,7 +18,6 @@ constexpr std::uint32_t kPasses = 2;
 constexpr std::uint32_t kMemoryKiB = 19 * 1024;
 constexpr std::size_t kSaltBytes = 16;
 constexpr std::size_t kHashBytes = 32;
-constexpr int kNiceness = 5;
 constexpr std::size_t kTokenLetters = 32;  // of four bits each
 
 tl::unexpected<Error> cannot_hash() {
@@ -55,7 +52,6 @@ void Argon2Secrets::off_the_loop(Work work, Callback<void(Result<T>)> done) {
   auto tell = lifetime_.guard([this] { std::exchange(finish_, {})(); });
   try {
     thread_ = std::jthread([this, &written, work = std::move(work), tell]() mutable {
-      setpriority(PRIO_PROCESS, gettid(), kNiceness);
       written = work();
       loop_.post(tell);
     });

@@ -9,7 +9,7 @@
 
 namespace holdfast::server {
 
-/// Passwords by argon2id, each on a thread of low priority that ends with it. Requires: one at a time.
+/// Passwords by argon2id, each on a thread that ends with it. Requires: one at a time.
 class Argon2Secrets final : public rpc::Secrets {
  public:
   explicit Argon2Secrets(net::EventLoop& loop) : loop_(loop) {}

@@ -74,6 +74,7 @@ class CountedCluster(WithUsers):
 
     def log_in_writer(self):
         """A usual user: not root, with two roles, and the right that it needs is not its first."""
+        self.variables["HOLDFAST_TIMEOUT"] = "30s"  # passwords are hashed while the other runs take the machine
         self.add_user("writer", "read,write keys:/app/ keys:/bench/ services:app- locks:app/")
         self.ok("role", "add", "shared")
         self.ok("role", "grant", "shared", "read", "keys:/all/", "services:")
