@@ -135,7 +135,7 @@ def count():
     """Four runs: one with a burst of puts, and three with many puts, gets, or puts of a user besides. What a start, an end, a first
     burst and an image cost is in all of them. Returns: instructions an operation."""
     first, puts, gets = ("put", BURST), ("put", PUTS), ("get", GETS)
-    with concurrent.futures.ThreadPoolExecutor() as pool:
+    with concurrent.futures.ThreadPoolExecutor(2) as pool:  # with more at a time, members miss their timeouts on two cores
         bare, written, read, by_user = pool.map(run, [[first], [first, puts], [first, gets], [first, puts]], [False, False, False, True])
 
     def each(more, role, operations):
