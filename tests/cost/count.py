@@ -9,7 +9,6 @@
 HOLDFAST_BIN says where the programs are; build/release/bin unless set.
 """
 import argparse
-import concurrent.futures
 import json
 import os
 import pathlib
@@ -74,7 +73,6 @@ class CountedCluster(WithUsers):
 
     def log_in_writer(self):
         """A usual user: not root, with two roles, and the right that it needs is not its first."""
-        self.variables["HOLDFAST_TIMEOUT"] = "30s"  # passwords are hashed while the other runs take the machine
         self.add_user("writer", "read,write keys:/app/ keys:/bench/ services:app- locks:app/")
         self.ok("role", "add", "shared")
         self.ok("role", "grant", "shared", "read", "keys:/all/", "services:")
@@ -135,8 +133,8 @@ def count():
     """Four runs: one with a burst of puts, and three with many puts, gets, or puts of a user besides. What a start, an end, a first
     burst and an image cost is in all of them. Returns: instructions an operation."""
     first, puts, gets = ("put", BURST), ("put", PUTS), ("get", GETS)
-    with concurrent.futures.ThreadPoolExecutor(2) as pool:  # with more at a time, members miss their timeouts on two cores
-        bare, written, read, by_user = pool.map(run, [[first], [first, puts], [first, gets], [first, puts]], [False, False, False, True])
+    # One after the other: members that wait for a core tear their bursts, and miss their timeouts.
+    bare, written, read, by_user = run([first]), run([first, puts]), run([first, gets]), run([first, puts], users=True)
 
     def each(more, role, operations):
         return round((more[role] - bare[role]) / operations)
