@@ -55,6 +55,9 @@ class BothSides(unittest.TestCase):
     def same(self, user, path, /, **fields):
         """Returns: the answer."""
         expected, answer = (neutral(side.ask(user, path, **fields)) for side in self.sides)
+        if path.startswith(("auth/", "lease/")) and "header" in answer and "header" in expected:
+            # Their header has the revision of the member that was asked, and one of three may lag.
+            self.assertLessEqual(int(answer.pop("header")["revision"]), int(expected.pop("header")["revision"]))
         self.assertEqual(answer, expected, f"{user}: {path} {fields}")
         return answer
 
