@@ -253,7 +253,7 @@ class User final : public Client {
                });
   }
 
-  /// One of the newest, whoever has granted it; zero: there is none.
+  /// One of the newest, of any owner; zero: there is none.
   LeaseId any_lease() {
     const std::vector<LeaseId>& leases = shared_->leases;
     if (leases.empty()) return {};
