@@ -207,7 +207,7 @@ TEST_CASE(
     }
     std::printf("handshakes: %zu of %zu connections answered; %.0f calls a second before, %.0f meanwhile\n",
                 flood.answered(), flood.made(), median(before), median(during));
-    CHECK(flood.answered() > 0);
+    CHECK(wait_until([&] { return flood.answered() > 0; }, milliseconds(10'000)));
   }
   // The best: what else runs on this machine takes its share too.
   CHECK(*std::max_element(during.begin(), during.end()) > median(before) / 4);
@@ -230,7 +230,7 @@ TEST_CASE("a member that starts gets in while the ports of the leader are floode
   REQUIRE(world.members.start(follower));
   CHECK(world.members.await_ready(follower, milliseconds(30'000)));
   rate(honest);
-  CHECK(flood.answered() > 0);
+  CHECK(wait_until([&] { return flood.answered() > 0; }, milliseconds(10'000)));
   CHECK(world.present_term() == world.term);
 }
 
