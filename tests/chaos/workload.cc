@@ -41,6 +41,10 @@ Answer judged(const Error& error, const Job& job, const std::string& what) {
   return Answer::kUnknown;
 }
 
+bool may_be_tried_again(const Error& error) {
+  return error.code == Errc::kUnavailable || error.code == Errc::kOverloaded;
+}
+
 /// A client of its own for each job; some give up soon, some are patient, some have no session.
 client::Options options_of(const Job& job, Random& random) {
   client::Options options;
@@ -361,7 +365,10 @@ void watch_changes(const Job& job) {
   Record record;
   record.kind = Kind::kBreach;
   record.client = job.client;
-  auto watch = client.watch(kPrefix, {.prefix = true, .from_revision = 1});
+  const auto begin = [&client] { return client.watch(kPrefix, {.prefix = true, .from_revision = 1}); };
+  auto watch = begin();
+  // The first call may find no member in time, as any other may. A watch that never begins is a breach.
+  while (!watch && may_be_tried_again(watch.error()) && !job.stop.wait_for(milliseconds(10))) watch = begin();
   while (watch && !job.stop.is_set()) {
     const auto next = watch->next(milliseconds(100));
     record.call = record.end = clock_now();
