@@ -23,6 +23,13 @@ bool LeaseTable::end(LeaseId id) {
   return true;
 }
 
+void LeaseTable::stop_renewals(LeaseId id) {
+  const auto found = leases_.find(id);
+  if (found == leases_.end()) return;
+  changes_.touch(id, &found->second);
+  found->second.is_unlocked = true;
+}
+
 void LeaseTable::remove(LeaseId id) {
   const auto found = leases_.find(id);
   INVARIANT(found != leases_.end() && found->second.ending,

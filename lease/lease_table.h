@@ -24,8 +24,9 @@ struct Lease {
   LeaseId id;
   milliseconds ttl{0};
   bool ending = false;
-  bool chosen = false;  ///< a client chose its id, which may come again: it cannot be a session
-  UserId owner = {};    ///< who granted it; zero: nobody who was logged in
+  bool chosen = false;       ///< a client chose its id, which may come again: it cannot be a session
+  UserId owner = {};         ///< who granted it; zero: nobody who was logged in
+  bool is_unlocked = false;  ///< an operator has taken a lock from it: it is not renewed, and runs out
 
   friend bool operator==(const Lease&, const Lease&) = default;
 };
@@ -41,6 +42,8 @@ class LeaseTable {
   bool is_live(LeaseId id) const;
   /// Marks a lease as ending. Returns: false if there is none (live or ending). Ending twice is no error.
   bool end(LeaseId id);
+  /// See Lease::is_unlocked. Nothing if there is none.
+  void stop_renewals(LeaseId id);
   /// Removes an ending lease whose attachments are gone.
   void remove(LeaseId id);
 

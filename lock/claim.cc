@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/seeded_bug.h"
 
 namespace holdfast::lock {
 
@@ -40,6 +41,32 @@ std::size_t Queue::position(Ticket ticket) const {
 std::deque<Ticket>::const_iterator Queue::place_of(Ticket ticket) const {
   if (order_.empty() || order_.back() < ticket) return order_.end();
   return std::lower_bound(order_.begin(), order_.end(), ticket);
+}
+
+std::uint32_t Lock::permits() const {
+  if (!holders.empty()) return holders.begin()->second.terms.permits;
+  if (!lost.empty()) return lost.begin()->second.terms.permits;
+  return queue.empty() ? 0 : queue.waiters().begin()->second.terms.permits;
+}
+
+bool Lock::admits(Mode mode, std::uint32_t of_permits) const {
+  const std::size_t taken = holders.size() + lost.size();
+  if (taken == 0) return true;
+  if (mode == Mode::kPermit) return taken < of_permits + (HOLDFAST_SEEDED_BUG(one_permit_too_many) ? 1U : 0U);
+  const Mode present = (holders.empty() ? lost : holders).begin()->second.mode;
+  if (HOLDFAST_SEEDED_BUG(two_leaders) && mode == Mode::kCandidate) return present == mode && taken == 1;
+  return mode == Mode::kShared && present == Mode::kShared;
+}
+
+const Waiter* Lock::find_candidate(std::string_view name) const {
+  if (name.empty()) return nullptr;
+  const Waiter* by_value = nullptr;
+  for (const auto& [ticket, waiter] : queue.waiters()) {
+    if (waiter.mode != Mode::kCandidate || waiter.is_joint) continue;
+    if (waiter.owner == name) return &waiter;
+    if (by_value == nullptr && waiter.terms.value == name) by_value = &waiter;
+  }
+  return by_value;
 }
 
 }  // namespace holdfast::lock

@@ -1,11 +1,14 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/ids.h"
 #include "base/time.h"
@@ -14,7 +17,35 @@
 namespace holdfast::lock {
 
 /// Stored and sent: DO NOT CHANGE THE NUMBERS.
-enum class Mode : std::uint8_t { kExclusive = 0 };
+enum class Mode : std::uint8_t {
+  kExclusive = 0,
+  kShared = 1,     ///< beside others that share it
+  kPermit = 2,     ///< one of Terms::permits: the lock is a semaphore
+  kCandidate = 3,  ///< exclusive, with a value: the lock is an election, and its holder the leader
+};
+
+constexpr std::size_t kMostLocksOfClaim = 64;
+constexpr std::size_t kMostLeasesAround = 32;
+constexpr std::size_t kMaxValueBytes = 4096;
+constexpr std::chrono::hours kLongestDelay{24};
+
+/// What a claim says beside its mode.
+struct Terms {
+  std::uint32_t permits = 0;  ///< of kPermit: so many may hold the lock
+  milliseconds delay{0};      ///< if its lease ends while it holds, its place stays empty for so long
+  std::string once = {};      ///< names a run, which is granted to one claim only: lock/runs.h
+  std::string value = {};     ///< of kCandidate
+  /// Of a waiter: leases whose locks are not released before this claim is over. For lock/cycles.h.
+  std::vector<LeaseId> around = {};
+  friend bool operator==(const Terms&, const Terms&) = default;
+};
+
+/// An operator's unlock.
+struct Eviction {
+  std::string by = {};  ///< empty: there was none
+  std::string why = {};
+  friend bool operator==(const Eviction&, const Eviction&) = default;
+};
 
 /// The log index of the acquire that joined a queue: the queue's order. Unique in the whole log.
 using Ticket = std::uint64_t;
@@ -23,12 +54,20 @@ using Ticket = std::uint64_t;
 using ClaimKey = std::pair<std::string, std::uint64_t>;
 
 struct Holder {
-  LeaseId lease;
+  LeaseId lease;  ///< zero: it was lost, and its delay is not over
   Token token;
   Mode mode = Mode::kExclusive;
   std::string owner;  ///< a label for people
   std::uint64_t attempt = 0;
-  ClusterTime since{0};
+  ClusterTime since{0};  ///< its grant, or its loss
+  Terms terms = {};
+  bool is_joint = false;   ///< it holds other locks under the same token
+  WallTime since_wall{0};  ///< zero: not known
+  milliseconds waited{0};
+  bool is_asked_to_resign = false;
+  std::string successor = {};  ///< that it is asked to resign for; empty: the next in the queue
+  Eviction eviction = {};
+  ClusterTime free_at{0};  ///< of one that was lost
   friend bool operator==(const Holder&, const Holder&) = default;
 };
 
@@ -41,8 +80,18 @@ struct Waiter {
   ClusterTime since{0};
   std::optional<ClusterTime> deadline;
   UserId user = {};  ///< who asked; zero: nobody who was logged in
+  Terms terms = {};
+  bool is_joint = false;   ///< it waits at other locks under the same ticket
+  WallTime since_wall{0};  ///< zero: not known
   friend bool operator==(const Waiter&, const Waiter&) = default;
 };
+
+/// How long a claim has held or waited, for people. A new leader counts cluster time on from the last
+/// command, which may be long ago; the clocks on the wall have not stood still meanwhile.
+milliseconds age_of(const auto& claim, ClusterTime now, WallTime wall) {
+  const milliseconds by_the_wall = claim.since_wall > WallTime(0) ? wall - claim.since_wall : milliseconds(0);
+  return std::max({now - claim.since, by_the_wall, milliseconds(0)});
+}
 
 /// The waiters of one lock, in order of ticket. Joining, leaving at the front and asking for a position never
 /// walk the queue; leaving from the middle moves eight bytes for each waiter behind.
@@ -76,10 +125,22 @@ class Queue {
   std::deque<Ticket> order_;  // the keys of waiters_: knows positions
 };
 
-/// Exists only while it is held; there is no waiter without a holder.
+/// Exists only while it is in use. It may have waiters and no holder: during a delay, or while its first
+/// waiter waits for another lock.
 struct Lock {
-  std::map<Token, Holder> holders;  ///< at most one while only exclusive locks exist
+  std::map<Token, Holder> holders;
   Queue queue;
+  std::map<Token, Holder> lost = {};  ///< they keep others out as if they held it
+
+  bool is_unused() const { return holders.empty() && queue.empty() && lost.empty(); }
+  /// Of a semaphore, as all its claims have it; else zero.
+  std::uint32_t permits() const;
+  /// Such a claim can hold it beside those who do, whatever the queue says.
+  bool admits(Mode mode, std::uint32_t of_permits) const;
+  /// The first waiting candidate with that owner, or else with that value. Walks the queue.
+  /// Returns: null if there is none, or the name is empty.
+  const Waiter* find_candidate(std::string_view name) const;
+
   friend bool operator==(const Lock&, const Lock&) = default;
 };
 

@@ -1,6 +1,8 @@
 #include "lock/lock_table.h"
 
-#include <limits>
+#include <algorithm>
+#include <iterator>
+#include <tuple>
 #include <utility>
 
 #include "base/seeded_bug.h"
@@ -20,46 +22,18 @@ std::optional<ClusterTime> deadline_of(const Acquire& acquire, ClusterTime now) 
   return later(now, *acquire.wait);
 }
 
-tl::unexpected<Error> held(std::string_view name, const Lock& lock) {
-  const Holder& holder = lock.holders.begin()->second;
-  return fail(Errc::kLockHeld, "lock \"" + std::string(name) + "\" is held by \"" + holder.owner +
-                                   "\" under token " + std::to_string(holder.token.value()));
+/// In order, each once.
+std::vector<std::string> names_of(const Acquire& acquire) {
+  std::vector<std::string> names = acquire.also;
+  names.push_back(acquire.lock);
+  std::sort(names.begin(), names.end());
+  names.erase(std::unique(names.begin(), names.end()), names.end());
+  return names;
 }
 
-tl::unexpected<Error> outdated(std::string_view name, std::uint64_t attempt) {
-  return fail(Errc::kCancelled, "attempt " + std::to_string(attempt) + " at lock \"" + std::string(name) +
-                                    "\" was replaced by a newer attempt under the same lease");
-}
-
-Change change_of(ChangeType type, const std::string& lock, const Holder& holder, milliseconds lasted,
-                 Revision revision) {
-  return Change{type, lock, holder.lease, holder.attempt, holder.token, holder.owner, revision, lasted};
-}
-
-Change change_of(ChangeType type, const std::string& lock, const Waiter& waiter,
+/// The claim as it stands at one of its locks. A run is one of the lock that is named first.
+Waiter waiter_of(const Acquire& acquire, const std::string& lock, Ticket ticket,
                  const LockTable::Moment& moment) {
-  return Change{type,    lock,         waiter.lease,    waiter.attempt,
-                Token(), waiter.owner, moment.revision, moment.now - waiter.since};
-}
-
-}  // namespace
-
-Result<Acquired> LockTable::acquire(const Acquire& acquire, Ticket ticket, const Moment& moment,
-                                    std::vector<Change>& changes) {
-  if (const Claim* own = claim_of(acquire.lock, acquire.lease)) {
-    return acquire_again(acquire, *own, moment, changes);
-  }
-  const auto [lock, free] = locks_.try_emplace(acquire.lock);
-  if (free) {
-    Holder holder{acquire.lease, Token(), acquire.mode, acquire.owner, acquire.attempt, moment.now};
-    return Acquired{grant(lock, std::move(holder), milliseconds(0), moment, changes), 0};
-  }
-  if (HOLDFAST_SEEDED_BUG(grant_a_held_lock) && !acquire.queue) {
-    Holder holder{acquire.lease, Token(), acquire.mode, acquire.owner, acquire.attempt, moment.now};
-    return Acquired{grant(lock, std::move(holder), milliseconds(0), moment, changes), 0};
-  }
-  if (!acquire.queue) return held(acquire.lock, lock->second);
-
   Waiter waiter{ticket,
                 acquire.lease,
                 acquire.mode,
@@ -67,250 +41,325 @@ Result<Acquired> LockTable::acquire(const Acquire& acquire, Ticket ticket, const
                 acquire.attempt,
                 moment.now,
                 deadline_of(acquire, moment.now),
-                moment.user};
-  changes.push_back(change_of(ChangeType::kQueued, lock->first, waiter, moment));
-  waiter_changes_.touch({lock->first, ticket}, nullptr);
-  if (waiter.deadline) deadlines_.emplace(*waiter.deadline, lock->first, ticket);
-  by_lease_[acquire.lease].emplace(lock->first, Claim{false, ticket});
-  lock->second.queue.insert(std::move(waiter));
-  ++waiters_;
-  return Acquired{Token(), lock->second.queue.size()};
+                moment.user,
+                acquire.terms,
+                !acquire.also.empty(),
+                moment.wall};
+  if (lock != acquire.lock) waiter.terms.once.clear();
+  return waiter;
 }
 
-Result<Acquired> LockTable::acquire_again(const Acquire& acquire, Claim own, const Moment& moment,
-                                          std::vector<Change>& changes) {
-  const auto lock = locks_.find(acquire.lock);
-  INVARIANT(lock != locks_.end(), "a lease lists a claim on a lock that nobody holds");
-  if (own.holds) {
-    const auto holder = lock->second.holders.find(Token(own.number));
-    INVARIANT(holder != lock->second.holders.end(), "a lease lists a token that holds nothing");
-    if (acquire.attempt < holder->second.attempt) return outdated(acquire.lock, acquire.attempt);
-    if (acquire.attempt > holder->second.attempt) {
-      // Nobody can see this change: it decides only which cancel will fit.
-      holder_changes_.touch({lock->first, own.number}, &holder->second);
-      holder->second.attempt = acquire.attempt;
-    }
-    return Acquired{holder->first, 0};
+Change change_of_waiter(ChangeType type, const std::string& lock, const Waiter& waiter,
+                        const LockTable::Moment& moment) {
+  return Change{type,    lock,         waiter.lease,    waiter.attempt,
+                Token(), waiter.owner, moment.revision, age_of(waiter, moment.now, moment.wall)};
+}
+
+/// A claim that comes at this moment can hold it.
+bool is_open_to(const Lock& lock, const Acquire& acquire) {
+  const bool overtakes = HOLDFAST_SEEDED_BUG(reader_overtakes_a_writer) && acquire.mode == Mode::kShared;
+  return (lock.queue.empty() || overtakes) && lock.admits(acquire.mode, acquire.terms.permits);
+}
+
+/// Of a holder or a waiter.
+bool has_terms_of(const auto& claim, const Acquire& acquire) {
+  return claim.mode == acquire.mode && claim.terms.permits == acquire.terms.permits &&
+         claim.terms.delay == acquire.terms.delay && claim.terms.once == acquire.terms.once;
+}
+
+tl::unexpected<Error> busy(const std::string& name, const Lock& lock) {
+  std::string why;
+  if (!lock.holders.empty()) {
+    const Holder& holder = lock.holders.begin()->second;
+    why = "is held by \"" + holder.owner + "\" under token " + std::to_string(holder.token.value());
+    if (lock.holders.size() > 1) why += " and by " + std::to_string(lock.holders.size() - 1) + " more";
+  } else if (!lock.lost.empty()) {
+    why = "is in its delay: \"" + lock.lost.begin()->second.owner + "\" held it and was lost";
+  } else {
+    why = "is not held";
   }
-  Waiter* waiter = lock->second.queue.find(own.number);
-  INVARIANT(waiter, "a lease lists a ticket that waits for nothing");
-  if (!acquire.queue) return held(acquire.lock, lock->second);
-  if (acquire.attempt < waiter->attempt) return outdated(acquire.lock, acquire.attempt);
-  if (acquire.attempt > waiter->attempt) take_over(acquire, *waiter, moment, changes);
-  return Acquired{Token(), lock->second.queue.position(own.number)};
+  if (!lock.queue.empty()) why += ", and \"" + lock.queue.find(lock.queue.front())->owner + "\" is next";
+  return fail(Errc::kLockHeld, "lock \"" + name + "\" " + why);
 }
 
-void LockTable::take_over(const Acquire& acquire, Waiter& waiter, const Moment& moment,
-                          std::vector<Change>& changes) {
-  waiter_changes_.touch({acquire.lock, waiter.ticket}, &waiter);
-  changes.push_back(change_of(ChangeType::kCancelled, acquire.lock, waiter, moment));
-  if (waiter.deadline) deadlines_.erase({*waiter.deadline, acquire.lock, waiter.ticket});
-  waiter.attempt = acquire.attempt;
-  waiter.owner = acquire.owner;
-  waiter.user = moment.user;
-  waiter.mode = acquire.mode;
-  waiter.deadline = deadline_of(acquire, moment.now);
-  if (waiter.deadline) deadlines_.emplace(*waiter.deadline, acquire.lock, waiter.ticket);
+tl::unexpected<Error> other_permits(const std::string& name, std::uint32_t has, std::uint32_t asked) {
+  const auto text = [](std::uint32_t permits) {
+    return permits == 0 ? std::string("no permits") : std::to_string(permits) + " permits";
+  };
+  return fail(Errc::kInvalidArgument, "lock \"" + name + "\" is in use with " + text(has) +
+                                          ", and this claim has " + text(asked) +
+                                          "; ask as the others do, or when nobody holds it or waits");
+}
+
+tl::unexpected<Error> other_terms(const Acquire& acquire) {
+  return fail(Errc::kInvalidArgument, "the lease has a claim at lock \"" + acquire.lock +
+                                          "\", or one asked for with it, in another mode, on other terms or "
+                                          "with other locks; end that first, or use another lease");
+}
+
+tl::unexpected<Error> outdated(const Acquire& acquire) {
+  return fail(Errc::kCancelled, "attempt " + std::to_string(acquire.attempt) + " at lock \"" + acquire.lock +
+                                    "\" was replaced by a newer attempt under the same lease");
+}
+
+}  // namespace
+
+Result<Acquired> LockTable::acquire(const Acquire& acquire, Ticket ticket, const Moment& moment,
+                                    std::vector<Change>& changes) {
+  const Names names = names_of(acquire);
+  const auto is_claimed = [&](const std::string& name) { return claim_of(name, acquire.lease) != nullptr; };
+  if (std::any_of(names.begin(), names.end(), is_claimed))
+    return acquire_again(acquire, names, moment, changes);
+  if (const Run* const run = runs_.find(acquire.lock, acquire.terms.once, moment.now)) {
+    return fail(already_run(acquire.lock, acquire.terms.once, run->owner));
+  }
+  bool must_wait = false;
+  for (const std::string& name : names) {
+    const Lock* const lock = find(name);
+    if (lock == nullptr) continue;
+    if (lock->permits() != acquire.terms.permits)
+      return other_permits(name, lock->permits(), acquire.terms.permits);
+    if (is_open_to(*lock, acquire) || (HOLDFAST_SEEDED_BUG(grant_a_held_lock) && !acquire.queue)) continue;
+    if (!acquire.queue) return busy(name, *lock);
+    must_wait = true;
+  }
+  if (!must_wait) {
+    const Token token = next_token(changes);
+    for (const std::string& name : names)
+      grant(name, waiter_of(acquire, name, ticket, moment), token, moment, changes);
+    return Acquired{token, 0};
+  }
+  for (const std::string& name : names) {
+    Waiter waiter = waiter_of(acquire, name, ticket, moment);
+    changes.push_back(change_of_waiter(ChangeType::kQueued, name, waiter, moment));
+    waiter_changes_.touch({name, ticket}, nullptr);
+    load_waiter(name, std::move(waiter));
+  }
+  return Acquired{Token(), find(acquire.lock)->queue.size()};
+}
+
+Result<Acquired> LockTable::acquire_again(const Acquire& acquire, const Names& names, const Moment& moment,
+                                          std::vector<Change>& changes) {
+  const Claim* const own = claim_of(acquire.lock, acquire.lease);
+  if (own == nullptr || locks_of(acquire.lock, *own) != names) return other_terms(acquire);
+  const Lock& lock = locks_.at(acquire.lock);
+  if (own->holds) {
+    const Holder& holder = lock.holders.at(Token(own->number));
+    if (acquire.attempt < holder.attempt) return outdated(acquire);
+    if (!has_terms_of(holder, acquire)) return other_terms(acquire);
+    if (acquire.attempt > holder.attempt) {
+      // Nobody can see this change: it decides only which cancel will fit.
+      for (const std::string& name : names) touch_holder(name, holder.token).attempt = acquire.attempt;
+    }
+    return Acquired{holder.token, 0};
+  }
+  const Waiter* const waiter = lock.queue.find(own->number);
+  INVARIANT(waiter, "a lease lists a ticket that waits for nothing");
+  if (!acquire.queue) return busy(acquire.lock, lock);
+  if (acquire.attempt < waiter->attempt) return outdated(acquire);
+  if (!has_terms_of(*waiter, acquire)) return other_terms(acquire);
+  if (acquire.attempt > waiter->attempt) {
+    for (const std::string& name : names) take_over(acquire, name, own->number, moment, changes);
+  }
+  return Acquired{Token(), lock.queue.position(own->number)};
+}
+
+void LockTable::take_over(const Acquire& acquire, const std::string& lock, Ticket ticket,
+                          const Moment& moment, std::vector<Change>& changes) {
+  Waiter& waiter = *locks_.at(lock).queue.find(ticket);
+  waiter_changes_.touch({lock, ticket}, &waiter);
+  changes.push_back(change_of_waiter(ChangeType::kCancelled, lock, waiter, moment));
+  if (waiter.deadline) deadlines_.erase({*waiter.deadline, lock, Claim{false, ticket}});
+  Waiter newer = waiter_of(acquire, lock, ticket, moment);
+  newer.since = waiter.since;
+  newer.since_wall = waiter.since_wall;
+  newer.is_joint = waiter.is_joint;
+  waiter = std::move(newer);
+  if (waiter.deadline) deadlines_.emplace(*waiter.deadline, lock, Claim{false, ticket});
 }
 
 void LockTable::cancel(std::string_view name, LeaseId lease, std::uint64_t attempt, const Moment& moment,
                        std::vector<Change>& changes) {
-  const Claim* own = claim_of(name, lease);
-  if (!own) return;
-  const Claim claim = *own;
-  const auto lock = locks_.find(name);
-  INVARIANT(lock != locks_.end(), "a lease lists a claim on a lock that nobody holds");
-  if (claim.holds) {
-    const Token token(claim.number);
-    if (HOLDFAST_SEEDED_BUG(cancel_keeps_the_grant)) return;
-    if (lock->second.holders.at(token).attempt == attempt) release_holder(lock, token, moment, changes);
-  } else if (lock->second.queue.find(claim.number)->attempt == attempt) {
-    leave_queue(lock, claim.number, ChangeType::kCancelled, moment, changes);
+  const Claim* const own = claim_of(name, lease);
+  if (own == nullptr) return;
+  if (own->holds) {
+    const Token token(own->number);
+    if (HOLDFAST_SEEDED_BUG(cancel_keeps_the_grant) || find_holder(name, token)->attempt != attempt) return;
+    advance(end_hold(name, token, Ending::kReleased, moment, changes), moment, changes);
+  } else if (find(name)->queue.find(own->number)->attempt == attempt) {
+    advance(end_wait(name, own->number, ChangeType::kCancelled, moment, changes), moment, changes);
   }
 }
 
 Result<void> LockTable::release(std::string_view name, Token token, const Moment& moment,
-                                std::vector<Change>& changes) {
-  const auto lock = locks_.find(name);
-  if (lock != locks_.end() && HOLDFAST_SEEDED_BUG(release_with_an_old_token))
-    token = lock->second.holders.begin()->first;
-  if (lock == locks_.end() || lock->second.holders.find(token) == lock->second.holders.end()) {
-    const std::string present =
-        lock == locks_.end()
-            ? std::string("nobody holds it")
-            : "token " + std::to_string(lock->second.holders.begin()->first.value()) + " does";
-    return fail(Errc::kNotHolder, "token " + std::to_string(token.value()) + " does not hold lock \"" +
-                                      std::string(name) + "\"; " + present);
+                                std::vector<Change>& changes, std::string_view successor) {
+  const Lock* const lock = find(name);
+  if (HOLDFAST_SEEDED_BUG(release_with_an_old_token) && lock != nullptr && !lock->holders.empty()) {
+    token = lock->holders.begin()->first;
   }
-  release_holder(lock, token, moment, changes);
+  const Holder* const holder = find_holder(name, token);
+  if (holder == nullptr) return not_holder(name, token);
+  const Waiter* const next = holder->mode == Mode::kCandidate
+                                 ? lock->find_candidate(successor.empty() ? holder->successor : successor)
+                                 : nullptr;
+  Names freed = end_hold(name, token, Ending::kReleased, moment, changes);
+  if (next != nullptr && moment.is_live(next->lease)) {
+    const std::string elected(name);
+    grant(elected, take_from_queue(elected, next->ticket), next_token(changes), moment, changes);
+  }
+  advance(std::move(freed), moment, changes);
   return {};
 }
 
 void LockTable::time_out(const OverdueWaiter& overdue, const Moment& moment, std::vector<Change>& changes) {
-  const auto lock = locks_.find(overdue.lock);
-  if (lock == locks_.end()) return;
-  const Waiter* waiter = lock->second.queue.find(overdue.ticket);
-  if (!waiter || waiter->lease != overdue.lease) return;
+  const Lock* const lock = find(overdue.lock);
+  if (lock == nullptr) return;
+  if (!overdue.lease) {
+    const auto lost = lock->lost.find(Token(overdue.ticket));
+    if (lost == lock->lost.end() || lost->second.free_at > moment.now) return;
+    end_delay(overdue.lock, lost->first, moment, changes);
+    return advance({overdue.lock}, moment, changes);
+  }
+  const Waiter* const waiter = lock->queue.find(overdue.ticket);
+  if (waiter == nullptr || waiter->lease != overdue.lease) return;
   if (!waiter->deadline || *waiter->deadline > moment.now) return;
-  leave_queue(lock, overdue.ticket, ChangeType::kWaitTimedOut, moment, changes);
+  advance(end_wait(overdue.lock, overdue.ticket, ChangeType::kWaitTimedOut, moment, changes), moment,
+          changes);
 }
 
 std::size_t LockTable::end_lease(LeaseId lease, std::size_t most, const Moment& moment,
                                  std::vector<Change>& changes) {
   std::size_t count = 0;
   for (const Claims* claims = attached_to(lease); claims && count < most; claims = attached_to(lease)) {
-    const Claim claim = claims->begin()->second;
-    const auto lock = locks_.find(claims->begin()->first);
-    INVARIANT(lock != locks_.end(), "a lease lists a claim on a lock that nobody holds");
-    if (claim.holds) {
-      release_holder(lock, Token(claim.number), moment, changes);
-    } else {
-      leave_queue(lock, claim.number, ChangeType::kLeaseEnded, moment, changes);
-    }
+    const auto& [name, claim] = *claims->begin();
+    advance(claim.holds ? end_hold(name, Token(claim.number), Ending::kLost, moment, changes)
+                        : end_wait(name, claim.number, ChangeType::kLeaseEnded, moment, changes),
+            moment, changes);
     ++count;
   }
   return count;
 }
 
-Token LockTable::grant(Table::iterator lock, Holder holder, milliseconds waited, const Moment& moment,
-                       std::vector<Change>& changes) {
+/// A claim on several locks that leaves one queue leaves the others too, so the list grows.
+void LockTable::advance(Names locks, const Moment& moment, std::vector<Change>& changes) {
+  for (std::size_t next = 0; next < locks.size(); ++next) {
+    const auto lock = locks_.find(locks[next]);
+    if (lock == locks_.end()) continue;
+    while (!lock->second.queue.empty()) {
+      const Names moved = serve_first(lock->first, lock->second, moment, changes);
+      if (moved.empty()) break;
+      std::remove_copy(moved.begin(), moved.end(), std::back_inserter(locks), lock->first);
+    }
+    if (lock->second.is_unused()) locks_.erase(lock);
+  }
+}
+
+LockTable::Names LockTable::serve_first(const std::string& name, const Lock& lock, const Moment& moment,
+                                        std::vector<Change>& changes) {
+  const Ticket first =
+      HOLDFAST_SEEDED_BUG(queue_is_a_stack) ? lock.queue.waiters().rbegin()->first : lock.queue.front();
+  const Waiter& waiter = *lock.queue.find(first);
+  const Run* const run = runs_.find(name, waiter.terms.once, moment.now);
+  if (run != nullptr && !HOLDFAST_SEEDED_BUG(waiter_makes_a_run_again)) {
+    const std::string once = waiter.terms.once;
+    const std::size_t before = changes.size();
+    Names left = end_wait(name, first, ChangeType::kAlreadyRun, moment, changes);
+    for (std::size_t i = before; i < changes.size(); ++i)
+      std::tie(changes[i].by, changes[i].text) = std::tie(run->owner, once);
+    return left;
+  }
+  if (!lock.admits(waiter.mode, waiter.terms.permits)) return {};
+  if (!moment.is_live(waiter.lease) && !HOLDFAST_SEEDED_BUG(grant_without_looking_at_the_lease)) {
+    return end_wait(name, first, ChangeType::kLeaseEnded, moment, changes);
+  }
+  Names all =
+      HOLDFAST_SEEDED_BUG(several_locks_granted_in_part) ? Names{name} : locks_of(name, {false, first});
+  for (const std::string& other_name : all) {
+    if (other_name == name) continue;
+    const Lock& other = locks_.at(other_name);
+    if (other.queue.front() != first || !other.admits(waiter.mode, waiter.terms.permits)) return {};
+    // Its run may be one of that lock, which is on the list of advance() and will send it away.
+    if (runs_.find(other_name, other.queue.find(first)->terms.once, moment.now) != nullptr) return {};
+  }
+  const Token token = next_token(changes);
+  for (const std::string& one : all) grant(one, take_from_queue(one, first), token, moment, changes);
+  return all;
+}
+
+Token LockTable::next_token(const std::vector<Change>& changes) {
   if (!HOLDFAST_SEEDED_BUG(two_grants_with_one_token) || changes.empty()) last_token_ = last_token_.next();
-  const Token token = last_token_;
-  holder.token = token;
-  holder_changes_.touch({lock->first, token.value()}, nullptr);
-  by_lease_[holder.lease].insert_or_assign(lock->first, Claim{true, token.value()});
-  changes.push_back(change_of(ChangeType::kGranted, lock->first, holder, waited, moment.revision));
-  lock->second.holders.emplace(token, std::move(holder));
-  return token;
+  return last_token_;
 }
 
-void LockTable::release_holder(Table::iterator lock, Token token, const Moment& moment,
-                               std::vector<Change>& changes) {
-  const auto holder = lock->second.holders.find(token);
-  INVARIANT(holder != lock->second.holders.end(), "a token was released that holds nothing");
-  changes.push_back(change_of(ChangeType::kReleased, lock->first, holder->second,
-                              moment.now - holder->second.since, moment.revision));
-  holder_changes_.touch_erased({lock->first, token.value()}, holder->second);
-  forget_claim(lock->first, holder->second.lease);
-  lock->second.holders.erase(holder);
-  grant_next(lock, moment, changes);
+void LockTable::grant(const std::string& lock, Waiter waiter, Token token, const Moment& moment,
+                      std::vector<Change>& changes) {
+  changes.push_back(change_of_waiter(ChangeType::kGranted, lock, waiter, moment));
+  changes.back().token = token;
+  if (!waiter.terms.once.empty()) runs_.add({lock, waiter.terms.once}, {waiter.owner, moment.now});
+  waiter.terms.around.clear();
+  holder_changes_.touch({lock, token.value()}, nullptr);
+  load_holder(lock, Holder{waiter.lease, token, waiter.mode, std::move(waiter.owner), waiter.attempt,
+                           moment.now, std::move(waiter.terms), waiter.is_joint, moment.wall,
+                           moment.keeps_past ? changes.back().lasted : milliseconds(0)});
 }
 
-void LockTable::grant_next(Table::iterator lock, const Moment& moment, std::vector<Change>& changes) {
-  Queue& queue = lock->second.queue;
-  while (!queue.empty()) {
-    const Ticket first =
-        HOLDFAST_SEEDED_BUG(queue_is_a_stack) ? queue.waiters().rbegin()->first : queue.front();
-    if (!HOLDFAST_SEEDED_BUG(grant_without_looking_at_the_lease) &&
-        !moment.is_live(queue.find(first)->lease)) {
-      leave_queue(lock, first, ChangeType::kLeaseEnded, moment, changes);
+LockTable::Names LockTable::end_hold(std::string_view of, Token token, Ending ending, const Moment& moment,
+                                     std::vector<Change>& changes) {
+  Names names = locks_of(of, {true, token.value()});
+  for (const std::string& name : names) {
+    Lock& lock = locks_.at(name);
+    auto row = lock.holders.extract(token);
+    INVARIANT(!row.empty(), "a token was released that holds nothing");
+    Holder& holder = row.mapped();
+    if (lock.holders.empty()) --held_;
+    forget_claim(name, holder.lease);
+    changes.push_back(change_of(ChangeType::kReleased, name, holder, moment));
+    if (moment.keeps_past) {
+      past_.add({name, token, holder.mode, holder.owner, holder.waited, changes.back().lasted, moment.wall,
+                 ending, holder.eviction});
+    }
+    if (ending != Ending::kLost || holder.terms.delay <= milliseconds(0) ||
+        HOLDFAST_SEEDED_BUG(lost_lock_has_no_delay)) {
+      holder_changes_.touch_erased({name, token.value()}, holder);
       continue;
     }
-    Waiter waiter = take_from_queue(lock, first);
-    grant(lock,
-          Holder{waiter.lease, Token(), waiter.mode, std::move(waiter.owner), waiter.attempt, moment.now},
-          moment.now - waiter.since, moment, changes);
-    return;
+    holder_changes_.touch({name, token.value()}, &holder);
+    holder.lease = {};
+    holder.since = moment.now;
+    holder.since_wall = moment.wall;
+    holder.free_at = later(moment.now, holder.terms.delay);
+    load_holder(name, std::move(holder));
   }
-  locks_.erase(lock);
+  return names;
 }
 
-Waiter LockTable::take_from_queue(Table::iterator lock, Ticket ticket) {
-  Queue& queue = lock->second.queue;
-  Waiter* waiter = queue.find(ticket);
+LockTable::Names LockTable::end_wait(std::string_view of, Ticket ticket, ChangeType why, const Moment& moment,
+                                     std::vector<Change>& changes) {
+  Names names = locks_of(of, {false, ticket});
+  for (const std::string& name : names)
+    changes.push_back(change_of_waiter(why, name, take_from_queue(name, ticket), moment));
+  return names;
+}
+
+void LockTable::end_delay(const std::string& name, Token token, const Moment& moment,
+                          std::vector<Change>& changes) {
+  const auto row = locks_.at(name).lost.extract(token);
+  holder_changes_.touch_erased({name, token.value()}, row.mapped());
+  deadlines_.erase({row.mapped().free_at, name, Claim{true, token.value()}});
+  changes.push_back(change_of(ChangeType::kDelayEnded, name, row.mapped(), moment));
+}
+
+Waiter LockTable::take_from_queue(const std::string& name, Ticket ticket) {
+  Queue& queue = locks_.at(name).queue;
+  Waiter* const waiter = queue.find(ticket);
   INVARIANT(waiter, "a ticket was called that does not wait");
-  waiter_changes_.touch_erased({lock->first, ticket}, *waiter);
-  if (waiter->deadline) deadlines_.erase({*waiter->deadline, lock->first, ticket});
-  forget_claim(lock->first, waiter->lease);
+  waiter_changes_.touch_erased({name, ticket}, *waiter);
+  if (waiter->deadline) deadlines_.erase({*waiter->deadline, name, Claim{false, ticket}});
+  forget_claim(name, waiter->lease);
   Waiter taken = std::move(*waiter);
   queue.erase(ticket);
   --waiters_;
   return taken;
-}
-
-void LockTable::leave_queue(Table::iterator lock, Ticket ticket, ChangeType why, const Moment& moment,
-                            std::vector<Change>& changes) {
-  const Waiter waiter = take_from_queue(lock, ticket);
-  changes.push_back(change_of(why, lock->first, waiter, moment));
-}
-
-const LockTable::Claim* LockTable::claim_of(std::string_view lock, LeaseId lease) const {
-  const auto claims = by_lease_.find(lease);
-  if (claims == by_lease_.end()) return nullptr;
-  const auto claim = claims->second.find(lock);
-  return claim == claims->second.end() ? nullptr : &claim->second;
-}
-
-void LockTable::forget_claim(std::string_view lock, LeaseId lease) {
-  const auto claims = by_lease_.find(lease);
-  INVARIANT(claims != by_lease_.end(), "a claim outlived the list of its lease");
-  const auto claim = claims->second.find(lock);
-  INVARIANT(claim != claims->second.end(), "a claim outlived its place in the list of its lease");
-  claims->second.erase(claim);
-  if (claims->second.empty()) by_lease_.erase(claims);
-}
-
-// What is read from the table, and how it goes to the checkpoint and back.
-const Lock* LockTable::find(std::string_view lock) const {
-  const auto found = locks_.find(lock);
-  return found == locks_.end() ? nullptr : &found->second;
-}
-
-const LockTable::Claims* LockTable::attached_to(LeaseId lease) const {
-  const auto found = by_lease_.find(lease);
-  return found == by_lease_.end() ? nullptr : &found->second;
-}
-
-std::optional<ClusterTime> LockTable::next_deadline() const {
-  if (deadlines_.empty()) return std::nullopt;
-  return std::get<0>(*deadlines_.begin());
-}
-
-std::vector<OverdueWaiter> LockTable::overdue(ClusterTime now, std::size_t most) const {
-  std::vector<OverdueWaiter> found;
-  for (const auto& [deadline, name, ticket] : deadlines_) {
-    if (deadline > now || found.size() >= most) break;
-    const Lock* lock = find(name);
-    const Waiter* waiter = lock ? lock->queue.find(ticket) : nullptr;
-    INVARIANT(waiter, "a deadline outlived its waiter");
-    found.push_back(OverdueWaiter{name, waiter->lease, ticket});
-  }
-  return found;
-}
-
-void LockTable::load_holder(std::string lock, Holder holder) {
-  by_lease_[holder.lease].insert_or_assign(lock, Claim{true, holder.token.value()});
-  locks_[std::move(lock)].holders.insert_or_assign(holder.token, std::move(holder));
-}
-
-void LockTable::load_waiter(std::string lock, Waiter waiter) {
-  by_lease_[waiter.lease].insert_or_assign(lock, Claim{false, waiter.ticket});
-  if (waiter.deadline) deadlines_.emplace(*waiter.deadline, lock, waiter.ticket);
-  locks_[std::move(lock)].queue.insert(std::move(waiter));
-  ++waiters_;
-}
-
-void LockTable::freeze() {
-  holder_changes_.freeze();
-  waiter_changes_.freeze();
-}
-
-std::vector<ChangedRows<ClaimKey, Holder>::Taken> LockTable::take_holders(std::size_t most) {
-  const auto find_row = [this](const ClaimKey& key) -> const Holder* {
-    const Lock* lock = find(key.first);
-    if (!lock) return nullptr;
-    const auto holder = lock->holders.find(Token(key.second));
-    return holder == lock->holders.end() ? nullptr : &holder->second;
-  };
-  return holder_changes_.take_found(find_row, most);
-}
-
-std::vector<ChangedRows<ClaimKey, Waiter>::Taken> LockTable::take_waiters(std::size_t most) {
-  const auto find_row = [this](const ClaimKey& key) -> const Waiter* {
-    const Lock* lock = find(key.first);
-    return lock ? lock->queue.find(key.second) : nullptr;
-  };
-  return waiter_changes_.take_found(find_row, most);
 }
 
 }  // namespace holdfast::lock

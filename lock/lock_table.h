@@ -1,5 +1,6 @@
 #pragma once
 
+#include <compare>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -14,62 +15,23 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "lock/change.h"
 #include "lock/claim.h"
+#include "lock/past_holders.h"
+#include "lock/runs.h"
 
-/// Named locks, held under leases. The queue of a lock is strictly in commit order; a released lock goes to
-/// its first waiter whose lease is live, in the same command, so nobody barges in and one waiter is woken.
+/// Named locks, held under leases. The queue of a lock is strictly in commit order. When a claim goes, the
+/// same command grants the lock to the first waiters, as far as they fit beside its holders: nobody barges
+/// in, and only those are woken.
 ///
-///               acquire, free                    acquire, held, queue
-///     (nothing) -------------> held       (nothing) ----------------> waiting
-///     held --release | cancel | lease ends--> (nothing), and the first live waiter becomes held
-///     waiting --cancel | wait over | lease ends--> (nothing)
+///     (nothing) --acquire: it fits, and nobody waits--> held --release | cancel--> (nothing)
+///         |                                             ^  |
+///         +--acquire, queue--> waiting --first, fits----+  +--lease ends--> lost --delay is over-->
+///         (nothing)
+///                                 +--cancel | wait over | lease ends | its run was made--> (nothing)
+///
+/// A claim on several locks is in each under one ticket or token, and takes every step in all of them.
 namespace holdfast::lock {
-
-/// Identity of a claim is (lock, lease): a client that asks again, after a failover say, meets its own claim.
-struct Acquire {
-  std::string lock;
-  LeaseId lease;
-  Mode mode = Mode::kExclusive;
-  std::string owner;                 ///< a label for people
-  bool queue = false;                ///< false: try, and be told at once
-  std::optional<milliseconds> wait;  ///< in the queue, of cluster time; none: as long as it takes
-  /// The client's number for this wish. A cancel names it, so that a late cancel of an older wish does not
-  /// undo a newer one; an acquire with a newer number takes over the claim of the same (lock, lease).
-  std::uint64_t attempt = 0;
-};
-
-/// kLeaseEnded: a waiter left because its lease has ended; a holder whose lease ends is kReleased.
-enum class ChangeType : std::uint8_t { kGranted, kReleased, kQueued, kCancelled, kWaitTimedOut, kLeaseEnded };
-
-/// One change of one claim.
-struct Change {
-  ChangeType type = ChangeType::kGranted;
-  std::string lock;
-  LeaseId lease;
-  std::uint64_t attempt = 0;
-  Token token;  ///< granted, released
-  std::string owner;
-  Revision revision;
-  /// How long it had waited if it is granted, cancelled or timed out; how long it had held if it is released.
-  milliseconds lasted{0};
-  friend bool operator==(const Change&, const Change&) = default;
-};
-
-/// What came of an acquire: granted if the token is not zero, else waiting at `position` (the first waiter
-/// has 1).
-struct Acquired {
-  Token token;
-  std::size_t position = 0;
-  friend bool operator==(const Acquired&, const Acquired&) = default;
-};
-
-/// A waiter whose time is over, for the leader to propose its removal.
-struct OverdueWaiter {
-  std::string lock;
-  LeaseId lease;
-  Ticket ticket = 0;
-  friend bool operator==(const OverdueWaiter&, const OverdueWaiter&) = default;
-};
 
 class LockTable {
  public:
@@ -81,7 +43,7 @@ class LockTable {
   struct Claim {
     bool holds = false;
     std::uint64_t number = 0;  ///< the token if it holds, else the ticket
-    friend bool operator==(const Claim&, const Claim&) = default;
+    friend auto operator<=>(const Claim&, const Claim&) = default;
   };
   using Claims = std::map<std::string, Claim, std::less<>>;
 
@@ -90,18 +52,21 @@ class LockTable {
     Revision revision;
     ClusterTime now{0};
     const IsLive& is_live;
-    UserId user = {};  ///< who asks
+    UserId user = {};         ///< who asks
+    bool keeps_past = false;  ///< and how long holders waited; an older version has no place for either
+    WallTime wall{0};         ///< zero: not known, or not kept
   };
 
   /// Asks for a lock. Asking again for the same (lock, lease):
   ///   - the same attempt: the holder's token, or the waiter's position, and nothing changed (its deadline
   ///     neither);
-  ///   - a newer attempt: takes the claim over with its place or token. A waiter also takes the new owner
-  ///     and deadline, and the older attempt hears kCancelled;
+  ///   - a newer attempt: takes the claim over with its place or token. A waiter also takes the new owner,
+  ///     value and deadline, and the older attempt hears kCancelled;
   ///   - an older attempt: kCancelled, nothing changed;
   ///   - a try while the lease waits: kLockHeld, and the wait goes on undisturbed.
   /// Requires: the lease is live; `ticket` is new and above all others.
-  /// Errors: kLockHeld (try; names the holder's owner and token), kCancelled.
+  /// Errors: kLockHeld (a try, or its run was made; says by whom), kCancelled, kInvalidArgument (the lock has
+  /// another number of permits, or the lease has a claim on it with other terms).
   Result<Acquired> acquire(const Acquire& acquire, Ticket ticket, const Moment& moment,
                            std::vector<Change>& changes);
   /// Ends the claim of exactly that attempt: leaves the queue, or releases if it was granted meanwhile. A
@@ -109,63 +74,115 @@ class LockTable {
   /// committed after it: that is what a session's acknowledged_below is for.
   void cancel(std::string_view lock, LeaseId lease, std::uint64_t attempt, const Moment& moment,
               std::vector<Change>& changes);
+  /// A leader's release passes the queue for `successor`, or else for the one that it was asked to resign
+  /// for, if that candidate waits.
   /// Errors: kNotHolder if that token does not hold the lock (also when nobody does); then nothing changed.
-  Result<void> release(std::string_view lock, Token token, const Moment& moment,
-                       std::vector<Change>& changes);
-  /// Removes a waiter whose time is over; nothing if it holds or left meanwhile, or its deadline is still to
-  /// come.
+  Result<void> release(std::string_view lock, Token token, const Moment& moment, std::vector<Change>& changes,
+                       std::string_view successor = {});
+  /// Removes a waiter whose time is over, or ends a delay; nothing if it holds or left meanwhile, or its
+  /// deadline is still to come.
   void time_out(const OverdueWaiter& waiter, const Moment& moment, std::vector<Change>& changes);
-  /// Ends at most `most` claims of a lease that is no longer live. Returns: how many. Waiters of other dead
+  /// Ends at most `most` claims of a lease that has ended. Returns: how many. Waiters of other dead
   /// leases that a grant passes over on the way are removed too and not counted: each is passed once.
   std::size_t end_lease(LeaseId lease, std::size_t most, const Moment& moment, std::vector<Change>& changes);
 
-  /// Returns: null if nobody holds it.
+  // What is done to holders: lock_table_holders.cc.
+
+  /// Changes the value of a leader. Errors: kNotHolder; kInvalidArgument (the holder is no candidate).
+  Result<void> proclaim(std::string_view lock, Token token, const std::string& value, const Moment& moment,
+                        std::vector<Change>& changes);
+  /// Notes it for the leader to see; it leads until it releases. `token`: zero: any leader.
+  /// Errors: as proclaim(); kInvalidArgument also if `successor` is not empty and no such candidate waits.
+  Result<void> ask_to_resign(std::string_view lock, Token token, const std::string& successor,
+                             const Moment& moment, std::vector<Change>& changes);
+  /// Each holder gets a change kUnlocked: its lease must not be renewed. At once, it also ends delays.
+  /// Errors: kNotHolder.
+  Result<void> unlock(const Unlock& unlock, const Moment& moment, std::vector<Change>& changes);
+
+  // What is read, and the checkpoint: lock_table_rows.cc.
+
+  /// Returns: null if it has no claim and no delay.
   const Lock* find(std::string_view lock) const;
+  /// Returns: null unless that token holds the lock.
+  const Holder* find_holder(std::string_view lock, Token token) const;
   const Table& all() const { return locks_; }
+  /// Locks that have a holder.
+  std::size_t held() const { return held_; }
   /// In all queues.
   std::size_t waiters() const { return waiters_; }
   /// The lease's claims, in order of the locks' names; null if none.
   const Claims* attached_to(LeaseId lease) const;
   const std::map<LeaseId, Claims>& by_lease() const { return by_lease_; }
-  /// The earliest deadline of any waiter.
+  /// The lease holds a lock that an operator has unlocked.
+  bool is_evicted(LeaseId lease) const;
+  /// The earliest deadline of any waiter or delay.
   std::optional<ClusterTime> next_deadline() const;
-  /// Waiters whose deadline is at or before `now`, the earliest first.
+  /// Waiters and delays whose deadline is at or before `now`, the earliest first.
   std::vector<OverdueWaiter> overdue(ClusterTime now, std::size_t most) const;
   /// The number of the last grant; the next one is this plus one.
   Token last_token() const { return last_token_; }
+  const Runs& runs() const { return runs_; }
+  const PastHolders& past() const { return past_; }
 
-  // The checkpoint: one row a claim; see base/changed_rows.h.
-  void load_holder(std::string lock, Holder holder);
-  void load_waiter(std::string lock, Waiter waiter);
+  // One row for a claim at a lock; see base/changed_rows.h.
+  void load_holder(const std::string& lock, Holder holder);
+  void load_waiter(const std::string& lock, Waiter waiter);
   void load_last_token(Token token) { last_token_ = token; }
+  Runs& runs() { return runs_; }
+  PastHolders& past() { return past_; }
   void freeze();
   std::vector<ChangedRows<ClaimKey, Holder>::Taken> take_holders(std::size_t most);
   std::vector<ChangedRows<ClaimKey, Waiter>::Taken> take_waiters(std::size_t most);
-  std::size_t pending() const { return holder_changes_.pending() + waiter_changes_.pending(); }
+  std::size_t pending() const;
 
  private:
-  const Claim* claim_of(std::string_view lock, LeaseId lease) const;
-  void forget_claim(std::string_view lock, LeaseId lease);
-  Result<Acquired> acquire_again(const Acquire& acquire, Claim own, const Moment& moment,
+  using Names = std::vector<std::string>;  // of locks
+
+  Result<Acquired> acquire_again(const Acquire& acquire, const Names& names, const Moment& moment,
                                  std::vector<Change>& changes);
-  void take_over(const Acquire& acquire, Waiter& waiter, const Moment& moment, std::vector<Change>& changes);
-  /// `waited`: in the queue.
-  Token grant(Table::iterator lock, Holder holder, milliseconds waited, const Moment& moment,
-              std::vector<Change>& changes);
-  void release_holder(Table::iterator lock, Token token, const Moment& moment, std::vector<Change>& changes);
-  void grant_next(Table::iterator lock, const Moment& moment, std::vector<Change>& changes);
+  void take_over(const Acquire& acquire, const std::string& lock, Ticket ticket, const Moment& moment,
+                 std::vector<Change>& changes);
+  /// Grants what can be granted after a claim has left these locks, and removes those that nobody uses.
+  void advance(Names locks, const Moment& moment, std::vector<Change>& changes);
+  /// Returns: the locks of the first waiter if it was granted or had to leave; none: it waits on.
+  Names serve_first(const std::string& name, const Lock& lock, const Moment& moment,
+                    std::vector<Change>& changes);
+  Token next_token(const std::vector<Change>& changes);
+  void grant(const std::string& lock, Waiter waiter, Token token, const Moment& moment,
+             std::vector<Change>& changes);
+  // These two end a claim in all its locks. Returns: those, for advance().
+  Names end_hold(std::string_view lock, Token token, Ending ending, const Moment& moment,
+                 std::vector<Change>& changes);
+  Names end_wait(std::string_view lock, Ticket ticket, ChangeType why, const Moment& moment,
+                 std::vector<Change>& changes);
+  void end_delay(const std::string& lock, Token token, const Moment& moment, std::vector<Change>& changes);
   /// Returns: the waiter as it was.
-  Waiter take_from_queue(Table::iterator lock, Ticket ticket);
-  void leave_queue(Table::iterator lock, Ticket ticket, ChangeType why, const Moment& moment,
-                   std::vector<Change>& changes);
+  Waiter take_from_queue(const std::string& lock, Ticket ticket);
+  /// Returns: the holder, to be changed at once. Requires: it is there.
+  Holder& touch_holder(const std::string& lock, Token token);
+  Result<void> check_leader(std::string_view lock, Token token) const;
+  tl::unexpected<Error> not_holder(std::string_view lock, Token token) const;
+  static Change change_of(ChangeType type, const std::string& lock, const Holder& holder,
+                          const Moment& moment);
+
+  const Claim* claim_of(std::string_view lock, LeaseId lease) const;
+  /// All locks of the claim, in order; `lock` is one of them.
+  Names locks_of(std::string_view lock, Claim claim) const;
+  void note_claim(const std::string& lock, LeaseId lease, Claim claim, bool is_joint);
+  void forget_claim(const std::string& lock, LeaseId lease);
 
   Table locks_;
-  std::map<LeaseId, Claims> by_lease_;
-  std::set<std::tuple<ClusterTime, std::string, Ticket>> deadlines_;
-  std::size_t waiters_ = 0;
   Token last_token_;
+  Runs runs_;
+  PastHolders past_;
   ChangedRows<ClaimKey, Holder> holder_changes_;
   ChangedRows<ClaimKey, Waiter> waiter_changes_;
+  // What follows from locks_.
+  std::map<LeaseId, Claims> by_lease_;
+  std::map<Claim, std::set<std::string>> joint_;  // the locks of claims that have several
+  std::set<std::tuple<ClusterTime, std::string, Claim>> deadlines_;
+  std::size_t held_ = 0;
+  std::size_t waiters_ = 0;
 };
 
 }  // namespace holdfast::lock

@@ -290,7 +290,18 @@ void Node::Impl::publish(const std::vector<state::Event>& events) {
   if (events.size() >= kManyEvents) static_cast<void>(now());
   for (const state::Event& event : events) {
     count(event, counters_);
-    if (const auto* change = std::get_if<lock::Change>(&event)) grants_.on_change(*change);
+    const auto* const change = std::get_if<lock::Change>(&event);
+    if (!change) continue;
+    if (change->type == lock::ChangeType::kUnlocked && is_serving_leader_) {
+      lease_clock_.stop_renewals(change->lease);
+      ports_.logging.write(LogLevel::kWarn, "unlocked",
+                           {{"lock", change->lock},
+                            {"token", change->token},
+                            {"owner", change->owner},
+                            {"by", change->by},
+                            {"why", change->text}});
+    }
+    grants_.on_change(*change);
   }
 }
 

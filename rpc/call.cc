@@ -295,7 +295,8 @@ void Call::pass_on(const node::LeaderInfo& leader) {
   is_sent_ = true;
   passed_to_ = leader.id;
   times_.sent_at(context_.loop.recent());
-  times_.waits |= waits_without_bound(request_);
+  const auto* const inspect = std::get_if<InspectLocks>(&request_);
+  times_.waits |= waits_without_bound(request_) || (inspect != nullptr && inspect->wait > milliseconds(0));
   waiting_ = context_.others.call({leader.id, leader.name, leader.client_endpoint}, request_, options, within,
                                   [this](PassedOn outcome) { returned(std::move(outcome)); });
 }

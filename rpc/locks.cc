@@ -1,13 +1,10 @@
 #include "rpc/locks.h"
 
-#include <algorithm>
-#include <iterator>
 #include <memory>
 #include <optional>
 #include <utility>
 
 #include "rpc/propose.h"
-#include "rpc/wire_size.h"
 
 namespace holdfast::rpc {
 
@@ -38,6 +35,10 @@ std::optional<Outcome> standing(const state::Machine& machine, const lock::Acqui
     return Outcome(
         fail(Errc::kLeaseNotFound,
              "the lease has ended, and with it its place in the queue of lock \"" + acquire.lock + "\""));
+  }
+  if (const lock::Run* const run =
+          machine.locks().runs().find(acquire.lock, acquire.terms.once, machine.time())) {
+    return Outcome(fail(lock::already_run(acquire.lock, acquire.terms.once, run->owner)));
   }
   return Outcome(fail(acquire.wait ? Errc::kWaitTimedOut : Errc::kCancelled,
                       "the wait for lock \"" + acquire.lock + "\" is over"));
@@ -75,20 +76,6 @@ void wait_in_queue(node::Node& node, const lock::Acquire& acquire, Pending pendi
       [pending = std::move(pending)](Outcome grant) mutable { end_with(std::move(grant), pending); });
 }
 
-milliseconds time_since(ClusterTime then, ClusterTime now) { return std::max(now - then, milliseconds(0)); }
-
-LockDetails details(const std::string& name, const lock::Lock& lock, ClusterTime now) {
-  LockDetails details{name, {}, {}};
-  for (const auto& [token, holder] : lock.holders) {
-    details.holders.push_back(
-        {token, holder.lease, holder.mode, holder.owner, time_since(holder.since, now)});
-  }
-  for (const auto& [ticket, waiter] : lock.queue.waiters()) {
-    details.waiters.push_back({{}, waiter.lease, waiter.mode, waiter.owner, time_since(waiter.since, now)});
-  }
-  return details;
-}
-
 }  // namespace
 
 Result<void> AcquireLock::validate() const {
@@ -99,31 +86,15 @@ Result<void> AcquireLock::validate() const {
 /// counts, and the log keeps it.
 void AcquireLock::start(ServiceContext& context, const CallOptions& options, Duration within,
                         Pending pending) const {
-  propose<state::LockAnswer>(context, acquire, options, within, std::move(pending),
+  lock::Acquire proposed = acquire;
+  // They serve only to show cycles: a lock is not refused for them.
+  if (context.node.machine().feature_level() < state::level::kLockModes) proposed.terms.around.clear();
+  propose<state::LockAnswer>(context, std::move(proposed), options, within, std::move(pending),
                              [&node = context.node, this](Pending wanted, const state::LockAnswer& answer) {
                                if (!answer.acquired.token)
                                  return wait_in_queue(node, acquire, std::move(wanted));
                                wanted.end(Answer(node::Grant{answer.acquired.token, answer.revision}));
                              });
-}
-
-Result<LockList> ShowLocks::look(ServiceContext& context) const {
-  const auto& all = context.node.machine().locks().all();
-  const auto first = lock.empty() ? all.begin() : all.find(lock);
-  const auto last = lock.empty() || first == all.end() ? all.end() : std::next(first);
-  std::size_t bytes = 0;
-  for (auto found = first; found != last; ++found) bytes += wire_bytes(found->first, found->second);
-  if (bytes > kMaxAnswerBytes) {
-    return fail(Errc::kLimitExceeded, "the locks and their queues do not fit an answer of " +
-                                          std::to_string(kMaxAnswerBytes) +
-                                          " bytes; ask for one lock by name");
-  }
-  LockList list{{}, context.node.machine().revision()};
-  const ClusterTime now = context.node.cluster_time();
-  for (auto found = first; found != last; ++found) {
-    list.locks.push_back(details(found->first, found->second, now));
-  }
-  return list;
 }
 
 }  // namespace holdfast::rpc

@@ -1,11 +1,13 @@
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "lock/cycles.h"
 #include "lock/lock_table.h"
 #include "rpc/call_options.h"
 
@@ -30,11 +32,18 @@ struct LockDetails {
     lock::Mode mode = lock::Mode::kExclusive;
     std::string owner;
     milliseconds since{0};  ///< how long it has held, or waited
+    std::string value = {};
+    // Of a holder.
+    bool is_asked_to_resign = false;
+    std::string successor = {};
+    lock::Eviction eviction = {};
   };
 
   std::string lock;
   std::vector<Claim> holders;
   std::vector<Claim> waiters;  ///< the next one first
+  std::uint32_t permits = 0;
+  milliseconds delay{0};  ///< what is left of it, after a holder was lost
 };
 struct LockList {
   std::vector<LockDetails> locks;
@@ -45,6 +54,37 @@ struct ShowLocks {
   std::string lock;
 
   Result<LockList> look(ServiceContext& context) const;
+};
+
+struct LockReport {
+  std::vector<LockDetails> locks;
+  std::vector<lock::PastHolder> past;  ///< the newest first, without the lock's name
+  std::vector<lock::Cycle> cycles;
+  std::uint64_t digest = 0;  ///< of all above but durations
+  Revision revision;
+};
+/// As ShowLocks, with more; and it can wait for a change. Its answer may be the same as before.
+struct InspectLocks {
+  std::string lock;
+  bool holders_only = false;
+  bool past = false;
+  bool cycles = false;     ///< those that the lock is part of
+  std::uint64_t seen = 0;  ///< it waits while the report has this digest
+  milliseconds wait{0};    ///< at most, and half of the call's timeout at most
+
+  Result<void> validate() const;
+  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+};
+
+struct LockChecked {
+  bool holds = false;
+  Revision revision;
+};
+struct CheckLock {
+  std::string lock;
+  Token token;
+
+  Result<LockChecked> look(ServiceContext& context) const;
 };
 
 }  // namespace holdfast::rpc

@@ -102,6 +102,11 @@ using Methods = Table<
     Row<"cancel_acquire", state::CancelAcquire, state::Done, AnsweredBy::kLeader, IfLost::kRepeat>,
     Row<"release_lock", state::ReleaseLock, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
     Row<"show_locks", ShowLocks, LockList, AnsweredBy::kLeader>,
+    Row<"check_lock", CheckLock, LockChecked, AnsweredBy::kAnyMember>,
+    Row<"inspect_locks", InspectLocks, LockReport, AnsweredBy::kAnyMember>,
+    Row<"proclaim", state::Proclaim, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"ask_to_resign", state::AskToResign, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"unlock", lock::Unlock, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
     // Services
     Row<"register_instance", state::RegisterInstance, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
     Row<"deregister_instance", state::DeregisterInstance, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
@@ -145,7 +150,8 @@ using Answer =
                  state::LeaseGranted, KeptAlive, LeaseDetails, LeaseList, node::Grant, LockList, ServiceList,
                  InstanceList, Position, MemberList, MemberChanged, LeadershipTransferred, MemberStatus,
                  ClusterStatus, OpenedWatch, KeysHash, LeaseIds, AttachedKeys, Endpoints, Health, Admitted,
-                 StateDigest, std::shared_ptr<const Backup>, Caller, IssuedToken, AuthView, RightVerdict>;
+                 StateDigest, std::shared_ptr<const Backup>, Caller, IssuedToken, AuthView, RightVerdict,
+                 LockChecked, LockReport>;
 
 /// Errors: of the request itself. Nothing was tried.
 Result<void> validate(const Request& request);

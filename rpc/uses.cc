@@ -39,9 +39,9 @@ class RequestUses : public state::Uses {
 
   // --- Locks
   void add(const AcquireLock& request) { add(request.acquire); }
-  void add(const ShowLocks& show) {
-    show.lock.empty() ? login() : names(How::kRead, What::kLocks, show.lock);
-  }
+  void add(const ShowLocks& show) { show_locks(show.lock); }
+  void add(const InspectLocks& inspect) { show_locks(inspect.lock); }
+  void add(const CheckLock& check) { names(How::kRead, What::kLocks, check.lock); }
 
   // --- Services
   void add(const ListServices&) { login(); }
@@ -83,6 +83,9 @@ class RequestUses : public state::Uses {
   /// It has everything, secrets too.
   void add(const MakeBackup&) { cluster(How::kAdminister); }
   void add(const ShowCaller&) {}
+
+ private:
+  void show_locks(const std::string& name) { name.empty() ? login() : names(How::kRead, What::kLocks, name); }
 };
 
 /// `rest`: what the steps from here on read, one after the other. A request that was not checked may have

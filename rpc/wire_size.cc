@@ -27,10 +27,16 @@ std::size_t wire_bytes(const registry::Instance& instance) {
 
 std::size_t wire_bytes(const std::string& text) { return kTextBytes + text.size(); }
 
-std::size_t wire_bytes(const std::string& name, const lock::Lock& lock) {
+std::size_t wire_bytes(const std::string& name, const lock::Lock& lock, bool holders_only) {
   std::size_t bytes = kStructBytes + name.size();
-  for (const auto& [token, holder] : lock.holders) bytes += kStructBytes + holder.owner.size();
-  for (const auto& [ticket, waiter] : lock.queue.waiters()) bytes += kStructBytes + waiter.owner.size();
+  for (const auto& [token, holder] : lock.holders) {
+    bytes += kStructBytes + holder.owner.size() + holder.terms.value.size() + holder.successor.size() +
+             holder.eviction.by.size() + holder.eviction.why.size();
+  }
+  if (holders_only) return bytes;
+  for (const auto& [ticket, waiter] : lock.queue.waiters()) {
+    bytes += kStructBytes + waiter.owner.size() + waiter.terms.value.size();
+  }
   return bytes;
 }
 

@@ -21,6 +21,6 @@ std::size_t wire_bytes(const config::KeyValue& key, bool keys_only);
 std::size_t wire_bytes(const config::Change& change);
 std::size_t wire_bytes(const registry::Instance& instance);
 std::size_t wire_bytes(const std::string& text);
-std::size_t wire_bytes(const std::string& name, const lock::Lock& lock);
+std::size_t wire_bytes(const std::string& name, const lock::Lock& lock, bool holders_only);
 
 }  // namespace holdfast::rpc

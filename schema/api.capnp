@@ -168,7 +168,8 @@ interface Config {
       createRevision @4 :UInt64;
       modRevision @5 :UInt64;
       lease @6 :UInt64;
-      lockToken @7 :UInt64;                             # with which the lock of this name (range.begin) is held; 0: not held
+      lockToken @7 :UInt64;                             # with which the lock of this name (range.begin) is held; 0: not held.
+                                                        # Of several holders the one with this token, or else the newest
     }
   }
   enum Relation { equal @0; notEqual @1; less @2; greater @3; }
@@ -248,22 +249,68 @@ interface Locks {
   acquire @0 (call :Call, acquire :Acquire) -> (outcome :Outcome(Grant));
   # Idempotent; if the grant came first, it is released.
   cancel @1 (call :Call, lock :Text, lease :UInt64, attempt :UInt64) -> (outcome :Outcome(Done));
-  release @2 (call :Call, lock :Text, token :UInt64) -> (outcome :Outcome(Done));
+  # successor: a leader's release elects the waiting candidate with that owner or value, if there is one.
+  release @2 (call :Call, lock :Text, token :UInt64, successor :Text) -> (outcome :Outcome(Done));
   # An empty name: all locks that are held or waited for.
   show @3 (call :Call, lock :Text) -> (outcome :Outcome(LockList));
+  # Whether that token holds the lock: true only for its moment.
+  check @4 (call :Call, lock :Text, token :UInt64) -> (outcome :Outcome(Checked));
+  # As show, with more. While the report's digest would be `seen`, the answer waits for a change: for at most waitMs, and
+  # half of the call's timeout. past: of a lock that is named. holdersOnly: without the queues.
+  inspect @5 (call :Call, lock :Text, holdersOnly :Bool, past :Bool, cycles :Bool, seen :UInt64, waitMs :UInt64)
+      -> (outcome :Outcome(Report));
+  # The leader of an election changes its value.
+  proclaim @6 (call :Call, lock :Text, token :UInt64, value :Text) -> (outcome :Outcome(Done));
+  # The leader sees it in its Holder, and leads until it releases; then the successor is elected. token 0: any leader.
+  askToResign @7 (call :Call, lock :Text, token :UInt64, successor :Text) -> (outcome :Outcome(Done));
+  # By an operator: the holders' leases are renewed no more, and the lock is free when they have ended, or atOnce.
+  # token 0: all holders. by: a label for people, beside the user's name.
+  unlock @8 (call :Call, lock :Text, token :UInt64, atOnce :Bool, by :Text, why :Text) -> (outcome :Outcome(Done));
 
   struct Acquire {
     lock @0 :Text; lease @1 :UInt64; mode @2 :Mode; owner @3 :Text;
     queue @4 :Bool;                                     # false: try
     bounded @5 :Bool; waitMs @6 :UInt64;                # in the queue; counts only if bounded
     attempt @7 :UInt64;                                 # the client's number of this wish
+    also @8 :List(Text);                                # further locks: all are granted together, under one token
+    permits @9 :UInt32;                                 # of the mode permit: so many may hold the lock
+    delayMs @10 :UInt64;                                # if the lease ends while it holds, its place stays empty so long
+    once @11 :Text;                                     # names a run, which is granted once in 30 days
+    value @12 :Text;                                    # of the mode candidate
+    around @13 :List(UInt64);                           # leases whose locks are not released before this claim is over
   }
-  enum Mode { exclusive @0; }
+  # exclusiveOnTerms: exclusive, for a request with also, delayMs or once. A member that does not know these fields would
+  # ignore them, but refuses this mode.
+  enum Mode { exclusive @0; shared @1; permit @2; candidate @3; exclusiveOnTerms @4; }
   struct Grant { token @0 :UInt64; revision @1 :UInt64; }
   struct LockList { locks @0 :List(Lock); revision @1 :UInt64; }
-  struct Lock { lock @0 :Text; holders @1 :List(Holder); queue @2 :List(Waiter); }
-  struct Holder { token @0 :UInt64; lease @1 :UInt64; mode @2 :Mode; owner @3 :Text; heldMs @4 :UInt64; }
-  struct Waiter { position @0 :UInt64; lease @1 :UInt64; mode @2 :Mode; owner @3 :Text; waitingMs @4 :UInt64; }
+  struct Lock {
+    lock @0 :Text; holders @1 :List(Holder); queue @2 :List(Waiter);
+    permits @3 :UInt32;                                 # of a semaphore
+    delayMs @4 :UInt64;                                 # what is left of the delay after a holder was lost
+  }
+  struct Holder {
+    token @0 :UInt64; lease @1 :UInt64; mode @2 :Mode; owner @3 :Text; heldMs @4 :UInt64;
+    value @5 :Text; askedToResign @6 :Bool; successor @7 :Text;
+    unlockedBy @8 :Text; unlockedWhy @9 :Text;
+  }
+  struct Waiter { position @0 :UInt64; lease @1 :UInt64; mode @2 :Mode; owner @3 :Text; waitingMs @4 :UInt64; value @5 :Text; }
+  struct Checked { holds @0 :Bool; revision @1 :UInt64; }
+  struct Report {
+    locks @0 :List(Lock); revision @1 :UInt64;
+    past @2 :List(PastHolder);                          # the newest first
+    cycles @3 :List(Cycle);
+    digest @4 :UInt64;                                  # of all but revision and durations
+  }
+  struct PastHolder {
+    token @0 :UInt64; mode @1 :Mode; owner @2 :Text; waitedMs @3 :UInt64; heldMs @4 :UInt64;
+    endedMs @5 :UInt64;                                 # Unix time
+    ending @6 :Ending; unlockedBy @7 :Text; unlockedWhy @8 :Text;
+  }
+  enum Ending { released @0; lost @1; freed @2; }       # lost: with its lease. freed: by unlock, atOnce
+  # Programs that wait for each other: each for that of the next, and the last for that of the first.
+  struct Cycle { waits @0 :List(Blocked); }
+  struct Blocked { lock @0 :Text; lease @1 :UInt64; owner @2 :Text; blocker @3 :Text; }   # blocker: a holder's or waiter's owner
 }
 
 # ---------------------------------------------------------------------------------------------------------------

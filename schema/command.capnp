@@ -37,6 +37,12 @@ struct Command {
     changeAuth @28 :ChangeAuth;
     addToken @29 :AddToken;
     endToken @30 :Data;            # its hash
+    # From feature level 8 on.
+    acquireOnTerms @33 :AcquireOnTerms;
+    handOver @34 :Succession;      # a release that names the next leader
+    askToResign @35 :Succession;
+    proclaim @36 :Proclaim;
+    unlock @37 :Unlock;
   }
   wallTimeMs @23 :UInt64;          # Unix time by the leader's clock, from feature level 5 on: for people only
   byClient @31 :Bool;              # from feature level 7 on: rights are checked. Not set in the members' own commands
@@ -95,6 +101,18 @@ struct Acquire {
   waitMs @6 :UInt64;
   attempt @7 :UInt64;
 }
+struct AcquireOnTerms {
+  acquire @0 :Acquire;
+  also @1 :List(Text);
+  permits @2 :UInt32;
+  delayMs @3 :UInt64;
+  once @4 :Text;
+  value @5 :Text;
+  around @6 :List(UInt64);
+}
+struct Succession { lock @0 :Text; token @1 :UInt64; successor @2 :Text; }
+struct Proclaim { lock @0 :Text; token @1 :UInt64; value @2 :Text; }
+struct Unlock { lock @0 :Text; token @1 :UInt64; atOnce @2 :Bool; by @3 :Text; why @4 :Text; }
 struct CancelAcquire { lock @0 :Text; lease @1 :UInt64; attempt @2 :UInt64; }
 struct ReleaseLock { lock @0 :Text; token @1 :UInt64; }
 struct OverdueWaiter { lock @0 :Text; lease @1 :UInt64; ticket @2 :UInt64; }

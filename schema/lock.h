@@ -1,10 +1,12 @@
 #pragma once
 
+#include <cstdint>
+
 #include "base/ids.h"
 #include "schema/fields.h"
 
-/// A claim on a lock in messages: that of the API, and the command's. `Record`: lock::Acquire, or the
-/// library's.
+/// What is asked of locks in messages: those of the API, and commands. `Record`: the operation of the log, or
+/// the library's.
 namespace holdfast {
 
 /// The order of the calls is the order of the bytes, and those of commands are compared between members.
@@ -31,6 +33,88 @@ Record read_acquire(auto in) {
   if (in.getBounded()) acquire.wait = time_of(in.getWaitMs());
   acquire.attempt = in.getAttempt();
   return acquire;
+}
+
+/// What came with feature level 8. What is empty takes no room.
+template <typename Record>
+void write_terms(const Record& acquire, auto out) {
+  const auto& terms = acquire.terms;
+  if (!acquire.also.empty())
+    write_texts(acquire.also, out.initAlso(static_cast<unsigned>(acquire.also.size())));
+  out.setPermits(terms.permits);
+  out.setDelayMs(count_of(terms.delay));
+  if (!terms.once.empty()) out.setOnce(as_text(terms.once));
+  if (!terms.value.empty()) out.setValue(as_text(terms.value));
+  if (terms.around.empty()) return;
+  auto around = out.initAround(static_cast<unsigned>(terms.around.size()));
+  for (unsigned i = 0; i < around.size(); ++i) around.set(i, number_of(terms.around[i]));
+}
+
+void read_terms(auto in, auto& acquire) {
+  if (in.hasAlso()) acquire.also = read_texts(in.getAlso());
+  acquire.terms.permits = in.getPermits();
+  acquire.terms.delay = time_of(in.getDelayMs());
+  if (in.hasOnce()) acquire.terms.once = string_of(in.getOnce());
+  if (in.hasValue()) acquire.terms.value = string_of(in.getValue());
+  if (!in.hasAround()) return;
+  for (const std::uint64_t lease : in.getAround()) acquire.terms.around.emplace_back(lease);
+}
+
+/// The API's Acquire, which an older member refuses if it would overlook something that counts.
+template <typename Record>
+void write_lock_request(const Record& acquire, auto out) {
+  write_acquire(acquire, out);
+  write_terms(acquire, out);
+  using Mode = decltype(out.getMode());
+  const bool has_terms = out.hasAlso() || out.hasOnce() || out.getDelayMs() != 0;
+  if (has_terms && out.getMode() == Mode::EXCLUSIVE) out.setMode(Mode::EXCLUSIVE_ON_TERMS);
+}
+
+template <typename Record>
+Record read_lock_request(auto in) {
+  auto acquire = read_acquire<Record>(in);
+  read_terms(in, acquire);
+  if (in.getMode() == decltype(in.getMode())::EXCLUSIVE_ON_TERMS) acquire.mode = {};
+  return acquire;
+}
+
+/// Of a release or a request to resign.
+void write_succession(const auto& record, auto out) {
+  out.setLock(as_text(record.lock));
+  out.setToken(record.token.value());
+  if (!record.successor.empty()) out.setSuccessor(as_text(record.successor));
+}
+
+template <typename Record>
+Record read_succession(auto in) {
+  return {string_of(in.getLock()), Token(in.getToken()), string_of(in.getSuccessor())};
+}
+
+void write_proclamation(const auto& record, auto out) {
+  out.setLock(as_text(record.lock));
+  out.setToken(record.token.value());
+  out.setValue(as_text(record.value));
+}
+
+template <typename Record>
+Record read_proclamation(auto in) {
+  return {string_of(in.getLock()), Token(in.getToken()), string_of(in.getValue())};
+}
+
+void write_unlock(const auto& record, auto out) {
+  out.setLock(as_text(record.lock));
+  out.setToken(record.token.value());
+  out.setAtOnce(record.at_once);
+  out.setBy(as_text(record.eviction.by));
+  out.setWhy(as_text(record.eviction.why));
+}
+
+template <typename Record>
+Record read_unlock(auto in) {
+  return {string_of(in.getLock()),
+          Token(in.getToken()),
+          in.getAtOnce(),
+          {string_of(in.getBy()), string_of(in.getWhy())}};
 }
 
 }  // namespace holdfast

@@ -172,6 +172,7 @@ void Uses::add(const Transaction& transaction) {
 
 void Uses::add(const lock::Acquire& acquire) {
   names(How::kWrite, What::kLocks, acquire.lock);
+  for (const std::string& other : acquire.also) names(How::kWrite, What::kLocks, other);
   attach(acquire.lease);
 }
 

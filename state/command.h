@@ -17,6 +17,7 @@
 #include "state/operations/compare_states.h"
 #include "state/operations/delete.h"
 #include "state/operations/deregister_instance.h"
+#include "state/operations/elections.h"
 #include "state/operations/end_leases.h"
 #include "state/operations/grant_lease.h"
 #include "state/operations/put.h"
@@ -28,6 +29,7 @@
 #include "state/operations/time_out_waiters.h"
 #include "state/operations/tokens.h"
 #include "state/operations/transaction.h"
+#include "state/operations/unlock.h"
 #include "state/stamp.h"
 
 /// What the log carries: a wish, with nothing in it that replicas could see differently. Encoded by
@@ -36,11 +38,11 @@ namespace holdfast::state {
 
 /// Everything there is to know of an operation is in its header: state/operations/operation.h. The order is
 /// of no account.
-using Operation =
-    std::variant<GrantLease, RevokeLease, EndLeases, config::Put, config::Delete, RegisterInstance,
-                 DeregisterInstance, lock::Acquire, CancelAcquire, ReleaseLock, TimeOutWaiters,
-                 AnnounceMember, RaiseFeatureLevel, CompareStates, BeginEpoch, CompactHistory, BeginRestored,
-                 SetMaintenance, Transaction, auth::Change, AddToken, EndToken>;
+using Operation = std::variant<GrantLease, RevokeLease, EndLeases, config::Put, config::Delete,
+                               RegisterInstance, DeregisterInstance, lock::Acquire, CancelAcquire,
+                               ReleaseLock, TimeOutWaiters, AnnounceMember, RaiseFeatureLevel, CompareStates,
+                               BeginEpoch, CompactHistory, BeginRestored, SetMaintenance, Transaction,
+                               auth::Change, AddToken, EndToken, Proclaim, AskToResign, lock::Unlock>;
 
 /// The client who asks for a command, from level::kUsers on. Its rights are checked when the command is
 /// applied.

@@ -78,11 +78,19 @@ void load_auth(auth::AuthTable& auth, std::size_t table, RowReader& read) {
   table == kRolesTable ? auth.load(key, read_role(read)) : auth.load(key, read_token(read));
 }
 
-void load_claim(lock::LockTable& locks, std::size_t table, RowReader& read) {
-  std::string lock = read.text();
+void load_locks(lock::LockTable& locks, std::size_t table, RowReader& read) {
+  if (table == kPastHoldersTable) {
+    const std::uint64_t number = read.number();
+    return locks.past().load(number, read_past_holder(read));
+  }
+  const std::string lock = read.text();
+  if (table == kLockRunsTable) {
+    const lock::RunKey key(lock, read.text());
+    return locks.runs().load(key, read_run(read));
+  }
   const std::uint64_t number = read.number();
-  if (table == kLockHoldersTable) return locks.load_holder(std::move(lock), read_holder(read, Token(number)));
-  locks.load_waiter(std::move(lock), read_waiter(read, number));
+  if (table == kLockHoldersTable) return locks.load_holder(lock, read_holder(read, Token(number)));
+  locks.load_waiter(lock, read_waiter(read, number));
 }
 
 void load_outcome(Sessions& sessions, RowReader& read) {
@@ -195,6 +203,8 @@ std::vector<RowChange> Machine::Impl::take_rows(std::size_t most) {
   append(rows, kUsersTable, auth.changes().users.take(auth.users(), left()));
   append(rows, kRolesTable, auth.changes().roles.take(auth.roles(), left()));
   append(rows, kTokensTable, auth.changes().tokens.take(auth.tokens(), left()));
+  append(rows, kLockRunsTable, locks.runs().changes().take(locks.runs().all(), left()));
+  append(rows, kPastHoldersTable, locks.past().changes().take(locks.past().all(), left()));
   return rows;
 }
 
@@ -224,7 +234,9 @@ Result<void> Machine::Impl::load(std::size_t table, const Row& row) {
       break;
     case kLockHoldersTable:
     case kLockWaitersTable:
-      load_claim(locks, table, read);
+    case kLockRunsTable:
+    case kPastHoldersTable:
+      load_locks(locks, table, read);
       break;
     case kUsersTable:
     case kRolesTable:

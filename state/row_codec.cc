@@ -1,5 +1,6 @@
 #include "state/row_codec.h"
 
+#include <cstring>
 #include <utility>
 
 #include "command.capnp.h"
@@ -57,8 +58,89 @@ std::optional<milliseconds> read_optional_time(RowReader& row) {
 
 lock::Mode read_mode(RowReader& row) {
   const std::uint64_t mode = row.number();
-  if (mode != static_cast<std::uint64_t>(lock::Mode::kExclusive)) row.fail_with("its mode is unknown");
-  return lock::Mode::kExclusive;
+  if (mode > static_cast<std::uint64_t>(lock::Mode::kCandidate)) row.fail_with("its mode is unknown");
+  return static_cast<lock::Mode>(mode);
+}
+
+/// What holders and waiters have in common from level::kLockModes on.
+void add_claim_cells(Row& row, const auto& claim) {
+  const lock::Terms& terms = claim.terms;
+  add(row, cell(std::uint64_t{terms.permits}), cell(terms.delay), terms.once, terms.value,
+      cell(std::uint64_t{claim.is_joint}), cell(claim.since_wall));
+}
+
+void read_claim_cells(RowReader& row, auto& claim) {
+  claim.terms = {static_cast<std::uint32_t>(row.number()), row.time(), row.text(), row.text()};
+  claim.is_joint = row.number() != 0;
+  claim.since_wall = row.time();
+}
+
+/// Eight bytes for each, the lowest first.
+Blob leases_blob(const std::vector<LeaseId>& leases) {
+  if (leases.empty()) return {};
+  return Blob::written(leases.size() * sizeof(LeaseId), [&leases](char* to) {
+    std::memcpy(to, leases.data(), leases.size() * sizeof(LeaseId));
+  });
+}
+
+std::vector<LeaseId> read_leases(RowReader& row) {
+  std::vector<LeaseId> leases;
+  std::string_view bytes = row.view();
+  for (std::uint64_t number = 0; bytes.size() >= sizeof number; bytes.remove_prefix(sizeof number)) {
+    std::memcpy(&number, bytes.data(), sizeof number);
+    leases.emplace_back(number);
+  }
+  if (!bytes.empty()) row.fail_with("its leases are not whole numbers");
+  return leases;
+}
+
+TableDescription lock_holders_table() {
+  using enum ColumnType;
+  using level::kLockModes;
+  return {"lock_holders",
+          {{"lock", kText},
+           {"token", kInteger},
+           {"lease", kInteger},
+           {"mode", kInteger},
+           {"owner", kText},
+           {"attempt", kInteger},
+           {"since_ms", kInteger},
+           {"permits", kInteger, kLockModes},
+           {"delay_ms", kInteger, kLockModes},
+           {"once", kText, kLockModes},
+           {"value", kText, kLockModes},
+           {"joint", kInteger, kLockModes},
+           {"since_unix_ms", kInteger, kLockModes},
+           {"waited_ms", kInteger, kLockModes},
+           {"asked_to_resign", kInteger, kLockModes},
+           {"successor", kText, kLockModes},
+           {"unlocked_by", kText, kLockModes},
+           {"unlocked_why", kText, kLockModes},
+           {"free_at_ms", kInteger, kLockModes}},
+          2};
+}
+
+TableDescription lock_waiters_table() {
+  using enum ColumnType;
+  using level::kLockModes;
+  return {"lock_waiters",
+          {{"lock", kText},
+           {"ticket", kInteger},
+           {"lease", kInteger},
+           {"mode", kInteger},
+           {"owner", kText},
+           {"attempt", kInteger},
+           {"since_ms", kInteger},
+           {"deadline_ms", kInteger},
+           {"user", kInteger, level::kUsers},
+           {"permits", kInteger, kLockModes},
+           {"delay_ms", kInteger, kLockModes},
+           {"once", kText, kLockModes},
+           {"value", kText, kLockModes},
+           {"joint", kInteger, kLockModes},
+           {"since_unix_ms", kInteger, kLockModes},
+           {"around", kBytes, kLockModes}},
+          2};
 }
 
 // In the order of TableId. Durable: a table or a column is only ever added, after the others, with the
@@ -74,7 +156,8 @@ std::vector<TableDescription> first_tables() {
         {"ttl_ms", kInteger},
         {"ending", kInteger},
         {"chosen", kInteger, level::kSecondRelease},
-        {"owner", kInteger, level::kUsers}},
+        {"owner", kInteger, level::kUsers},
+        {"unlocked", kInteger, level::kLockModes}},
        1},
       {"config",
        {{"key", kText},
@@ -99,26 +182,8 @@ std::vector<TableDescription> first_tables() {
         {"mod_revision", kInteger},
         {"since_ms", kInteger, kThirdRelease}},
        2},
-      {"lock_holders",
-       {{"lock", kText},
-        {"token", kInteger},
-        {"lease", kInteger},
-        {"mode", kInteger},
-        {"owner", kText},
-        {"attempt", kInteger},
-        {"since_ms", kInteger}},
-       2},
-      {"lock_waiters",
-       {{"lock", kText},
-        {"ticket", kInteger},
-        {"lease", kInteger},
-        {"mode", kInteger},
-        {"owner", kText},
-        {"attempt", kInteger},
-        {"since_ms", kInteger},
-        {"deadline_ms", kInteger},
-        {"user", kInteger, level::kUsers}},
-       2},
+      lock_holders_table(),
+      lock_waiters_table(),
       {"sessions", {{"lease", kInteger}, {"acknowledged_below", kInteger}}, 1},
       {"outcomes", {{"session", kInteger}, {"sequence", kInteger}, {"reply", kBytes}}, 2},
       {"members", {{"id", kInteger}, {"name", kText}, {"client_endpoint", kText}}, 1},
@@ -149,6 +214,24 @@ std::vector<TableDescription> tables_of_later_levels() {
        {{"hash", kText}, {"user", kInteger}, {"lease", kInteger}, {"ends_ms", kInteger}},
        1,
        level::kUsers},
+      {"lock_runs",
+       {{"lock", kText}, {"once", kText}, {"owner", kText}, {"granted_ms", kInteger}},
+       2,
+       level::kLockModes},
+      {"lock_past",
+       {{"number", kInteger},
+        {"lock", kText},
+        {"token", kInteger},
+        {"mode", kInteger},
+        {"owner", kText},
+        {"waited_ms", kInteger},
+        {"held_ms", kInteger},
+        {"ended_unix_ms", kInteger},
+        {"ending", kInteger},
+        {"unlocked_by", kText},
+        {"unlocked_why", kText}},
+       1,
+       level::kLockModes},
   };
 }
 
@@ -173,12 +256,13 @@ void add_key(Row& row, const OutcomeKey& key) { add(row, cell(key.first.value())
 void add_key(Row& row, MemberId id) { add(row, cell(id.value())); }
 void add_key(Row& row, UserId id) { add(row, cell(id.value())); }
 void add_key(Row& row, Revision revision) { add(row, cell(revision.value())); }
+void add_key(Row& row, std::uint64_t number) { add(row, cell(number)); }
 
 void add_cells(Row& row, std::uint64_t meta) { add(row, cell(meta)); }
 
 void add_cells(Row& row, const lease::Lease& lease) {
   add(row, cell(lease.ttl), cell(std::uint64_t{lease.ending}), cell(std::uint64_t{lease.chosen}),
-      cell(lease.owner.value()));
+      cell(lease.owner.value()), cell(std::uint64_t{lease.is_unlocked}));
 }
 
 void add_cells(Row& row, const config::KeyValue& put) {
@@ -196,11 +280,24 @@ void add_cells(Row& row, const registry::Instance& instance) {
 void add_cells(Row& row, const lock::Holder& holder) {
   add(row, cell(holder.lease.value()), cell(static_cast<std::uint64_t>(holder.mode)), holder.owner,
       cell(holder.attempt), cell(holder.since));
+  add_claim_cells(row, holder);
+  add(row, cell(holder.waited), cell(std::uint64_t{holder.is_asked_to_resign}), holder.successor,
+      holder.eviction.by, holder.eviction.why, cell(holder.free_at));
 }
 
 void add_cells(Row& row, const lock::Waiter& waiter) {
   add(row, cell(waiter.lease.value()), cell(static_cast<std::uint64_t>(waiter.mode)), waiter.owner,
       cell(waiter.attempt), cell(waiter.since), cell(waiter.deadline), cell(waiter.user.value()));
+  add_claim_cells(row, waiter);
+  add(row, leases_blob(waiter.terms.around));
+}
+
+void add_cells(Row& row, const lock::Run& run) { add(row, run.owner, cell(run.granted)); }
+
+void add_cells(Row& row, const lock::PastHolder& holder) {
+  add(row, holder.lock, cell(holder.token.value()), cell(static_cast<std::uint64_t>(holder.mode)),
+      holder.owner, cell(holder.waited), cell(holder.held), cell(holder.ended),
+      cell(static_cast<std::uint64_t>(holder.ending)), holder.eviction.by, holder.eviction.why);
 }
 
 void add_cells(Row& row, const Session& session) { add(row, cell(session.acknowledged_below)); }
@@ -276,7 +373,7 @@ Result<void> RowReader::complete(std::size_t table) const {
 lease::Lease read_lease(RowReader& row, LeaseId id) {
   const milliseconds ttl = row.time();
   const bool ending = row.number() != 0;
-  return lease::Lease{id, ttl, ending, row.number() != 0, UserId(row.number())};
+  return lease::Lease{id, ttl, ending, row.number() != 0, UserId(row.number()), row.number() != 0};
 }
 
 config::KeyValue read_put(RowReader& row, std::string_view key) {
@@ -317,6 +414,12 @@ lock::Holder read_holder(RowReader& row, Token token) {
   holder.owner = row.text();
   holder.attempt = row.number();
   holder.since = row.time();
+  read_claim_cells(row, holder);
+  holder.waited = row.time();
+  holder.is_asked_to_resign = row.number() != 0;
+  holder.successor = row.text();
+  holder.eviction = {row.text(), row.text()};
+  holder.free_at = row.time();
   return holder;
 }
 
@@ -330,7 +433,21 @@ lock::Waiter read_waiter(RowReader& row, lock::Ticket ticket) {
   waiter.since = row.time();
   waiter.deadline = read_optional_time(row);
   waiter.user = UserId(row.number());
+  read_claim_cells(row, waiter);
+  waiter.terms.around = read_leases(row);
   return waiter;
+}
+
+lock::Run read_run(RowReader& row) { return {row.text(), row.time()}; }
+
+lock::PastHolder read_past_holder(RowReader& row) {
+  lock::PastHolder holder{row.text(), Token(row.number()), read_mode(row), row.text(),
+                          row.time(), row.time(),          row.time()};
+  const std::uint64_t ending = row.number();
+  if (ending > static_cast<std::uint64_t>(lock::Ending::kFreed)) row.fail_with("its ending is unknown");
+  holder.ending = static_cast<lock::Ending>(ending);
+  holder.eviction = {row.text(), row.text()};
+  return holder;
 }
 
 MemberAddress read_member(RowReader& row) {

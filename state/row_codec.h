@@ -9,6 +9,8 @@
 #include "config/config_table.h"
 #include "lease/lease_table.h"
 #include "lock/claim.h"
+#include "lock/past_holders.h"
+#include "lock/runs.h"
 #include "registry/registry_table.h"
 #include "state/machine.h"
 #include "state/sessions.h"
@@ -35,6 +37,8 @@ enum TableId : std::size_t {
   kUsersTable,
   kRolesTable,
   kTokensTable,
+  kLockRunsTable,
+  kPastHoldersTable,
 };
 
 // Appends the cells of the key: what a removal carries.
@@ -46,6 +50,7 @@ void add_key(Row& row, const OutcomeKey& key);
 void add_key(Row& row, MemberId id);
 void add_key(Row& row, UserId id);
 void add_key(Row& row, Revision revision);
+void add_key(Row& row, std::uint64_t number);
 
 // Appends the other cells of the row.
 void add_cells(Row& row, std::uint64_t meta);
@@ -54,6 +59,8 @@ void add_cells(Row& row, const config::KeyValue& put);
 void add_cells(Row& row, const registry::Instance& instance);
 void add_cells(Row& row, const lock::Holder& holder);
 void add_cells(Row& row, const lock::Waiter& waiter);
+void add_cells(Row& row, const lock::Run& run);
+void add_cells(Row& row, const lock::PastHolder& holder);
 void add_cells(Row& row, const Session& session);
 void add_cells(Row& row, const Reply& reply);
 void add_cells(Row& row, const MemberAddress& member);
@@ -95,6 +102,8 @@ config::KeyValue read_put(RowReader& row, std::string_view key);
 registry::Instance read_instance(RowReader& row, std::string id);
 lock::Holder read_holder(RowReader& row, Token token);
 lock::Waiter read_waiter(RowReader& row, lock::Ticket ticket);
+lock::Run read_run(RowReader& row);
+lock::PastHolder read_past_holder(RowReader& row);
 MemberAddress read_member(RowReader& row);
 HistoryMarks::Mark read_mark(RowReader& row);
 registry::MaintenanceFlag read_flag(RowReader& row);

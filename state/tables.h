@@ -39,7 +39,10 @@ struct Tables {
   Revision at() const { return revision.next(); }
   /// The revision that the running command leaves behind, going by its changes up to now.
   Revision left_at() const;
-  lock::LockTable::Moment moment() const { return {at(), time, is_live, author}; }
+  lock::LockTable::Moment moment() const {
+    const bool has_modes = feature_level >= level::kLockModes;
+    return {at(), time, is_live, author, has_modes, has_modes ? wall_time : WallTime(0)};
+  }
   registry::Moment registry_moment() const {
     const bool is_third = feature_level >= level::kThirdRelease;
     return {at(), time, is_third, is_third ? wall_time : WallTime(0)};

@@ -15,6 +15,7 @@ void LeaseClock::start(const lease::LeaseTable& leases, Instant now) {
       ending_.insert(id);
     } else {
       granted(id, HOLDFAST_SEEDED_BUG(new_leader_gives_half_a_ttl) ? lease.ttl / 2 : lease.ttl, now);
+      if (lease.is_unlocked) stop_renewals(id);
     }
   }
 }
@@ -31,6 +32,7 @@ void LeaseClock::granted(LeaseId lease, milliseconds ttl, Instant now) {
   INVARIANT(counting_, "only a leader counts; a timer set not leading would end a lease early later");
   Timer& timer = timers_[lease];
   timer.ttl = ttl;
+  timer.is_renewable = true;
   timer.deadline = now + ttl;
   queue(lease, timer);
 }
@@ -39,9 +41,13 @@ LeaseClock::Renewal LeaseClock::renew(LeaseId lease, Instant now) {
   if (undecided(lease) && !HOLDFAST_SEEDED_BUG(keepalive_over_an_undecided_expiry))
     return Renewal::kUndecided;
   auto found = timers_.find(lease);
-  if (found == timers_.end()) return Renewal::kGone;
+  if (found == timers_.end() || !found->second.is_renewable) return Renewal::kGone;
   found->second.deadline = std::max(found->second.deadline, now + found->second.ttl);
   return Renewal::kRenewed;
+}
+
+void LeaseClock::stop_renewals(LeaseId lease) {
+  if (const auto found = timers_.find(lease); found != timers_.end()) found->second.is_renewable = false;
 }
 
 milliseconds LeaseClock::remaining(LeaseId lease, Instant now) const {

@@ -38,6 +38,8 @@ class LeaseClock {
   /// Prolongs a live lease to `now` + its TTL, unless its end is in the log undecided (kUndecided: ask again
   /// after that). Requires: leadership was confirmed since the renewal was asked for.
   Renewal renew(LeaseId lease, Instant now);
+  /// The lease runs out: renew() finds it gone. See lease::Lease::is_unlocked.
+  void stop_renewals(LeaseId lease);
   /// What is left; zero if it has ended or its time is over.
   milliseconds remaining(LeaseId lease, Instant now) const;
   /// Zero if unknown.
@@ -60,6 +62,7 @@ class LeaseClock {
     milliseconds ttl{0};
     Instant deadline;
     std::optional<Instant> queued;  ///< its place in deadlines_: at `deadline` or earlier
+    bool is_renewable = true;
   };
   void queue(LeaseId lease, Timer& timer);
 

@@ -115,11 +115,16 @@ void Gate::filter(UserId user, Answer& answer) const {
     return !state::has_access(context_.node.machine().tables(), user,
                               {Use::How::kRead, what, config::KeyRange::one(name), lease});
   };
+  const auto hides_lock = [&](const auto& one) { return hides(Use::What::kLocks, one.lock); };
   if (auto* const services = std::get_if<ServiceList>(&answer)) {
     std::erase_if(services->services,
                   [&](const auto& one) { return hides(Use::What::kServices, one.first); });
   } else if (auto* const locks = std::get_if<LockList>(&answer)) {
-    std::erase_if(locks->locks, [&](const LockDetails& one) { return hides(Use::What::kLocks, one.lock); });
+    std::erase_if(locks->locks, hides_lock);
+  } else if (auto* const report = std::get_if<LockReport>(&answer)) {
+    std::erase_if(report->locks, hides_lock);
+    std::erase_if(report->cycles,
+                  [&](const lock::Cycle& one) { return std::any_of(one.begin(), one.end(), hides_lock); });
   } else if (auto* const leases = std::get_if<LeaseList>(&answer)) {
     std::erase_if(leases->leases,
                   [&](const LeaseDetails& one) { return hides(Use::What::kLeases, {}, one.lease); });

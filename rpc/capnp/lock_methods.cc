@@ -14,10 +14,10 @@ struct AcquireMethod {
   using Request = AcquireLock;
 
   static AcquireLock read(Params::Reader params) {
-    return {read_acquire<lock::Acquire>(params.getAcquire())};
+    return {read_lock_request<lock::Acquire>(params.getAcquire())};
   }
   static void write(const AcquireLock& request, Params::Builder params) {
-    write_acquire(request.acquire, params.initAcquire());
+    write_lock_request(request.acquire, params.initAcquire());
   }
   static void fill(const node::Grant& grant, Locks::Grant::Builder ok) {
     ok.setToken(grant.token.value());
@@ -48,13 +48,54 @@ struct ReleaseMethod : AnsweredWithRevision {
   using Results = Locks::ReleaseResults;
   using Request = state::ReleaseLock;
 
-  static state::ReleaseLock read(Params::Reader params) {
+  static Request read(Params::Reader params) { return read_succession<Request>(params); }
+  static void write(const Request& release, Params::Builder params) { write_succession(release, params); }
+};
+
+struct ProclaimMethod : AnsweredWithRevision {
+  using Params = Locks::ProclaimParams;
+  using Results = Locks::ProclaimResults;
+  using Request = state::Proclaim;
+
+  static Request read(Params::Reader params) { return read_proclamation<Request>(params); }
+  static void write(const Request& proclaim, Params::Builder params) { write_proclamation(proclaim, params); }
+};
+
+struct AskToResignMethod : AnsweredWithRevision {
+  using Params = Locks::AskToResignParams;
+  using Results = Locks::AskToResignResults;
+  using Request = state::AskToResign;
+
+  static Request read(Params::Reader params) { return read_succession<Request>(params); }
+  static void write(const Request& ask, Params::Builder params) { write_succession(ask, params); }
+};
+
+struct UnlockMethod : AnsweredWithRevision {
+  using Params = Locks::UnlockParams;
+  using Results = Locks::UnlockResults;
+  using Request = lock::Unlock;
+
+  static Request read(Params::Reader params) { return read_unlock<Request>(params); }
+  static void write(const Request& unlock, Params::Builder params) { write_unlock(unlock, params); }
+};
+
+struct CheckLockMethod {
+  using Params = Locks::CheckParams;
+  using Results = Locks::CheckResults;
+  using Request = CheckLock;
+
+  static CheckLock read(Params::Reader params) {
     return {string_of(params.getLock()), Token(params.getToken())};
   }
-  static void write(const state::ReleaseLock& release, Params::Builder params) {
-    params.setLock(as_text(release.lock));
-    params.setToken(release.token.value());
+  static void write(const CheckLock& check, Params::Builder params) {
+    params.setLock(as_text(check.lock));
+    params.setToken(check.token.value());
   }
+  static void fill(const LockChecked& checked, Locks::Checked::Builder ok) {
+    ok.setHolds(checked.holds);
+    ok.setRevision(checked.revision.value());
+  }
+  static LockChecked parse(Locks::Checked::Reader ok) { return {ok.getHolds(), Revision(ok.getRevision())}; }
 };
 
 /// Holder or Waiter, whose common fields have the same names.
@@ -63,20 +104,41 @@ void write_claim(const LockDetails::Claim& claim, Builder out) {
   out.setLease(claim.lease.value());
   out.setMode(static_cast<Locks::Mode>(claim.mode));
   out.setOwner(as_text(claim.owner));
+  if (!claim.value.empty()) out.setValue(as_text(claim.value));
 }
 template <typename Reader>
 LockDetails::Claim read_claim(Reader in, Token token, std::uint64_t since_ms) {
-  return {token, LeaseId(in.getLease()), enum_of<lock::Mode>(in.getMode()), string_of(in.getOwner()),
-          time_of(since_ms)};
+  return {token,
+          LeaseId(in.getLease()),
+          enum_of<lock::Mode>(in.getMode()),
+          string_of(in.getOwner()),
+          time_of(since_ms),
+          string_of(in.getValue())};
+}
+
+/// Of a Holder or PastHolder.
+void write_eviction(const lock::Eviction& eviction, auto out) {
+  if (eviction.by.empty()) return;
+  out.setUnlockedBy(as_text(eviction.by));
+  out.setUnlockedWhy(as_text(eviction.why));
+}
+lock::Eviction read_eviction(auto in) {
+  return {string_of(in.getUnlockedBy()), string_of(in.getUnlockedWhy())};
 }
 
 void write_lock(const LockDetails& lock, Locks::Lock::Builder out) {
   out.setLock(as_text(lock.lock));
+  out.setPermits(lock.permits);
+  out.setDelayMs(count_of(lock.delay));
   auto holders = out.initHolders(static_cast<unsigned>(lock.holders.size()));
   for (unsigned i = 0; i < holders.size(); ++i) {
-    write_claim(lock.holders[i], holders[i]);
-    holders[i].setToken(lock.holders[i].token.value());
-    holders[i].setHeldMs(count_of(lock.holders[i].since));
+    const LockDetails::Claim& holder = lock.holders[i];
+    write_claim(holder, holders[i]);
+    holders[i].setToken(holder.token.value());
+    holders[i].setHeldMs(count_of(holder.since));
+    holders[i].setAskedToResign(holder.is_asked_to_resign);
+    if (!holder.successor.empty()) holders[i].setSuccessor(as_text(holder.successor));
+    write_eviction(holder.eviction, holders[i]);
   }
   auto queue = out.initQueue(static_cast<unsigned>(lock.waiters.size()));
   for (unsigned i = 0; i < queue.size(); ++i) {
@@ -84,6 +146,30 @@ void write_lock(const LockDetails& lock, Locks::Lock::Builder out) {
     queue[i].setPosition(i + 1);
     queue[i].setWaitingMs(count_of(lock.waiters[i].since));
   }
+}
+
+/// Of a LockList or Report.
+void write_locks(const std::vector<LockDetails>& locks, auto out) {
+  auto list = out.initLocks(static_cast<unsigned>(locks.size()));
+  for (unsigned i = 0; i < list.size(); ++i) write_lock(locks[i], list[i]);
+}
+
+std::vector<LockDetails> read_locks(capnp::List<Locks::Lock>::Reader list) {
+  std::vector<LockDetails> locks;
+  for (const auto in : list) {
+    LockDetails& lock = locks.emplace_back(
+        LockDetails{string_of(in.getLock()), {}, {}, in.getPermits(), time_of(in.getDelayMs())});
+    for (const auto holder : in.getHolders()) {
+      auto& claim =
+          lock.holders.emplace_back(read_claim(holder, Token(holder.getToken()), holder.getHeldMs()));
+      claim.is_asked_to_resign = holder.getAskedToResign();
+      claim.successor = string_of(holder.getSuccessor());
+      claim.eviction = read_eviction(holder);
+    }
+    for (const auto waiter : in.getQueue())
+      lock.waiters.push_back(read_claim(waiter, {}, waiter.getWaitingMs()));
+  }
+  return locks;
 }
 
 struct ShowLocksMethod {
@@ -95,30 +181,97 @@ struct ShowLocksMethod {
   static void write(const ShowLocks& show, Params::Builder params) { params.setLock(as_text(show.lock)); }
   static void fill(const LockList& list, Locks::LockList::Builder ok) {
     ok.setRevision(list.revision.value());
-    auto locks = ok.initLocks(static_cast<unsigned>(list.locks.size()));
-    for (unsigned i = 0; i < locks.size(); ++i) write_lock(list.locks[i], locks[i]);
+    write_locks(list.locks, ok);
   }
   static LockList parse(Locks::LockList::Reader ok) {
-    LockList list{{}, Revision(ok.getRevision())};
-    for (const auto in : ok.getLocks()) {
-      LockDetails& lock = list.locks.emplace_back();
-      lock.lock = string_of(in.getLock());
-      for (const auto holder : in.getHolders()) {
-        lock.holders.push_back(read_claim(holder, Token(holder.getToken()), holder.getHeldMs()));
-      }
-      for (const auto waiter : in.getQueue()) {
-        lock.waiters.push_back(read_claim(waiter, {}, waiter.getWaitingMs()));
-      }
-    }
-    return list;
+    return {read_locks(ok.getLocks()), Revision(ok.getRevision())};
+  }
+};
+
+void write_past_holder(const lock::PastHolder& holder, Locks::PastHolder::Builder out) {
+  out.setToken(holder.token.value());
+  out.setMode(static_cast<Locks::Mode>(holder.mode));
+  out.setOwner(as_text(holder.owner));
+  out.setWaitedMs(count_of(holder.waited));
+  out.setHeldMs(count_of(holder.held));
+  out.setEndedMs(count_of(holder.ended));
+  out.setEnding(static_cast<Locks::Ending>(holder.ending));
+  write_eviction(holder.eviction, out);
+}
+
+lock::PastHolder read_past_holder(Locks::PastHolder::Reader in) {
+  return {{},
+          Token(in.getToken()),
+          enum_of<lock::Mode>(in.getMode()),
+          string_of(in.getOwner()),
+          time_of(in.getWaitedMs()),
+          time_of(in.getHeldMs()),
+          time_of(in.getEndedMs()),
+          enum_of<lock::Ending>(in.getEnding()),
+          read_eviction(in)};
+}
+
+void write_cycle(const lock::Cycle& cycle, Locks::Cycle::Builder out) {
+  auto waits = out.initWaits(static_cast<unsigned>(cycle.size()));
+  for (unsigned i = 0; i < waits.size(); ++i) {
+    waits[i].setLock(as_text(cycle[i].lock));
+    waits[i].setLease(cycle[i].lease.value());
+    waits[i].setOwner(as_text(cycle[i].owner));
+    waits[i].setBlocker(as_text(cycle[i].blocker));
+  }
+}
+
+lock::Cycle read_cycle(Locks::Cycle::Reader in) {
+  lock::Cycle cycle;
+  for (const auto wait : in.getWaits()) {
+    cycle.push_back({string_of(wait.getLock()), LeaseId(wait.getLease()), string_of(wait.getOwner()),
+                     string_of(wait.getBlocker())});
+  }
+  return cycle;
+}
+
+struct InspectLocksMethod {
+  using Params = Locks::InspectParams;
+  using Results = Locks::InspectResults;
+  using Request = InspectLocks;
+
+  static InspectLocks read(Params::Reader params) {
+    return {string_of(params.getLock()), params.getHoldersOnly(), params.getPast(),
+            params.getCycles(),          params.getSeen(),        time_of(params.getWaitMs())};
+  }
+  static void write(const InspectLocks& inspect, Params::Builder params) {
+    params.setLock(as_text(inspect.lock));
+    params.setHoldersOnly(inspect.holders_only);
+    params.setPast(inspect.past);
+    params.setCycles(inspect.cycles);
+    params.setSeen(inspect.seen);
+    params.setWaitMs(count_of(inspect.wait));
+  }
+  static void fill(const LockReport& report, Locks::Report::Builder ok) {
+    ok.setRevision(report.revision.value());
+    ok.setDigest(report.digest);
+    write_locks(report.locks, ok);
+    auto past = ok.initPast(static_cast<unsigned>(report.past.size()));
+    for (unsigned i = 0; i < past.size(); ++i) write_past_holder(report.past[i], past[i]);
+    auto cycles = ok.initCycles(static_cast<unsigned>(report.cycles.size()));
+    for (unsigned i = 0; i < cycles.size(); ++i) write_cycle(report.cycles[i], cycles[i]);
+  }
+  static LockReport parse(Locks::Report::Reader ok) {
+    LockReport report{read_locks(ok.getLocks()), {}, {}, ok.getDigest(), Revision(ok.getRevision())};
+    for (const auto holder : ok.getPast()) report.past.push_back(read_past_holder(holder));
+    for (const auto cycle : ok.getCycles()) report.cycles.push_back(read_cycle(cycle));
+    return report;
   }
 };
 
 }  // namespace
 
 std::vector<ApiMethod> lock_methods() {
-  return {api_method<Locks, AcquireMethod>("acquire"), api_method<Locks, CancelMethod>("cancel"),
-          api_method<Locks, ReleaseMethod>("release"), api_method<Locks, ShowLocksMethod>("show")};
+  return {api_method<Locks, AcquireMethod>("acquire"),   api_method<Locks, CancelMethod>("cancel"),
+          api_method<Locks, ReleaseMethod>("release"),   api_method<Locks, ShowLocksMethod>("show"),
+          api_method<Locks, CheckLockMethod>("check"),   api_method<Locks, InspectLocksMethod>("inspect"),
+          api_method<Locks, ProclaimMethod>("proclaim"), api_method<Locks, AskToResignMethod>("askToResign"),
+          api_method<Locks, UnlockMethod>("unlock")};
 }
 
 }  // namespace holdfast::rpc

@@ -8,28 +8,29 @@ namespace holdfast::state {
 
 template <>
 struct OperationTraits<lock::Acquire> {
-  static std::uint16_t level_of(const lock::Acquire&) { return level::kFirst; }
-
-  static Result<void> validate(const lock::Acquire& acquire) {
-    if (acquire.mode != lock::Mode::kExclusive) {
-      return fail(Errc::kInvalidArgument, "the lock's mode is unknown");
-    }
-    if (acquire.wait && *acquire.wait < milliseconds::zero()) {
-      return fail(Errc::kInvalidArgument, "the time to wait for a lock is negative");
-    }
-    return all_of(check_name("the lock's name", acquire.lock),
-                  check_text("the owner's label", acquire.owner, limits::kMaxNameBytes),
-                  check_lease("a lock", acquire.lease));
+  static bool has_terms(const lock::Acquire& acquire) {
+    return acquire.mode != lock::Mode::kExclusive || !acquire.also.empty() || acquire.terms != lock::Terms();
+  }
+  static std::uint16_t level_of(const lock::Acquire& acquire) {
+    return has_terms(acquire) ? level::kLockModes : level::kFirst;
   }
 
-  static void encode(const lock::Acquire& acquire, auto to) { write_acquire(acquire, to.initAcquire()); }
-  static bool is_in(auto from) { return from.isAcquire(); }
+  static Result<void> validate(const lock::Acquire& acquire);
+
+  static void encode(const lock::Acquire& acquire, auto to) {
+    if (!has_terms(acquire)) return write_acquire(acquire, to.initAcquire());
+    auto out = to.initAcquireOnTerms();
+    write_acquire(acquire, out.initAcquire());
+    write_terms(acquire, out);
+  }
+  static bool is_in(auto from) { return from.isAcquire() || from.isAcquireOnTerms(); }
   static Result<lock::Acquire> decode(auto from, const Blob&) {
-    const auto in = from.getAcquire();
-    if (in.getMode() != static_cast<std::uint8_t>(lock::Mode::kExclusive)) {
+    auto acquire = read_acquire<lock::Acquire>(from.isAcquire() ? from.getAcquire()
+                                                                : from.getAcquireOnTerms().getAcquire());
+    if (acquire.mode > lock::Mode::kCandidate)
       return fail(Errc::kCorrupt, "a command acquires a lock in an unknown mode");
-    }
-    return read_acquire<lock::Acquire>(in);
+    if (from.isAcquireOnTerms()) read_terms(from.getAcquireOnTerms(), acquire);
+    return acquire;
   }
 
   static Reply apply(const lock::Acquire& acquire, Tables& tables) {

@@ -1,5 +1,7 @@
 #include "state/operations/change_auth.h"
 
+#include <algorithm>
+#include <functional>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -17,17 +19,19 @@ Result<void> check_certificate_name(const std::string& name) {
 }
 
 void end_claims_without_right(Tables& tables) {
-  std::vector<std::tuple<std::string, LeaseId, std::uint64_t>> ending;
+  std::vector<std::tuple<lock::Ticket, std::string, LeaseId, std::uint64_t>> ending;
   for (const auto& [name, lock] : tables.locks.all()) {
     for (const auto& [ticket, waiter] : lock.queue.waiters()) {
       const auth::User* const user = tables.auth.find(waiter.user);
       if (user == nullptr ||
           !tables.auth.allows(user->roles, Right::Kind::kLocks, Right::kWrite, name, name + '\0')) {
-        ending.emplace_back(name, waiter.lease, waiter.attempt);
+        ending.emplace_back(ticket, name, waiter.lease, waiter.attempt);
       }
     }
   }
-  for (const auto& [name, lease, attempt] : ending)
+  // The last first: one that leaves may let those behind it have the lock.
+  std::sort(ending.begin(), ending.end(), std::greater<>());
+  for (const auto& [ticket, name, lease, attempt] : ending)
     tables.locks.cancel(name, lease, attempt, tables.moment(), tables.lock_changes);
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "base/seeded_bug.h"
 #include "state/operations/operation.h"
 
 namespace holdfast::state {
@@ -26,6 +27,13 @@ struct OperationTraits<RevokeLease> {
 
   static Reply apply(const RevokeLease& revoke, Tables& tables) {
     if (!tables.leases.is_live(revoke.lease)) return no_lease(revoke.lease);
+    // A client revokes a lease as soon as it hears that it is lost, while its work may still run.
+    if (tables.leases.find(revoke.lease)->is_unlocked && tables.locks.is_evicted(revoke.lease) &&
+        !HOLDFAST_SEEDED_BUG(revoke_cuts_an_unlock_short)) {
+      return fail(Errc::kLeaseNotFound,
+                  "an operator has unlocked a lock of this lease, which ends when its time is over; holdfast "
+                  "unlock --now frees the lock before");
+    }
     tables.end_leases({revoke.lease});
     return Done{tables.left_at()};
   }

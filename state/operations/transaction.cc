@@ -68,11 +68,17 @@ class Decision {
   }
 
  private:
+  /// Of several holders the one that is asked about, or else the newest.
+  Token token_for(const Compare& compare) const {
+    const lock::Lock* const lock = locks_.find(compare.range.begin);
+    if (lock == nullptr || lock->holders.empty()) return {};
+    return lock->holders.contains(Token(compare.number)) ? Token(compare.number)
+                                                         : lock->holders.rbegin()->first;
+  }
+
   bool holds(const Compare& compare) {
     if (compare.target == Compare::Target::kLockToken) {
-      const lock::Lock* const lock = locks_.find(compare.range.begin);
-      const std::uint64_t token = lock ? lock->holders.begin()->first.value() : 0;
-      return state::holds(token <=> compare.number, compare.relation);
+      return state::holds(token_for(compare).value() <=> compare.number, compare.relation);
     }
     const auto [first, last] = config_.range(compare.range);
     if (first == last) {

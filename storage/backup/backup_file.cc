@@ -166,7 +166,7 @@ BackupFacts facts_of(Connection& file) {
   facts.keys = number(file, "SELECT count(*) FROM config");
   facts.leases = number(file, "SELECT count(*) FROM leases");
   facts.instances = number(file, "SELECT count(*) FROM instances");
-  facts.locks = number(file, "SELECT count(DISTINCT lock) FROM lock_holders");
+  facts.locks = number(file, "SELECT count(DISTINCT lock) FROM lock_holders WHERE lease != 0");
   return facts;
 }
 

@@ -15,13 +15,14 @@ struct Locks {
   std::set<LeaseId> dead;
   LockTable::IsLive is_live = [this](LeaseId lease) { return !dead.contains(lease); };
   ClusterTime now{1000};
+  bool keeps_past = false;
   std::uint64_t step = 0;
   std::vector<Change> changes;  // of the last call
 
   LockTable::Moment begin() {
     changes.clear();
     ++step;
-    return {Revision(step), now, is_live};
+    return {Revision(step), now, is_live, {}, keeps_past};
   }
   Acquire wish(const std::string& lock, LeaseId lease, bool queue, std::uint64_t attempt) {
     Acquire made;

@@ -66,8 +66,8 @@ struct Model {
   }
 };
 
-struct Run {
-  explicit Run(std::uint64_t seed) : random(seed) {}
+struct ModelRun {
+  explicit ModelRun(std::uint64_t seed) : random(seed) {}
 
   Random random;
   Locks locks;
@@ -190,7 +190,7 @@ struct Run {
 TEST_CASE("whatever happens, a lock has one holder, its queue keeps its order, and tokens only rise") {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     INFO("seed " << seed);
-    Run run(seed);
+    ModelRun run(seed);
     for (int i = 0; i < 500; ++i) {
       run.step();
       run.compare();

@@ -20,6 +20,20 @@ lease::LeaseTable with_lease() {
   return leases;
 }
 
+TEST_CASE("an unlocked lease is renewed no more, and has its time, under a new leader too") {
+  lease::LeaseTable leases = with_lease();
+  LeaseClock clock;
+  clock.start(leases, at(0));
+  clock.stop_renewals(kLease);
+  CHECK(clock.renew(kLease, at(500)) == Renewal::kGone);
+  CHECK(clock.to_end(at(999), 10).empty());
+  leases.stop_renewals(kLease);
+  clock.start(leases, at(999));
+  CHECK(clock.renew(kLease, at(1500)) == Renewal::kGone);
+  CHECK(clock.to_end(at(1998), 10).empty());
+  CHECK(clock.to_end(at(1999), 10) == std::vector{kLease});
+}
+
 TEST_CASE("a new leader gives every lease its whole TTL again") {
   lease::LeaseTable leases = with_lease();
   LeaseClock clock;

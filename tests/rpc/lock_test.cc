@@ -1,5 +1,6 @@
 #include <catch2/catch.hpp>
 
+#include "schema/lock.h"
 #include "tests/rpc/calls.h"
 
 namespace holdfast::test {
@@ -251,6 +252,54 @@ TEST_CASE("at a handover the next holder is answered before the one that release
   cluster.wait(kj::mv(next));
   cluster.wait(kj::mv(released));
   CHECK(answered == std::vector<std::string>{"granted", "released"});
+}
+
+TEST_CASE_METHOD(Contest, "a report waits at any member until what it shows has changed") {
+  Locker observer(cluster, GENERATE(true, false) ? leader : cluster.follower());
+  const auto inspect = [&observer](std::uint64_t seen, std::uint64_t wait_ms) {
+    auto request = observer.locks.inspectRequest();
+    request.initCall().setTimeoutMs(60'000);
+    request.setLock("deploy");
+    request.setHoldersOnly(true);
+    request.setSeen(seen);
+    request.setWaitMs(wait_ms);
+    return request.send().then([](auto&& results) {
+      REQUIRE(error_of(results));
+      return results.getOutcome().getOk().getDigest();
+    });
+  };
+  const std::uint64_t seen = cluster.wait(inspect(0, 30'000));
+  CHECK(cluster.wait(inspect(seen, 20)) == seen);
+  std::uint64_t next = 0;
+  auto waiting =
+      inspect(seen, 30'000).then([&next](std::uint64_t digest) { next = digest; }).eagerlyEvaluate(nullptr);
+  auto dropped = inspect(seen, 30'000);
+  cluster.run_for(milliseconds(50));
+  dropped = nullptr;
+  auto queued = acquire_request(holder.locks, "deploy", second, true).send();
+  REQUIRE(cluster.run_until([this] { return lock().queue.size() == 1; }));
+  cluster.run_for(milliseconds(50));
+  CHECK(next == 0);
+  REQUIRE(release(holder, "deploy", token));
+  cluster.wait(kj::mv(waiting));
+  CHECK(next != seen);
+}
+
+TEST_CASE("an exclusive claim with terms is sent in a mode that an older member refuses") {
+  const lock::Acquire plain{"a", LeaseId(1), lock::Mode::kExclusive,  "", true, {},
+                            1,   {},         {.around = {LeaseId(2)}}};
+  std::vector<lock::Acquire> wishes(4, plain);
+  wishes[1].also = {"b"};
+  wishes[2].terms.once = "run";
+  wishes[3].terms.delay = milliseconds(1);
+  for (const lock::Acquire& wish : wishes) {
+    capnp::MallocMessageBuilder message;
+    auto out = message.initRoot<schema::Locks::Acquire>();
+    write_lock_request(wish, out);
+    CHECK((out.getMode() == schema::Locks::Mode::EXCLUSIVE) == (&wish == &wishes.front()));
+    const auto read = read_lock_request<lock::Acquire>(out.asReader());
+    CHECK((read.mode == wish.mode && read.also == wish.also && read.terms == wish.terms));
+  }
 }
 
 }  // namespace holdfast::test

@@ -61,7 +61,18 @@ std::vector<Answer> answers() {
   MemberList members{ClusterId(7), "n1", true, Index(40), {}, {}};
   members.members.push_back({{MemberId(1), "n1", "h:2380"}, MemberRole::kLeaving, "h:2379", Index(39)});
   members.founders.push_back({MemberId(), "n1", "h:2380"});
-  const LockDetails::Claim holder{Token(1), LeaseId(2), lock::Mode::kExclusive, "me", milliseconds(5)};
+  const LockDetails::Claim holder{Token(1), LeaseId(2),      lock::Mode::kExclusive,
+                                  "me",     milliseconds(5), "value",
+                                  true,     "next",          {"by", "why"}};
+  const lock::PastHolder past{"",
+                              Token(1),
+                              lock::Mode::kShared,
+                              "me",
+                              milliseconds(1),
+                              milliseconds(2),
+                              WallTime(3),
+                              lock::Ending::kLost,
+                              {"by", "why"}};
   const LockDetails::Claim waiter{Token(), LeaseId(3), lock::Mode::kExclusive, "you", milliseconds(4)};
   return {state::Done{Revision(3)},
           state::Deleted{Revision(3), 4, true},
@@ -74,6 +85,12 @@ std::vector<Answer> answers() {
           LeaseList{{{LeaseId(1), milliseconds(9), milliseconds(8), {}}}, Revision(7)},
           node::Grant{Token(5), Revision(6)},
           LockList{{{"l", {holder}, {waiter}}}, Revision(7)},
+          LockChecked{true, Revision(7)},
+          LockReport{{{"l", {holder}, {waiter}, 2, milliseconds(6)}},
+                     {past},
+                     {{{"l", LeaseId(3), "you", "me"}}},
+                     77,
+                     Revision(7)},
           ServiceList{{{"web", 2}}, Revision(7)},
           InstanceList{{sample_instance()}, Revision(8)},
           Position{{}, Revision(9), 3},

@@ -45,7 +45,9 @@ Transact transact() {
 }  // namespace
 
 std::vector<Request> sample_requests() {
-  lock::Acquire acquire{"l", LeaseId(3), lock::Mode::kExclusive, "me", true, milliseconds(700), 4};
+  lock::Acquire acquire{"l",  LeaseId(3), lock::Mode::kExclusive,
+                        "me", true,       milliseconds(700),
+                        4,    {"m"},      {0, milliseconds(9), "run", "", {LeaseId(2)}}};
   registry::Instance registered = sample_instance();
   registered.mod_revision = {};
   const Right right{Right::Kind::kLocks, Right::kAll, "a", "b"};
@@ -67,8 +69,13 @@ std::vector<Request> sample_requests() {
           ListAttachedKeys{LeaseId(13)},
           AcquireLock{acquire},
           state::CancelAcquire{"l", LeaseId(3), 4},
-          state::ReleaseLock{"l", Token(13)},
+          state::ReleaseLock{"l", Token(13), "next"},
           ShowLocks{"l"},
+          CheckLock{"l", Token(13)},
+          InspectLocks{"l", true, true, true, 77, milliseconds(500)},
+          state::Proclaim{"l", Token(13), "value"},
+          state::AskToResign{"l", Token(13), "next"},
+          lock::Unlock{"l", Token(13), true, {"me", "why"}},
           state::RegisterInstance{"web", registered, Revision(7)},
           state::DeregisterInstance{"web", "web-1", LeaseId(9)},
           state::SetMaintenance{"web", "web-1", true},

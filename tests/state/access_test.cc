@@ -28,7 +28,7 @@ lock::Acquire claim(const std::string& lock, LeaseId lease) {
 /// ana and amy may read and write what begins with a/, bob what begins with b/. Authentication is off.
 struct Teams : ClusterOfOne {
   Teams() {
-    apply(RaiseFeatureLevel{level::kUsers});
+    apply(RaiseFeatureLevel{kSupportedLevel});
     change({{kAddUser, "root", {}, {}, "hash"}, {kGrantRoles, "root", {"root"}}});
     for (const std::string team : {"a", "b"}) {
       change({{kAddRole, team}});
@@ -109,6 +109,8 @@ TEST_CASE_METHOD(EnabledTeams, "each operation asks for its right when it is app
                                           claim("a/l", LeaseId(999)),
                                           CancelAcquire{"a/l", LeaseId(999), 1},
                                           ReleaseLock{"a/l", Token(1)},
+                                          Proclaim{"a/l", Token(1), "v"},
+                                          AskToResign{"a/l", Token(1), ""},
                                           Transaction{{}, {PutStep{"a/k", {}, {}}}, {}}};
   const std::vector<Operation> of_users = {GrantLease{milliseconds(1000)}, RevokeLease{LeaseId(999)},
                                            EndToken{"none"}};
@@ -121,6 +123,7 @@ TEST_CASE_METHOD(EnabledTeams, "each operation asks for its right when it is app
                                                     CompactHistory{Revision(1)},
                                                     BeginRestored{1},
                                                     Change{kAddRole, "c"},
+                                                    lock::Unlock{"a/l", {}},
                                                     AddToken{"t", "ana", milliseconds(1000)}};
   std::set<std::size_t> kinds;
   const auto check = [&](const std::vector<Operation>& operations, bool ana_may, bool bob_may) {

@@ -87,6 +87,9 @@ inline void check_equal(const Machine& a, const Machine& b) {
   CHECK(a.registry().by_lease() == b.registry().by_lease());
   CHECK(a.locks().all() == b.locks().all());
   CHECK(a.locks().by_lease() == b.locks().by_lease());
+  CHECK(a.locks().runs().all() == b.locks().runs().all());
+  CHECK(a.locks().past().all() == b.locks().past().all());
+  CHECK(a.locks().held() == b.locks().held());
   CHECK(a.locks().last_token() == b.locks().last_token());
   CHECK(a.locks().next_deadline() == b.locks().next_deadline());
   CHECK(a.members() == b.members());

@@ -55,7 +55,10 @@ std::vector<Operation> one_of_each() {
                        {{Right::Kind::kLocks, Right::kAll, "a", "b"}},
                        "hash"},
           AddToken{std::string("\xff\0", 2), "ana", milliseconds(1500), "hash"},
-          EndToken{std::string("\xff\0", 2)}};
+          EndToken{std::string("\xff\0", 2)},
+          Proclaim{"shop", Token(12), "value"},
+          AskToResign{"shop", Token(12), "next"},
+          lock::Unlock{"deploy", Token(12), true, {"me", "why"}}};
 }
 
 std::string hex(std::string_view bytes) {

@@ -62,6 +62,18 @@ class RandomCommands {
     wish.queue = random_.chance(80);
     if (random_.chance(40)) wish.wait = milliseconds(any_number(200) >> 1);
     wish.attempt = any_number(3);
+    if (random_.chance(60)) return wish;
+    wish.mode = static_cast<lock::Mode>(random_.below(4));
+    if (wish.mode == lock::Mode::kPermit) wish.terms.permits = static_cast<std::uint32_t>(2 + any_number(2));
+    if (wish.mode == lock::Mode::kCandidate) {
+      wish.lock = "election";
+      wish.terms.value = any_text("value-");
+    }
+    if (wish.mode == lock::Mode::kCandidate && !absurd_) return wish;
+    while (random_.chance(30)) wish.also.push_back(any_text("lock-"));
+    if (random_.chance(30)) wish.terms.delay = milliseconds(any_number(400) >> 1);
+    if (random_.chance(20)) wish.terms.once = any_text("run-");
+    if (random_.chance(30)) wish.terms.around = {any_lease(), any_lease()};
     return wish;
   }
   RegisterInstance any_instance(const Machine& machine) {
@@ -84,11 +96,18 @@ class RandomCommands {
     if (random_.chance(80)) return config::KeyRange::prefix(any_text("key-"));
     return {any_text("key-"), any_text("key-")};
   }
-  Operation any_release(const Machine& machine) {
-    const std::string name = any_text("lock-");
+  Operation any_end_of_a_hold(const Machine& machine) {
+    const std::string name = random_.chance(20) ? "election" : any_text("lock-");
     const lock::Lock* lock = machine.locks().find(name);
-    if (lock && random_.chance(80)) return ReleaseLock{name, lock->holders.begin()->first};
-    return ReleaseLock{name, Token(any_number(100))};
+    const bool is_right = lock && !lock->holders.empty() && random_.chance(80);
+    const Token token = is_right ? lock->holders.begin()->first : Token(any_number(100));
+    if (random_.chance(10))
+      return lock::Unlock{
+          name, random_.chance(50) ? token : Token(), random_.chance(50), {"", any_text("why-")}};
+    if (name != "election") return ReleaseLock{name, token};
+    if (random_.chance(25)) return Proclaim{name, token, any_text("value-")};
+    if (random_.chance(30)) return AskToResign{name, token, any_text("owner-")};
+    return ReleaseLock{name, token, random_.chance(50) ? any_text("owner-") : ""};
   }
   Compare any_compare(const Machine& machine) {
     Compare compare{any_range(), static_cast<Compare::Target>(random_.below(6)),
@@ -164,7 +183,7 @@ class RandomCommands {
           return SetMaintenance{any_text("service-"), any_text("instance-"), random_.chance(50)};
         return DeregisterInstance{any_text("service-"), any_text("instance-"), lease_or_none()};
       case 11:
-        return any_release(machine);
+        return any_end_of_a_hold(machine);
       case 12:
         return CancelAcquire{any_text("lock-"), any_lease(), any_number(3)};
       case 13:

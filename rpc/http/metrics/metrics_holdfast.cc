@@ -15,7 +15,7 @@ void add_state(const ServiceContext& context, Metrics& out) {
   gauge("holdfast_revision", "The revision that this member has applied.", machine.revision().value());
   gauge("holdfast_keys", "Keys.", machine.config().all().size());
   gauge("holdfast_leases", "Leases.", machine.leases().all().size());
-  gauge("holdfast_locks_held", "Locks that are held.", machine.locks().all().size());
+  gauge("holdfast_locks_held", "Locks that are held.", machine.locks().held());
   gauge("holdfast_lock_waiters", "Claims that wait for a lock.", machine.locks().waiters());
   gauge("holdfast_services", "Services with an instance at least.", machine.registry().services().size());
   gauge("holdfast_service_instances", "Registered instances.", machine.registry().all().size());

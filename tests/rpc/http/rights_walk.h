@@ -24,7 +24,7 @@ class RightsWalk {
   explicit RightsWalk(std::size_t members) : cluster(members), secrets_(cluster.members.front()->loop) {
     using enum auth::Change::Action;
     for (const auto& member : cluster.members) member->server->context().gate.open(secrets_, cluster.logging);
-    wait_until([this] { return machine().feature_level() >= state::level::kUsers; });
+    wait_until([this] { return machine().feature_level() == state::kSupportedLevel; });
     for (const Kind& kind : kinds()) {
       apply(auth::Change{kAddUser, kind.user, {}, {}, FakeSecrets::hash_of("pw")});
       apply(auth::Change{kAddRole, kind.user});

@@ -1,0 +1,87 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "lock/claim.h"
+
+/// What is asked of the lock table, and what comes of it.
+namespace holdfast::lock {
+
+/// Identity of a claim is (lock, lease): a client that asks again, after a failover say, meets its own claim.
+struct Acquire {
+  std::string lock;
+  LeaseId lease;
+  Mode mode = Mode::kExclusive;
+  std::string owner;                 ///< a label for people
+  bool queue = false;                ///< false: try, and be told at once
+  std::optional<milliseconds> wait;  ///< in the queue, of cluster time; none: as long as it takes
+  /// The client's number for this wish. A cancel names it, so that a late cancel of an older wish does not
+  /// undo a newer one; an acquire with a newer number takes over the claim of the same (lock, lease).
+  std::uint64_t attempt = 0;
+  /// Further locks, in the same mode: all are granted together, under one token.
+  std::vector<std::string> also = {};
+  Terms terms = {};
+};
+
+/// What came of an acquire: granted if the token is not zero, else waiting at `position` (the first waiter
+/// has 1).
+struct Acquired {
+  Token token;
+  std::size_t position = 0;
+  friend bool operator==(const Acquired&, const Acquired&) = default;
+};
+
+/// An operator takes a lock from its holders.
+struct Unlock {
+  std::string lock;
+  Token token;           ///< zero: all of them
+  bool at_once = false;  ///< else they hold it until their leases have ended
+  Eviction eviction = {};
+};
+
+/// A waiter whose time is over, for the leader to propose its removal. Without a lease: a delay, and the
+/// ticket is the token of the holder that was lost.
+struct OverdueWaiter {
+  std::string lock;
+  LeaseId lease;
+  Ticket ticket = 0;
+  friend bool operator==(const OverdueWaiter&, const OverdueWaiter&) = default;
+};
+
+/// In the members' digests: DO NOT CHANGE THE NUMBERS.
+enum class ChangeType : std::uint8_t {
+  kGranted,
+  kReleased,  ///< by whatever: also when the holder's lease has ended
+  kQueued,
+  kCancelled,
+  kWaitTimedOut,
+  kLeaseEnded,  ///< of a waiter
+  kAlreadyRun,  ///< a waiter left because another has made its run
+  kProclaimed,
+  kAskedToResign,
+  kUnlocked,
+  kDelayEnded,
+};
+
+/// One change of one claim at one lock.
+struct Change {
+  ChangeType type = ChangeType::kGranted;
+  std::string lock;
+  LeaseId lease;
+  std::uint64_t attempt = 0;
+  Token token;  ///< of a holder
+  std::string owner;
+  Revision revision;
+  /// How long it had waited if it is granted, cancelled or timed out; how long it had held if it is released.
+  milliseconds lasted{0};
+  std::string by = {};    ///< kUnlocked: the operator; kAlreadyRun: who made the run
+  std::string text = {};  ///< kUnlocked: why; kAlreadyRun: the run's name
+  friend bool operator==(const Change&, const Change&) = default;
+};
+
+}  // namespace holdfast::lock

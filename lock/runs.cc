@@ -1,0 +1,43 @@
+#include "lock/runs.h"
+
+namespace holdfast::lock {
+
+namespace {
+
+constexpr int kForgottenAtOnce = 16;
+
+}  // namespace
+
+const Run* Runs::find(const std::string& lock, const std::string& name, ClusterTime now) const {
+  if (name.empty()) return nullptr;
+  const auto run = runs_.find(RunKey(lock, name));
+  return run != runs_.end() && now - run->second.granted < kKept ? &run->second : nullptr;
+}
+
+void Runs::add(const RunKey& key, const Run& run) {
+  if (const auto earlier = runs_.find(key); earlier != runs_.end()) forget(earlier);
+  for (int i = 0; i < kForgottenAtOnce && !by_age_.empty(); ++i) {
+    const auto& [granted, oldest] = *by_age_.begin();
+    if (run.granted - granted < kKept) break;
+    forget(runs_.find(oldest));
+  }
+  changes_.touch(key, nullptr);
+  load(key, run);
+}
+
+void Runs::load(const RunKey& key, const Run& run) {
+  if (runs_.emplace(key, run).second) by_age_.emplace(run.granted, key);
+}
+
+void Runs::forget(Table::iterator run) {
+  changes_.touch_erased(run->first, run->second);
+  by_age_.erase({run->second.granted, run->first});
+  runs_.erase(run);
+}
+
+Error already_run(const std::string& lock, const std::string& name, const std::string& owner) {
+  return {
+      Errc::kLockHeld, "\"" + name + "\" of lock \"" + lock + "\" was already run by \"" + owner + "\"", {}};
+}
+
+}  // namespace holdfast::lock

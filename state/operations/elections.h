@@ -1,0 +1,70 @@
+#pragma once
+
+#include <string>
+
+#include "schema/lock.h"
+#include "state/operations/operation.h"
+
+/// What an election has beside the acquire and the release of its lock.
+namespace holdfast::state {
+
+/// The leader changes its value.
+struct Proclaim {
+  std::string lock;
+  Token token;
+  std::string value;
+};
+
+template <>
+struct OperationTraits<Proclaim> {
+  static std::uint16_t level_of(const Proclaim&) { return level::kLockModes; }
+
+  static Result<void> validate(const Proclaim& proclaim) {
+    return all_of(check_name("the election's name", proclaim.lock),
+                  check_text("the leader's value", proclaim.value, lock::kMaxValueBytes));
+  }
+
+  static void encode(const Proclaim& proclaim, auto to) { write_proclamation(proclaim, to.initProclaim()); }
+  static bool is_in(auto from) { return from.isProclaim(); }
+  static Result<Proclaim> decode(auto from, const Blob&) {
+    return read_proclamation<Proclaim>(from.getProclaim());
+  }
+
+  static Reply apply(const Proclaim& proclaim, Tables& tables) {
+    auto done = tables.locks.proclaim(proclaim.lock, proclaim.token, proclaim.value, tables.moment(),
+                                      tables.lock_changes);
+    if (!done) return fail(std::move(done).error());
+    return Done{tables.left_at()};
+  }
+};
+
+struct AskToResign {
+  std::string lock;
+  Token token;            ///< zero: any leader
+  std::string successor;  ///< the owner or value of a waiting candidate; empty: the next
+};
+
+template <>
+struct OperationTraits<AskToResign> {
+  static std::uint16_t level_of(const AskToResign&) { return level::kLockModes; }
+
+  static Result<void> validate(const AskToResign& ask) {
+    return all_of(check_name("the election's name", ask.lock),
+                  check_text("the successor's name", ask.successor, lock::kMaxValueBytes));
+  }
+
+  static void encode(const AskToResign& ask, auto to) { write_succession(ask, to.initAskToResign()); }
+  static bool is_in(auto from) { return from.isAskToResign(); }
+  static Result<AskToResign> decode(auto from, const Blob&) {
+    return read_succession<AskToResign>(from.getAskToResign());
+  }
+
+  static Reply apply(const AskToResign& ask, Tables& tables) {
+    auto done =
+        tables.locks.ask_to_resign(ask.lock, ask.token, ask.successor, tables.moment(), tables.lock_changes);
+    if (!done) return fail(std::move(done).error());
+    return Done{tables.left_at()};
+  }
+};
+
+}  // namespace holdfast::state

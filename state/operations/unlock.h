@@ -1,0 +1,42 @@
+#pragma once
+
+#include <string>
+
+#include "schema/lock.h"
+#include "state/operations/operation.h"
+
+namespace holdfast::state {
+
+template <>
+struct OperationTraits<lock::Unlock> {
+  static std::uint16_t level_of(const lock::Unlock&) { return level::kLockModes; }
+
+  static Result<void> validate(const lock::Unlock& unlock) {
+    return all_of(check_name("the lock's name", unlock.lock),
+                  check_text("the operator's label", unlock.eviction.by, limits::kMaxNameBytes),
+                  check_text("the reason", unlock.eviction.why, limits::kMaxNameBytes));
+  }
+
+  static void encode(const lock::Unlock& unlock, auto to) { write_unlock(unlock, to.initUnlock()); }
+  static bool is_in(auto from) { return from.isUnlock(); }
+  static Result<lock::Unlock> decode(auto from, const Blob&) {
+    return read_unlock<lock::Unlock>(from.getUnlock());
+  }
+
+  static Reply apply(lock::Unlock& unlock, Tables& tables) {
+    // A label is the caller's own word; a user's name was proven.
+    std::string& by = unlock.eviction.by;
+    if (const auth::User* const user = tables.auth.find(tables.author)) {
+      by = "user " + user->name + (by.empty() ? "" : " (" + by + ")");
+    }
+    if (by.empty()) by = "an operator";
+    auto done = tables.locks.unlock(unlock, tables.moment(), tables.lock_changes);
+    if (!done) return fail(std::move(done).error());
+    for (const lock::Change& change : tables.lock_changes) {
+      if (change.type == lock::ChangeType::kUnlocked) tables.leases.stop_renewals(change.lease);
+    }
+    return Done{tables.left_at()};
+  }
+};
+
+}  // namespace holdfast::state

@@ -1,0 +1,134 @@
+#include <catch2/catch.hpp>
+#include <string>
+#include <vector>
+
+#include "tests/state/checkpoint_disk.h"
+#include "tests/state/cluster_of_one.h"
+
+namespace holdfast::state {
+namespace {
+
+using lock::Mode;
+
+lock::Acquire wish_for(const std::string& lock, LeaseId lease, Mode mode = Mode::kExclusive,
+                       lock::Terms terms = {}, std::vector<std::string> also = {}) {
+  return {lock, lease, mode, "me", true, {}, 1, std::move(also), std::move(terms)};
+}
+
+struct WithModes : ClusterOfOne {
+  WithModes() { apply(RaiseFeatureLevel{level::kLockModes}); }
+
+  Applied as(const std::string& user, Operation operation) {
+    const Command command{{}, now, std::move(operation), {}, Author{machine.auth().id_of(user)}};
+    return machine.apply(machine.applied().next(), encode(command).value());
+  }
+  bool is_held_with(const std::string& lock, std::uint64_t token) {
+    const Compare compare{{lock, ""}, Compare::Target::kLockToken, Compare::Relation::kEqual, token, Blob()};
+    return std::get<Transacted>(apply(Transaction{{compare}, {}, {}}).reply.value()).succeeded;
+  }
+};
+
+}  // namespace
+
+TEST_CASE("what an older member would misread waits for the level of lock modes") {
+  ClusterOfOne cluster;
+  cluster.apply(RaiseFeatureLevel{level::kUsers});
+  const LeaseId lease = cluster.grant();
+  for (const Operation& operation : std::vector<Operation>{
+           wish_for("a", lease, Mode::kShared), wish_for("a", lease, Mode::kExclusive, {}, {"b"}),
+           wish_for("a", lease, Mode::kExclusive, {.delay = milliseconds(1)}),
+           wish_for("a", lease, Mode::kExclusive, {.once = "x"}),
+           wish_for("a", lease, Mode::kExclusive, {.around = {lease}}), ReleaseLock{"a", Token(1), "next"},
+           Proclaim{"a", Token(1), ""}, AskToResign{"a", {}, ""}, lock::Unlock{"a", {}}}) {
+    CHECK(decode(encode(Command{{}, {}, operation}).value(), level::kUsers).error().code ==
+          Errc::kNotEnabled);
+    CHECK(code_of(cluster.apply(operation)) == Errc::kNotEnabled);
+  }
+  CHECK(acquired_of(cluster.apply(wish_for("a", lease))).token);
+}
+
+TEST_CASE("terms that do not fit together, or are too large, are refused with the reason") {
+  const LeaseId lease(1);
+  const auto why = [](const lock::Acquire& wish) { return validate(wish).error().message; };
+  CHECK_THAT(why(wish_for("a", lease, Mode::kPermit)), Catch::Contains("permits"));
+  CHECK_THAT(why(wish_for("a", lease, Mode::kShared, {.permits = 2})), Catch::Contains("permits"));
+  CHECK_THAT(why(wish_for("a", lease, Mode::kShared, {.value = "v"})), Catch::Contains("candidate"));
+  CHECK_THAT(why(wish_for("a", lease, Mode::kCandidate, {}, {"b"})), Catch::Contains("one election"));
+  CHECK_THAT(why(wish_for("a", lease, Mode::kCandidate, {.value = std::string(4097, 'x')})),
+             Catch::Contains("4096"));
+  CHECK_THAT(why(wish_for("a", lease, Mode::kExclusive, {}, {"b", "a"})), Catch::Contains("twice"));
+  CHECK_THAT(why(wish_for("a", lease, Mode::kExclusive, {}, {""})), Catch::Contains("empty"));
+  CHECK_THAT(why(wish_for("a", lease, Mode::kExclusive, {}, std::vector<std::string>(64, "b"))),
+             Catch::Contains("64"));
+  CHECK_THAT(why(wish_for("a", lease, Mode::kExclusive, {.delay = std::chrono::hours(25)})),
+             Catch::Contains("at most"));
+}
+
+TEST_CASE_METHOD(WithModes,
+                 "a transaction takes the token of each who shares a lock, and none that was lost") {
+  const LeaseId first = grant();
+  apply(wish_for("a", first, Mode::kShared, {.delay = milliseconds(100)}));
+  const LeaseId second = grant();
+  apply(wish_for("a", second, Mode::kShared));
+  CHECK((is_held_with("a", 1) && is_held_with("a", 2) && !is_held_with("a", 3) && !is_held_with("a", 0)));
+  apply(RevokeLease{first});
+  CHECK((!is_held_with("a", 1) && is_held_with("a", 2)));
+  apply(RevokeLease{second});
+  CHECK(is_held_with("a", 0));
+}
+
+TEST_CASE_METHOD(WithModes, "an unlocked lease cannot be revoked while it holds the lock") {
+  const LeaseId lease = grant();
+  acquire("a", lease);
+  REQUIRE(apply(lock::Unlock{"a", {}}).reply);
+  CHECK(machine.leases().find(lease)->is_unlocked);
+  CHECK(machine.locks().find_holder("a", Token(1))->eviction.by == "an operator");
+  CHECK(code_of(apply(RevokeLease{lease})) == Errc::kLeaseNotFound);
+  CHECK(is_held_with("a", 1));
+  SECTION("it runs out") { apply(EndLeases{{lease}}); }
+  SECTION("or is revoked once it holds nothing") {
+    apply(lock::Unlock{"a", {}, true});
+    CHECK(apply(RevokeLease{lease}).reply);
+  }
+  CHECK((is_held_with("a", 0) && machine.leases().all().empty()));
+}
+
+TEST_CASE_METHOD(WithModes, "claims on several locks, delays and runs go on from a checkpoint") {
+  const LeaseId lost = grant();
+  const LeaseId holder = grant();
+  const LeaseId waiter = grant();
+  apply(wish_for("c", lost, Mode::kExclusive, {.delay = milliseconds(100), .once = "monday"}));
+  apply(wish_for("a", holder, Mode::kExclusive, {}, {"b"}));
+  apply(wish_for("b", waiter, Mode::kExclusive, {.around = {lost, holder}}, {"c"}));
+  apply(RevokeLease{lost});
+  CheckpointDisk disk;
+  take_checkpoint(machine, disk, 2, [] {});
+  ClusterOfOne loaded;
+  disk.load_into(loaded.machine);
+  check_equal(machine, loaded.machine);
+  CHECK(code_of(loaded.apply(wish_for("c", holder, Mode::kExclusive, {.once = "monday"}))) ==
+        Errc::kLockHeld);
+  loaded.apply(ReleaseLock{"a", Token(2)});
+  CHECK(loaded.machine.locks().held() == 0);
+  loaded.now = milliseconds(100);
+  loaded.apply(TimeOutWaiters{loaded.machine.locks().overdue(loaded.now, 10)});
+  CHECK((loaded.machine.locks().find_holder("b", Token(3)) &&
+         loaded.machine.locks().find_holder("c", Token(3))));
+}
+
+TEST_CASE_METHOD(WithModes,
+                 "a reader that loses its right is not granted by the writer before it that loses its own") {
+  using enum auth::Change::Action;
+  apply(auth::Change{kAddUser, "ana", {}, {}, "hash"});
+  apply(auth::Change{kGrantRoles, "ana", {"root"}});
+  for (const Mode mode : {Mode::kShared, Mode::kExclusive, Mode::kShared})
+    apply(wish_for("a", grant(), mode));
+  const Applied enabled = as("ana", auth::Change{kEnable});
+  REQUIRE(enabled.reply);
+  CHECK(enabled.events.size() == 2);
+  CHECK(machine.locks().last_token() == Token(1));
+  REQUIRE(as("ana", lock::Unlock{"a", {}, false, {"desk", "why"}}).reply);
+  CHECK(machine.locks().find_holder("a", Token(1))->eviction.by == "user ana (desk)");
+}
+
+}  // namespace holdfast::state
