@@ -20,8 +20,6 @@ namespace {
 
 /// Of events that a user has not read.
 constexpr std::size_t kWatchQueueBytes = 1 << 20;
-/// How often a waiting lock() asks whether to go on.
-constexpr milliseconds kAskInterval{100};
 
 holdfast::LeaseId inner(LeaseId lease) { return holdfast::LeaseId(lease.value); }
 
@@ -224,51 +222,6 @@ Result<ServiceWatch> Client::watch_service(std::string service, ResolveOptions o
     return tl::unexpected(std::move(number.error()));
   }
   return ServiceWatch(std::make_unique<ServiceWatch::Impl>(impl_->runtime, *number, std::move(queue)));
-}
-
-Result<Lock> Client::lock(std::string name, LockOptions options) {
-  const auto runtime = impl_->runtime;  // the client may be closed by another thread while this one waits
-  auto keep_waiting = options.keep_waiting;
-  if (auto refused = runtime->begin()) {
-    return tl::unexpected(std::move(*refused));
-  }
-  auto number = std::make_shared<std::atomic<std::uint64_t>>(0);  // owners: this call and the task's start
-  const auto awaited = runtime->launch<sdk::HeldLock>(
-      [name = std::move(name), options = std::move(options), number](sdk::Engine& engine) mutable {
-        *number = engine.next_number();
-        return engine.make<sdk::LockClaim>(*number, std::move(name), std::move(options)).acquire();
-      });
-  std::exception_ptr thrown;
-  while (keep_waiting && !awaited->wait(kAskInterval)) {
-    try {
-      if (keep_waiting()) continue;
-    } catch (...) {
-      thrown = std::current_exception();
-    }
-    runtime->post([number](sdk::Engine& engine) {
-      if (auto* claim = engine.find<sdk::LockClaim>(*number)) {
-        claim->cancel_wait();
-      }
-    });
-    break;
-  }
-  auto held = runtime->finish(*awaited, holdfast::Errc::kUnknown).map([&](sdk::HeldLock granted) {
-    return Lock(std::make_unique<Lock::Impl>(runtime, std::move(granted)));
-  });
-  if (thrown) {
-    std::rethrow_exception(thrown);  // a lock that was granted meanwhile is released
-  }
-  return held;
-}
-
-void Client::cancel_waiting_locks() {
-  impl_->runtime->post([](sdk::Engine& engine) { engine.cancel_waits(); });
-}
-
-Result<std::vector<LockInfo>> Client::locks(std::string_view name) {
-  return impl_->runtime->run<std::vector<LockInfo>>([name = std::string(name)](sdk::Engine& engine) mutable {
-    return sdk::show_locks(engine, std::move(name));
-  });
 }
 
 Result<ClusterStatus> Client::status() {

@@ -20,30 +20,6 @@ using session::Repeat;
 
 namespace {
 
-std::string mode_name(schema::Locks::Mode mode) {
-  return mode == schema::Locks::Mode::EXCLUSIVE ? "exclusive" : "unknown";
-}
-
-client::LockInfo read_lock(schema::Locks::Lock::Reader lock) {
-  client::LockInfo info;
-  info.lock = string_of(lock.getLock());
-  for (auto holder : lock.getHolders()) {
-    info.holders.push_back({holder.getToken(),
-                            {holder.getLease()},
-                            mode_name(holder.getMode()),
-                            string_of(holder.getOwner()),
-                            milliseconds(holder.getHeldMs())});
-  }
-  for (auto waiter : lock.getQueue()) {
-    info.queue.push_back({waiter.getPosition(),
-                          {waiter.getLease()},
-                          mode_name(waiter.getMode()),
-                          string_of(waiter.getOwner()),
-                          milliseconds(waiter.getWaitingMs())});
-  }
-  return info;
-}
-
 std::string role_name(schema::Cluster::Role role) {
   switch (role) {
     case schema::Cluster::Role::FOLLOWER:
@@ -139,24 +115,6 @@ kj::Promise<Result<std::vector<client::LeaseInfo>>> list_leases(Engine& engine) 
           return leases;
         });
       });
-}
-
-kj::Promise<Result<std::vector<client::LockInfo>>> show_locks(Engine& engine, std::string name) {
-  using LockList = std::vector<client::LockInfo>;
-  return engine.caller().call<LockList>({"show locks", Repeat::kRead, engine.call_deadline()},
-                                        [name = std::move(name)](const Attempt& attempt) {
-                                          auto request = attempt.link.locks().showRequest();
-                                          attempt.fill(request.initCall());
-                                          request.setLock(as_text(name));
-                                          return ask_for_outcome<LockList>(
-                                              kj::mv(request), [](schema::Locks::LockList::Reader list) {
-                                                LockList found;
-                                                for (auto lock : list.getLocks()) {
-                                                  found.push_back(read_lock(lock));
-                                                }
-                                                return found;
-                                              });
-                                        });
 }
 
 kj::Promise<Result<client::ClusterStatus>> status(Engine& engine) {

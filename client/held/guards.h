@@ -1,8 +1,10 @@
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "base/time.h"
@@ -20,6 +22,9 @@ namespace holdfast::client {
 
 class Lock::Impl {
  public:
+  /// Blocks as the wish says.
+  static Result<Lock> acquire(std::shared_ptr<sdk::Runtime> runtime, sdk::LockWish wish);
+
   Impl(std::shared_ptr<sdk::Runtime> runtime, sdk::HeldLock held);
   /// Releases, and waits for it while the lock is still safe.
   ~Impl();
@@ -27,12 +32,15 @@ class Lock::Impl {
   Impl& operator=(const Impl&) = delete;
 
   const sdk::HeldLock& held() const { return held_; }
-  Result<void> release();
+  /// Other guards of a reentrant lock may keep its lease after this one's release.
+  Duration safe_for() const { return released_ ? Duration(0) : held_.lease->safe_for(); }
+  Result<void> release(std::string successor = {});
+  Result<void> proclaim(std::string value);
 
  private:
   const std::shared_ptr<sdk::Runtime> runtime_;  // owners: the client and its guards
   const sdk::HeldLock held_;
-  bool released_ = false;  ///< touched by the guard's owner only
+  std::atomic<bool> released_ = false;
 };
 
 class Registration::Impl {

@@ -1,16 +1,124 @@
 #include "holdfast/lock.h"
 
 #include <algorithm>
+#include <atomic>
+#include <cstdlib>
+#include <exception>
+#include <utility>
 
+#include "base/text.h"
+#include "client/calls/lock_requests.h"
+#include "client/client_impl.h"
 #include "client/held/guards.h"
 #include "client/held/lock_claim.h"
 #include "client/runtime.h"
+#include "holdfast/election.h"
 
 namespace holdfast::client {
 
 namespace {
+
+/// How often a waiting lock() asks whether to go on.
+constexpr milliseconds kAskInterval{100};
+constexpr std::size_t kMostOuterLeases = 16;
+
 milliseconds in_ms(Duration duration) { return std::chrono::duration_cast<milliseconds>(duration); }
+
+/// Unlike its id, never that of a thread that has ended.
+std::uint64_t number_of_this_thread() {
+  static std::atomic<std::uint64_t> last{0};
+  thread_local const std::uint64_t number = ++last;
+  return number;
+}
+
+tl::unexpected<Error> wrong_options(const std::string& name, const std::string& why) {
+  return tl::unexpected(Error{Errc::kInvalidArgument, "lock \"" + name + "\": " + why});
+}
+
+/// On the I/O thread.
+kj::Promise<holdfast::Result<sdk::HeldLock>> begin_claim(sdk::Engine& engine, std::uint64_t number,
+                                                         sdk::LockWish wish) {
+  if (wish.options.reentrant) {
+    if (const auto own = engine.held_locks().of_same_thread(wish.claim())) {
+      return engine.find<sdk::LockClaim>(*own)->enter_again(number, wish);
+    }
+  }
+  return engine.make<sdk::LockClaim>(number, std::move(wish)).acquire();
+}
+
 }  // namespace
+
+std::vector<LeaseId> outer_leases() {
+  const char* const inner = std::getenv("HOLDFAST_LEASE");
+  if (inner == nullptr || *inner == '\0') return {};
+  const char* const others = std::getenv("HOLDFAST_OUTER_LEASES");
+  std::vector<LeaseId> leases;
+  for (const std::string& text : split_list(std::string(inner) + "," + (others == nullptr ? "" : others))) {
+    if (const auto lease = parse_lease(text); lease && leases.size() < kMostOuterLeases)
+      leases.push_back(*lease);
+  }
+  return leases;
+}
+
+Result<Lock> Client::lock(std::string name, LockOptions options) {
+  if (options.shared && options.permits != 0)
+    return wrong_options(name, "it is shared, or has permits; not both");
+  if (options.reentrant && !options.once.empty())
+    return wrong_options(name, "a run that is made once is not reentrant");
+  return Lock::Impl::acquire(impl_->runtime, {std::move(name), std::move(options)});
+}
+
+Result<Leadership> Client::campaign(std::string name, std::string value, LockOptions options,
+                                    std::function<void()> on_asked_to_resign) {
+  if (options.shared || options.permits != 0 || options.reentrant) {
+    return wrong_options(name, "a candidate is not shared, has no permits, and is not reentrant");
+  }
+  options.outlast_outages = true;
+  return Lock::Impl::acquire(impl_->runtime, {std::move(name), std::move(options), std::move(value),
+                                              std::move(on_asked_to_resign)})
+      .map([](Lock lock) { return Leadership(std::move(lock)); });
+}
+
+/// `runtime` is a copy: another thread may close the client while this one waits.
+Result<Lock> Lock::Impl::acquire(std::shared_ptr<sdk::Runtime> runtime, sdk::LockWish wish) {
+  if (auto refused = runtime->begin()) {
+    return tl::unexpected(std::move(*refused));
+  }
+  const auto keep_waiting = wish.options.keep_waiting;
+  wish.thread = number_of_this_thread();
+  for (const LeaseId lease : outer_leases()) wish.around.emplace_back(lease.value);
+  auto number = std::make_shared<std::atomic<std::uint64_t>>(0);  // owners: this call and the task's start
+  const auto awaited =
+      runtime->launch<sdk::HeldLock>([wish = std::move(wish), number](sdk::Engine& engine) mutable {
+        *number = engine.next_number();
+        return begin_claim(engine, *number, std::move(wish));
+      });
+  std::exception_ptr thrown;
+  while (keep_waiting && !awaited->wait(kAskInterval)) {
+    try {
+      if (keep_waiting()) continue;
+    } catch (...) {
+      thrown = std::current_exception();
+    }
+    runtime->post([number](sdk::Engine& engine) {
+      if (auto* claim = engine.find<sdk::LockClaim>(*number)) {
+        claim->cancel_wait();
+      }
+    });
+    break;
+  }
+  auto held = runtime->finish(*awaited, holdfast::Errc::kUnknown).map([&](sdk::HeldLock granted) {
+    return Lock(std::make_unique<Impl>(runtime, std::move(granted)));
+  });
+  if (thrown) {
+    std::rethrow_exception(thrown);  // a lock that was granted meanwhile is released
+  }
+  return held;
+}
+
+void Client::cancel_waiting_locks() {
+  impl_->runtime->post([](sdk::Engine& engine) { engine.cancel_waits(); });
+}
 
 Lock::Lock(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Lock::Lock(Lock&&) noexcept = default;
@@ -29,34 +137,44 @@ Lock::Impl::~Impl() {
     static_cast<void>(release());
     return;
   }
-  runtime_->post([number = held_.number](sdk::Engine& engine) {
+  runtime_->post([number = held_.number, guard = held_.guard](sdk::Engine& engine) {
     if (auto* claim = engine.find<sdk::LockClaim>(number)) {
-      engine.spawn(claim->release().ignoreResult());
+      engine.spawn(claim->release(guard, "").ignoreResult());
     }
   });
 }
 
-Result<void> Lock::Impl::release() {
-  if (released_) {
+Result<void> Lock::Impl::release(std::string successor) {
+  if (released_.exchange(true)) {
     return tl::unexpected(Error{Errc::kNotHolder, "lock \"" + held_.name + "\" was released before"});
   }
-  released_ = true;
   return runtime_->run<void>(
-      [number = held_.number](sdk::Engine& engine) -> kj::Promise<holdfast::Result<void>> {
+      [number = held_.number, guard = held_.guard,
+       successor = std::move(successor)](sdk::Engine& engine) -> kj::Promise<holdfast::Result<void>> {
         if (auto* claim = engine.find<sdk::LockClaim>(number)) {
-          return claim->release();
+          return claim->release(guard, successor);
         }
-        return holdfast::Result<void>(fail(holdfast::Errc::kNotHolder, "the lock is no longer held"));
+        return holdfast::Result<void>(fail(holdfast::Errc::kNotHolder, "the lock is not held"));
       },
       holdfast::Errc::kUnknown);
+}
+
+Result<void> Lock::Impl::proclaim(std::string value) {
+  const auto start = [name = held_.name, token = held_.token, value = std::move(value)](sdk::Engine& engine) {
+    return sdk::proclaim(engine, name, token, value);
+  };
+  return runtime_->run<std::uint64_t>(start, holdfast::Errc::kUnknown).map([](std::uint64_t) {});
 }
 
 const std::string& Lock::name() const { return impl_->held().name; }
 std::uint64_t Lock::token() const { return impl_->held().token.value(); }
 LeaseId Lock::lease() const { return {impl_->held().lease->lease().value()}; }
-bool Lock::is_safe() const { return impl_->held().lease->is_safe(); }
-milliseconds Lock::safe_for() const { return in_ms(impl_->held().lease->safe_for()); }
+bool Lock::is_safe() const { return impl_->safe_for() > Duration(0); }
+milliseconds Lock::safe_for() const { return in_ms(impl_->safe_for()); }
 bool Lock::wait_lost(milliseconds limit) const { return impl_->held().lease->wait_lost(limit); }
 Result<void> Lock::release() { return impl_->release(); }
+
+Result<void> Leadership::proclaim(std::string value) { return impl_->proclaim(std::move(value)); }
+Result<void> Leadership::hand_to(std::string successor) { return impl_->release(std::move(successor)); }
 
 }  // namespace holdfast::client

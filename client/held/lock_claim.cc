@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/calls/errors.h"
+#include "client/calls/lock_requests.h"
 #include "client/calls/requests.h"
 #include "client/calls/wire.h"
 #include "client/clock.h"
@@ -15,8 +16,16 @@ namespace holdfast::sdk {
 
 namespace {
 
-/// As write_acquire() takes it.
-struct Wish {
+/// As write_lock_request() takes it.
+struct AcquireRecord {
+  struct Terms {
+    std::uint32_t permits;
+    milliseconds delay;
+    std::string once;
+    std::string value;
+    std::vector<LeaseId> around;
+  };
+
   std::string lock;
   LeaseId lease;
   schema::Locks::Mode mode;
@@ -24,6 +33,8 @@ struct Wish {
   bool queue;
   std::optional<milliseconds> wait;
   std::uint64_t attempt;
+  std::vector<std::string> also;
+  Terms terms;
 };
 using session::Decision;
 using session::Outcome;
@@ -36,16 +47,46 @@ constexpr milliseconds kBeforeNewLease{50};
 /// Between attempts of a wait that outlasts an outage, which may last for days.
 constexpr milliseconds kDuringOutage{500};
 constexpr milliseconds kBetweenLooks{100};
+/// A leader that may not read its lock may get that right.
+constexpr milliseconds kAfterRefusedLook{5000};
+constexpr std::size_t kMostOwnLeasesAround = 16;
 
 bool may_pass(Errc code) { return is_unknown(code) || is_safe_to_retry(code); }
 
+schema::Locks::Mode mode_of(const LockWish& wish) {
+  using Mode = schema::Locks::Mode;
+  if (wish.value) return Mode::CANDIDATE;
+  if (wish.options.permits != 0) return Mode::PERMIT;
+  return wish.options.shared ? Mode::SHARED : Mode::EXCLUSIVE;
+}
+
+LockWish with_leases_around(LockWish wish, const HeldLocks& held) {
+  if (!wish.options.queue) {
+    wish.around.clear();
+    return wish;
+  }
+  for (const LeaseId lease : held.around(wish.claim(), kMostOwnLeasesAround)) wish.around.push_back(lease);
+  return wish;
+}
+
+bool is_asked_to_resign(const client::LockReport& report, Token token) {
+  if (report.locks.empty() || report.locks.front().holders.empty()) return false;
+  const client::LockHolder& leader = report.locks.front().holders.front();
+  return leader.token == token.value() && leader.asked_to_resign;
+}
+
 }  // namespace
 
-LockClaim::LockClaim(Engine& engine, std::uint64_t number, std::string name, client::LockOptions options)
+HeldLocks::Claim LockWish::claim() const {
+  HeldLocks::Claim made{thread, options.also};
+  made.locks.push_back(name);
+  return made;
+}
+
+LockClaim::LockClaim(Engine& engine, std::uint64_t number, LockWish wish)
     : engine_(engine),
       number_(number),
-      name_(std::move(name)),
-      options_(std::move(options)),
+      wish_(with_leases_around(std::move(wish), engine.held_locks())),
       deadline_(!options_.queue ? engine.call_deadline()
                 : options_.wait ? now() + *options_.wait
                                 : kNever) {}
@@ -183,11 +224,20 @@ Exchange<Token> LockClaim::ask(const Attempt& attempt) {
   asked_ = true;
   auto request = attempt.link.locks().acquireRequest();
   attempt.fill(request.initCall());
-  Wish wish{name_, lease_, schema::Locks::Mode::EXCLUSIVE, options_.owner, options_.queue, {}, number_};
+  AcquireRecord wish{
+      name_,
+      lease_,
+      mode_of(wish_),
+      options_.owner,
+      options_.queue,
+      {},
+      number_,
+      options_.also,
+      {options_.permits, options_.lock_delay, options_.once, wish_.value.value_or(""), wish_.around}};
   if (options_.queue && deadline_ != kNever) {
     wish.wait = std::chrono::duration_cast<milliseconds>(deadline_ - now());
   }
-  write_acquire(wish, request.initAcquire());
+  write_lock_request(wish, request.initAcquire());
   return ask_for_outcome<Token>(kj::mv(request),
                                 [](schema::Locks::Grant::Reader grant) { return Token(grant.getToken()); });
 }
@@ -288,30 +338,84 @@ kj::Promise<Result<HeldLock>> LockClaim::granted(Token token) {
   state_ = State::kHeld;
   token_ = token;
   engine_.keeper().insist(lease_);
-  return Held(HeldLock{number_, name_, token, lease_state_});
+  HeldLocks::Claim claim = wish_.claim();
+  claim.lease = lease_;
+  engine_.held_locks().add(number_, std::move(claim));
+  guards_.emplace(number_, options_.on_lost);
+  if (wish_.on_asked_to_resign) {
+    listening_ = listen_for_resignation(0).eagerlyEvaluate(nullptr);
+  }
+  return Held(HeldLock{number_, number_, name_, token, lease_state_});
 }
 
-kj::Promise<Result<void>> LockClaim::release() {
-  if (state_ != State::kHeld) {
-    engine_.discard(number_);
+Result<HeldLock> LockClaim::enter_again(std::uint64_t guard, const LockWish& wish) {
+  const std::vector<std::string> held = wish_.claim().locks;
+  const std::vector<std::string> asked = wish.claim().locks;
+  const auto is_held = [&held](const std::string& lock) {
+    return std::find(held.begin(), held.end(), lock) != held.end();
+  };
+  const bool has_mode = options_.permits == wish.options.permits && (!options_.shared || wish.options.shared);
+  if (!has_mode || !std::all_of(asked.begin(), asked.end(), is_held)) {
+    return fail(named(Errc::kInvalidArgument,
+                      "this thread holds it in another mode, or without some of the locks "
+                      "that it asks for, and would wait for itself; release it first"));
+  }
+  guards_.emplace(guard, wish.options.on_lost);
+  return HeldLock{number_, guard, wish.name, token_, lease_state_};
+}
+
+kj::Promise<void> LockClaim::listen_for_resignation(std::uint64_t seen) {
+  return await_locks(engine_, {name_, {.holders_only = true}}, seen, [] { return true; })
+      .then([this](const Result<client::LockReport>& report) -> kj::Promise<void> {
+        if (!report) {
+          return engine_.loop().timer().afterDelay(delay(kAfterRefusedLook)).then([this]() {
+            return listen_for_resignation(0);
+          });
+        }
+        if (!is_asked_to_resign(*report, token_)) {
+          return listen_for_resignation(report->digest);
+        }
+        engine_.notify(wish_.on_asked_to_resign);
+        return kj::READY_NOW;
+      });
+}
+
+bool LockClaim::stop_holding() {
+  engine_.held_locks().remove(number_);
+  listening_ = nullptr;
+  return std::exchange(state_, State::kOver) == State::kHeld;
+}
+
+kj::Promise<Result<void>> LockClaim::release(std::uint64_t guard, const std::string& successor) {
+  guards_.erase(guard);
+  if (!guards_.empty() && state_ == State::kHeld) {
+    return Result<void>();
+  }
+  if (!stop_holding()) {
+    if (guards_.empty()) {
+      engine_.discard(number_);
+    }
     return Result<void>(fail(named(Errc::kNotHolder, "the lock was lost before it was released")));
   }
-  state_ = State::kOver;
   Request about{"release \"" + name_ + "\"", Repeat::kHarmless, engine_.call_deadline(), true};
-  auto answer = engine_.caller().call<std::uint64_t>(std::move(about), [this](const Attempt& attempt) {
-    auto request = attempt.link.locks().releaseRequest();
-    attempt.fill(request.initCall());
-    request.setLock(as_text(name_));
-    request.setToken(token_.value());
-    return ask_for_outcome<std::uint64_t>(kj::mv(request),
-                                          [](schema::Done::Reader done) { return done.getRevision(); })
-        .then([this, repeated = attempt.repeated](Result<std::uint64_t> result) -> Result<std::uint64_t> {
-          // Nobody else can have ended this grant while its lease was safe: an earlier attempt did.
-          bool ours =
-              !result && result.error().code == Errc::kNotHolder && repeated && lease_state_->is_safe();
-          return ours ? Result<std::uint64_t>(0) : result;
-        });
-  });
+  auto answer =
+      engine_.caller().call<std::uint64_t>(std::move(about), [this, successor](const Attempt& attempt) {
+        auto request = attempt.link.locks().releaseRequest();
+        attempt.fill(request.initCall());
+        request.setLock(as_text(name_));
+        request.setToken(token_.value());
+        if (!successor.empty()) {
+          request.setSuccessor(as_text(successor));
+        }
+        return ask_for_outcome<std::uint64_t>(kj::mv(request),
+                                              [](schema::Done::Reader done) { return done.getRevision(); })
+            .then([this, repeated = attempt.repeated](Result<std::uint64_t> result) -> Result<std::uint64_t> {
+              // Nobody else can have ended this grant while its lease was safe: an earlier attempt did.
+              bool ours =
+                  !result && result.error().code == Errc::kNotHolder && repeated && lease_state_->is_safe();
+              return ours ? Result<std::uint64_t>(0) : result;
+            });
+      });
   return answer.then([this](Result<std::uint64_t> result) { return released(std::move(result)); });
 }
 
@@ -329,8 +433,7 @@ void LockClaim::close() {
   if (state_ == State::kWaiting) {
     cancel_wait();
     leave_nothing();
-  } else if (state_ == State::kHeld) {
-    state_ = State::kOver;
+  } else if (stop_holding()) {
     lease_state_->lose({Errc::kCancelled, "the client was closed", {}});
     release_remote_claim(false);
   }
@@ -349,14 +452,16 @@ void LockClaim::lease_lost(Error why) {
     lost_->fulfill();
     return;
   }
-  if (std::exchange(state_, State::kOver) != State::kHeld) {
+  if (!stop_holding()) {
     return;  // it is being released
   }
   lease_state_->lose(why);
   release_remote_claim(false);
-  if (options_.on_lost) {
-    engine_.notify(
-        [on_lost = options_.on_lost, told = to_public(named(why.code, why.message))]() { on_lost(told); });
+  for (const auto& guard : guards_) {
+    if (guard.second) {
+      engine_.notify(
+          [on_lost = guard.second, told = to_public(named(why.code, why.message))]() { on_lost(told); });
+    }
   }
 }
 

@@ -11,6 +11,7 @@
 #include "base/result.h"
 #include "client/calls/caller.h"
 #include "client/calls/stamps.h"
+#include "client/held/held_locks.h"
 #include "client/held/lease_keeper.h"
 #include "client/link/channel.h"
 #include "client/link/leader_finder.h"
@@ -44,6 +45,7 @@ class Engine final : private kj::TaskSet::ErrorHandler {
   Channel& calls() { return calls_; }
   Login& login() { return login_; }
   LeaseKeeper& keeper() { return keeper_; }
+  HeldLocks& held_locks() { return held_locks_; }
   /// Every call of a user goes through here.
   Caller& caller() {
     leader_finder_.called();
@@ -100,6 +102,7 @@ class Engine final : private kj::TaskSet::ErrorHandler {
   LeaseKeeper keeper_;
   Stamps stamps_;
   LeaderFinder leader_finder_;
+  HeldLocks held_locks_;
   std::uint64_t last_number_;
   std::map<std::uint64_t, std::unique_ptr<Task>> tasks_by_number_;
   // Last: what runs in them leans on all of the above.

@@ -6,6 +6,7 @@ from pathlib import Path
 
 HEAD = """#include <holdfast/client.h>
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>

@@ -7,7 +7,10 @@
 #include <string_view>
 #include <vector>
 
+#include "holdfast/election.h"
+#include "holdfast/fence.h"
 #include "holdfast/lock.h"
+#include "holdfast/lock_report.h"
 #include "holdfast/registration.h"
 #include "holdfast/result.h"
 #include "holdfast/tls.h"
@@ -105,6 +108,28 @@ class Client {
   /// Ends a lock() that waits in the queue, from another thread: it returns kCancelled.
   void cancel_waiting_locks();
   Result<std::vector<LockInfo>> locks(std::string_view name = {});
+  /// As locks(), with more. An empty name: all.
+  Result<LockReport> inspect_locks(std::string_view name, InspectOptions options = {});
+  Result<LockWatch> watch_locks(std::string_view name, InspectOptions options = {});
+  /// Whether that token holds the lock. True only for its moment: Fence, or a transaction, protects a write.
+  Result<bool> check_lock(std::string_view name, std::uint64_t token);
+  /// For operators: the holder is told, and its lease is renewed no more. Errors: kNotHolder.
+  Result<void> unlock(std::string_view name, UnlockOptions options = {});
+
+  // Elections.
+  /// Stands by, through every outage, until it leads or `options.wait` is over. `on_asked_to_resign` runs
+  /// once on the client's executor; the program then ends its work and releases. Without it nobody hears of
+  /// that.
+  Result<Leadership> campaign(std::string name, std::string value, LockOptions options = {},
+                              std::function<void()> on_asked_to_resign = {});
+  Result<Leader> leader(std::string_view name);
+  Result<LeaderWatch> observe(std::string_view name);
+  /// As Leadership::proclaim(), for a program that has only the token.
+  Result<void> proclaim(std::string_view name, std::uint64_t token, std::string value);
+  /// Asks the leader with that token, or any if it is zero, to resign for the waiting candidate with that
+  /// owner or value, or for the next. Returns before it has. Errors: kNotHolder; kInvalidArgument: no such
+  /// candidate.
+  Result<void> ask_to_resign(std::string_view name, std::uint64_t token, std::string successor = {});
 
   // Users and roles. Once they are enabled, any call may fail with kNotLoggedIn, kInvalidToken,
   // kWrongPassword or kPermissionDenied.

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "holdfast/result.h"
 #include "holdfast/types.h"
@@ -29,7 +30,23 @@ struct LockOptions {
   /// Runs on the client's executor when such an outage has lasted for the call timeout, with the reason, and
   /// without one when it is over.
   std::function<void(const std::optional<Error>&)> on_outage = {};
+
+  bool shared = false;        ///< beside others who share it, in the queue's order
+  std::uint32_t permits = 0;  ///< a semaphore: so many may hold it. All who use it name the same number
+  /// Further locks, in the same mode: all of them under one token, and none before.
+  std::vector<std::string> also = {};
+  /// If this thread holds the lock already, through this client, it gets another guard with the same token.
+  /// The lock is released with the last one.
+  bool reentrant = false;
+  /// If this holder is lost, nobody gets its place for so long. Never after a release.
+  milliseconds lock_delay{0};
+  /// Names a run, such as a day's: one claim in 30 days is granted under that name, the others get kLockHeld.
+  std::string once = {};
 };
+
+/// The leases of the `holdfast lock` commands that this process runs under, the innermost first:
+/// HOLDFAST_LEASE and HOLDFAST_OUTER_LEASES. A wait carries them, so that a cycle of waits can be named.
+std::vector<LeaseId> outer_leases();
 
 /// A held lock. Releasing is the destructor's work too; a process that dies releases by its lease's end.
 ///
@@ -57,6 +74,7 @@ class [[nodiscard]] Lock {
 
  private:
   friend class Client;
+  friend class Leadership;
   class Impl;
   explicit Lock(std::unique_ptr<Impl> impl);
   std::unique_ptr<Impl> impl_;

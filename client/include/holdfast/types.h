@@ -140,9 +140,14 @@ struct ServiceInfo {
 struct LockHolder {
   std::uint64_t token = 0;
   LeaseId lease;
-  std::string mode;
+  std::string mode;  ///< exclusive, shared, permit or candidate
   std::string owner;
   milliseconds held{0};
+  std::string value = {};  ///< of a leader
+  bool asked_to_resign = false;
+  std::string successor = {};    ///< that it is asked to resign for; empty: the next
+  std::string unlocked_by = {};  ///< the operator; it holds the lock until its lease has run out
+  std::string unlocked_why = {};
 };
 struct LockWaiter {
   std::uint64_t position = 0;
@@ -150,11 +155,14 @@ struct LockWaiter {
   std::string mode;
   std::string owner;
   milliseconds waiting{0};
+  std::string value = {};  ///< of a candidate
 };
 struct LockInfo {
   std::string lock;
   std::vector<LockHolder> holders;
   std::vector<LockWaiter> queue;
+  std::uint32_t permits = 0;  ///< of a semaphore
+  milliseconds delay{0};      ///< what is left of it, after a holder was lost
 };
 
 }  // namespace holdfast::client

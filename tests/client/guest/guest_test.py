@@ -24,6 +24,11 @@ class Guest(unittest.TestCase):
     def end_lease(self, lock):
         self.cluster.ok("lease", "revoke", self.cluster.ok("locks", lock)["locks"][0]["holders"][0]["lease"])
 
+    def test_locks_and_elections_by_several_threads(self):
+        for what in ("count-by-thread", "lose-all-guards", "hand-over", "name-a-cycle", "outlive-the-client"):
+            with self.subTest(what):
+                self.expect_success(self.cluster.spawn_program("library_locks", what, self.cluster.endpoints))
+
     def test_a_program_that_calls_exit_when_its_lock_is_lost_ends(self):
         program = self.start("exit-when-lost")
         self.assertEqual(program.line(), "held")

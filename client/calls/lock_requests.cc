@@ -1,0 +1,194 @@
+#include "client/calls/lock_requests.h"
+
+#include <kj/timer.h>
+
+#include <array>
+#include <utility>
+
+#include "client/calls/wire.h"
+#include "client/clock.h"
+
+namespace holdfast::sdk {
+
+namespace {
+
+using schema::Locks;
+
+/// So long a member may keep an answer back, and so long a watch may rest on one that is cut off.
+constexpr milliseconds kLongPoll{5000};
+constexpr milliseconds kAfterSameReport{20};
+constexpr milliseconds kAfterFailedPoll{500};
+
+std::string mode_name(Locks::Mode mode) {
+  constexpr std::array kNames = {"exclusive", "shared", "permit", "candidate"};
+  const auto number = static_cast<std::size_t>(mode);
+  return number < kNames.size() ? kNames[number] : "unknown";
+}
+
+std::vector<client::LockInfo> read_locks(capnp::List<Locks::Lock>::Reader list) {
+  std::vector<client::LockInfo> locks;
+  for (const auto lock : list) {
+    client::LockInfo& info = locks.emplace_back(
+        client::LockInfo{string_of(lock.getLock()), {}, {}, lock.getPermits(), time_of(lock.getDelayMs())});
+    for (const auto holder : lock.getHolders()) {
+      info.holders.push_back({holder.getToken(),
+                              {holder.getLease()},
+                              mode_name(holder.getMode()),
+                              string_of(holder.getOwner()),
+                              time_of(holder.getHeldMs()),
+                              string_of(holder.getValue()),
+                              holder.getAskedToResign(),
+                              string_of(holder.getSuccessor()),
+                              string_of(holder.getUnlockedBy()),
+                              string_of(holder.getUnlockedWhy())});
+    }
+    for (const auto waiter : lock.getQueue()) {
+      info.queue.push_back({waiter.getPosition(),
+                            {waiter.getLease()},
+                            mode_name(waiter.getMode()),
+                            string_of(waiter.getOwner()),
+                            time_of(waiter.getWaitingMs()),
+                            string_of(waiter.getValue())});
+    }
+  }
+  return locks;
+}
+
+client::LockReport read_report(Locks::Report::Reader in) {
+  client::LockReport report{read_locks(in.getLocks()), {}, {}, in.getDigest()};
+  for (const auto past : in.getPast()) {
+    report.past.push_back({past.getToken(), mode_name(past.getMode()), string_of(past.getOwner()),
+                           time_of(past.getWaitedMs()), time_of(past.getHeldMs()),
+                           std::chrono::sys_time<milliseconds>(time_of(past.getEndedMs())),
+                           enum_of<client::PastHolder::Ending>(past.getEnding()),
+                           string_of(past.getUnlockedBy()), string_of(past.getUnlockedWhy())});
+  }
+  for (const auto cycle : in.getCycles()) {
+    std::vector<client::Blocked>& waits = report.cycles.emplace_back();
+    for (const auto wait : cycle.getWaits()) {
+      waits.push_back({string_of(wait.getLock()),
+                       {wait.getLease()},
+                       string_of(wait.getOwner()),
+                       string_of(wait.getBlocker())});
+    }
+  }
+  return report;
+}
+
+kj::Promise<Result<client::LockReport>> ask_for_report(Engine& engine, LockQuery query, std::uint64_t seen,
+                                                       milliseconds wait) {
+  // An attempt gets half of the time that is left, and a member waits for half of that.
+  const Instant deadline = engine.call_deadline() + 4 * wait;
+  return engine.caller().call<client::LockReport>(
+      {"show locks", session::Repeat::kRead, deadline},
+      [query = std::move(query), seen, wait](const Attempt& attempt) {
+        auto request = attempt.link.locks().inspectRequest();
+        attempt.fill(request.initCall());
+        request.setLock(as_text(query.name));
+        request.setHoldersOnly(query.options.holders_only);
+        request.setPast(query.options.past);
+        request.setCycles(query.options.cycles);
+        request.setSeen(seen);
+        request.setWaitMs(count_of(wait));
+        return ask_for_outcome<client::LockReport>(kj::mv(request), read_report);
+      });
+}
+
+/// A write to the holder with that token. `make(locks)` returns the request, with its other fields.
+template <typename Make>
+kj::Promise<Result<std::uint64_t>> write_to_holder(Engine& engine, const std::string& what, std::string name,
+                                                   Token token, Make make) {
+  Request about{what + " \"" + name + "\"", session::Repeat::kNever, engine.call_deadline()};
+  return engine.caller().call<std::uint64_t>(
+      std::move(about), [name = std::move(name), token, make = std::move(make)](const Attempt& attempt) {
+        auto request = make(attempt.link.locks());
+        attempt.fill(request.initCall());
+        request.setLock(as_text(name));
+        request.setToken(token.value());
+        return ask_for_outcome<std::uint64_t>(kj::mv(request),
+                                              [](schema::Done::Reader done) { return done.getRevision(); });
+      });
+}
+
+}  // namespace
+
+kj::Promise<Result<std::vector<client::LockInfo>>> show_locks(Engine& engine, std::string name) {
+  using LockList = std::vector<client::LockInfo>;
+  return engine.caller().call<LockList>(
+      {"show locks", session::Repeat::kRead, engine.call_deadline()},
+      [name = std::move(name)](const Attempt& attempt) {
+        auto request = attempt.link.locks().showRequest();
+        attempt.fill(request.initCall());
+        request.setLock(as_text(name));
+        return ask_for_outcome<LockList>(
+            kj::mv(request), [](Locks::LockList::Reader list) { return read_locks(list.getLocks()); });
+      });
+}
+
+kj::Promise<Result<client::LockReport>> inspect_locks(Engine& engine, LockQuery query) {
+  return ask_for_report(engine, std::move(query), 0, milliseconds(0));
+}
+
+kj::Promise<Result<client::LockReport>> await_locks(Engine& engine, LockQuery query, std::uint64_t seen,
+                                                    std::function<bool()> is_wanted) {
+  using Report = Result<client::LockReport>;
+  if (!is_wanted()) return Report(fail(Errc::kCancelled, "the watch was given up"));
+  return ask_for_report(engine, query, seen, kLongPoll)
+      .then([&engine, query, seen, is_wanted](Report report) -> kj::Promise<Report> {
+        const bool goes_on = report
+                                 ? report->digest == seen
+                                 : is_safe_to_retry(report.error().code) || is_unknown(report.error().code);
+        if (!goes_on) return report;
+        const Duration pause = report ? kAfterSameReport : kAfterFailedPoll;
+        return engine.loop().timer().afterDelay(delay(pause)).then([&engine, query, seen, is_wanted] {
+          return await_locks(engine, query, seen, is_wanted);
+        });
+      });
+}
+
+kj::Promise<Result<bool>> check_lock(Engine& engine, std::string name, Token token) {
+  Request about{"check lock \"" + name + "\"", session::Repeat::kRead, engine.call_deadline()};
+  return engine.caller().call<bool>(
+      std::move(about), [name = std::move(name), token](const Attempt& attempt) {
+        auto request = attempt.link.locks().checkRequest();
+        attempt.fill(request.initCall());
+        request.setLock(as_text(name));
+        request.setToken(token.value());
+        return ask_for_outcome<bool>(kj::mv(request),
+                                     [](Locks::Checked::Reader checked) { return checked.getHolds(); });
+      });
+}
+
+kj::Promise<Result<std::uint64_t>> proclaim(Engine& engine, std::string name, Token token,
+                                            std::string value) {
+  return write_to_holder(engine, "proclaim at", std::move(name), token,
+                         [value = std::move(value)](Locks::Client& locks) {
+                           auto request = locks.proclaimRequest();
+                           request.setValue(as_text(value));
+                           return request;
+                         });
+}
+
+kj::Promise<Result<std::uint64_t>> ask_to_resign(Engine& engine, std::string name, Token token,
+                                                 std::string successor) {
+  return write_to_holder(engine, "ask the leader of", std::move(name), token,
+                         [successor = std::move(successor)](Locks::Client& locks) {
+                           auto request = locks.askToResignRequest();
+                           request.setSuccessor(as_text(successor));
+                           return request;
+                         });
+}
+
+kj::Promise<Result<std::uint64_t>> unlock(Engine& engine, std::string name, client::UnlockOptions options) {
+  const Token token(options.token);
+  return write_to_holder(engine, "unlock", std::move(name), token,
+                         [options = std::move(options)](Locks::Client& locks) {
+                           auto request = locks.unlockRequest();
+                           request.setAtOnce(options.now);
+                           request.setBy(as_text(options.by));
+                           request.setWhy(as_text(options.why));
+                           return request;
+                         });
+}
+
+}  // namespace holdfast::sdk

@@ -1,0 +1,37 @@
+#pragma once
+
+#include <kj/async.h>
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/result.h"
+#include "client/link/engine.h"
+#include "holdfast/lock_report.h"
+
+/// What is asked of locks without claiming one. Thread: the I/O thread.
+namespace holdfast::sdk {
+
+struct LockQuery {
+  std::string name;  ///< empty: all
+  client::InspectOptions options = {};
+};
+
+kj::Promise<Result<std::vector<client::LockInfo>>> show_locks(Engine& engine, std::string name);
+kj::Promise<Result<client::LockReport>> inspect_locks(Engine& engine, LockQuery query);
+/// The first report whose digest is not `seen`. It asks on through outages, as long as `is_wanted` says.
+/// Errors: what no waiting mends; kCancelled.
+kj::Promise<Result<client::LockReport>> await_locks(Engine& engine, LockQuery query, std::uint64_t seen,
+                                                    std::function<bool()> is_wanted);
+kj::Promise<Result<bool>> check_lock(Engine& engine, std::string name, Token token);
+
+// These return the revision.
+kj::Promise<Result<std::uint64_t>> proclaim(Engine& engine, std::string name, Token token, std::string value);
+kj::Promise<Result<std::uint64_t>> ask_to_resign(Engine& engine, std::string name, Token token,
+                                                 std::string successor);
+kj::Promise<Result<std::uint64_t>> unlock(Engine& engine, std::string name, client::UnlockOptions options);
+
+}  // namespace holdfast::sdk
