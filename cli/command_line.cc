@@ -121,7 +121,7 @@ void add_commands(CLI::App& app, Chosen& chosen) {
     for (const auto add : adders) add(app, chosen);
   };
   group("Keys", {add_config_commands, add_lease_commands});
-  group("Locks", {add_lock_command, add_locks_command});
+  group("Locks", {add_lock_command, add_locks_commands, add_election_commands});
   group("Services", {add_register_command, add_registry_commands});
   group("Cluster", {add_status_command, add_health_command, add_member_commands, add_leader_commands,
                     add_snapshot_commands, add_cert_commands});

@@ -113,14 +113,14 @@ std::optional<int> ChildProcess::collect() {
     if (ended != process_ || status_) continue;
     status_ = exit_status_of(how);
     // What a command leaves behind that ended by itself is no part of it.
-    awaits_rest_ = WIFSIGNALED(how) || is_told_to_end_;
+    awaits_rest_ = WIFSIGNALED(how) || is_told_to_end_ || rest_ == Rest::kAlways;
     if (awaits_rest_) terminate_rest(is_told_to_end_ || comes_from_keys(WTERMSIG(how)));
   }
   return awaits_rest_ && has_rest() ? std::nullopt : status_;
 }
 
 bool ChildProcess::has_rest() const {
-  if (rest_ == Rest::kDescendants) return !descendants_.is_empty();
+  if (rest_ != Rest::kGroup) return !descendants_.is_empty();
   const std::vector<Process> all = descendants_.list();
   return std::any_of(all.begin(), all.end(), [this](const Process& one) { return one.group == group_; });
 }

@@ -41,6 +41,7 @@ class ChildProcess {
   /// Whom a command that a signal ends takes with it, and who is waited for then.
   enum class Rest {
     kDescendants,  ///< everything it has started
+    kAlways,       ///< the same, also if it ends by itself
     kGroup,        ///< only what is still in its process group: daemons go on
   };
 

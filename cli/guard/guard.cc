@@ -98,9 +98,14 @@ int no_guard() {
 
 }  // namespace
 
-Loss::Loss() : descriptor_(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) {}
-Loss::~Loss() { close(descriptor_); }
-void Loss::notify() const { eventfd_write(descriptor_, 1); }
+Notice::Notice() : descriptor_(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) {}
+Notice::~Notice() { close(descriptor_); }
+void Notice::notify() const { eventfd_write(descriptor_, 1); }
+
+bool Notice::take() const {
+  eventfd_t count = 0;
+  return eventfd_read(descriptor_, &count) == 0;
+}
 
 tl::expected<int, GuardFailure> run_guard(Signals& signals, const std::function<int(Guard&)>& work) {
   // Both last as long as the two processes do.
@@ -139,7 +144,8 @@ bool Guard::is_end_asked() {
   return is_end_asked_ || wrapper_gone_at_;
 }
 
-Guard::End Guard::run(Launch launch, const client::Lock& lock, const Loss& loss, milliseconds ttl) {
+Guard::End Guard::run(Launch launch, ChildProcess::Rest rest, const client::Lock& lock, const LockNews& news,
+                      milliseconds ttl) {
   bool is_safe = true;
   launch.mask = signals_.original_mask();
   launch.may_run = [&](pid_t process) {
@@ -151,18 +157,23 @@ Guard::End Guard::run(Launch launch, const client::Lock& lock, const Loss& loss,
     is_safe = lock.is_safe();
     return is_safe;
   };
-  auto command = ChildProcess::start(std::move(launch), ChildProcess::Rest::kDescendants);
-  const End end = command ? watch(*command, lock, loss, ttl)
+  auto command = ChildProcess::start(std::move(launch), rest);
+  const End end = command ? watch(*command, lock, news, ttl)
                           : End{is_safe ? End::Cause::kNotStarted : End::Cause::kLost, command.error()};
   record_.command = 0;
   return end;
 }
 
-Guard::End Guard::watch(ChildProcess& command, const client::Lock& lock, const Loss& loss, milliseconds ttl) {
+Guard::End Guard::watch(ChildProcess& command, const client::Lock& lock, const LockNews& news,
+                        milliseconds ttl) {
   while (true) {
     signals_.take_child();
     const std::optional<int> status = command.collect();
     while (const auto signal = next_signal()) command.pass_on(*signal);
+    if (news.asked_to_resign.take()) {
+      complain("the leader of " + lock.name() + " is asked to resign; its command gets SIGTERM");
+      command.pass_on({SIGTERM});
+    }
     const milliseconds left = lock.safe_for();
     if (status && left > milliseconds(0)) return {End::Cause::kFinished, *status};
     const BootClock::time_point kill_at = record_deadline(left, ttl);
@@ -171,7 +182,8 @@ Guard::End Guard::watch(ChildProcess& command, const client::Lock& lock, const L
       return {wrapper_gone_at_ ? End::Cause::kWrapperKilled : End::Cause::kLost};
     }
     // Often enough that the wrapper sees each renewal long before it would act.
-    wait_readable(std::array{signals_.child_descriptor(), wrapper_, loss.descriptor()},
+    wait_readable(std::array{signals_.child_descriptor(), wrapper_, news.lost.descriptor(),
+                             news.asked_to_resign.descriptor()},
                   std::min(ttl / 10, left - terminate_lead(ttl)));
   }
 }

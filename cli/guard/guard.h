@@ -22,20 +22,27 @@ namespace holdfast::cli {
 
 using std::chrono::milliseconds;
 
-/// The news that a lock is lost; it comes on the client's thread and wakes a poll() on this one.
-class Loss {
+/// News of a lock; it comes on the client's thread and wakes a poll() on this one.
+class Notice {
  public:
-  Loss();
-  ~Loss();
-  Loss(const Loss&) = delete;
-  Loss& operator=(const Loss&) = delete;
+  Notice();
+  ~Notice();
+  Notice(const Notice&) = delete;
+  Notice& operator=(const Notice&) = delete;
 
   /// Thread: any.
   void notify() const;
+  /// Returns: whether there was news, which is forgotten.
+  bool take() const;
   int descriptor() const { return descriptor_; }
 
  private:
   int descriptor_;
+};
+
+struct LockNews {
+  Notice lost;
+  Notice asked_to_resign;
 };
 
 /// The guard's side.
@@ -59,9 +66,11 @@ class Guard {
 
   /// Before COMMAND runs: a signal tells to end, or the wrapper is gone. Other signals are dropped.
   bool is_end_asked();
-  /// Runs COMMAND for as long as `lock`, with a lease of `ttl`, is safe. When it returns nothing of it runs,
-  /// except for what a command left behind that ended by itself.
-  End run(Launch launch, const client::Lock& lock, const Loss& loss, milliseconds ttl);
+  /// Runs COMMAND for as long as `lock`, with a lease of `ttl`, is safe. A leader that is asked to resign
+  /// gets SIGTERM. When it returns nothing of it runs, except for what `rest` leaves of one that ended by
+  /// itself.
+  End run(Launch launch, ChildProcess::Rest rest, const client::Lock& lock, const LockNews& news,
+          milliseconds ttl);
   /// When the wrapper was found to be gone.
   std::optional<BootClock::time_point> wrapper_gone_at() const { return wrapper_gone_at_; }
   /// Lets the wrapper end with `status` while this process goes on, without the caller's files and pipes.
@@ -70,7 +79,7 @@ class Guard {
   bool wait_until(BootClock::time_point time);
 
  private:
-  End watch(ChildProcess& command, const client::Lock& lock, const Loss& loss, milliseconds ttl);
+  End watch(ChildProcess& command, const client::Lock& lock, const LockNews& news, milliseconds ttl);
   /// Returns: when what is told to end at this moment is to be killed.
   BootClock::time_point record_deadline(milliseconds safe_for, milliseconds ttl);
   std::optional<Signal> next_signal();

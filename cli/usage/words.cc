@@ -171,7 +171,7 @@ std::string full_name(const CLI::App& command) {
 
 bool wraps_command(const CLI::App& command) {
   const std::string& name = command.get_name();
-  return name == "lock" || name == "register" || name == "watch";
+  return name == "lock" || name == "elect" || name == "register" || name == "watch";
 }
 
 bool is_list(const CLI::Option& option) {

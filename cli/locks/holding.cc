@@ -1,48 +1,22 @@
-#include <unistd.h>
-
-#include <array>
-#include <chrono>
-#include <memory>
-#include <optional>
-#include <string>
-#include <utility>
+#include "cli/locks/holding.h"
 
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <array>
 #include <cerrno>
-#include <set>
+#include <utility>
+
 #include "base/text.h"
 #include "cli/arguments.h"
-#include "cli/command.h"
 #include "cli/guard/guard.h"
 #include "cli/quoted_text.h"
 
-/// lock: takes a lock and holds it until a signal or the end of standard input, or as long as COMMAND runs.
 namespace holdfast::cli {
 
 namespace {
-
-struct LockArguments {
-  std::string name;
-  bool try_once = false;
-  std::optional<milliseconds> wait;
-  milliseconds ttl = std::chrono::seconds(10);
-  std::optional<milliseconds> at_least;
-  std::string owner;
-  int busy_status = kRefused;
-  int lost_status = kRefused;
-  bool has_options = false;
-
-  milliseconds lease_ttl() const { return std::max(ttl, at_least.value_or(ttl)); }
-};
-
-/// "build-7:4711": enough to find the process that holds a lock.
-std::string default_owner() {
-  std::array<char, 128> host{};
-  if (gethostname(host.data(), host.size() - 1) != 0) return std::to_string(getpid());
-  return std::string(host.data()) + ":" + std::to_string(getpid());
-}
 
 std::string describe_holder(client::Client& client, const std::string& name) {
   const auto locks = client.locks(name);
@@ -53,11 +27,9 @@ std::string describe_holder(client::Client& client, const std::string& name) {
 
 int not_acquired(client::Client& client, const LockArguments& arguments, const client::Error& error) {
   switch (error.code) {
-    case client::Errc::kLockHeld: {
-      const std::string holder = describe_holder(client, arguments.name);
-      complain("lock " + arguments.name + " is " + (holder.empty() ? "held by another" : holder));
+    case client::Errc::kLockHeld:
+      complain(error.message);
       return arguments.busy_status;
-    }
     case client::Errc::kWaitTimedOut: {
       const std::string holder = describe_holder(client, arguments.name);
       complain("lock " + arguments.name + " was not acquired within " +
@@ -71,6 +43,42 @@ int not_acquired(client::Client& client, const LockArguments& arguments, const c
     default:
       return fail(error);
   }
+}
+
+/// The locks that it asks for and that a `holdfast lock` around this process holds. None if no member says.
+std::vector<std::string> held_around(client::Client& client, const LockArguments& arguments) {
+  const std::vector<client::LeaseId> outer = client::outer_leases();
+  std::vector<std::string> held;
+  if (outer.empty()) return held;
+  const auto is_outer = [&outer](const client::LockHolder& holder) {
+    return std::find(outer.begin(), outer.end(), holder.lease) != outer.end();
+  };
+  std::vector<std::string> names = arguments.also;
+  names.push_back(arguments.name);
+  for (const std::string& name : names) {
+    const auto locks = client.locks(name);
+    if (!locks) break;
+    if (!locks->empty() && std::ranges::any_of(locks->front().holders, is_outer)) held.push_back(name);
+  }
+  return held;
+}
+
+/// " (unlocked by user ana: its machine hangs)", if an operator has taken the lock away.
+std::string describe_unlock(Context context, const client::Lock& lock) {
+  if (!lock.wait_lost(milliseconds(0))) return "";  // no member has answered of late
+  context.options.timeout = milliseconds(300);
+  const auto report = context.connect().inspect_locks(lock.name(), {.holders_only = true, .past = true});
+  if (!report) return "";
+  std::string text;
+  const auto look_at = [&](const auto& holders) {
+    for (const auto& holder : holders) {
+      if (holder.token == lock.token() && !holder.unlocked_by.empty())
+        text = " (" + unlock_text(holder) + ")";
+    }
+  };
+  look_at(report->past);
+  for (const client::LockInfo& held : report->locks) look_at(held.holders);
+  return text;
 }
 
 /// Releases. Returns: `status`, or what went wrong if that matters more.
@@ -116,14 +124,21 @@ class WaitNotice {
 };
 
 client::Result<client::Lock> acquire(Context& context, client::Client& client, const LockArguments& arguments,
-                                     const Loss& loss, const std::function<bool()>& is_end_asked) {
+                                     const LockNews& news, const std::function<bool()>& is_end_asked) {
   WaitNotice notice(context, arguments);
   client::LockOptions options;
-  options.queue = !arguments.try_once;
+  // To wait for the command around this one would be to wait for ever.
+  const std::vector<std::string> own = held_around(client, arguments);
+  options.queue = !arguments.try_once && own.empty();
   options.wait = arguments.wait;
   options.ttl = arguments.lease_ttl();
   options.owner = arguments.owner;
-  options.on_lost = [&loss](const client::Error&) { loss.notify(); };
+  options.on_lost = [&news](const client::Error&) { news.lost.notify(); };
+  options.shared = arguments.shared;
+  options.permits = arguments.permits;
+  options.also = arguments.also;
+  options.lock_delay = arguments.lock_delay;
+  options.once = arguments.once;
   options.keep_waiting = [&] {
     if (!arguments.try_once) notice.update();
     return !is_end_asked();
@@ -132,7 +147,19 @@ client::Result<client::Lock> acquire(Context& context, client::Client& client, c
   options.on_outage = [name = arguments.name](const std::optional<client::Error>& why) {
     complain((why ? why->message : "lock \"" + name + "\": a member answers again") + "; still waiting");
   };
-  return client.lock(arguments.name, std::move(options));
+  auto lock =
+      arguments.value
+          ? client
+                .campaign(arguments.name, *arguments.value, std::move(options),
+                          [&news] { news.asked_to_resign.notify(); })
+                .map([](client::Leadership leadership) { return client::Lock(std::move(leadership)); })
+          : client.lock(arguments.name, std::move(options));
+  if (lock || own.empty() || lock.error().code != client::Errc::kLockHeld) return lock;
+  return tl::unexpected(
+      client::Error{client::Errc::kLockHeld,
+                    "lock " + own.front() +
+                        " is held by the holdfast command that this one runs under, so it does not wait: " +
+                        lock.error().message});
 }
 
 void show_held(Output& output, const client::Lock& lock) {
@@ -157,13 +184,14 @@ bool has_input() {
   return !S_ISCHR(input.st_mode) || input.st_rdev != makedev(kMemoryDevices, kNull);
 }
 
-/// Until a signal tells to end, standard input ends, or the lock is lost.
-void hold(const client::Lock& lock, const Loss& loss, const Signals& signals) {
+/// Until a signal tells to end, standard input ends, a leader is asked to resign, or the lock is lost.
+void hold(const client::Lock& lock, const LockNews& news, const Signals& signals) {
   int input = has_input() ? STDIN_FILENO : -1;
   while (lock.is_safe()) {
-    const auto readable =
-        wait_readable(std::array{signals.descriptor(), input, loss.descriptor()}, lock.safe_for());
-    if (readable[0]) return;
+    const auto readable = wait_readable(
+        std::array{signals.descriptor(), input, news.lost.descriptor(), news.asked_to_resign.descriptor()},
+        lock.safe_for());
+    if (readable[0] || readable[3]) return;
     if (!readable[1]) continue;
     std::array<char, 4096> ignored;
     const ssize_t size = read(input, ignored.data(), ignored.size());
@@ -175,37 +203,51 @@ void hold(const client::Lock& lock, const Loss& loss, const Signals& signals) {
 
 int lock_alone(Context& context, const LockArguments& arguments) {
   const Signals signals(Signals::Heeded::kEnd);
-  const Loss loss;
+  const LockNews news;
   client::Client client = context.connect();
-  auto lock = acquire(context, client, arguments, loss,
+  auto lock = acquire(context, client, arguments, news,
                       [&] { return wait_readable(std::array{signals.descriptor()}, milliseconds(0))[0]; });
   if (!lock) return not_acquired(client, arguments, lock.error());
   show_held(context.output, *lock);
-  if (context.output.is_complete()) hold(*lock, loss, signals);
+  if (context.output.is_complete()) hold(*lock, news, signals);
   if (lock->is_safe()) return release(*lock, arguments, kDone, false);
-  complain("lock " + arguments.name + " was lost");
+  complain("lock " + arguments.name + " was lost" + describe_unlock(context, *lock));
   return arguments.lost_status;
 }
 
 /// Leaves the lock taken until `time`, while the wrapper ends. As a rule its lease is left to end. If
-/// renewals have taken that further, the guard stays to release it. Requires: the lease lasts until `time` at
-/// least.
+/// renewals have taken that further, the guard stays to release it. With a delay that is not its choice: a
+/// lease that ends begins the delay, which is to follow a loss and nothing else.
+/// Requires: the lease lasts until `time` at least.
 int leave_taken(Guard& guard, client::Client& client, const client::Lock& lock, BootClock::time_point time,
-                int status) {
+                const LockArguments& arguments, const Guard::End& end) {
   constexpr milliseconds kCloseEnough{500};
-  guard.detach(status);
+  guard.detach(end.exit_status);
   const auto lease = client.show_lease(lock.lease());
-  const bool outlasts = lease && BootClock::now() + lease->remaining > time + kCloseEnough;
-  if (outlasts && guard.wait_until(time)) return status;
-  _exit(status);  // the destructors would release it
+  const bool releases = arguments.lock_delay > milliseconds(0)
+                            ? end.cause == Guard::End::Cause::kFinished
+                            : lease && BootClock::now() + lease->remaining > time + kCloseEnough;
+  if (releases && guard.wait_until(time)) return end.exit_status;
+  _exit(end.exit_status);  // the destructors would release it
+}
+
+Launch launch_under(const Context& context, const client::Lock& lock) {
+  std::vector<std::string> outer;
+  for (const client::LeaseId lease : client::outer_leases()) outer.push_back(lease_text(lease));
+  Launch launch{context.command, context.exports()};
+  launch.exports.insert(launch.exports.end(), {{"HOLDFAST_LOCK", lock.name()},
+                                               {"HOLDFAST_TOKEN", std::to_string(lock.token())},
+                                               {"HOLDFAST_LEASE", lease_text(lock.lease())},
+                                               {"HOLDFAST_OUTER_LEASES", joined(outer, ",")}});
+  return launch;
 }
 
 /// The guard's life.
 int lock_and_run(Context& context, const LockArguments& arguments, Guard& guard) {
   using Cause = Guard::End::Cause;
-  const Loss loss;
+  const LockNews news;
   client::Client client = context.connect();
-  auto lock = acquire(context, client, arguments, loss, [&guard] { return guard.is_end_asked(); });
+  auto lock = acquire(context, client, arguments, news, [&guard] { return guard.is_end_asked(); });
   if (!lock) return not_acquired(client, arguments, lock.error());
   BootClock::time_point taken_until = BootClock::now() + arguments.at_least.value_or(milliseconds(0));
   if (arguments.at_least) {
@@ -215,13 +257,12 @@ int lock_and_run(Context& context, const LockArguments& arguments, Guard& guard)
   if (guard.is_end_asked()) return not_acquired(client, arguments, {client::Errc::kCancelled, ""});
   if (context.output.format() == Format::kJson) show_held(context.output, *lock);
 
-  Launch launch{context.command, context.exports()};
-  launch.exports.insert(launch.exports.end(), {{"HOLDFAST_LOCK", lock->name()},
-                                               {"HOLDFAST_TOKEN", std::to_string(lock->token())},
-                                               {"HOLDFAST_LEASE", lease_text(lock->lease())}});
-  const Guard::End end = guard.run(std::move(launch), *lock, loss, arguments.lease_ttl());
+  // Nobody is elected while something of the old leader runs.
+  const auto rest = arguments.value ? ChildProcess::Rest::kAlways : ChildProcess::Rest::kDescendants;
+  const Guard::End end = guard.run(launch_under(context, *lock), rest, *lock, news, arguments.lease_ttl());
   if (end.cause == Cause::kLost) {
-    complain("lock " + arguments.name + " was lost; the command was ended");
+    complain("lock " + arguments.name + " was lost" + describe_unlock(context, *lock) +
+             "; the command was ended");
     guard.detach(arguments.lost_status);  // telling a cluster that does not answer takes its time
     return arguments.lost_status;
   }
@@ -230,7 +271,7 @@ int lock_and_run(Context& context, const LockArguments& arguments, Guard& guard)
     taken_until = std::max(taken_until, *guard.wrapper_gone_at() + arguments.ttl);
   }
   if (end.cause != Cause::kNotStarted && BootClock::now() < taken_until) {
-    return leave_taken(guard, client, *lock, taken_until, end.exit_status);
+    return leave_taken(guard, client, *lock, taken_until, arguments, end);
   }
   return release(*lock, arguments, end.exit_status, true);
 }
@@ -250,21 +291,6 @@ int lock_with_command(Context& context, const LockArguments& arguments) {
   return arguments.lost_status;
 }
 
-int run_lock(Context& context, const LockArguments& given) {
-  LockArguments arguments = given;
-  if (arguments.owner.empty()) arguments.owner = default_owner();
-  if (!context.command.empty()) return lock_with_command(context, arguments);
-  if (arguments.at_least) return wrong_usage("--at-least needs a COMMAND after --");
-  if (!arguments.has_options &&
-      std::set<std::string>{"list", "ls", "show", "status", "help"}.contains(arguments.name)) {
-    const std::string meant = " a lock called \"" + arguments.name +
-                              "\": did you mean holdfast locks? If not, add an option such as --ttl 10s";
-    if (is_interactive()) return wrong_usage("this would take" + meant);
-    complain("this takes" + meant);
-  }
-  return lock_alone(context, arguments);
-}
-
 void add_exit_status(CLI::App& command, const std::string& name, int& target,
                      const std::string& description) {
   const auto read = [name, &target](const std::string& text) {
@@ -275,35 +301,31 @@ void add_exit_status(CLI::App& command, const std::string& name, int& target,
 
 }  // namespace
 
-void add_lock_command(CLI::App& app, Chosen& chosen) {
-  auto arguments = std::make_shared<LockArguments>();
-  CLI::App* command =
-      app.add_subcommand("lock", "Hold a lock until a signal or the end of input, or while COMMAND runs");
-  command->footer(
-      "Without COMMAND the lock is held until a signal such as SIGTERM, or the end of standard input. With "
-      "/dev/null or nothing as its input, as in the background of a script, only a signal ends it.\n\n"
-      "COMMAND has HOLDFAST_LOCK and HOLDFAST_TOKEN in its environment. Signals are passed on to it. "
-      "If the lock is lost, or this process is killed, everything that COMMAND has started is ended before "
-      "another can hold the lock.");
-  command->add_option("NAME", arguments->name)->required();
-  CLI::Option* try_once =
-      command->add_flag("--try", arguments->try_once, "Do not wait: take it now or exit 1");
-  add_duration(*command, "--wait", arguments->wait, Zero::kAllowed,
-               "Wait for at most this long; without it, as long as it takes. If --timeout is given, an "
-               "outage that is longer ends it")
+std::string label_of_this_process() {
+  std::array<char, 128> host{};
+  if (gethostname(host.data(), host.size() - 1) != 0) return std::to_string(getpid());
+  return std::string(host.data()) + ":" + std::to_string(getpid());
+}
+
+void add_holding_options(CLI::App& command, LockArguments& arguments) {
+  CLI::Option* try_once = command.add_flag("--try", arguments.try_once, "Do not wait: take it now or exit 1");
+  add_duration(command, "--wait", arguments.wait, Zero::kAllowed,
+               "Wait for at most this long; without it, as long as it takes")
       ->excludes(try_once);
-  add_duration(*command, "--ttl", arguments->ttl, Zero::kRefused,
+  add_duration(command, "--ttl", arguments.ttl, Zero::kRefused,
                "How long it stays locked after this process died (10s)");
-  add_duration(*command, "--at-least", arguments->at_least, Zero::kRefused,
-               "It stays locked for this long from the grant, however short COMMAND is");
-  add_exit_status(*command, "--busy-status", arguments->busy_status,
+  add_duration(command, "--lock-delay", arguments.lock_delay, Zero::kAllowed,
+               "If it is lost, nobody gets it for this much longer; never after a release");
+  add_exit_status(command, "--busy-status", arguments.busy_status,
                   "Exit status if somebody else has it, with --try or --wait (1)");
-  add_exit_status(*command, "--lost-status", arguments->lost_status, "Exit status if it is lost (1)");
-  command->add_option("--owner", arguments->owner, "Who holds it, for people (host:pid)");
-  for (CLI::Option* option : command->get_options([](CLI::Option* one) { return one->nonpositional(); })) {
-    option->each([arguments](const std::string&) { arguments->has_options = true; });
-  }
-  choose(command, chosen, arguments, run_lock);
+  add_exit_status(command, "--lost-status", arguments.lost_status, "Exit status if it is lost (1)");
+  command.add_option("--owner", arguments.owner, "Who holds it, for people (host:pid)");
+}
+
+int take_and_hold(Context& context, const LockArguments& given) {
+  LockArguments arguments = given;
+  if (arguments.owner.empty()) arguments.owner = label_of_this_process();
+  return context.command.empty() ? lock_alone(context, arguments) : lock_with_command(context, arguments);
 }
 
 }  // namespace holdfast::cli

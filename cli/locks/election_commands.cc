@@ -1,0 +1,143 @@
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/text.h"
+#include "cli/arguments.h"
+#include "cli/command.h"
+#include "cli/guard/boot_clock.h"
+#include "cli/locks/holding.h"
+#include "cli/quoted_text.h"
+
+/// elect, observe, proclaim, resign.
+namespace holdfast::cli {
+
+namespace {
+
+struct ElectionArguments {
+  std::string name;
+  std::string value;
+  std::string successor;
+  std::uint64_t token = 0;
+  bool once = false;
+  milliseconds wait = std::chrono::minutes(1);
+};
+
+/// As text the value alone, for scripts; an empty line if nobody leads.
+void show_leader(Output& output, const std::string& election, const client::Leader& leader) {
+  output.show([&] { return printable(leader.value) + "\n"; },
+              [&] {
+                const Json who = {{"value", leader.value}, {"owner", leader.owner}, {"token", leader.token}};
+                return Json{{"election", election}, {"leader", leader ? who : Json()}};
+              });
+}
+
+int nobody_leads(const std::string& election) {
+  complain("nobody leads " + election);
+  return kRefused;
+}
+
+int run_observe(Context& context, const ElectionArguments& arguments) {
+  client::Client client = context.connect();
+  if (arguments.once) {
+    const auto leader = client.leader(arguments.name);
+    if (!leader) return fail(leader.error());
+    if (!*leader) return nobody_leads(arguments.name);
+    show_leader(context.output, arguments.name, *leader);
+    return kDone;
+  }
+  auto watch = client.observe(arguments.name);
+  if (!watch) return fail(watch.error());
+  while (context.output.has_reader()) {
+    const auto next = watch->next(kReaderCheck);
+    if (!next) return fail(next.error());
+    if (const std::optional<client::Leader>& leader = *next)
+      show_leader(context.output, arguments.name, *leader);
+  }
+  return kDone;
+}
+
+int run_proclaim(Context& context, const ElectionArguments& arguments) {
+  if (arguments.token == 0)
+    return wrong_usage("proclaim is for the leader: run it in COMMAND of holdfast elect, or give --token");
+  const auto done = context.connect().proclaim(arguments.name, arguments.token, arguments.value);
+  if (!done) return fail(done.error());
+  context.output.show(
+      [] { return std::string(); },
+      [&] {
+        return Json{{"election", arguments.name}, {"value", arguments.value}, {"token", arguments.token}};
+      });
+  return kDone;
+}
+
+int run_resign(Context& context, const ElectionArguments& arguments) {
+  client::Client client = context.connect();
+  auto watch = client.observe(arguments.name);
+  if (!watch) return fail(watch.error());
+  const auto asked = watch->next();
+  if (!asked) return fail(asked.error());
+  if (!*asked) return nobody_leads(arguments.name);
+  if (const auto done = client.ask_to_resign(arguments.name, asked->token, arguments.successor); !done)
+    return fail(done.error());
+  const BootClock::time_point end = BootClock::now() + arguments.wait;
+  while (true) {
+    const auto next = watch->next(end - BootClock::now());
+    if (!next) return fail(next.error());
+    const std::optional<client::Leader>& leader = *next;
+    if (!leader) break;
+    if (leader->token == asked->token) continue;
+    show_leader(context.output, arguments.name, *leader);
+    return kDone;
+  }
+  complain("'" + asked->owner + "' was asked to resign, and still leads " + arguments.name + " after " +
+           duration_text(arguments.wait) + "; holdfast unlock takes it away");
+  return kUnavailable;
+}
+
+void add_elect(CLI::App& app, Chosen& chosen) {
+  auto arguments = std::make_shared<LockArguments>();
+  CLI::App* command = app.add_subcommand("elect", "Stand in an election, and run COMMAND as its leader");
+  command->footer(
+      "Candidates lead in the order in which they came, and stand by through every outage. An election is a "
+      "lock, and COMMAND runs as under holdfast lock. When it ends, what it has left behind is ended too "
+      "before "
+      "the next one leads. A leader that is asked to resign sends it SIGTERM.");
+  command->add_option("NAME", arguments->name)->required();
+  command
+      ->add_option_function<std::string>(
+          "VALUE", [arguments](const std::string& value) { arguments->value = value; },
+          "What observers see while it leads, such as its address")
+      ->required();
+  add_holding_options(*command, *arguments);
+  choose(command, chosen, arguments, take_and_hold);
+}
+
+}  // namespace
+
+void add_election_commands(CLI::App& app, Chosen& chosen) {
+  add_elect(app, chosen);
+  auto arguments = std::make_shared<ElectionArguments>();
+  const auto add = [&](const char* name, const char* description,
+                       int (*run)(Context&, const ElectionArguments&)) {
+    CLI::App* command = app.add_subcommand(name, description);
+    command->add_option("NAME", arguments->name)->required();
+    choose(command, chosen, arguments, run);
+    return command;
+  };
+  add("observe", "Print the leader's value, and again whenever it changes", run_observe)
+      ->footer("While nobody leads the line is empty.")
+      ->add_flag("--once", arguments->once, "Print it and end; exit 1 if nobody leads");
+  CLI::App* proclaim = add("proclaim", "Change the value of the leader, from its COMMAND", run_proclaim);
+  proclaim->add_option("VALUE", arguments->value)->required();
+  add_number(*proclaim, "--token", arguments->token, "The leader's token")->envname("HOLDFAST_TOKEN");
+  CLI::App* resign = add("resign", "Ask the leader to end, and print the value of the next", run_resign);
+  resign
+      ->add_option("--to", arguments->successor,
+                   "The owner or value of the candidate that is to lead (the next)")
+      ->type_name("CANDIDATE");
+  add_duration(*resign, "--wait", arguments->wait, Zero::kAllowed,
+               "Exit 3 if it has not ended by then; it stays asked (1m)");
+}
+
+}  // namespace holdfast::cli

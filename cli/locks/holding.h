@@ -1,0 +1,50 @@
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/command.h"
+
+/// What `lock` and `elect` do: take a lock, and hold it until a signal or the end of standard input, or as
+/// long as COMMAND runs.
+namespace holdfast::cli {
+
+struct LockArguments {
+  std::string name;
+  std::optional<std::string> value;  ///< of a candidate
+  bool try_once = false;
+  std::optional<milliseconds> wait;
+  milliseconds ttl = std::chrono::seconds(10);
+  std::optional<milliseconds> at_least;
+  std::string owner;
+  int busy_status = kRefused;
+  int lost_status = kRefused;
+  bool shared = false;
+  std::uint32_t permits = 0;
+  std::vector<std::string> also;
+  milliseconds lock_delay{0};
+  std::string once;
+  bool has_options = false;
+
+  milliseconds lease_ttl() const { return std::max(ttl, at_least.value_or(ttl)); }
+};
+
+/// Those that both commands have.
+void add_holding_options(CLI::App& command, LockArguments& arguments);
+/// Returns: the exit status.
+int take_and_hold(Context& context, const LockArguments& given);
+
+/// "build-7:4711": enough to find this process.
+std::string label_of_this_process();
+
+/// Of a holder, or a past one, that was unlocked: "unlocked by user ana: its machine hangs".
+std::string unlock_text(const auto& holder) {
+  return "unlocked by " + holder.unlocked_by +
+         (holder.unlocked_why.empty() ? "" : ": " + holder.unlocked_why);
+}
+
+}  // namespace holdfast::cli

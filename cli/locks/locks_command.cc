@@ -1,0 +1,285 @@
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/text.h"
+#include "cli/arguments.h"
+#include "cli/command.h"
+#include "cli/guard/boot_clock.h"
+#include "cli/locks/holding.h"
+#include "cli/moment.h"
+#include "cli/quoted_text.h"
+#include "cli/table.h"
+
+/// locks: shows who holds, waits or held. unlock: takes a lock away.
+namespace holdfast::cli {
+
+namespace {
+
+/// Between two pictures of --watch: a busy lock changes faster than anybody reads.
+constexpr milliseconds kBetweenPictures{200};
+
+/// What there is to say of a holder or waiter beside its columns.
+std::vector<std::string> notes_on(const client::LockInfo& lock, const auto& claim) {
+  if (claim.mode == "permit") return {"1 of " + std::to_string(lock.permits) + " permits"};
+  if (claim.mode == "candidate") return {"value " + claim.value};
+  if (claim.mode != "exclusive") return {claim.mode};
+  return {};
+}
+
+std::string holder_note(const client::LockInfo& lock, const client::LockHolder& holder) {
+  std::vector<std::string> notes = notes_on(lock, holder);
+  if (holder.asked_to_resign)
+    notes.push_back("asked to resign" + (holder.successor.empty() ? "" : " for " + holder.successor));
+  if (!holder.unlocked_by.empty()) notes.push_back(unlock_text(holder));
+  return joined(notes, "; ");
+}
+
+std::string locks_text(const std::vector<client::LockInfo>& locks) {
+  std::vector<std::vector<std::string>> rows{{"LOCK", "PLACE", "TOKEN", "OWNER", "SINCE", "LEASE", "NOTE"}};
+  for (const client::LockInfo& lock : locks) {
+    for (const client::LockHolder& holder : lock.holders) {
+      rows.push_back({lock.lock, "holder", std::to_string(holder.token), or_dash(holder.owner),
+                      about(holder.held), lease_text(holder.lease), holder_note(lock, holder)});
+    }
+    if (lock.delay > milliseconds(0)) {
+      rows.push_back(
+          {lock.lock, "delay", "-", "-", "-", "-", "a holder was lost; " + about(lock.delay) + " left"});
+    }
+    for (const client::LockWaiter& waiter : lock.queue) {
+      rows.push_back({lock.lock, std::to_string(waiter.position), "-", or_dash(waiter.owner),
+                      about(waiter.waiting), lease_text(waiter.lease), joined(notes_on(lock, waiter), "; ")});
+    }
+  }
+  const bool has_notes =
+      std::any_of(rows.begin() + 1, rows.end(), [](const auto& row) { return !row.back().empty(); });
+  for (std::vector<std::string>& row : rows) {
+    has_notes ? static_cast<void>(row.back() = or_dash(row.back())) : row.pop_back();
+  }
+  Table table(rows.front());
+  for (auto row = rows.begin() + 1; row != rows.end(); ++row) table.add(std::move(*row));
+  return table.text();
+}
+
+std::string cycles_text(const client::LockReport& report) {
+  std::string text;
+  for (const std::vector<client::Blocked>& cycle : report.cycles) {
+    text += "\nThese wait for each other:\n";
+    for (const client::Blocked& wait : cycle) {
+      text += "  " + printable(or_dash(wait.owner)) + " waits for " + printable(or_dash(wait.blocker)) +
+              " at lock " + printable(wait.lock) + "\n";
+    }
+  }
+  return text;
+}
+
+std::string ending_name(client::PastHolder::Ending ending) {
+  constexpr std::array kNames = {"released", "lost", "freed"};
+  const auto number = static_cast<std::size_t>(ending);
+  return number < kNames.size() ? kNames[number] : "unknown";
+}
+
+std::string past_text(const std::vector<client::PastHolder>& past) {
+  Table table({"TOKEN", "OWNER", "MODE", "WAITED", "HELD", "UNTIL", "END"});
+  for (const client::PastHolder& holder : past) {
+    table.add({std::to_string(holder.token), or_dash(holder.owner), holder.mode, about(holder.waited),
+               about(holder.held), moment_text(holder.ended),
+               ending_name(holder.ending) + (holder.unlocked_by.empty() ? "" : "; " + unlock_text(holder))});
+  }
+  return table.text();
+}
+
+// Of the names below, what only some locks have is there only for those.
+
+void add_unlock(const auto& holder, Json& json) {
+  if (!holder.unlocked_by.empty())
+    json["unlocked"] = {{"by", holder.unlocked_by}, {"why", holder.unlocked_why}};
+}
+
+Json holder_json(const client::LockHolder& holder) {
+  Json json = {{"token", holder.token},
+               {"lease", lease_text(holder.lease)},
+               {"mode", holder.mode},
+               {"owner", holder.owner},
+               {"held_ms", holder.held.count()}};
+  if (holder.mode == "candidate") json["value"] = holder.value;
+  if (holder.asked_to_resign) json["asked_to_resign"] = {{"successor", holder.successor}};
+  add_unlock(holder, json);
+  return json;
+}
+
+Json waiter_json(const client::LockWaiter& waiter) {
+  Json json = {{"position", waiter.position},
+               {"lease", lease_text(waiter.lease)},
+               {"mode", waiter.mode},
+               {"owner", waiter.owner},
+               {"waiting_ms", waiter.waiting.count()}};
+  if (waiter.mode == "candidate") json["value"] = waiter.value;
+  return json;
+}
+
+Json lock_json(const client::LockInfo& lock) {
+  Json json = {{"lock", lock.lock},
+               {"holders", list_json(lock.holders, holder_json)},
+               {"queue", list_json(lock.queue, waiter_json)}};
+  if (lock.permits != 0) json["permits"] = lock.permits;
+  if (lock.delay > milliseconds(0)) json["delay_ms"] = lock.delay.count();
+  return json;
+}
+
+Json past_json(const client::PastHolder& holder) {
+  Json json = {{"token", holder.token},
+               {"mode", holder.mode},
+               {"owner", holder.owner},
+               {"waited_ms", holder.waited.count()},
+               {"held_ms", holder.held.count()},
+               {"ended", time_json(holder.ended)},
+               {"ending", ending_name(holder.ending)}};
+  add_unlock(holder, json);
+  return json;
+}
+
+Json cycle_json(const std::vector<client::Blocked>& cycle) {
+  return list_json(cycle, [](const client::Blocked& wait) {
+    return Json{{"lock", wait.lock},
+                {"lease", lease_text(wait.lease)},
+                {"owner", wait.owner},
+                {"blocker", wait.blocker}};
+  });
+}
+
+struct LocksArguments {
+  std::string name;
+  bool watch = false;
+  bool past = false;
+  std::optional<std::uint64_t> holds;
+
+  client::InspectOptions options() const { return {.holders_only = past, .past = past, .cycles = !past}; }
+};
+
+std::string report_text(const LocksArguments& arguments, const client::LockReport& report) {
+  return arguments.past ? past_text(report.past) : locks_text(report.locks) + cycles_text(report);
+}
+
+Json report_json(const LocksArguments& arguments, const client::LockReport& report) {
+  if (arguments.past) return {{"lock", arguments.name}, {"past", list_json(report.past, past_json)}};
+  Json json = {{"locks", list_json(report.locks, lock_json)}};
+  if (!report.cycles.empty()) json["cycles"] = list_json(report.cycles, cycle_json);
+  return json;
+}
+
+int check_token(Context& context, const std::string& name, std::uint64_t token) {
+  const auto holds = context.connect().check_lock(name, token);
+  if (!holds) return fail(holds.error());
+  context.output.show(
+      [&] {
+        return "token " + std::to_string(token) + (*holds ? " holds" : " does not hold") + " lock " +
+               printable(name) + "\n";
+      },
+      [&] {
+        return Json{{"lock", name}, {"token", token}, {"holds", *holds}};
+      });
+  return *holds ? kDone : kRefused;
+}
+
+/// A terminal has one picture, which is drawn again; elsewhere each follows the last after an empty line.
+int watch_locks(Context& context, const LocksArguments& arguments) {
+  client::Client client = context.connect();
+  auto watch = client.watch_locks(arguments.name, arguments.options());
+  if (!watch) return fail(watch.error());
+  const std::string home = context.output.is_terminal() ? "\x1b[H\x1b[J" : "";
+  while (context.output.has_reader()) {
+    const auto next = watch->next(kReaderCheck);
+    if (!next) return fail(next.error());
+    const std::optional<client::LockReport>& report = *next;
+    if (!report) continue;
+    const std::string text = report_text(arguments, *report);
+    context.output.show([&] { return home + (text.empty() ? "nobody\n" : text) + "\n"; },
+                        [&] { return report_json(arguments, *report); });
+    wait_readable(std::array{-1}, kBetweenPictures);
+  }
+  return kDone;
+}
+
+int run_locks(Context& context, const LocksArguments& arguments) {
+  if (arguments.name.empty() && (arguments.past || arguments.holds)) {
+    return wrong_usage(std::string(arguments.past ? "--past" : "--holds") + " needs the NAME of a lock");
+  }
+  if (arguments.holds) return check_token(context, arguments.name, *arguments.holds);
+  if (arguments.watch) return watch_locks(context, arguments);
+  client::Client client = context.connect();
+  auto report = client.inspect_locks(arguments.name, arguments.options());
+  if (!report && report.error().code == client::Errc::kNotEnabled && !arguments.past) {  // an older member
+    report = client.locks(arguments.name).map([](std::vector<client::LockInfo> locks) {
+      return client::LockReport{std::move(locks)};
+    });
+  }
+  if (!report) return fail(report.error());
+  if (report->locks.empty() && !arguments.past && (arguments.name == "list" || arguments.name == "ls")) {
+    complain("nobody holds a lock called \"" + arguments.name + "\"; holdfast locks shows all locks");
+  }
+  context.output.show([&] { return report_text(arguments, *report); },
+                      [&] { return report_json(arguments, *report); });
+  return kDone;
+}
+
+struct UnlockArguments {
+  std::string name;
+  client::UnlockOptions options;
+};
+
+int run_unlock(Context& context, const UnlockArguments& arguments) {
+  client::UnlockOptions options = arguments.options;
+  if (options.by.empty()) options.by = label_of_this_process();
+  if (const auto done = context.connect().unlock(arguments.name, options); !done) return fail(done.error());
+  context.output.show(
+      [&] {
+        return "lock " + printable(arguments.name) +
+               (options.now ? " was freed\n" : " is free when its holder's lease has ended\n");
+      },
+      [&] {
+        return Json{{"lock", arguments.name}, {"freed", options.now}};
+      });
+  if (options.now)
+    complain("the old holder's command may still run: let what the lock protects refuse its token");
+  return kDone;
+}
+
+void add_unlock_command(CLI::App& app, Chosen& chosen) {
+  auto arguments = std::make_shared<UnlockArguments>();
+  CLI::App* command = app.add_subcommand("unlock", "Take a lock away from its holders");
+  command->footer(
+      "A holder is told, and its lease is renewed no more. The next one gets the lock when that lease has "
+      "ended, "
+      "as after a loss. Who did it and why is in holdfast locks, later with --past, and in the leader's "
+      "log.");
+  command->add_option("NAME", arguments->name)->required();
+  command->add_option("--why", arguments->options.why, "The reason, for people");
+  command->add_option("--by", arguments->options.by, "Who does it, beside the user's name (host:pid)");
+  add_number(*command, "--token", arguments->options.token, "Only the holder with this token");
+  command->add_flag("--now", arguments->options.now,
+                    "Free it at once, and end a delay: the old command may still run");
+  choose(command, chosen, arguments, run_unlock);
+}
+
+}  // namespace
+
+void add_locks_commands(CLI::App& app, Chosen& chosen) {
+  auto arguments = std::make_shared<LocksArguments>();
+  CLI::App* command = app.add_subcommand("locks", "Show who holds and who waits for a lock, or for all");
+  command->add_option("NAME", arguments->name);
+  CLI::Option* watch = command->add_flag("--watch", arguments->watch, "Show it again whenever it changes");
+  CLI::Option* past =
+      command->add_flag("--past", arguments->past, "Its last 20 holders, and how long they waited and held");
+  add_number(*command, "--holds", arguments->holds, "Exit 0 if this token holds it at this moment, else 1")
+      ->type_name("TOKEN")
+      ->excludes(watch)
+      ->excludes(past);
+  choose(command, chosen, arguments, run_locks);
+  add_unlock_command(app, chosen);
+}
+
+}  // namespace holdfast::cli

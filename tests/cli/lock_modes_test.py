@@ -1,0 +1,170 @@
+"""Modes and terms of lock, unlock, and elections: what the page's examples do not show."""
+import signal
+import subprocess
+import time
+import unittest
+
+from cluster import BIN, eventually
+from single_node import SingleNode
+
+
+class Claims(SingleNode):
+    def lock(self, name):
+        return (self.ok("locks", name)["locks"] or [{"holders": [], "queue": []}])[0]
+
+    def owners(self, name, place="holders"):
+        return [claim["owner"] for claim in self.lock(name)[place]]
+
+    def claim(self, owner, command, name, *words):
+        """Returns when it holds or waits. Without COMMAND it holds until its input is closed."""
+        running = self.spawn(command, name, "--owner", owner, *words, stdin=subprocess.PIPE)
+        eventually(lambda: owner in self.owners(name) + self.owners(name, "queue"), f"{owner} at {name}")
+        return running
+
+    def finish(self, running):
+        running.process.stdin.close()
+        self.assertEqual(running.end(), 0, running.errors())
+
+
+class Modes(Claims):
+    def test_every_mode_can_try_wait_and_give_up(self):
+        for name, held, asked in (("m1", [], ["--shared"]), ("m2", ["--permits", "1"], ["--permits", "1"]), ("m3", [], ["--also", "m4"])):
+            with self.subTest(asked):
+                holder = self.claim("first", "lock", name, *held)
+                self.assert_refused(self.run_cli("lock", name, *asked, "--try", "--busy-status", "9"), 9, "first")
+                self.assert_refused(self.run_cli("lock", name, *asked, "--wait", "100ms"), 1, "within 100ms")
+                cancelled = self.claim("cancelled", "lock", name, *asked)
+                waiter = self.claim("second", "lock", name, *asked)
+                cancelled.send(signal.SIGTERM)
+                self.assertEqual(cancelled.end(), 1)
+                self.finish(holder)
+                self.assertEqual(waiter.json()["token"], self.lock(name)["holders"][0]["token"])
+                self.finish(waiter)
+        self.assertEqual(self.ok("locks", "m4"), {"locks": []})
+
+    def test_shapes(self):
+        self.claim("a", "lock", "pool", "--permits", "2")
+        lock = self.lock("pool")
+        self.assert_keys(lock, "lock", "holders", "queue", "permits")
+        self.assertEqual((lock["permits"], lock["holders"][0]["mode"]), (2, "permit"))
+        token = lock["holders"][0]["token"]
+        self.assertEqual(self.ok("locks", "pool", "--holds", token), {"lock": "pool", "token": token, "holds": True})
+        self.assertEqual(self.ok("unlock", "pool", "--now", "--by", "me", "--why", "test"), {"lock": "pool", "freed": True})
+        past = self.ok("locks", "pool", "--past")["past"][0]
+        self.assert_keys(past, "token", "mode", "owner", "waited_ms", "held_ms", "ended", "ending", "unlocked")
+        self.assertEqual((past["ending"], past["unlocked"]), ("freed", {"by": "me", "why": "test"}))
+        self.assertAlmostEqual(past["ended"], time.time(), delta=60)
+        self.assertEqual(self.run_cli("locks", "pool", "--holds", token).status, 1)
+
+    def test_wrong_usage_is_said_before_anybody_is_asked(self):
+        for words, said in ((["lock", "x", "--permits", "0"], "above 0"), (["lock", "x", "--permits", "2", "--shared"], "--shared"),
+                            (["lock", "x", "--once", ""], "--once"), (["locks", "--past"], "NAME"), (["locks", "--holds", "1"], "NAME"),
+                            (["proclaim", "x", "value"], "--token"), (["elect", "x"], "VALUE")):
+            self.assert_refused(self.run_cli(*words), 2, said)
+
+    def test_what_the_cluster_refuses_names_the_limit(self):
+        self.assert_refused(self.run_cli("lock", "x", "--also", "x"), 1, "twice")
+        self.assert_refused(self.run_cli("lock", "x", "--lock-delay", "2d"), 1, "at most")
+        self.assert_refused(self.run_cli("elect", "x", "v" * 5000), 1, "4096")
+        self.assert_refused(self.run_cli("unlock", "x"), 1, "nobody holds it")
+        self.assert_refused(self.run_cli("observe", "", "--once"), 1, "empty")
+
+    def test_a_lock_further_out_is_known_too_and_a_shared_one_is_granted(self):
+        inner = [BIN / "holdfast", "lock", "middle", "--", BIN / "holdfast", "lock", "outer", "--busy-status", "9"]
+        self.assert_refused(self.run_cli("lock", "outer", "--", *inner, "--", "true"), 9, "runs under")
+        self.assertEqual(self.run_cli("lock", "outer", "--shared", "--", *inner, "--shared", "--", "true").status, 0)
+
+    def test_of_machines_that_wait_for_the_same_run_one_makes_it(self):
+        holder = self.claim("holder", "lock", "job")
+        machines = [self.claim(f"m{number}", "lock", "job", "--once", "monday", "--busy-status", "9", "--", "true") for number in range(3)]
+        self.finish(holder)
+        self.assertEqual([machine.end() for machine in machines], [0, 9, 9])
+        self.assertIn('already run by "m0"', machines[2].errors())
+
+    def test_a_watch_shows_each_new_state(self):
+        watch = self.spawn("locks", "watched", "--watch")
+        self.assertEqual(watch.json(), {"locks": []})
+        holder = self.claim("a", "lock", "watched")
+        self.assertEqual(watch.json(2)["locks"][0]["holders"][0]["owner"], "a")
+        self.finish(holder)
+        self.assertEqual(watch.json(2), {"locks": []})
+
+
+class Losses(Claims):
+    def test_no_delay_follows_a_release_nor_the_end_of_at_least(self):
+        self.ok("lock", "clean", "--lock-delay", "1m", "--", "true")
+        self.ok("lock", "clean", "--try", "--lock-delay", "1m", "--ttl", "1s", "--at-least", "1s", "--", "true")
+        self.ok("lock", "clean", "--wait", "10s", "--", "true")
+
+    def test_the_delay_follows_a_holder_that_was_killed(self):
+        holder = self.claim("killed", "lock", "delayed", "--ttl", "1s", "--lock-delay", "2s")
+        waiter = self.claim("next", "lock", "delayed")
+        holder.send(signal.SIGKILL)
+        killed = time.monotonic()
+        eventually(lambda: "delay_ms" in self.lock("delayed"), "the delay")
+        waiter.json()
+        self.assertGreater(time.monotonic() - killed, 2)
+        self.assertEqual(self.ok("locks", "delayed", "--past")["past"][0]["ending"], "lost")
+
+    def test_an_unlocked_command_is_ended_and_told_why_before_the_next_one_starts(self):
+        log = self.cluster.dir / "unlocked"
+        script = f"trap 'sleep 0.1; echo old >>{log}; exit' TERM; echo ready; while sleep 0.05; do :; done"
+        holder = self.claim("old", "lock", "stuck", "--ttl", "3s", "--lost-status", "9", "--", "sh", "-c", script)
+        token = holder.json()["token"]
+        self.assertEqual(holder.line(), "ready")
+        waiter = self.claim("new", "lock", "stuck", "--", "sh", "-c", f"echo new >>{log}")
+        self.assertEqual(self.ok("unlock", "stuck", "--by", "ana", "--why", "it hangs"), {"lock": "stuck", "freed": False})
+        self.assertEqual((holder.end(), waiter.end()), (9, 0))
+        self.assertIn("unlocked by ana: it hangs", holder.errors())
+        self.assertNotIn("new\nold", log.read_text())
+        self.assertEqual(self.run_cli("locks", "stuck", "--holds", token).status, 1)
+        self.assertRegex(self.cluster.log("n1"), rf'event=unlocked lock=stuck token={token} owner=old by=ana why="it hangs"')
+
+
+class Elections(Claims):
+    def test_observers_see_each_leader_and_its_value(self):
+        self.assert_refused(self.run_cli("observe", "e1", "--once"), 1, "nobody leads")
+        observer = self.spawn("observe", "e1")
+        self.assertEqual(observer.json(), {"election": "e1", "leader": None})
+        first = self.claim("a", "elect", "e1", "one")
+        token = first.json()["token"]
+        self.assertEqual(observer.json(2)["leader"], {"value": "one", "owner": "a", "token": token})
+        second = self.claim("b", "elect", "e1", "two")
+        self.ok("proclaim", "e1", "uno", "--token", token)
+        self.assertEqual(observer.json(2)["leader"]["value"], "uno")
+        self.assertEqual(self.ok("resign", "e1")["leader"]["value"], "two")
+        self.assertEqual((first.end(), observer.json(2)["leader"]["owner"]), (0, "b"))
+        self.assert_refused(self.run_cli("proclaim", "e1", "late", "--token", token), 1, "does not hold")
+        self.finish(second)
+        self.assertIsNone(observer.json(2)["leader"])
+
+    def test_the_successor_leads_only_when_all_of_the_old_command_has_ended(self):
+        log = self.cluster.dir / "handover"
+        slow = f"trap 'sleep 0.5; echo old >>{log}; exit 5' TERM; {BIN}/holdfast proclaim e2 ready; while sleep 0.05; do :; done"
+        old = self.claim("old", "elect", "e2", "starting", "--", "sh", "-c", slow)
+        eventually(lambda: self.ok("observe", "e2", "--once")["leader"]["value"] == "ready", "its own proclamation")
+        self.claim("next", "elect", "e2", "v2")
+        named = self.claim("named", "elect", "e2", "v3", "--", "sh", "-c", f"echo new >>{log}; exec sleep 60")
+        self.assert_refused(self.run_cli("resign", "e2", "--to", "nobody"), 1, "no candidate")
+        self.assertEqual(self.ok("resign", "e2", "--to", "v3")["leader"]["owner"], "named")
+        self.assertEqual(old.end(), 5)
+        eventually(lambda: log.read_text() == "old\nnew\n", "the old command first")
+        named.send(signal.SIGTERM)
+        eventually(lambda: self.owners("e2") == ["next"], "the next in the queue")
+
+    def test_what_a_command_leaves_behind_is_ended_before_the_next_leads(self):
+        log = self.cluster.dir / "left"
+        daemon = f"trap 'sleep 0.3; echo ended >>{log}; exit' TERM; : >{log}; while sleep 0.05; do :; done"
+        done = self.run_cli("elect", "e3", "v", "--", "sh", "-c", f'setsid sh -c "$0" >/dev/null 2>&1 & until [ -e {log} ]; do sleep 0.02; done', daemon)
+        self.assertEqual((done.status, log.read_text()), (0, "ended\n"))
+
+    def test_a_leader_that_does_not_end_goes_on_leading(self):
+        deaf = self.claim("deaf", "elect", "e4", "v", "--", "sh", "-c", "trap '' TERM; echo ready; exec sleep 60")
+        self.assertEqual((deaf.json()["lock"], deaf.line()), ("e4", "ready"))
+        self.claim("next", "elect", "e4", "w")
+        self.assert_refused(self.run_cli("resign", "e4", "--wait", "300ms"), 3, "still leads", "unlock")
+        self.assertEqual(self.lock("e4")["holders"][0]["asked_to_resign"], {"successor": ""})
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,54 @@
+"""Elections, delays and unlocks while members fail."""
+import subprocess
+import time
+import unittest
+
+from cluster import Cluster, eventually
+
+
+class Failing(unittest.TestCase):
+    def setUp(self):
+        self.cluster = Cluster(members=3)
+        self.cluster.__enter__()
+        self.addCleanup(self.cluster.close)
+
+    def lock(self, name):
+        return (self.cluster.ok("locks", name)["locks"] or [{"holders": [], "queue": []}])[0]
+
+    def claim(self, owner, command, name, *words):
+        running = self.cluster.spawn(command, name, "--owner", owner, *words, stdin=subprocess.PIPE)
+        eventually(lambda: f"'{owner}'" in str(self.lock(name)), f"{owner} at {name}")
+        return running
+
+    def test_ages_runs_unlocks_and_observers_outlast_the_leader(self):
+        self.cluster.ok("lock", "job", "--once", "monday", "--", "true")
+        first = self.claim("a", "elect", "shop", "one")
+        elected = time.monotonic()
+        self.claim("b", "elect", "shop", "two")
+        observer = self.cluster.spawn("observe", "shop")
+        self.assertEqual(observer.json()["leader"]["value"], "one")
+        self.claim("stuck", "lock", "disk", "--ttl", "3s", "--lock-delay", "1s")
+        waiter = self.claim("next", "lock", "disk")
+        self.cluster.ok("unlock", "disk")
+        self.cluster.kill(self.cluster.leader())
+        self.assertIn("token", waiter.json())
+        age = time.monotonic() - elected
+        self.assertGreater(self.lock("shop")["holders"][0]["held_ms"], 1000 * age - 50)
+        self.assertEqual(self.cluster.run("lock", "job", "--once", "monday", "--busy-status", "9", "--", "true").status, 9)
+        self.assertEqual(self.cluster.ok("resign", "shop")["leader"]["value"], "two")
+        self.assertEqual((first.end(), observer.json()["leader"]["value"]), (0, "two"))
+
+    def test_a_standby_stands_by_through_an_outage_that_is_longer_than_its_timeout(self):
+        leader = self.claim("a", "elect", "shop", "one", "--ttl", "1s", "--", "sleep", "60")
+        standby = self.claim("b", "elect", "shop", "two", "--ttl", "1s", "--timeout", "500ms")
+        for name in ("n1", "n2", "n3"):
+            self.cluster.kill(name)
+        self.assertEqual(leader.end(), 1)
+        eventually(lambda: "still waiting" in standby.errors(), "the standby's word on the outage")
+        for name in ("n1", "n2", "n3"):
+            self.cluster.start(name)
+        self.assertEqual(standby.json()["lock"], "shop")
+
+
+if __name__ == "__main__":
+    unittest.main()
