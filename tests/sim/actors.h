@@ -66,47 +66,6 @@ class Writer final : public Actor {
   bool finishing_ = false;
 };
 
-/// Tries, queues, holds, releases, gives up, as the SDK's lock guard does it. Some have a lease for each
-/// claim, which they revoke at its end, others one for all of them.
-class Locker final : public Actor {
- public:
-  Locker(Surroundings surroundings, Random random, int number);
-  void start() override;
-  void finish() override { finishing_ = true; }
-  bool idle() const override { return !busy_; }
-  void abandon() override { session_ ? session_->abandon() : lease().drop(); }
-
- private:
-  KeptLease& lease() { return session_ ? session_->lease() : *lease_; }
-  session::Repeat repeat() const { return session_ ? session::Repeat::kStamped : session::Repeat::kHarmless; }
-  void next();
-  void with_lease();
-  void acquire();
-  void granted(Token token);
-  void hold(Token token);
-  void let_go();
-  void release(Token token);
-  void cancel();
-  void revoke(bool acknowledged);
-  void over(bool acknowledged);
-
-  template <typename Operation>
-  void say(Operation operation, Duration total, std::function<void(const state::Reply&)> done);
-
-  Surroundings world_;
-  Random random_;
-  Caller caller_;
-  std::string name_;
-  milliseconds ttl_;
-  std::optional<Session> session_;
-  std::optional<KeptLease> lease_;
-  lock::Acquire wish_;
-  std::uint64_t attempts_ = 0;
-  Token held_;  // none: it does not believe that it holds anything
-  bool busy_ = false;
-  bool finishing_ = false;
-};
-
 /// Asks one member only, whatever has become of it: reads, and keeps a lease of its own, more often than is
 /// reasonable. Now and then it lets the lease run out, or has it revoked by whoever leads, and asks on.
 class LoyalClient final : public Actor {

@@ -36,19 +36,27 @@ enum class Figure : std::size_t {
   kDeniedAtApply,   ///< a command lost its right on the way through the log
   kWatchDenied,     ///< a watch ended with its right
   kClaimDenied,     ///< a user's queued claim did
+  kShared,          ///< a lock was granted beside another who shares it
+  kPermits,         ///< a permit beside another
+  kSeveralLocks,    ///< a further lock under the same token
+  kSuccessor,       ///< a candidate was elected out of turn, as its predecessor's release said
+  kDelayed,         ///< the delay after a lost holder ended
+  kUnlocked,        ///< an operator took a lock away
+  kRunRefused,      ///< a waiter left because another had made its run
 };
-constexpr std::size_t kFigures = 27;
+constexpr std::size_t kFigures = 34;
 
 using Figures = std::array<std::uint64_t, kFigures>;
 
 /// As a line of figures shows it: "rolled_back".
 constexpr std::string_view name_of(Figure figure) {
   constexpr std::string_view kNames[kFigures] = {
-      "compacted",       "images",         "added",        "promoted",      "removed",     "replaced",
-      "leader_removed",  "rolled_back",    "handed_over",  "wiped",         "ended",       "put_back",
-      "disks_exchanged", "cloned",         "low_leases",   "history_ended", "watch_ended", "lone_copies",
-      "limited",         "restored",       "past_reads",   "transactions",  "allowed",     "denied",
-      "denied_at_apply", "watches_denied", "claims_denied"};
+      "compacted",       "images",         "added",         "promoted",      "removed",     "replaced",
+      "leader_removed",  "rolled_back",    "handed_over",   "wiped",         "ended",       "put_back",
+      "disks_exchanged", "cloned",         "low_leases",    "history_ended", "watch_ended", "lone_copies",
+      "limited",         "restored",       "past_reads",    "transactions",  "allowed",     "denied",
+      "denied_at_apply", "watches_denied", "claims_denied", "shared",        "permits",     "several_locks",
+      "successors",      "delays",         "unlocked",      "runs_refused"};
   return kNames[static_cast<std::size_t>(figure)];
 }
 

@@ -22,6 +22,10 @@ std::string_view name_of(Invariant invariant) {
       return "token order";
     case Invariant::kQueueOrder:
       return "queue order";
+    case Invariant::kAllOrNone:
+      return "all or none";
+    case Invariant::kLockDelay:
+      return "lock delay";
     case Invariant::kLeaseLowerBound:
       return "lease lower bound";
     case Invariant::kDeadLease:

@@ -13,9 +13,11 @@ enum class Invariant {
   kStateMachineSafety,  ///< the same entry at an index, and the same state after it, on every member
   kMonotone,            ///< term, commit, applied and revision never go back
   kDurability,          ///< committed is durable on a quorum; a restart finds what belongs together
-  kMutualExclusion,     ///< one holder, by the log and by what holders believe
+  kMutualExclusion,     ///< no more holders than the mode allows, by the log and by what holders believe
   kTokenOrder,          ///< tokens increase, and each is one grant's
   kQueueOrder,          ///< grants in the order of asking
+  kAllOrNone,           ///< a claim on several locks holds all or none
+  kLockDelay,           ///< a lost holder's place stays empty for its delay
   kLeaseLowerBound,     ///< no lease ends before its last acknowledged renewal and its TTL
   kDeadLease,           ///< nothing is given to a lease that has ended, nor is it kept alive
   kExactlyOnce,         ///< a (session, sequence) runs once

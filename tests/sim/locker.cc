@@ -1,18 +1,28 @@
+#include "tests/sim/locker.h"
+
 #include <algorithm>
 #include <utility>
 
-#include "tests/sim/actors.h"
 #include "tests/sim/door.h"
 
 namespace holdfast::sim {
 
-Locker::Locker(Surroundings surroundings, Random random, int number)
+namespace {
+
+std::string locker_name(std::uint64_t number) { return "locker" + std::to_string(number); }
+/// Of a world's lockers of other kinds than the first.
+constexpr std::uint64_t kMostWithModes = 6;
+
+}  // namespace
+
+Locker::Locker(Surroundings surroundings, Random random, int number, Kind kind)
     : world_(surroundings),
       random_(random.fork()),
       caller_(surroundings, random.fork()),
-      name_("locker" + std::to_string(number)),
+      kind_(kind),
+      name_(locker_name(static_cast<std::uint64_t>(number))),
       ttl_(random_.between(400, 2000)) {
-  if (random_.chance(50)) {
+  if (kind == Kind::kExclusive && random_.chance(50)) {
     session_.emplace(surroundings, caller_, random.fork(), ttl_);
   } else {
     lease_.emplace(surroundings, caller_, random.fork());
@@ -50,6 +60,7 @@ void Locker::acquire() {
   wish_.queue = random_.chance(75);
   if (random_.chance(50)) wish_.wait = milliseconds(random_.between(10, 1500));
   wish_.attempt = ++attempts_;
+  if (kind_ != Kind::kExclusive) draw_terms();
   Request request{repeat(), milliseconds(random_.between(500, 3000)), true};
   // A waiting call has no time of its own; the client leaves a member that no longer answers.
   request.attempt = milliseconds(random_.between(300, 2000));
@@ -62,6 +73,42 @@ void Locker::acquire() {
         if (!token) return cancel();
         granted(*token);
       });
+}
+
+void Locker::draw_terms() {
+  if (random_.chance(30)) wish_.terms.delay = milliseconds(random_.between(50, 600));
+  if (kind_ == Kind::kReadersAndWriters) {
+    const std::uint64_t first = random_.below(3);
+    wish_.lock = "table" + std::to_string(first);
+    if (random_.chance(60)) wish_.mode = lock::Mode::kShared;
+    for (std::uint64_t more = random_.below(3); more > 0; --more)
+      wish_.also.push_back("table" + std::to_string((first + more) % 3));
+  } else if (kind_ == Kind::kPermits) {
+    wish_.lock = "pool";
+    wish_.mode = lock::Mode::kPermit;
+    wish_.terms.permits = random_.chance(90) ? 2 : 3;
+  } else if (kind_ == Kind::kCandidates) {
+    wish_.lock = "leader";
+    wish_.mode = lock::Mode::kCandidate;
+    wish_.terms.value = "first value";
+  } else {
+    wish_.lock = "job";
+    wish_.terms.once = "run" + std::to_string(attempts_ / 2 + random_.below(2));
+    if (random_.chance(30)) wish_.also = {"table0"};
+  }
+  world_.after(milliseconds(random_.between(1, 400)), [this] { meddle(); });
+}
+
+/// What others than the holder do. It may meet any holder, or none.
+void Locker::meddle() {
+  const auto ignore = [](const state::Reply&) {};
+  const Duration patience = milliseconds(500);
+  if (finishing_) return;
+  if (random_.chance(10)) return say(lock::Unlock{wish_.lock, {}, random_.chance(30)}, patience, ignore);
+  if (kind_ != Kind::kCandidates) return;
+  if (held_) return say(state::Proclaim{wish_.lock, held_, "second value"}, patience, ignore);
+  if (random_.chance(50))
+    say(state::AskToResign{wish_.lock, {}, locker_name(random_.below(kMostWithModes))}, patience, ignore);
 }
 
 /// The grant proves that the lease lived then; to be sure of it now, a keepalive may have to say so.
@@ -80,7 +127,7 @@ void Locker::hold(Token token) {
   lease().watch([this, token] {
     if (held_ != token) return;
     let_go();
-    over(false);
+    kind_ == Kind::kExclusive ? over(false) : revoke(false);
   });
   lease().insist();
   Duration long_enough = milliseconds(random_.between(1, 400));
@@ -111,7 +158,10 @@ void Locker::say(Operation operation, Duration total, std::function<void(const s
 
 void Locker::release(Token token) {
   let_go();
-  say(state::ReleaseLock{wish_.lock, token}, std::chrono::seconds(3), [this](const state::Reply& reply) {
+  state::ReleaseLock release{wish_.lock, token};
+  if (kind_ == Kind::kCandidates && random_.chance(30))
+    release.successor = locker_name(random_.below(kMostWithModes));
+  say(std::move(release), std::chrono::seconds(3), [this](const state::Reply& reply) {
     bool gone = reply || reply.error().code == Errc::kNotHolder;
     if (session_ && !gone) return cancel();
     session_ ? over(gone) : revoke(false);

@@ -27,6 +27,7 @@ Oracle::Oracle(const Schedule& schedule, Verdict& verdict)
     : schedule_(schedule),
       verdict_(verdict),
       operators_word_(verdict),
+      locks_(verdict),
       rights_(std::make_unique<RightsChecker>(verdict)) {}
 
 Oracle::~Oracle() = default;
@@ -49,13 +50,8 @@ void Oracle::begin_with(const Backup& backup) {
   changes_ = backup.changes;
   for (const config::Change& change : changes_) versions_.changed(change);
   for (const auto& [key, row] : machine_.config().all()) keys_[key] = row.now.revision();
-  for (const auto& [name, lock] : machine_.locks().all()) {
-    Claims& claims = locks_[name];
-    if (!lock.holders.empty()) claims.holder = lock.holders.begin()->second.lease;
-    for (const auto& [ticket, waiter] : lock.queue.waiters()) claims.queue.push_back(waiter.lease);
-  }
   // What it had handed out after the backup was made is known to nobody any more.
-  last_token_ = backup.token + kUnknown;
+  locks_.begin_with(machine_, backup.token + kUnknown);
   old_revision_ = backup.revision + kUnknown;
   old_leases_ = machine_.epochs().lease_granted_at(Index()).value();
 }
@@ -141,13 +137,13 @@ void Oracle::apply(const raft::Entry& entry) {
   }
   check_once(*command, applied);
   check_condition(*command, applied);
+  locks_.check(*command, applied, machine_);
   check_beliefs();
   for (const state::Event& event : applied.events) {
     if (const auto* change = std::get_if<config::Change>(&event)) {
       check_change(*change);
       kept_history_.changed(*change, machine_.time());
     }
-    if (const auto* change = std::get_if<lock::Change>(&event)) check_lock(*change);
   }
   operators_word_.check(*command, applied, machine_.feature_level());
   check_effect(*command, applied);
@@ -238,51 +234,10 @@ void Oracle::holder_believes(const std::string& lock, Token token, std::function
 
 void Oracle::check_beliefs() {
   for (const auto& [token, belief] : beliefs_) {
-    const lock::Lock* lock = machine_.locks().find(belief.lock);
-    bool holds = lock && lock->holders.count(token) != 0;
-    if (!holds && belief.safe())
+    if (!machine_.locks().find_holder(belief.lock, token) && !locks_.was_freed(token) && belief.safe())
       verdict_.fail(Invariant::kMutualExclusion,
                     "a holder of " + belief.lock + " is sure of it after its end");
   }
-}
-
-void Oracle::check_lock(const lock::Change& change) {
-  Claims& claims = locks_[change.lock];
-  auto in_queue = std::find(claims.queue.begin(), claims.queue.end(), change.lease);
-  switch (change.type) {
-    case lock::ChangeType::kQueued:
-      if (in_queue != claims.queue.end())
-        verdict_.fail(Invariant::kQueueOrder, "queued twice at " + change.lock);
-      claims.queue.push_back(change.lease);
-      return;
-    case lock::ChangeType::kGranted:
-      if (claims.holder) verdict_.fail(Invariant::kMutualExclusion, "two hold " + change.lock);
-      if (change.token <= last_token_)
-        verdict_.fail(Invariant::kTokenOrder, "the tokens do not increase at " + change.lock);
-      if (!claims.queue.empty() && claims.queue.front() != change.lease) {
-        verdict_.fail(Invariant::kQueueOrder, "somebody overtook the first waiter of " + change.lock);
-      }
-      if (!machine_.leases().is_live(change.lease))
-        verdict_.fail(Invariant::kDeadLease, "a dead lease was granted " + change.lock);
-      if (in_queue != claims.queue.end()) claims.queue.erase(in_queue);
-      claims.holder = change.lease;
-      last_token_ = std::max(last_token_, change.token);
-      return;
-    case lock::ChangeType::kReleased:
-      if (claims.holder != change.lease)
-        verdict_.fail(Invariant::kMutualExclusion, "released by another than the holder: " + change.lock);
-      claims.holder = LeaseId();
-      return;
-    default:
-      break;
-  }
-  // A wait that a newer attempt takes over keeps its place.
-  const lock::Lock* lock = machine_.locks().find(change.lock);
-  bool still_waits = false;
-  if (lock) {
-    for (const auto& [ticket, waiter] : lock->queue.waiters()) still_waits |= waiter.lease == change.lease;
-  }
-  if (!still_waits && in_queue != claims.queue.end()) claims.queue.erase(in_queue);
 }
 
 void Oracle::check_change(const config::Change& change) {

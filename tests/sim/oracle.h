@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <iterator>
 #include <map>
@@ -13,6 +12,7 @@
 #include "raft/types.h"
 #include "state/machine.h"
 #include "tests/sim/kept_history.h"
+#include "tests/sim/lock_checker.h"
 #include "tests/sim/operators_word.h"
 #include "tests/sim/schedule.h"
 #include "tests/sim/verdict.h"
@@ -106,10 +106,6 @@ class Oracle {
     std::string lock;
     std::function<bool()> safe;
   };
-  struct Claims {
-    LeaseId holder;
-    std::deque<LeaseId> queue;
-  };
   void begin_with(const Backup& backup);
   void begin_leases();
   void apply(const raft::Entry& entry);
@@ -120,7 +116,6 @@ class Oracle {
   void check_once(const state::Command& command, const state::Applied& applied);
   void check_condition(const state::Command& command, const state::Applied& applied);
   void check_expiry(const std::vector<LeaseId>& leases);
-  void check_lock(const lock::Change& change);
   void check_change(const config::Change& change);
   // What is about versions: oracle_versions.cc.
   bool is_before_first_revision() const;
@@ -139,6 +134,7 @@ class Oracle {
   std::vector<config::Change> changes_;
   KeptHistory kept_history_;
   OperatorsWord operators_word_;
+  LockChecker locks_;
   std::unique_ptr<RightsChecker> rights_;
   Versions versions_;
   std::map<std::pair<LeaseId, std::uint64_t>, RanTransaction> transactions_;  // by their stamps
@@ -147,9 +143,7 @@ class Oracle {
   std::set<std::pair<LeaseId, std::uint64_t>> ran_;  // (session, sequence)
   std::map<std::string, Revision> keys_;             // those that are there
   std::map<LeaseId, Lease> leases_;
-  std::map<std::string, Claims> locks_;
   std::map<Token, Belief> beliefs_;
-  Token last_token_;
   // Of the cluster that a backup is of: nothing up to these is handed out again.
   Revision old_revision_;
   std::uint64_t old_leases_ = 0;

@@ -114,6 +114,15 @@ const std::vector<SeededBug>& seeded_bugs() {
        "an instance in maintenance comes back when its owner registers again", 200},
       {"deregistered_instance_comes_back", "an owner undoes what an operator removed", 200},
       {"rights_not_checked_at_apply", "a command runs although its right ended before it in the log", 200},
+      {"reader_overtakes_a_writer", "readers join those who hold, and a writer that waits starves", 200},
+      {"one_permit_too_many", "a semaphore of N has N + 1 holders", 200},
+      {"several_locks_granted_in_part", "a claim on several locks gets each as soon as it is free", 200},
+      {"two_leaders", "a second candidate is elected beside the leader", 200},
+      {"handover_while_the_leader_works", "to ask a leader to resign elects the next at once", 200},
+      {"waiter_makes_a_run_again", "who queued before a run was made makes it too", 400},
+      {"lost_lock_has_no_delay", "the next one follows a lost holder at once", 200},
+      {"revoke_cuts_an_unlock_short", "an unlocked holder's revoke frees the lock while it may be at work",
+       400},
       // auth
       {"token_outlives_its_user", "a user that was removed goes on with its token", 200},
       // rpc

@@ -49,8 +49,9 @@ bool holds(const Compare& compare, const KeyValue& key) {
 bool holds(const Compare& compare, const Keys& keys, const lock::LockTable& locks) {
   if (compare.target == Compare::Target::kLockToken) {
     const lock::Lock* const lock = locks.find(compare.range.begin);
-    const bool is_held = lock && !lock->holders.empty();
-    return holds(is_held ? lock->holders.begin()->first.value() : 0, compare.relation, compare.number);
+    std::uint64_t token = lock && !lock->holders.empty() ? lock->holders.rbegin()->first.value() : 0;
+    if (locks.find_holder(compare.range.begin, Token(compare.number))) token = compare.number;
+    return holds(token, compare.relation, compare.number);
   }
   const std::vector<KeyValue> found = keys_in(compare.range, keys);
   if (found.empty()) return holds(compare, KeyValue());

@@ -137,6 +137,9 @@ void World::make_actors() {
   for (int i = 0; i < options_.service_owners; ++i) {
     actors_.push_back(std::make_unique<ServiceOwner>(surroundings(), random_.fork()));
   }
+  for (int number = 0; const Locker::Kind kind : options_.lockers_with_modes) {
+    actors_.push_back(std::make_unique<Locker>(surroundings(), random_.fork(), number++, kind));
+  }
   if (options_.users == 0) return;
   const Surroundings of_users = surroundings();
   for (auto& actor : make_users(of_users, random_.fork(), options_.users))

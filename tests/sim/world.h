@@ -13,6 +13,7 @@
 #include "tests/sim/backup.h"
 #include "tests/sim/checker.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/locker.h"
 #include "tests/sim/member.h"
 #include "tests/sim/network.h"
 #include "tests/sim/operator.h"
@@ -25,6 +26,7 @@ struct WorldOptions {
   std::size_t voters = 3;
   int writers = 2;
   int lockers = 2;
+  std::vector<Locker::Kind> lockers_with_modes;
   int loyal_clients = 1;
   int watchers = 2;
   int transactors = 0;

@@ -155,6 +155,15 @@ void draw_users(std::uint64_t seed, WorldOptions& options) {
   if (random.chance(20)) options.users = static_cast<int>(random.between(2, 4));
 }
 
+/// Some worlds have shared locks, semaphores, elections, or runs that are made once.
+void draw_lock_modes(std::uint64_t seed, WorldOptions& options) {
+  Random random(seed ^ 0x10c510c510c5);  // its own: all other worlds stay as they are
+  if (!random.chance(30)) return;
+  const auto any_kind = [&random] { return static_cast<Locker::Kind>(random.between(1, 4)); };
+  options.lockers_with_modes.assign(random.between(4, 5), any_kind());
+  options.lockers_with_modes.push_back(any_kind());
+}
+
 }  // namespace
 
 WorldOptions draw_options(std::uint64_t seed) {
@@ -190,6 +199,7 @@ WorldOptions draw_options(std::uint64_t seed) {
   draw_versions(seed, options);
   draw_services(seed, options);
   draw_users(seed, options);
+  draw_lock_modes(seed, options);
   if (random.chance(50)) options.node.raft.commit_news_delay = milliseconds(random.between(1, 100));
   return options;
 }
