@@ -99,8 +99,12 @@ void add_call_operations(CLI::App& app, Load& load) {
   add_operation(app, load, Op::kMixed, "mixed", "reads and writes")
       ->add_option("--read-percent", load.read_percent, "of all calls")
       ->check(CLI::Range(0, 100));
-  add_operation(app, load, Op::kLock, "lock", "acquire and release a lock that nobody else wants");
-  add_operation(app, load, Op::kContended, "contended", "wait for a lock that all want, and release it");
+  add_operation(app, load, Op::kLock, "lock", "acquire and release a lock that nobody else wants")
+      ->add_option("--held", load.held, "other locks, taken beforehand")
+      ->check(CLI::Range(1, 10'000'000));
+  add_operation(app, load, Op::kContended, "contended", "wait for a lock that all want, and release it")
+      ->add_option("--permits", load.permits, "so many may hold it")
+      ->check(CLI::Range(1, 1'000'000));
   add_operation(app, load, Op::kLease, "lease", "grant and revoke a lease");
 }
 
@@ -175,6 +179,7 @@ std::string conflict(const Load& load) {
     return "churn --live runs for a --duration, not for a --total";
   if (load.library && !is_library_op(load.op))
     return "--library is for put, get, mixed, lock and contended only";
+  if (load.library && load.held > 0) return "--held is not for --library";
   if (load.library && load.in_flight > kMaxLibraryThreads)
     return "--library: --in-flight is at most " + std::to_string(kMaxLibraryThreads) + ", a thread for each";
   return {};

@@ -103,6 +103,7 @@ class LibraryRun {
     const bool contended = load_.op == Op::kContended;
     client::LockOptions options;
     options.queue = contended;
+    options.permits = load_.permits;
     options.wait = load_.call_timeout;
     auto held = client_.lock(contended ? "bench" : "bench-" + std::to_string(number), options);
     return held ? held->release() : outcome_of(held);

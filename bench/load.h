@@ -52,6 +52,10 @@ struct Load {
   bool serializable = false;    ///< gets only
   unsigned read_percent = 80;   ///< of a mixed load
 
+  // Locks: lock, contended.
+  std::uint64_t held = 0;     ///< other locks that are held during the run
+  std::uint32_t permits = 0;  ///< the contended lock is a semaphore
+
   // Leases: keepalive, churn.
   std::uint64_t leases_per_call = 100;  ///< renewed with each call
 

@@ -18,7 +18,7 @@ class LeasedWorkload : public Workload {
     if (leases_[worker].size() == leases_per_worker_) return kj::READY_NOW;
     return grant(load_, services, kLongTtl).then([this, worker, &services](std::uint64_t lease) {
       leases_[worker].push_back(lease);
-      return prepare(worker, services);
+      return LeasedWorkload::prepare(worker, services);
     });
   }
   kj::Promise<void> finish(std::size_t worker, Services& services) override {
@@ -45,28 +45,53 @@ class LockWorkload final : public LeasedWorkload {
  public:
   explicit LockWorkload(const Load& load) : LeasedWorkload(load, 1) {}
 
-  kj::Promise<Failure> once(std::size_t worker, Services& services) override {
-    const bool contended = load_.op == Op::kContended;
-    const std::string name = contended ? "bench" : "bench-" + std::to_string(worker);
-    auto request = services.locks.acquireRequest(kSmall);
-    fill_call(load_, request.initCall());
-    auto acquire = request.initAcquire();
-    acquire.setLock(name.c_str());
-    acquire.setLease(leases_of(worker).front());
-    acquire.setQueue(contended);
-    acquire.setAttempt(++attempts_);
-    return request.send().then([this, name, &services](auto&& response) -> kj::Promise<Failure> {
-      auto outcome = response.getOutcome();
-      if (outcome.isError()) return failure_of(response);
-      auto release = services.locks.releaseRequest(kSmall);
-      fill_call(load_, release.initCall());
-      release.setLock(name.c_str());
-      release.setToken(outcome.getOk().getToken());
-      return release.send().then([](auto&& released) { return failure_of(released); });
+  kj::Promise<void> prepare(std::size_t worker, Services& services) override {
+    return LeasedWorkload::prepare(worker, services).then([this, worker, &services] {
+      return hold_others(worker, services);
     });
   }
 
+  kj::Promise<Failure> once(std::size_t worker, Services& services) override {
+    const std::string name = load_.op == Op::kContended ? "bench" : "bench-" + std::to_string(worker);
+    return acquire(worker, services, name)
+        .then([this, name, &services](auto&& response) -> kj::Promise<Failure> {
+          auto outcome = response.getOutcome();
+          if (outcome.isError()) return failure_of(response);
+          auto release = services.locks.releaseRequest(kSmall);
+          fill_call(load_, release.initCall());
+          release.setLock(name.c_str());
+          release.setToken(outcome.getOk().getToken());
+          return release.send().then([](auto&& released) { return failure_of(released); });
+        });
+  }
+
  private:
+  capnp::RemotePromise<schema::Locks::AcquireResults> acquire(std::size_t worker, Services& services,
+                                                              const std::string& name) {
+    auto request = services.locks.acquireRequest(kSmall);
+    fill_call(load_, request.initCall());
+    auto wish = request.initAcquire();
+    wish.setLock(name.c_str());
+    wish.setLease(leases_of(worker).front());
+    wish.setQueue(load_.op == Op::kContended);
+    wish.setAttempt(++attempts_);
+    wish.setPermits(load_.permits);
+    if (load_.permits != 0) wish.setMode(schema::Locks::Mode::PERMIT);
+    return request.send();
+  }
+
+  /// They end with the workers' leases.
+  kj::Promise<void> hold_others(std::size_t worker, Services& services) {
+    if (held_ == load_.held) return kj::READY_NOW;
+    return acquire(worker, services, "bench-held-" + std::to_string(held_++))
+        .then([this, worker, &services](auto&& response) {
+          KJ_REQUIRE(response.getOutcome().isOk(), "a lock was not granted",
+                     response.getOutcome().getError().getMessage());
+          return hold_others(worker, services);
+        });
+  }
+
+  std::uint64_t held_ = 0;
   std::uint64_t attempts_ = 0;
 };
 

@@ -35,6 +35,10 @@ class Operations(unittest.TestCase):
         small = ("--connections", 3, "--in-flight", 10, "--total", 100)
         for operation in ("put", "get", "mixed", "lock", "contended", "lease", "churn"):
             self.assertEqual(self.figures(operation, *small)["count"], 100, operation)
+        self.assertEqual(self.figures("contended", "--permits", 3, *small)["count"], 100)
+        before = self.cluster.ok("lock", "before")["token"]
+        self.assertEqual(self.figures("lock", "--held", 50, *small)["count"], 100)
+        self.assertEqual(self.cluster.ok("lock", "after")["token"], before + 151)
         self.assertEqual(self.figures("keepalive", "--leases-per-call", 5, *small)["count"], 500)
         self.assertEqual(self.figures("connect", "--total", 100)["count"], 100)
 
