@@ -155,8 +155,8 @@ class Usage(unittest.TestCase):
             examples = re.findall(r"^  \$ holdfast (.*)", page, re.M)
             self.assertTrue(examples, words)
             for example in examples:
-                timeout = "5s" if words == ("elect",) else "10ms"  # a candidate does not give up
-                done = subprocess.run([BIN / "holdfast", "--timeout", timeout, *shlex.split(example.replace("auto:", "127.0.0.1:"))], cwd=self.cluster.dir,
+                example = example.replace("elect ", "elect --wait 10ms ")  # --timeout does not end a candidate's wait
+                done = subprocess.run([BIN / "holdfast", "--timeout", "10ms", *shlex.split(example.replace("auto:", "127.0.0.1:"))], cwd=self.cluster.dir,
                                       env=self.cluster.environment(), capture_output=True, input=b"", timeout=15, check=False)
                 self.assertTrue(done.returncode in (0, 1, 3, 127) or re.search(b"cannot be read|no terminal", done.stderr), done)
         check()

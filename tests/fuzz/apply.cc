@@ -66,6 +66,27 @@ std::vector<Command> with_users() {
           at(10, EndToken{"login"})};
 }
 
+std::vector<Command> with_lock_modes() {
+  const LeaseId first(1);
+  const LeaseId second(2);
+  const auto claim = [](const char* name, LeaseId lease, lock::Mode mode, lock::Terms terms,
+                        std::vector<std::string> also = {}) {
+    return lock::Acquire{name, lease, mode, "me", true, {}, 1, std::move(also), std::move(terms)};
+  };
+  return {at(1, GrantLease{milliseconds(1000)}),
+          at(2, GrantLease{milliseconds(1000)}),
+          at(3, RaiseFeatureLevel{level::kLockModes}),
+          at(4, claim("e", first, lock::Mode::kCandidate, {.value = "one"})),
+          at(5, claim("e", second, lock::Mode::kCandidate, {.value = "two", .around = {first}})),
+          at(6, Proclaim{"e", Token(1), "uno"}),
+          at(7, AskToResign{"e", {}, "two"}),
+          at(8, ReleaseLock{"e", Token(1), "two"}),
+          at(9, claim("a", first, lock::Mode::kPermit, {1, milliseconds(50), "run"}, {"b"})),
+          at(10, claim("b", second, lock::Mode::kPermit, {1}, {"c"})),
+          at(11, lock::Unlock{"a", {}, false, {"me", "why"}}),
+          at(12, EndLeases{{first}})};
+}
+
 }  // namespace
 
 /// The machine decides alike on every member: two of them apply the same, and so does one that takes over
@@ -105,6 +126,7 @@ std::vector<std::string> apply_seeds() {
       entries({grant(1), at(2, RaiseFeatureLevel{kSupportedLevel}), at(3, put), at(4, transaction(lease)),
                at(5, transaction(lease), {lease, 1, 0}), at(6, transaction(lease), {lease, 1, 0})}),
       entries(with_users()),
+      entries(with_lock_modes()),
   };
 }
 
