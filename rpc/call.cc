@@ -53,6 +53,10 @@ bool only_reads(const Request& request) {
 
 AnsweredBy answered_by(const Request& request) {
   if (only_reads(request)) return AnsweredBy::kAnyMember;
+  // Observers are many, and any member serves them. Queues are shown with their ages, which the leader
+  // counts.
+  const auto* const inspect = std::get_if<InspectLocks>(&request);
+  if (inspect != nullptr && !inspect->holders_only) return AnsweredBy::kLeader;
   return std::visit(
       []<typename Asked>(const Asked& asked) {
         const AnsweredBy by = RowOf<Asked>::kAnsweredBy;

@@ -94,53 +94,53 @@ std::vector<LeaseId> read_leases(RowReader& row) {
   return leases;
 }
 
+/// `first`, the columns of add_claim_cells(), then `last`.
+TableDescription claims_table(std::string_view name, std::vector<Column> first,
+                              const std::vector<Column>& last) {
+  using enum ColumnType;
+  using level::kLockModes;
+  first.insert(first.end(), {{"permits", kInteger, kLockModes},
+                             {"delay_ms", kInteger, kLockModes},
+                             {"once", kText, kLockModes},
+                             {"value", kText, kLockModes},
+                             {"joint", kInteger, kLockModes},
+                             {"since_unix_ms", kInteger, kLockModes}});
+  first.insert(first.end(), last.begin(), last.end());
+  return {name, std::move(first), 2};
+}
+
 TableDescription lock_holders_table() {
   using enum ColumnType;
   using level::kLockModes;
-  return {"lock_holders",
-          {{"lock", kText},
-           {"token", kInteger},
-           {"lease", kInteger},
-           {"mode", kInteger},
-           {"owner", kText},
-           {"attempt", kInteger},
-           {"since_ms", kInteger},
-           {"permits", kInteger, kLockModes},
-           {"delay_ms", kInteger, kLockModes},
-           {"once", kText, kLockModes},
-           {"value", kText, kLockModes},
-           {"joint", kInteger, kLockModes},
-           {"since_unix_ms", kInteger, kLockModes},
-           {"waited_ms", kInteger, kLockModes},
-           {"asked_to_resign", kInteger, kLockModes},
-           {"successor", kText, kLockModes},
-           {"unlocked_by", kText, kLockModes},
-           {"unlocked_why", kText, kLockModes},
-           {"free_at_ms", kInteger, kLockModes}},
-          2};
+  return claims_table("lock_holders",
+                      {{"lock", kText},
+                       {"token", kInteger},
+                       {"lease", kInteger},
+                       {"mode", kInteger},
+                       {"owner", kText},
+                       {"attempt", kInteger},
+                       {"since_ms", kInteger}},
+                      {{"waited_ms", kInteger, kLockModes},
+                       {"asked_to_resign", kInteger, kLockModes},
+                       {"successor", kText, kLockModes},
+                       {"unlocked_by", kText, kLockModes},
+                       {"unlocked_why", kText, kLockModes},
+                       {"free_at_ms", kInteger, kLockModes}});
 }
 
 TableDescription lock_waiters_table() {
   using enum ColumnType;
-  using level::kLockModes;
-  return {"lock_waiters",
-          {{"lock", kText},
-           {"ticket", kInteger},
-           {"lease", kInteger},
-           {"mode", kInteger},
-           {"owner", kText},
-           {"attempt", kInteger},
-           {"since_ms", kInteger},
-           {"deadline_ms", kInteger},
-           {"user", kInteger, level::kUsers},
-           {"permits", kInteger, kLockModes},
-           {"delay_ms", kInteger, kLockModes},
-           {"once", kText, kLockModes},
-           {"value", kText, kLockModes},
-           {"joint", kInteger, kLockModes},
-           {"since_unix_ms", kInteger, kLockModes},
-           {"around", kBytes, kLockModes}},
-          2};
+  return claims_table("lock_waiters",
+                      {{"lock", kText},
+                       {"ticket", kInteger},
+                       {"lease", kInteger},
+                       {"mode", kInteger},
+                       {"owner", kText},
+                       {"attempt", kInteger},
+                       {"since_ms", kInteger},
+                       {"deadline_ms", kInteger},
+                       {"user", kInteger, level::kUsers}},
+                      {{"around", kBytes, level::kLockModes}});
 }
 
 // In the order of TableId. Durable: a table or a column is only ever added, after the others, with the

@@ -38,6 +38,13 @@ class Failing(unittest.TestCase):
         self.assertEqual(self.cluster.ok("resign", "shop")["leader"]["value"], "two")
         self.assertEqual((first.end(), observer.json()["leader"]["value"]), (0, "two"))
 
+    def test_every_member_shows_the_queue_and_its_changes(self):
+        holder = self.claim("a", "lock", "job")
+        watches = [self.cluster.spawn("locks", "job", "--watch", endpoints=self.cluster.endpoint(name)) for name in ("n1", "n2", "n3")]
+        self.assertEqual([watch.json()["locks"][0]["holders"][0]["owner"] for watch in watches], ["a"] * 3)
+        holder.process.stdin.close()
+        self.assertEqual([watch.json(3) for watch in watches], [{"locks": []}] * 3)
+
     def test_a_standby_stands_by_through_an_outage_that_is_longer_than_its_timeout(self):
         leader = self.claim("a", "elect", "shop", "one", "--ttl", "1s", "--", "sleep", "60")
         standby = self.claim("b", "elect", "shop", "two", "--ttl", "1s", "--timeout", "500ms")

@@ -64,7 +64,13 @@ TEST_CASE("no command that can be decoded brings the machine down, however absur
       CHECK(machine.revision() == (applied.events.empty() ? revision : revision.next()));
       revision = machine.revision();
       if (!applied.reply) CHECK(applied.events.empty());
-      for (const auto& [name, lock] : machine.locks().all()) REQUIRE(lock.holders.size() == 1);
+      for (const auto& [name, lock] : machine.locks().all()) {
+        REQUIRE_FALSE(lock.is_unused());
+        if (lock.holders.size() < 2) continue;
+        for (const auto& [token, holder] : lock.holders) {
+          REQUIRE((holder.mode == lock::Mode::kShared || lock.holders.size() <= holder.terms.permits));
+        }
+      }
     }
   }
 }
