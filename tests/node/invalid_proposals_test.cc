@@ -60,7 +60,10 @@ std::vector<state::Operation> invalid_claims() {
           changed(valid, [](auto& wish) { wish.wait = milliseconds(-1); }),
           state::CancelAcquire{"deploy", LeaseId(), 1},
           state::CancelAcquire{long_name(), LeaseId(1), 1},
-          state::ReleaseLock{"", Token(1)}};
+          state::ReleaseLock{"", Token(1)},
+          state::Proclaim{"shop", Token(1), "\xff"},
+          state::AskToResign{"", Token(1), ""},
+          lock::Unlock{"deploy", {}, false, {"me", long_name()}}};
 }
 
 std::vector<state::Operation> invalid_operations() {
