@@ -264,6 +264,8 @@ int lock_and_run(Context& context, const LockArguments& arguments, Guard& guard)
     complain("lock " + arguments.name + " was lost" + describe_unlock(context, *lock) +
              "; the command was ended");
     guard.detach(arguments.lost_status);  // telling a cluster that does not answer takes its time
+    // The lease may have some time left, and a release would spare the delay.
+    if (arguments.lock_delay > milliseconds(0)) _exit(arguments.lost_status);
     return arguments.lost_status;
   }
   if (end.cause == Cause::kWrapperKilled) {

@@ -106,6 +106,16 @@ class Losses(Claims):
         self.assertGreater(time.monotonic() - killed, 2)
         self.assertEqual(self.ok("locks", "delayed", "--past")["past"][0]["ending"], "lost")
 
+    def test_the_delay_follows_a_command_that_was_ended_although_a_member_answers_again_in_time(self):
+        holder = self.claim("cut-off", "lock", "outage", "--ttl", "4s", "--lock-delay", "1m", "--", "sleep", "60")
+        holder.json()
+        self.cluster.kill("n1", signal.SIGSTOP)
+        try:
+            self.assertEqual(holder.end(), 1)
+        finally:
+            self.cluster.kill("n1", signal.SIGCONT)
+        eventually(lambda: "delay_ms" in self.lock("outage"), "the delay")
+
     def test_an_unlocked_command_is_ended_and_told_why_before_the_next_one_starts(self):
         log = self.cluster.dir / "unlocked"
         script = f"trap 'sleep 0.1; echo old >>{log}; exit' TERM; echo ready; while sleep 0.05; do :; done"
