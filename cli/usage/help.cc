@@ -41,7 +41,7 @@ constexpr std::string_view kExamples[] = {
     "lease list",
     "lock deploy -- ./deploy.sh",
     "lock nightly --try --at-least 1m --busy-status 0 -- ./backup.sh",
-    "lock nightly --once 2026-05-01 --busy-status 0 -- ./backup.sh",
+    "lock migrate --once schema-42 --busy-status 0 -- ./migrate.sh",
     "lock builds --permits 5 -- ./build.sh",
     "locks deploy",
     "locks deploy --past",

@@ -17,9 +17,9 @@ SCRIPTS = {
     "server": "exec sleep 150",
     "then-lock-a.sh": INSIDE.format("a", "bo"),
     "then-lock-b.sh": INSIDE.format("b", "ana"),
-    "date": "echo 2026-05-01",
+    "date": "echo YYYY-MM-DD",  # as the page has it, and the same on both sides of midnight
 }
-VARYING = re.compile(r'\b\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC|\b[0-9a-f]{16}\b|\b\d+(\.\d)?s(?=  | left)|(?<="revision":)\d+')
+VARYING = re.compile(r'\b(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d|YYYY-MM-DD hh:mm:ss) UTC|\b[0-9a-f]{16}\b|\b\d+(\.\d)?s(?=  | left)|(?<="revision":)\d+')
 
 
 def comparable(lines):
