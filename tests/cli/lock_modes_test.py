@@ -117,16 +117,14 @@ class Losses(Claims):
         eventually(lambda: "delay_ms" in self.lock("outage"), "the delay")
 
     def test_an_unlocked_command_is_ended_and_told_why_before_the_next_one_starts(self):
-        log = self.cluster.dir / "unlocked"
-        script = f"trap 'sleep 0.1; echo old >>{log}; exit' TERM; echo ready; while sleep 0.05; do :; done"
+        script = "trap '' TERM; echo $$; exec sleep 60"
         holder = self.claim("old", "lock", "stuck", "--ttl", "3s", "--lost-status", "9", "--", "sh", "-c", script)
         token = holder.json()["token"]
-        self.assertEqual(holder.line(), "ready")
-        waiter = self.claim("new", "lock", "stuck", "--", "sh", "-c", f"echo new >>{log}")
+        old_is_gone = f"test ! -e /proc/{int(holder.line())}"
+        waiter = self.claim("new", "lock", "stuck", "--", "sh", "-c", old_is_gone)
         self.assertEqual(self.ok("unlock", "stuck", "--by", "ana", "--why", "it hangs"), {"lock": "stuck", "freed": False})
         self.assertEqual((holder.end(), waiter.end()), (9, 0))
         self.assertIn("unlocked by ana: it hangs", holder.errors())
-        self.assertNotIn("new\nold", log.read_text())
         self.assertEqual(self.run_cli("locks", "stuck", "--holds", token).status, 1)
         self.assertRegex(self.cluster.log("n1"), rf'event=unlocked lock=stuck token={token} owner=old by=ana why="it hangs"')
 
@@ -147,6 +145,14 @@ class Elections(Claims):
         self.assert_refused(self.run_cli("proclaim", "e1", "late", "--token", token), 1, "does not hold")
         self.finish(second)
         self.assertIsNone(observer.json(2)["leader"])
+
+    def test_a_candidate_can_try_wait_and_give_up(self):
+        self.claim("first", "elect", "e5", "one")
+        self.assert_refused(self.run_cli("elect", "e5", "two", "--try", "--busy-status", "9"), 9, "first")
+        self.assert_refused(self.run_cli("elect", "e5", "two", "--wait", "100ms"), 1, "within 100ms")
+        cancelled = self.claim("cancelled", "elect", "e5", "two")
+        cancelled.send(signal.SIGTERM)
+        self.assertEqual((cancelled.end(), self.owners("e5", "queue")), (1, []))
 
     def test_the_successor_leads_only_when_all_of_the_old_command_has_ended(self):
         log = self.cluster.dir / "handover"
