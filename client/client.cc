@@ -1,7 +1,6 @@
 #include "holdfast/client.h"
 
 #include <atomic>
-#include <exception>
 #include <utility>
 
 #include "client/calls/backup_transfer.h"
