@@ -14,6 +14,24 @@ namespace holdfast::registry {
 /// Stored and sent: DO NOT CHANGE THE NUMBERS.
 enum class Health : std::uint8_t { kPassing = 0, kWarning = 1, kCritical = 2 };
 
+/// How an instance's health is found. Members check nothing; they keep this for those who do, and count the
+/// two times that end by the log. Zero: the checker's default.
+struct Check {
+  /// Stored and sent: DO NOT CHANGE THE NUMBERS.
+  enum class Kind : std::uint8_t { kNone = 0, kTcp = 1, kHttp = 2, kExec = 3, kTtl = 4 };
+
+  Kind kind = Kind::kNone;
+  std::string path = {};     ///< of kHttp
+  std::string port = {};     ///< one of the named ports; empty: the instance's own
+  milliseconds interval{0};  ///< of kTtl: it is critical when it was not marked for so long
+  milliseconds timeout{0};
+  std::uint32_t failures = 0;
+  std::uint32_t successes = 0;
+  milliseconds remove_after{0};  ///< when it was critical for so long; zero: never
+
+  friend bool operator==(const Check&, const Check&) = default;
+};
+
 struct Instance {
   std::string id;       ///< unique within its service
   std::string address;  ///< host name or IP address
@@ -23,9 +41,22 @@ struct Instance {
   std::uint32_t weight = 1;
   Health health = Health::kPassing;
   bool maintenance = false;  ///< its owner's flag or an operator's
-  LeaseId lease;
+  LeaseId lease;             ///< none: it stays until it is deregistered
   Revision mod_revision;
   WallTime since{0};  ///< when it was registered under its lease; zero: not known
+
+  // Its details, from level::kHealth on.
+  std::map<std::string, std::uint16_t> ports = {};
+  std::string zone = {};
+  std::string version = {};
+  std::string note = {};  ///< why its health is what it is
+  Check check = {};
+
+  // What the table adds from that level on.
+  WallTime health_since{0};
+  ClusterTime health_changed{0};
+  ClusterTime marked{0};  ///< of kTtl: the last time that it was marked or registered
+  bool removed = false;   ///< critical for too long: not listed until its health is another
 
   friend bool operator==(const Instance&, const Instance&) = default;
 };

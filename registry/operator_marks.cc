@@ -1,5 +1,6 @@
 #include "registry/operator_marks.h"
 
+#include <algorithm>
 #include <iterator>
 #include <string>
 
@@ -49,9 +50,10 @@ bool OperatorMarks::appear(const InstanceKey& instance, ClusterTime now) {
   return true;
 }
 
-void OperatorMarks::disappear(const InstanceKey& instance, Revision deregistered, ClusterTime now) {
+void OperatorMarks::disappear(const InstanceKey& instance, Revision deregistered, ClusterTime now,
+                              bool is_lost) {
   if (flags_.contains(instance)) put_flag(instance, MaintenanceFlag{now});
-  Departure departure{now, deregistered};
+  Departure departure{now, deregistered, is_lost};
   const auto before = departures_.find(instance);
   if (before != departures_.end()) {
     if (!deregistered) departure.deregistered = before->second.deregistered;
@@ -70,6 +72,21 @@ bool OperatorMarks::was_there(const InstanceKey& instance, ClusterTime now) cons
 bool OperatorMarks::is_deregistered_after(const InstanceKey& instance, Revision registered,
                                           ClusterTime now) const {
   return was_there(instance, now) && departures_.find(instance)->second.deregistered > registered;
+}
+
+std::vector<std::string> OperatorMarks::lost_together(const std::string& service) const {
+  const auto first = departures_.lower_bound(InstanceKey(service, ""));
+  auto end = first;
+  ClusterTime before = ClusterTime::min();
+  for (; end != departures_.end() && end->first.first == service; ++end) {
+    const Departure& departure = end->second;
+    before = std::max(before, departure.is_lost ? departure.time - kLostTogether : departure.time);
+  }
+  std::vector<std::string> ids;
+  for (auto next = first; next != end; ++next) {
+    if (next->second.time > before) ids.push_back(next->first.second);
+  }
+  return ids;
 }
 
 void OperatorMarks::load(InstanceKey instance, MaintenanceFlag flag) {

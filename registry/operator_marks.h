@@ -6,7 +6,9 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "base/changed_rows.h"
 #include "base/ids.h"
@@ -26,6 +28,7 @@ struct MaintenanceFlag {
 struct Departure {
   ClusterTime time{0};    ///< of the last time that it went
   Revision deregistered;  ///< the last time that an operator removed it; 0: none did
+  bool is_lost = false;   ///< it went with its lease, the last time; known from level::kHealth on
   friend bool operator==(const Departure&, const Departure&) = default;
 };
 
@@ -39,6 +42,8 @@ class OperatorMarks {
   static constexpr ClusterTime kKept = std::chrono::hours(7 * 24);
   static constexpr std::size_t kMaxMaintenanceFlags = 10'000;
   static constexpr std::size_t kMostDepartures = 10'000;  ///< the oldest is forgotten
+  /// The leases of instances that are cut off at one moment end within a third of their TTL.
+  static constexpr ClusterTime kLostTogether = std::chrono::minutes(1);
 
   /// Errors: kLimitExceeded.
   Result<void> set_maintenance(const InstanceKey& instance, bool is_registered, ClusterTime now);
@@ -47,10 +52,13 @@ class OperatorMarks {
   /// The instance registers. Returns: whether an operator has it in maintenance.
   bool appear(const InstanceKey& instance, ClusterTime now);
   /// It is gone. `deregistered`: the revision, if an operator removed it.
-  void disappear(const InstanceKey& instance, Revision deregistered, ClusterTime now);
+  void disappear(const InstanceKey& instance, Revision deregistered, ClusterTime now, bool is_lost = false);
 
   bool was_there(const InstanceKey& instance, ClusterTime now) const;
   bool is_deregistered_after(const InstanceKey& instance, Revision registered, ClusterTime now) const;
+  /// The ids of the service's instances that went with their leases: after the last one that was
+  /// deregistered, and at most kLostTogether before the last of all.
+  std::vector<std::string> lost_together(const std::string& service) const;
 
   const Flags& flags() const { return flags_; }
   const Departures& departures() const { return departures_; }

@@ -6,17 +6,45 @@
 
 namespace holdfast::registry {
 
-bool Filter::matches(const Instance& instance) const {
-  if (healthy_only && (instance.health != Health::kPassing || instance.maintenance)) return false;
-  for (const std::string& tag : tags) {
-    if (!std::binary_search(instance.tags.begin(), instance.tags.end(), tag)) return false;
-  }
-  for (const auto& [key, value] : metadata) {
-    const auto found = instance.metadata.find(key);
-    if (found == instance.metadata.end() || found->second != value) return false;
-  }
-  return true;
+namespace {
+
+Change removal_of(const InstanceKey& key, Revision revision) {
+  Change change{true, key.first, {}};
+  change.instance.id = key.second;
+  change.instance.mod_revision = revision;
+  return change;
 }
+
+void set_health(Instance& instance, Health health, const std::string& note, const Moment& at) {
+  instance.note = note;
+  if (instance.health == health) return;
+  instance.health = health;
+  instance.health_since = at.wall_time;
+  if (!HOLDFAST_SEEDED_BUG(removal_counts_from_registration)) instance.health_changed = at.time;
+  if (!HOLDFAST_SEEDED_BUG(removed_instance_stays_away)) instance.removed = false;
+}
+
+/// `next` is its owner's word on an instance that is there under the same lease.
+void carry_over(const Instance& present, Instance& next) {
+  next.since = present.since;
+  // Who describes a database again knows less of its health than its checker does.
+  const bool is_checked_alike = !next.lease && next.check.kind != Check::Kind::kNone &&
+                                next.check == present.check && next.address == present.address &&
+                                next.port == present.port && next.ports == present.ports;
+  if (is_checked_alike) {
+    next.health = present.health;
+    next.note = present.note;
+    next.marked = present.marked;
+  }
+  if (next.health != present.health) return;
+  next.health_since = present.health_since;
+  next.health_changed = present.health_changed;
+  next.removed = present.removed && next.check.remove_after == present.check.remove_after;
+}
+
+}  // namespace
+
+bool Filter::matches(const Instance& instance) const { return is_wanted(*this, instance); }
 
 void RegistryTable::put(std::string_view service, Instance instance, const Moment& at,
                         std::vector<Change>& changes) {
@@ -24,24 +52,24 @@ void RegistryTable::put(std::string_view service, Instance instance, const Momen
   instance.tags.erase(std::unique(instance.tags.begin(), instance.tags.end()), instance.tags.end());
   instance.mod_revision = at.revision;
   instance.since = at.wall_time;
+  instance.health_since = at.has_health ? at.wall_time : WallTime(0);
+  instance.health_changed = at.has_health ? at.time : ClusterTime(0);
+  instance.marked = instance.check.kind == Check::Kind::kTtl ? at.time : ClusterTime(0);
+  instance.removed = false;
 
   const InstanceKey key(service, instance.id);
   const bool kept_out = marks_.appear(key, at.time) && !HOLDFAST_SEEDED_BUG(maintenance_ends_with_the_lease);
   if (kept_out) instance.maintenance = true;
-  auto found = instances_.find(key);
-  const bool exists = found != instances_.end();
-  changes_.touch(key, exists ? &found->second : nullptr);
-  if (!exists) {
-    found = instances_.emplace(key, Instance{}).first;
-    ++services_[key.first];
-  } else {
-    // Its owner tells of a change.
-    if (found->second.lease == instance.lease) instance.since = found->second.since;
-    detach(found->second.lease, key);
+  const auto [row, is_new] = instances_.try_emplace(key);
+  changes_.touch(key, is_new ? nullptr : &row->second);
+  if (!is_new) {
+    if (row->second.lease == instance.lease) carry_over(row->second, instance);
+    unindex(*row);
   }
-  attach(instance.lease, key);
-  found->second = std::move(instance);
-  changes.push_back(Change{false, key.first, found->second, kept_out});
+  row->second = std::move(instance);
+  index(*row);
+  changes.push_back(row->second.removed ? removal_of(key, at.revision)
+                                        : Change{false, key.first, row->second, kept_out});
 }
 
 Result<void> RegistryTable::remove(std::string_view service, std::string_view id, LeaseId lease,
@@ -49,14 +77,9 @@ Result<void> RegistryTable::remove(std::string_view service, std::string_view id
   const bool by_operator = !lease;
   // A flag of an instance that is away is all there is to remove.
   const bool was_flagged = by_operator && marks_.clear_maintenance(InstanceKey(service, id), at.time);
-  const auto found = registered(service, id);
+  const auto found = registered(service, id, lease);
   if (!found) return was_flagged ? Result<void>() : fail(found.error());
-  if (lease && lease != (*found)->second.lease) {
-    return fail(Errc::kNotHolder, "instance \"" + std::string(id) + "\" of service \"" +
-                                      std::string(service) +
-                                      "\" was registered again under another lease and stays");
-  }
-  erase(*found, by_operator, at, changes);
+  erase(*found, by_operator ? Ending::kByOperator : Ending::kByOwner, at, changes);
   return {};
 }
 
@@ -70,13 +93,40 @@ Result<void> RegistryTable::set_maintenance(std::string_view service, std::strin
     if (auto set = marks_.set_maintenance(key, found.has_value(), at.time); !set) return set;
   }
   if (!found) return {};
-  Instance& instance = (*found)->second;
-  if (instance.maintenance == maintenance) return {};
-  changes_.touch((*found)->first, &instance);
-  instance.maintenance = maintenance;
-  instance.mod_revision = at.revision;
-  changes.push_back(Change{false, std::string(service), instance});
+  Instance next = (*found)->second;
+  next.maintenance = maintenance;
+  replace(*found, std::move(next), at, changes);
   return {};
+}
+
+Result<void> RegistryTable::mark(const InstanceKey& key, Health health, const std::string& note,
+                                 LeaseId lease, const Moment& at, std::vector<Change>& changes) {
+  const auto found =
+      registered(key.first, key.second, HOLDFAST_SEEDED_BUG(replaced_owner_marks) ? LeaseId() : lease);
+  if (!found) return fail(found.error());
+  Instance next = (*found)->second;
+  const bool renews = next.health != health || !HOLDFAST_SEEDED_BUG(same_mark_does_not_count);
+  if (next.check.kind == Check::Kind::kTtl && renews) next.marked = at.time;
+  set_health(next, health, note, at);
+  replace(*found, std::move(next), at, changes);
+  return {};
+}
+
+void RegistryTable::expire_checks(std::size_t most, const Moment& at, std::vector<Change>& changes) {
+  for (; most > 0; --most) {
+    const auto unmarked = index_.unmarked(at.time);
+    const auto key = unmarked ? unmarked : index_.to_remove(at.time);
+    if (!key) return;
+    const auto row = instances_.find(*key);
+    INVARIANT(row != instances_.end(), "a deadline outlived its instance");
+    Instance next = row->second;
+    if (unmarked) {
+      set_health(next, Health::kCritical, "not marked in time", at);
+    } else {
+      next.removed = true;
+    }
+    replace(row, std::move(next), at, changes);
+  }
 }
 
 std::size_t RegistryTable::end_lease(LeaseId lease, std::size_t most, const Moment& at,
@@ -86,7 +136,7 @@ std::size_t RegistryTable::end_lease(LeaseId lease, std::size_t most, const Mome
        keys = by_lease_.find(lease)) {
     const auto instance = instances_.find(*keys->second.begin());
     INVARIANT(instance != instances_.end(), "a lease lists an instance that does not exist");
-    erase(instance, false, at, changes);
+    erase(instance, Ending::kWithLease, at, changes);
     ++count;
   }
   return count;
@@ -106,49 +156,92 @@ std::vector<const Instance*> RegistryTable::resolve(std::string_view service, co
   return found;
 }
 
+RegistryTable::Snapshot RegistryTable::listed(const std::string& service) const {
+  if (const auto kept = snapshots_.find(service); kept != snapshots_.end()) return kept->second;
+  auto instances = std::make_shared<std::vector<Instance>>();
+  for (const Instance* const instance : resolve(service, {})) instances->push_back(*instance);
+  if (!instances->empty()) snapshots_.emplace(service, instances);
+  return instances;
+}
+
+std::vector<std::string> RegistryTable::lost(const std::string& service) const {
+  return services().contains(service) ? std::vector<std::string>() : marks_.lost_together(service);
+}
+
 const std::set<InstanceKey>* RegistryTable::attached_to(LeaseId lease) const {
   const auto found = by_lease_.find(lease);
   return found == by_lease_.end() ? nullptr : &found->second;
 }
 
 void RegistryTable::load(std::string service, Instance instance) {
-  const InstanceKey key(std::move(service), instance.id);
-  attach(instance.lease, key);
-  const bool inserted = instances_.insert_or_assign(key, std::move(instance)).second;
-  if (inserted) ++services_[key.first];
+  const auto [row, is_new] = instances_.try_emplace(InstanceKey(std::move(service), instance.id));
+  if (!is_new) unindex(*row);
+  row->second = std::move(instance);
+  index(*row);
 }
 
 Result<RegistryTable::Table::iterator> RegistryTable::registered(std::string_view service,
                                                                  std::string_view id) {
   const auto found = instances_.find(InstanceKey(service, id));
   if (found != instances_.end()) return found;
-  if (services_.find(service) == services_.end()) {
+  if (!services().contains(service)) {
     return fail(Errc::kServiceNotFound, "service \"" + std::string(service) + "\" has no instances");
   }
   return fail(Errc::kInstanceNotFound,
               "service \"" + std::string(service) + "\" has no instance \"" + std::string(id) + "\"");
 }
 
-RegistryTable::Table::iterator RegistryTable::erase(Table::iterator instance, bool by_operator,
-                                                    const Moment& at, std::vector<Change>& changes) {
-  const auto& [service, id] = instance->first;
-  changes_.touch_erased(instance->first, instance->second);
-  detach(instance->second.lease, instance->first);
-  if (at.is_lasting) marks_.disappear(instance->first, by_operator ? at.revision : Revision(), at.time);
-  Change change{true, service, {}};
-  change.instance.id = id;
-  change.instance.mod_revision = at.revision;
-  changes.push_back(std::move(change));
-  const auto count = services_.find(service);
-  INVARIANT(count != services_.end() && count->second > 0, "the number of a service's instances is wrong");
-  if (--count->second == 0) services_.erase(count);
-  return instances_.erase(instance);
+Result<RegistryTable::Table::iterator> RegistryTable::registered(std::string_view service,
+                                                                 std::string_view id, LeaseId lease) {
+  auto found = registered(service, id);
+  if (!found || !lease || lease == (*found)->second.lease) return found;
+  return fail(Errc::kNotHolder, "instance \"" + std::string(id) + "\" of service \"" + std::string(service) +
+                                    "\" was registered again under another lease and stays as it is");
 }
 
-void RegistryTable::attach(LeaseId lease, const InstanceKey& key) { by_lease_[lease].insert(key); }
+void RegistryTable::erase(Table::iterator instance, Ending ending, const Moment& at,
+                          std::vector<Change>& changes) {
+  changes_.touch_erased(instance->first, instance->second);
+  unindex(*instance);
+  if (at.is_lasting) {
+    marks_.disappear(instance->first, ending == Ending::kByOperator ? at.revision : Revision(), at.time,
+                     at.has_health && ending == Ending::kWithLease);
+  }
+  changes.push_back(removal_of(instance->first, at.revision));
+  instances_.erase(instance);
+}
 
-void RegistryTable::detach(LeaseId lease, const InstanceKey& key) {
-  const auto keys = by_lease_.find(lease);
+void RegistryTable::replace(Table::iterator row, Instance next, const Moment& at,
+                            std::vector<Change>& changes) {
+  const Instance& present = row->second;
+  const bool is_news = next.health != present.health || next.note != present.note ||
+                       next.maintenance != present.maintenance || next.removed != present.removed;
+  if (!is_news && next.marked == present.marked) return;
+  changes_.touch(row->first, &present);
+  if (is_news) {
+    next.mod_revision = at.revision;
+    snapshots_.erase(row->first.first);
+    changes.push_back(next.removed ? removal_of(row->first, at.revision)
+                                   : Change{false, row->first.first, next});
+  }
+  index_.remove(row->first.first, present);
+  row->second = std::move(next);
+  index_.add(row->first.first, row->second);
+}
+
+void RegistryTable::index(const Table::value_type& row) {
+  const auto& [key, instance] = row;
+  snapshots_.erase(key.first);
+  index_.add(key.first, instance);
+  if (instance.lease) by_lease_[instance.lease].insert(key);
+}
+
+void RegistryTable::unindex(const Table::value_type& row) {
+  const auto& [key, instance] = row;
+  snapshots_.erase(key.first);
+  index_.remove(key.first, instance);
+  if (!instance.lease) return;
+  const auto keys = by_lease_.find(instance.lease);
   INVARIANT(keys != by_lease_.end(), "an instance outlived the list of its lease");
   keys->second.erase(key);
   if (keys->second.empty()) by_lease_.erase(keys);

@@ -1,6 +1,8 @@
 #pragma once
 
 #include <map>
+#include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -12,8 +14,9 @@
 #include "base/time.h"
 #include "registry/instance.h"
 #include "registry/operator_marks.h"
+#include "registry/service_index.h"
 
-/// Which instances of which services there are. An instance lives as long as its lease.
+/// Which instances of which services there are. An instance lives as long as its lease, if it has one.
 namespace holdfast::registry {
 
 /// One change as a watcher sees it; a removal carries only the id and the revision.
@@ -29,6 +32,11 @@ struct Filter {
   std::vector<std::string> tags;                ///< all of them
   std::map<std::string, std::string> metadata;  ///< all of them
   bool healthy_only = false;                    ///< passing, and not in maintenance
+  std::vector<Health> health = {};              ///< one of them; empty: any
+  std::string zone = {};                        ///< empty: any
+  std::string version = {};                     ///< the same
+  bool with_removed = false;
+  std::string near = {};  ///< a zone: no condition, but the order of an answer
   bool matches(const Instance& instance) const;
 };
 
@@ -38,16 +46,18 @@ struct Moment {
   ClusterTime time{0};
   /// What an operator says of an instance outlives its registration: from level::kThirdRelease on.
   bool is_lasting = false;
-  WallTime wall_time{0};  ///< the same
+  WallTime wall_time{0};    ///< the same
+  bool has_health = false;  ///< from level::kHealth on
 };
 
 class RegistryTable {
  public:
   using Table = std::map<InstanceKey, Instance, std::less<>>;
+  using Snapshot = std::shared_ptr<const std::vector<Instance>>;  // owners: the table, and answers
 
   /// Registers, or replaces the instance of that id, also from another lease (a restarted process takes its
-  /// place). Tags are sorted, and said once. An operator's maintenance flag stays. Requires: the lease is
-  /// live.
+  /// place). Tags are sorted, and said once. An operator's maintenance flag stays. So does the health of an
+  /// instance without a lease whose address and check stay. Requires: the lease, if it has one, is live.
   void put(std::string_view service, Instance instance, const Moment& at, std::vector<Change>& changes);
   /// `lease` none: by an operator. That also ends the maintenance, and the owner cannot register it again by
   /// itself (OperatorMarks::is_deregistered_after).
@@ -62,12 +72,28 @@ class RegistryTable {
   /// Removes at most `most` instances of the lease. Returns: how many it removed.
   std::size_t end_lease(LeaseId lease, std::size_t most, const Moment& at, std::vector<Change>& changes);
 
+  /// A removed instance is listed again unless `health` is critical. The same health and note make no change.
+  /// Errors: as remove().
+  Result<void> mark(const InstanceKey& key, Health health, const std::string& note, LeaseId lease,
+                    const Moment& at, std::vector<Change>& changes);
+  /// Makes instances critical that were not marked in time, then removes those that were critical for too
+  /// long: `most` in all.
+  void expire_checks(std::size_t most, const Moment& at, std::vector<Change>& changes);
+  /// When expire_checks() has something to do.
+  std::optional<ClusterTime> next_deadline() const { return index_.next_deadline(); }
+
+  /// Both with the removed ones.
   const Table& all() const { return instances_; }
   const Instance* find(std::string_view service, std::string_view id) const;
   /// Instances of the service that match, in order of id; none if the service is unknown.
   std::vector<const Instance*> resolve(std::string_view service, const Filter& filter) const;
-  /// Every service with its number of instances, in order of name.
-  const std::map<std::string, std::size_t, std::less<>>& services() const { return services_; }
+  /// The listed instances of the service, in order of id: one copy for all who ask until it changes.
+  Snapshot listed(const std::string& service) const;
+  /// Of a service without listed instances: the ids of those that went last, with their leases.
+  std::vector<std::string> lost(const std::string& service) const;
+  /// Every service with its number of listed instances, in order of name.
+  const ServiceIndex::Counts& services() const { return index_.counts(); }
+  std::vector<std::string> spellings(std::string_view service) const { return index_.spellings(service); }
   /// Instances of the lease, in order; null if none, never empty.
   const std::set<InstanceKey>* attached_to(LeaseId lease) const;
   const std::map<LeaseId, std::set<InstanceKey>>& by_lease() const { return by_lease_; }
@@ -82,13 +108,18 @@ class RegistryTable {
  private:
   /// Errors: kServiceNotFound, kInstanceNotFound.
   Result<Table::iterator> registered(std::string_view service, std::string_view id);
-  Table::iterator erase(Table::iterator instance, bool by_operator, const Moment& at,
-                        std::vector<Change>& changes);
-  void attach(LeaseId lease, const InstanceKey& key);
-  void detach(LeaseId lease, const InstanceKey& key);
+  /// As that; also kNotHolder, if `lease` is given and is not the instance's.
+  Result<Table::iterator> registered(std::string_view service, std::string_view id, LeaseId lease);
+  enum class Ending { kByOwner, kByOperator, kWithLease };
+  void erase(Table::iterator instance, Ending ending, const Moment& at, std::vector<Change>& changes);
+  /// Every change of a row that stays. It is one for watchers unless only the time of a mark differs.
+  void replace(Table::iterator row, Instance next, const Moment& at, std::vector<Change>& changes);
+  void index(const Table::value_type& row);
+  void unindex(const Table::value_type& row);
 
   Table instances_;
-  std::map<std::string, std::size_t, std::less<>> services_;
+  ServiceIndex index_;
+  mutable std::map<std::string, Snapshot, std::less<>> snapshots_;
   std::map<LeaseId, std::set<InstanceKey>> by_lease_;
   ChangedRows<InstanceKey, Instance> changes_;
   OperatorMarks marks_;

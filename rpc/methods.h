@@ -111,6 +111,8 @@ using Methods = Table<
     Row<"register_instance", state::RegisterInstance, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
     Row<"deregister_instance", state::DeregisterInstance, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
     Row<"set_maintenance", state::SetMaintenance, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"mark_instance", state::MarkInstance, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"list_instances", ListInstances, ListedInstances, AnsweredBy::kThisMember>,
     Row<"list_services", ListServices, ServiceList, AnsweredBy::kAnyMember>,
     Row<"resolve_service", ResolveService, InstanceList, AnsweredBy::kAnyMember>,
     Row<"watch_service", WatchService, OpenedWatch, AnsweredBy::kThisMember>,
@@ -151,7 +153,7 @@ using Answer =
                  InstanceList, Position, MemberList, MemberChanged, LeadershipTransferred, MemberStatus,
                  ClusterStatus, OpenedWatch, KeysHash, LeaseIds, AttachedKeys, Endpoints, Health, Admitted,
                  StateDigest, std::shared_ptr<const Backup>, Caller, IssuedToken, AuthView, RightVerdict,
-                 LockChecked, LockReport>;
+                 LockChecked, LockReport, ListedInstances>;
 
 /// Errors: of the request itself. Nothing was tried.
 Result<void> validate(const Request& request);

@@ -1,5 +1,8 @@
 #include "rpc/services.h"
 
+#include <set>
+
+#include "base/instance_choice.h"
 #include "rpc/service_context.h"
 #include "rpc/wire_size.h"
 
@@ -37,7 +40,25 @@ Result<InstanceList> ResolveService::look(ServiceContext& context) const {
   InstanceList list{{}, machine.revision()};
   list.instances.reserve(found.size());
   for (const registry::Instance* instance : found) list.instances.push_back(*instance);
+  sort_nearest_first(list.instances, filter.near);
   return list;
+}
+
+Result<ListedInstances> ListInstances::look(ServiceContext& context) const {
+  const state::Machine& machine = context.node.machine();
+  const registry::RegistryTable& table = machine.registry();
+  std::set<std::string> names;
+  if (services.empty()) {
+    for (const auto& [name, count] : table.services()) names.insert(name);
+  }
+  for (const std::string& service : services) {
+    for (std::string& name : table.spellings(service)) {
+      if (any_case || name == service) names.insert(std::move(name));
+    }
+  }
+  ListedInstances listed{{}, machine.revision()};
+  for (const std::string& name : names) listed.services.emplace_back(name, table.listed(name));
+  return listed;
 }
 
 }  // namespace holdfast::rpc

@@ -46,6 +46,10 @@ class RequestUses : public state::Uses {
   // --- Services
   void add(const ListServices&) { login(); }
   void add(const ResolveService& resolve) { names(How::kRead, What::kServices, resolve.service); }
+  void add(const ListInstances& list) {
+    if (list.services.empty() || list.any_case) return login();
+    for (const std::string& service : list.services) names(How::kRead, What::kServices, service);
+  }
   void add(const WatchService& watch) { names(How::kRead, What::kServices, watch.service); }
 
   // --- Users and roles

@@ -99,13 +99,20 @@ void WatchKeys::start(ServiceContext& context, const CallOptions& call, Duration
                  });
 }
 
-void WatchService::start(ServiceContext& context, const CallOptions& call, Duration, Pending pending) const {
-  Result<void> valid = check_cluster(context, cluster);
-  if (valid) valid = check_room(context, call);
-  if (!valid) return pending.end(fail(std::move(valid.error())));
-  auto watch = std::make_shared<Watch>(context, call, true, pending.user(), uses_of(*this));
-  watch->in_hub_ = context.node.watches().open_registry(service, *watch);
-  pending.end(Answer(OpenedWatch{std::move(watch), {context.identity.cluster, {}, 0}}));
+void WatchService::start(ServiceContext& context, const CallOptions& call, Duration within,
+                         Pending pending) const {
+  if (auto same = check_cluster(context, cluster); !same) return pending.end(fail(std::move(same.error())));
+  // This is the call's, which is there while the answer is wanted.
+  auto open = [this, &context, &call, pending = std::move(pending)](Result<void> valid) mutable {
+    if (!pending.is_wanted()) return;
+    if (valid) valid = check_room(context, call);
+    if (!valid) return pending.end(fail(std::move(valid.error())));
+    auto watch = std::make_shared<Watch>(context, call, true, pending.user(), uses_of(*this));
+    watch->in_hub_ = context.node.watches().open_registry(service, *watch);
+    pending.end(Answer(OpenedWatch{std::move(watch), {context.identity.cluster, {}, 0}}));
+  };
+  if (!is_linearizable) return open({});
+  context.node.linearizable_read(within, std::move(open));
 }
 
 }  // namespace holdfast::rpc

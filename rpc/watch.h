@@ -89,8 +89,9 @@ struct WatchKeys {
 
 /// The same for the instances of a service.
 struct WatchService {
-  std::string service;     ///< empty: all
-  ClusterId cluster = {};  ///< that was watched before; zero: none
+  std::string service;           ///< empty: all
+  ClusterId cluster = {};        ///< that was watched before; zero: none
+  bool is_linearizable = false;  ///< this member brings itself up to date first
 
   void start(ServiceContext& context, const CallOptions& call, Duration within, Pending pending) const;
 };

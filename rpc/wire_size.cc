@@ -21,8 +21,8 @@ std::size_t wire_bytes(const config::Change& change) {
 }
 
 std::size_t wire_bytes(const registry::Instance& instance) {
-  const std::size_t texts = instance.tags.size() + 2 * instance.metadata.size();
-  return 2 * kStructBytes + kTextBytes * texts + instance_text_bytes(instance);
+  const std::size_t texts = instance.tags.size() + 2 * instance.metadata.size() + 2 * instance.ports.size();
+  return (has_details(instance) ? 4 : 2) * kStructBytes + kTextBytes * texts + instance_text_bytes(instance);
 }
 
 std::size_t wire_bytes(const std::string& text) { return kTextBytes + text.size(); }

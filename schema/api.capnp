@@ -205,17 +205,23 @@ interface Registry {
   # registeredAt: the revision of an earlier registration by the same process, which ended without its doing. The
   # instance then comes back only if nobody else deregistered it in the meantime (instance_not_found), and nobody else
   # has registered it (not_holder). 0: it takes the place of whatever is there.
-  register @0 (call :Call, service :Text, instance :Instance, registeredAt :UInt64) -> (outcome :Outcome(Done));
+  # withoutLease: instance.lease is 0, and it stays until it is deregistered.
+  register @0 (call :Call, service :Text, instance :Instance, registeredAt :UInt64, withoutLease :Bool)
+      -> (outcome :Outcome(Done));
   # lease 0: whoever registered it.
   deregister @1 (call :Call, service :Text, id :Text, lease :UInt64) -> (outcome :Outcome(Done));
   services @2 (call :Call, serializable :Bool) -> (outcome :Outcome(ServiceList));
   resolve @3 (call :Call, service :Text, filter :Filter, serializable :Bool) -> (outcome :Outcome(InstanceList));
   # The instances as they are, then every change; an empty service name: all services.
   # clusterId: refused with history_changed in any other; 0: any.
-  watch @4 (call :Call, service :Text, watcher :Watcher, clusterId :UInt64) -> (outcome :Outcome(Watching));
+  # linearizable: the first list has every write that was acknowledged before the call; it needs a quorum.
+  watch @4 (call :Call, service :Text, watcher :Watcher, clusterId :UInt64, linearizable :Bool)
+      -> (outcome :Outcome(Watching));
   # Takes an instance out of rotation, or puts it back, whoever registered it. It stays out when it registers again, and
   # need not be registered.
   setMaintenance @5 (call :Call, service :Text, id :Text, maintenance :Bool) -> (outcome :Outcome(Done));
+  # The result of a check, or a program's report of itself. lease: only if it is registered under this one; 0: any.
+  mark @6 (call :Call, service :Text, id :Text, health :Health, note :Text, lease :UInt64) -> (outcome :Outcome(Done));
 
   struct Instance {
     id @0 :Text; address @1 :Text; port @2 :UInt16;
@@ -223,10 +229,33 @@ interface Registry {
     weight @5 :UInt32; health @6 :Health; maintenance @7 :Bool;
     lease @8 :UInt64; modRevision @9 :UInt64;
     sinceMs @10 :UInt64;           # when it was registered under its lease, in Unix time; 0: not known
+    ports @11 :List(Port); zone @12 :Text; version @13 :Text;
+    note @14 :Text;                # why its health is what it is
+    check @15 :Check;
+    healthSinceMs @16 :UInt64;     # as sinceMs
+    removed @17 :Bool;             # critical for longer than its check allows: shown only withRemoved
   }
+  struct Port { name @0 :Text; port @1 :UInt16; }
+  # Members check nothing: they keep this for those who do. 0: the checker's default.
+  struct Check {
+    kind @0 :CheckKind;
+    path @1 :Text;                 # of http
+    port @2 :Text;                 # one of the named ports; empty: the instance's own
+    intervalMs @3 :UInt64;         # of ttl: it is critical when it was not marked for so long
+    timeoutMs @4 :UInt64;
+    failures @5 :UInt32; successes @6 :UInt32;   # in a row, that change its health
+    removeAfterMs @7 :UInt64;      # when it was critical for so long; 0: never
+  }
+  enum CheckKind { none @0; tcp @1; http @2; exec @3; ttl @4; }
   struct Pair { key @0 :Text; value @1 :Text; }
   enum Health { passing @0; warning @1; critical @2; }
-  struct Filter { tags @0 :List(Text); metadata @1 :List(Pair); healthyOnly @2 :Bool; }
+  struct Filter {
+    tags @0 :List(Text); metadata @1 :List(Pair); healthyOnly @2 :Bool;
+    health @3 :List(Health);       # one of them; empty: any
+    zone @4 :Text; version @5 :Text;
+    withRemoved @6 :Bool;
+    near @7 :Text;                 # a zone: the nearest come first
+  }
   struct ServiceList { services @0 :List(Service); revision @1 :UInt64; }
   struct Service { name @0 :Text; instances @1 :UInt64; }
   struct InstanceList { instances @0 :List(Instance); revision @1 :UInt64; }
@@ -235,7 +264,8 @@ interface Registry {
   interface Watcher {
     # States, not steps: the newest state of each instance that changed, some steps may be left out.
     # complete: with this call the watcher has seen every instance as of revision.
-    changes @0 (changes :List(Change), revision :UInt64, complete :Bool) -> ();
+    # lost: if the one service that is watched has no instance, the ids of those that went last, with their leases.
+    changes @0 (changes :List(Change), revision :UInt64, complete :Bool, lost :List(Text)) -> ();
     ended @1 (error :Error) -> ();
   }
   struct Change { removed @0 :Bool; service @1 :Text; instance @2 :Instance; }

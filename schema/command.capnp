@@ -43,6 +43,10 @@ struct Command {
     askToResign @35 :Succession;
     proclaim @36 :Proclaim;
     unlock @37 :Unlock;
+    # From feature level 9 on.
+    registerInDetail @38 :RegisterInDetail;
+    markInstance @39 :MarkInstance;
+    expireChecks @40 :Void;
   }
   wallTimeMs @23 :UInt64;          # Unix time by the leader's clock, from feature level 5 on: for people only
   byClient @31 :Bool;              # from feature level 7 on: rights are checked. Not set in the members' own commands
@@ -89,6 +93,24 @@ struct RegisterInstance {
   maintenance @8 :Bool;
   lease @9 :UInt64;
 }
+struct RegisterInDetail {
+  registration @0 :RegisterInstance;   # lease 0: it has none
+  registeredAt @1 :UInt64;
+  details @2 :InstanceDetails;
+}
+struct InstanceDetails {           # also a cell of the checkpoint
+  ports @0 :List(NamedPort);
+  zone @1 :Text;
+  version @2 :Text;
+  note @3 :Text;
+  check @4 :HealthCheck;
+}
+struct NamedPort { name @0 :Text; port @1 :UInt16; }
+struct HealthCheck {
+  kind @0 :UInt8; path @1 :Text; port @2 :Text; intervalMs @3 :UInt64; timeoutMs @4 :UInt64;
+  failures @5 :UInt32; successes @6 :UInt32; removeAfterMs @7 :UInt64;
+}
+struct MarkInstance { service @0 :Text; id @1 :Text; health @2 :UInt8; note @3 :Text; lease @4 :UInt64; }
 struct DeregisterInstance { service @0 :Text; id @1 :Text; lease @2 :UInt64; }
 struct SetMaintenance { service @0 :Text; id @1 :Text; maintenance @2 :Bool; }
 struct Acquire {

@@ -10,6 +10,56 @@
 /// docs/ADDING_A_FIELD.md
 namespace holdfast {
 
+/// Whether it has any of what write_details() writes.
+template <typename Record>
+bool has_details(const Record& instance) {
+  return !instance.ports.empty() || !instance.zone.empty() || !instance.version.empty() ||
+         !instance.note.empty() || instance.check != decltype(instance.check)();
+}
+
+/// What came with level::kHealth. The API has it in its Instance, commands and rows in a struct of its own.
+template <typename Record>
+void write_details(const Record& instance, auto out) {
+  auto ports = out.initPorts(static_cast<unsigned>(instance.ports.size()));
+  unsigned next = 0;
+  for (const auto& [name, number] : instance.ports) {
+    auto port = ports[next++];
+    port.setName(as_text(name));
+    port.setPort(number);
+  }
+  out.setZone(as_text(instance.zone));
+  out.setVersion(as_text(instance.version));
+  out.setNote(as_text(instance.note));
+  auto check = out.initCheck();
+  check.setKind(static_cast<decltype(check.asReader().getKind())>(instance.check.kind));
+  check.setPath(as_text(instance.check.path));
+  check.setPort(as_text(instance.check.port));
+  check.setIntervalMs(count_of(instance.check.interval));
+  check.setTimeoutMs(count_of(instance.check.timeout));
+  check.setFailures(instance.check.failures);
+  check.setSuccesses(instance.check.successes);
+  check.setRemoveAfterMs(count_of(instance.check.remove_after));
+}
+
+template <typename Record>
+void read_details(auto in, Record& instance) {
+  for (const auto port : in.getPorts()) {
+    instance.ports.insert_or_assign(string_of(port.getName()), port.getPort());
+  }
+  instance.zone = string_of(in.getZone());
+  instance.version = string_of(in.getVersion());
+  instance.note = string_of(in.getNote());
+  const auto check = in.getCheck();
+  instance.check.kind = enum_of<decltype(instance.check.kind)>(check.getKind());
+  instance.check.path = string_of(check.getPath());
+  instance.check.port = string_of(check.getPort());
+  instance.check.interval = time_of(check.getIntervalMs());
+  instance.check.timeout = time_of(check.getTimeoutMs());
+  instance.check.failures = check.getFailures();
+  instance.check.successes = check.getSuccesses();
+  instance.check.remove_after = time_of(check.getRemoveAfterMs());
+}
+
 /// The order of the calls is the order of the bytes, and those of commands are compared between members.
 template <typename Record>
 void write_instance(const Record& instance, auto out) {
@@ -25,7 +75,12 @@ void write_instance(const Record& instance, auto out) {
   if constexpr (requires { out.setModRevision(instance.mod_revision.value()); }) {
     out.setModRevision(instance.mod_revision.value());
   }
-  if constexpr (requires { out.setSinceMs(0); }) out.setSinceMs(count_of(instance.since));
+  if constexpr (requires { out.setSinceMs(0); }) {
+    out.setSinceMs(count_of(instance.since));
+    out.setHealthSinceMs(count_of(instance.health_since));
+    out.setRemoved(instance.removed);
+    if (has_details(instance)) write_details(instance, out);
+  }
 }
 
 template <typename Record>
@@ -45,14 +100,51 @@ Record read_instance(auto in) {
   }
   if constexpr (requires { in.getSinceMs(); }) {
     instance.since = decltype(instance.since)(time_of(in.getSinceMs()));
+    instance.health_since = decltype(instance.health_since)(time_of(in.getHealthSinceMs()));
+    instance.removed = in.getRemoved();
+    read_details(in, instance);
   }
   return instance;
+}
+
+/// `Wanted`: the tables' filter, or the library's options.
+template <typename Wanted>
+void write_filter(const Wanted& wanted, auto out) {
+  write_texts(wanted.tags, out.initTags(static_cast<unsigned>(wanted.tags.size())));
+  write_pairs(wanted.metadata, out.initMetadata(static_cast<unsigned>(wanted.metadata.size())));
+  out.setHealthyOnly(wanted.healthy_only);
+  auto health = out.initHealth(static_cast<unsigned>(wanted.health.size()));
+  for (unsigned i = 0; i < health.size(); ++i) {
+    health.set(i, static_cast<decltype(health[0])>(wanted.health[i]));
+  }
+  out.setZone(as_text(wanted.zone));
+  out.setVersion(as_text(wanted.version));
+  out.setWithRemoved(wanted.with_removed);
+  out.setNear(as_text(wanted.near));
+}
+
+template <typename Wanted>
+Wanted read_filter(auto in) {
+  Wanted wanted;
+  wanted.tags = read_texts(in.getTags());
+  wanted.metadata = read_pairs(in.getMetadata());
+  wanted.healthy_only = in.getHealthyOnly();
+  using Health = typename decltype(wanted.health)::value_type;
+  for (const auto health : in.getHealth()) wanted.health.push_back(enum_of<Health>(health));
+  wanted.zone = string_of(in.getZone());
+  wanted.version = string_of(in.getVersion());
+  wanted.with_removed = in.getWithRemoved();
+  wanted.near = string_of(in.getNear());
+  return wanted;
 }
 
 /// Of its texts.
 template <typename Record>
 std::size_t instance_text_bytes(const Record& instance) {
-  std::size_t bytes = instance.id.size() + instance.address.size();
+  std::size_t bytes = instance.id.size() + instance.address.size() + instance.zone.size() +
+                      instance.version.size() + instance.note.size() + instance.check.path.size() +
+                      instance.check.port.size();
+  for (const auto& [name, port] : instance.ports) bytes += name.size();
   for (const auto& tag : instance.tags) bytes += tag.size();
   for (const auto& [key, value] : instance.metadata) bytes += key.size() + value.size();
   return bytes;

@@ -62,6 +62,7 @@ class Uses {
   void add(const RegisterInstance& wish);
   void add(const DeregisterInstance& wish) { names(How::kWrite, What::kServices, wish.service); }
   void add(const SetMaintenance& wish) { names(How::kWrite, What::kServices, wish.service); }
+  void add(const MarkInstance& mark) { names(How::kWrite, What::kServices, mark.service); }
   void add(const auth::Change& change);
   void add(const AddToken& token);
   void add(const EndToken&) { login(); }

@@ -20,6 +20,7 @@
 #include "state/operations/elections.h"
 #include "state/operations/end_leases.h"
 #include "state/operations/grant_lease.h"
+#include "state/operations/instance_health.h"
 #include "state/operations/put.h"
 #include "state/operations/raise_feature_level.h"
 #include "state/operations/register_instance.h"
@@ -38,11 +39,12 @@ namespace holdfast::state {
 
 /// Everything there is to know of an operation is in its header: state/operations/operation.h. The order is
 /// of no account.
-using Operation = std::variant<GrantLease, RevokeLease, EndLeases, config::Put, config::Delete,
-                               RegisterInstance, DeregisterInstance, lock::Acquire, CancelAcquire,
-                               ReleaseLock, TimeOutWaiters, AnnounceMember, RaiseFeatureLevel, CompareStates,
-                               BeginEpoch, CompactHistory, BeginRestored, SetMaintenance, Transaction,
-                               auth::Change, AddToken, EndToken, Proclaim, AskToResign, lock::Unlock>;
+using Operation =
+    std::variant<GrantLease, RevokeLease, EndLeases, config::Put, config::Delete, RegisterInstance,
+                 DeregisterInstance, lock::Acquire, CancelAcquire, ReleaseLock, TimeOutWaiters,
+                 AnnounceMember, RaiseFeatureLevel, CompareStates, BeginEpoch, CompactHistory, BeginRestored,
+                 SetMaintenance, Transaction, auth::Change, AddToken, EndToken, Proclaim, AskToResign,
+                 lock::Unlock, MarkInstance, ExpireChecks>;
 
 /// The client who asks for a command, from level::kUsers on. Its rights are checked when the command is
 /// applied.

@@ -6,6 +6,7 @@
 #include "command.capnp.h"
 #include "schema/auth.h"
 #include "schema/fields.h"
+#include "schema/instance.h"
 #include "snapshot.capnp.h"
 #include "state/feature_level.h"
 #include "state/message.h"
@@ -38,6 +39,25 @@ Blob metadata_blob(const std::map<std::string, std::string>& from) {
   capnp::MallocMessageBuilder message(128);
   write_pairs(from, message.initRoot<schema::Metadata>().initPairs(static_cast<unsigned>(from.size())));
   return blob_of(message);
+}
+
+/// Empty if it has none.
+Blob details_blob(const registry::Instance& instance) {
+  if (!has_details(instance)) return {};
+  capnp::MallocMessageBuilder message(128);
+  write_details(instance, message.initRoot<schema::InstanceDetails>());
+  return blob_of(message);
+}
+
+void read_details_cell(RowReader& row, registry::Instance& instance) {
+  const Blob bytes = row.bytes();
+  if (bytes.view().empty()) return;
+  const auto read = read_message<schema::InstanceDetails>(
+      bytes, [&instance](schema::InstanceDetails::Reader from) -> Result<bool> {
+        read_details(from, instance);
+        return instance.check.kind <= registry::Check::Kind::kTtl;
+      });
+  if (!read || !*read) row.fail_with(read ? "its kind of check is unknown" : read.error().message);
 }
 
 /// Of a cell that is a message.
@@ -180,7 +200,12 @@ std::vector<TableDescription> first_tables() {
         {"maintenance", kInteger},
         {"lease", kInteger},
         {"mod_revision", kInteger},
-        {"since_ms", kInteger, kThirdRelease}},
+        {"since_ms", kInteger, kThirdRelease},
+        {"details", kBytes, level::kHealth},
+        {"health_since_unix_ms", kInteger, level::kHealth},
+        {"health_changed_ms", kInteger, level::kHealth},
+        {"marked_ms", kInteger, level::kHealth},
+        {"removed", kInteger, level::kHealth}},
        2},
       lock_holders_table(),
       lock_waiters_table(),
@@ -202,7 +227,11 @@ std::vector<TableDescription> tables_of_later_levels() {
        level::kSecondRelease},
       {"maintenance", {{"service", kText}, {"id", kText}, {"absent_since_ms", kInteger}}, 2, kThirdRelease},
       {"departures",
-       {{"service", kText}, {"id", kText}, {"time_ms", kInteger}, {"deregistered", kInteger}},
+       {{"service", kText},
+        {"id", kText},
+        {"time_ms", kInteger},
+        {"deregistered", kInteger},
+        {"lost", kInteger, level::kHealth}},
        2,
        kThirdRelease},
       {"users",
@@ -275,6 +304,8 @@ void add_cells(Row& row, const registry::Instance& instance) {
       metadata_blob(instance.metadata), cell(std::uint64_t{instance.weight}),
       cell(static_cast<std::uint64_t>(instance.health)), cell(std::uint64_t{instance.maintenance}),
       cell(instance.lease.value()), cell(instance.mod_revision.value()), cell(instance.since));
+  add(row, details_blob(instance), cell(instance.health_since), cell(instance.health_changed),
+      cell(instance.marked), cell(std::uint64_t{instance.removed}));
 }
 
 void add_cells(Row& row, const lock::Holder& holder) {
@@ -310,7 +341,8 @@ void add_cells(Row& row, const HistoryMarks::Mark& mark) { add(row, cell(mark.ti
 void add_cells(Row& row, const registry::MaintenanceFlag& flag) { add(row, cell(flag.absent_since)); }
 
 void add_cells(Row& row, const registry::Departure& departure) {
-  add(row, cell(departure.time), cell(departure.deregistered.value()));
+  add(row, cell(departure.time), cell(departure.deregistered.value()),
+      cell(std::uint64_t{departure.is_lost}));
 }
 
 void add_cells(Row& row, const auth::User& user) {
@@ -403,6 +435,11 @@ registry::Instance read_instance(RowReader& row, std::string id) {
   instance.lease = LeaseId(row.number());
   instance.mod_revision = Revision(row.number());
   instance.since = row.time();
+  read_details_cell(row, instance);
+  instance.health_since = row.time();
+  instance.health_changed = row.time();
+  instance.marked = row.time();
+  instance.removed = row.number() != 0;
   return instance;
 }
 
@@ -467,7 +504,7 @@ registry::MaintenanceFlag read_flag(RowReader& row) { return {read_optional_time
 
 registry::Departure read_departure(RowReader& row) {
   const ClusterTime time = row.time();
-  return {time, Revision(row.number())};
+  return {time, Revision(row.number()), row.number() != 0};
 }
 
 auth::User read_user(RowReader& row) {

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "base/instance_choice.h"
 #include "client/calls/wire.h"
 #include "client/client_impl.h"
 #include "schema/instance.h"
@@ -33,16 +34,7 @@ client::Instance instance_of(schema::Registry::Instance::Reader in) {
 }
 
 bool matches(const client::ResolveOptions& options, const client::Instance& instance) {
-  if (options.healthy_only && (instance.health != client::Health::kPassing || instance.maintenance)) {
-    return false;
-  }
-  bool tagged = std::all_of(options.tags.begin(), options.tags.end(), [&](const std::string& tag) {
-    return std::find(instance.tags.begin(), instance.tags.end(), tag) != instance.tags.end();
-  });
-  return tagged && std::all_of(options.metadata.begin(), options.metadata.end(), [&](const auto& pair) {
-           auto found = instance.metadata.find(pair.first);
-           return found != instance.metadata.end() && found->second == pair.second;
-         });
+  return is_wanted(options, instance);
 }
 
 kj::Promise<Result<Revision>> register_instance(Engine& engine, std::string service,
@@ -114,10 +106,7 @@ kj::Promise<Result<std::vector<client::Instance>>> resolve(Engine& engine, std::
         auto request = attempt.link.registry().resolveRequest();
         attempt.fill(request.initCall());
         request.setService(as_text(service));
-        auto filter = request.initFilter();
-        write_texts(options.tags, filter.initTags(static_cast<unsigned>(options.tags.size())));
-        write_pairs(options.metadata, filter.initMetadata(static_cast<unsigned>(options.metadata.size())));
-        filter.setHealthyOnly(options.healthy_only);
+        write_filter(options, request.initFilter());
         request.setSerializable(options.serializable);
         return ask_for_outcome<Instances>(kj::mv(request), [](schema::Registry::InstanceList::Reader list) {
           Instances instances;

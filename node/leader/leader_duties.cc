@@ -12,6 +12,8 @@ namespace holdfast::node {
 namespace {
 
 constexpr std::size_t kWaitersPerCommand = 256;
+// Deadlines that lie close together share a command.
+constexpr milliseconds kBetweenCheckExpiries{10};
 
 }  // namespace
 
@@ -30,6 +32,7 @@ void LeaderDuties::start_leading() {
   ends_under_way_ = 0;
   time_out_under_way_ = false;
   not_before_ = Instant();
+  expiring_checks_ = false;
   announcing_.clear();
   announcements_due_ = true;
   level_due_ = true;
@@ -74,6 +77,7 @@ void LeaderDuties::run(Instant now) {
   if (!is_serving_leader_ || now < resume_at_) return;
   end_leases(now);
   time_out_waiters(now);
+  expire_checks(now);
   if (announcements_due_) announce_members();
   if (level_due_) raise_feature_level();
   compact_history(now);
@@ -86,6 +90,9 @@ Instant LeaderDuties::due() const {
   if (ends_under_way_ < kMaxEndsUnderWay) due = std::min(due, leases_.next_deadline());
   if (auto deadline = machine_.locks().next_deadline(); deadline && !time_out_under_way_) {
     due = std::min(due, std::max(clock_.instant_of(*deadline), not_before_));
+  }
+  if (const auto deadline = machine_.registry().next_deadline(); deadline && !expiring_checks_) {
+    due = std::min(due, std::max(clock_.instant_of(*deadline), expire_checks_from_));
   }
   if (const auto compaction = next_compaction()) {
     due = std::min(due, std::max(clock_.instant_of(*compaction), compact_from_));
@@ -112,6 +119,14 @@ void LeaderDuties::time_out_waiters(Instant now) {
   if (overdue.empty()) return;
   time_out_under_way_ = true;
   propose(state::TimeOutWaiters{std::move(overdue)}, [this] { time_out_under_way_ = false; });
+}
+
+void LeaderDuties::expire_checks(Instant now) {
+  const auto deadline = machine_.registry().next_deadline();
+  if (!deadline || expiring_checks_ || now < expire_checks_from_ || *deadline > clock_.at(now)) return;
+  expiring_checks_ = true;
+  expire_checks_from_ = now + kBetweenCheckExpiries;
+  propose(state::ExpireChecks{}, [this] { expiring_checks_ = false; });
 }
 
 void LeaderDuties::announce_members() {

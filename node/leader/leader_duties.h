@@ -102,6 +102,7 @@ class LeaderDuties {
  private:
   void end_leases(Instant now);
   void time_out_waiters(Instant now);
+  void expire_checks(Instant now);
   void announce_members();
   void raise_feature_level();
   std::optional<ClusterTime> next_compaction() const;
@@ -125,6 +126,8 @@ class LeaderDuties {
   int ends_under_way_ = 0;
   bool time_out_under_way_ = false;
   Instant not_before_;  // of the next look at overdue waiters
+  bool expiring_checks_ = false;
+  Instant expire_checks_from_ = Instant::min();
   struct Reached {
     std::string client_endpoint;
     std::uint16_t feature_level = state::level::kFirst;

@@ -14,6 +14,7 @@ void RegistryWatchers::open(WatchId id, std::string service) {
   const auto& all = machine_.registry().all();
   auto i = service.empty() ? all.begin() : all.lower_bound(registry::InstanceKey(service, ""));
   for (; i != all.end() && (service.empty() || i->first.first == service); ++i) {
+    if (i->second.removed) continue;
     watcher.dirty.emplace_hint(watcher.dirty.end(), i->first, Dirty{i->second.mod_revision, true});
     watched.present.emplace_hint(watched.present.end(), i->first);
   }
@@ -38,7 +39,8 @@ RegistryBatch RegistryWatchers::take(WatchId id, std::size_t most_changes) {
     auto node = watcher.dirty.extract(watcher.dirty.begin());
     registry::Change change;
     change.service = node.key().first;
-    if (const registry::Instance* instance = machine_.registry().find(change.service, node.key().second)) {
+    const registry::Instance* instance = machine_.registry().find(change.service, node.key().second);
+    if (instance && !instance->removed) {
       change.instance = *instance;
     } else {
       change.removed = true;
@@ -50,6 +52,7 @@ RegistryBatch RegistryWatchers::take(WatchId id, std::size_t most_changes) {
   batch.revision = machine_.revision();
   watcher.complete = watcher.complete || watcher.dirty.empty();
   batch.complete = watcher.complete;
+  if (watcher.dirty.empty()) batch.lost = machine_.registry().lost(watcher.service);
   if (!watcher.dirty.empty()) notify_(id);
   return batch;
 }
@@ -69,7 +72,7 @@ void RegistryWatchers::replacing(const state::Machine& next) {
   for (const auto& [key, instance] : after) {
     auto known = before.find(key);
     if (known == before.end() || known->second.mod_revision != instance.mod_revision) {
-      mark(key, instance.mod_revision, false);
+      mark(key, instance.mod_revision, instance.removed);
     }
   }
 }
@@ -80,7 +83,7 @@ void RegistryWatchers::mark(const registry::InstanceKey& instance, Revision revi
     if (watched == by_service_.end()) return;
     auto& present = watched->second.present;
     const bool added = !removed && present.insert(instance).second;
-    if (removed) present.erase(instance);
+    if (removed && present.erase(instance) == 0) return;  // it was not listed
     for (const WatchId id : watched->second.watchers) {
       auto& all_dirty = watchers_.at(id).dirty;
       const auto dirty = all_dirty.try_emplace(instance, Dirty{{}, added}).first;

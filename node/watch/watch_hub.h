@@ -63,8 +63,9 @@ struct ConfigBatch {
 struct RegistryBatch {
   std::vector<registry::Change> changes;  ///< the newest state of each instance that changed
   Revision revision;
-  bool complete = false;            ///< with this batch, every instance was told at least once
-  std::optional<Error> ended = {};  ///< the watch is over: its client may not read on
+  bool complete = false;               ///< with this batch, every instance was told at least once
+  std::optional<Error> ended = {};     ///< the watch is over: its client may not read on
+  std::vector<std::string> lost = {};  ///< RegistryTable::lost() of the one service that is watched
 };
 
 class WatchHub {

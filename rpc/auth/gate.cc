@@ -119,6 +119,8 @@ void Gate::filter(UserId user, Answer& answer) const {
   if (auto* const services = std::get_if<ServiceList>(&answer)) {
     std::erase_if(services->services,
                   [&](const auto& one) { return hides(Use::What::kServices, one.first); });
+  } else if (auto* const listed = std::get_if<ListedInstances>(&answer)) {
+    std::erase_if(listed->services, [&](const auto& one) { return hides(Use::What::kServices, one.first); });
   } else if (auto* const locks = std::get_if<LockList>(&answer)) {
     std::erase_if(locks->locks, hides_lock);
   } else if (auto* const report = std::get_if<LockReport>(&answer)) {

@@ -33,17 +33,25 @@ struct RegisterMethod : AnsweredWithRevision {
 
   static Result<Request> read(Params::Reader params) {
     if (auto few = check_counts(params.getInstance()); !few) return fail(few.error());
+    if (auto few = state::check_count("the instance", params.getInstance().getPorts().size(), "named ports",
+                                      state::kMaxNamedPorts);
+        !few) {
+      return fail(few.error());
+    }
     Request request{string_of(params.getService()), read_instance<registry::Instance>(params.getInstance()),
-                    Revision(params.getRegisteredAt())};
+                    Revision(params.getRegisteredAt()), params.getWithoutLease()};
     // What the tables add is theirs.
     request.instance.mod_revision = {};
     request.instance.since = {};
+    request.instance.health_since = {};
+    request.instance.removed = false;
     return request;
   }
   static void write(const Request& request, Params::Builder params) {
     params.setService(as_text(request.service));
     write_instance(request.instance, params.initInstance());
     params.setRegisteredAt(request.registered_at.value());
+    params.setWithoutLease(request.is_without_lease);
   }
 };
 
@@ -74,6 +82,25 @@ struct SetMaintenanceMethod : AnsweredWithRevision {
     params.setService(as_text(request.service));
     params.setId(as_text(request.id));
     params.setMaintenance(request.maintenance);
+  }
+};
+
+struct MarkMethod : AnsweredWithRevision {
+  using Params = Registry::MarkParams;
+  using Results = Registry::MarkResults;
+  using Request = state::MarkInstance;
+
+  static Request read(Params::Reader params) {
+    return {string_of(params.getService()), string_of(params.getId()),
+            enum_of<registry::Health>(params.getHealth()), string_of(params.getNote()),
+            LeaseId(params.getLease())};
+  }
+  static void write(const Request& request, Params::Builder params) {
+    params.setService(as_text(request.service));
+    params.setId(as_text(request.id));
+    params.setHealth(static_cast<Registry::Health>(request.health));
+    params.setNote(as_text(request.note));
+    params.setLease(request.lease.value());
   }
 };
 
@@ -111,20 +138,18 @@ struct ResolveMethod {
   static Result<ResolveService> read(Params::Reader params) {
     const auto in = params.getFilter();
     if (auto few = check_counts(in); !few) return fail(few.error());
-    ResolveService request{string_of(params.getService()), {}, params.getSerializable()};
-    request.filter.tags = read_texts(in.getTags());
-    request.filter.metadata = read_pairs(in.getMetadata());
-    request.filter.healthy_only = in.getHealthyOnly();
-    return request;
+    if (auto few =
+            state::check_count("the filter", in.getHealth().size(), "kinds of health", limits::kMaxTags);
+        !few) {
+      return fail(few.error());
+    }
+    return ResolveService{string_of(params.getService()), read_filter<registry::Filter>(in),
+                          params.getSerializable()};
   }
   static void write(const ResolveService& request, Params::Builder params) {
     params.setService(as_text(request.service));
     params.setSerializable(request.serializable);
-    auto out = params.initFilter();
-    write_texts(request.filter.tags, out.initTags(static_cast<unsigned>(request.filter.tags.size())));
-    write_pairs(request.filter.metadata,
-                out.initMetadata(static_cast<unsigned>(request.filter.metadata.size())));
-    out.setHealthyOnly(request.filter.healthy_only);
+    write_filter(request.filter, params.initFilter());
   }
   static void fill(const InstanceList& list, Registry::InstanceList::Builder ok) {
     ok.setRevision(list.revision.value());
@@ -145,6 +170,7 @@ std::vector<ApiMethod> registry_methods() {
   return {api_method<Registry, RegisterMethod>("register"),
           api_method<Registry, DeregisterMethod>("deregister"),
           api_method<Registry, SetMaintenanceMethod>("setMaintenance"),
+          api_method<Registry, MarkMethod>("mark"),
           api_method<Registry, ServicesMethod>("services"),
           api_method<Registry, ResolveMethod>("resolve"),
           local_method<Registry>("watch", watch_registry)};

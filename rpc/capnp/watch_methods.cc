@@ -225,6 +225,7 @@ void InstancesStream::send_slice() {
   told_complete_ = told_complete_ || complete;
   params.setRevision(batch_.revision.value());
   params.setComplete(complete);
+  if (complete) write_texts(batch_.lost, params.initLost(static_cast<unsigned>(batch_.lost.size())));
   call(told);
 }
 
@@ -374,7 +375,8 @@ kj::Promise<void> watch_config(ClientConnection& connection, RawContext context)
 kj::Promise<void> watch_registry(ClientConnection& connection, RawContext context) {
   const auto params = context.getParams().getAs<schema::Registry::WatchParams>();
   return ask(connection.context,
-             WatchService{string_of(params.getService()), ClusterId(params.getClusterId())},
+             WatchService{string_of(params.getService()), ClusterId(params.getClusterId()),
+                          params.getLinearizable()},
              options_of(connection, params.getCall()))
       .then([connection = kj::addRef(connection), context](Result<Answer> opened) mutable {
         if (!opened) return refuse<RegistryResults>(context, opened.error());

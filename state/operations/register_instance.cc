@@ -1,6 +1,10 @@
 #include "state/operations/register_instance.h"
 
+#include <algorithm>
+#include <chrono>
+
 #include "base/seeded_bug.h"
+#include "base/text.h"
 
 namespace holdfast::state {
 
@@ -27,6 +31,70 @@ Result<void> check_metadata(const registry::Instance& instance) {
   return valid;
 }
 
+Result<void> check_ports(const registry::Instance& instance) {
+  auto valid = check_count("the instance", instance.ports.size(), "named ports", kMaxNamedPorts);
+  for (const auto& [name, port] : instance.ports) {
+    if (valid) valid = check_name("a port's name", name);
+    if (valid && port == 0)
+      return fail(Errc::kInvalidArgument, "the port \"" + name + "\" is 0; use 1 to 65535");
+  }
+  return valid;
+}
+
+/// Zero is the default.
+Result<void> check_span(const std::string& what, milliseconds span, milliseconds least) {
+  constexpr milliseconds kLongest = std::chrono::hours(365 * 24);
+  if (span == milliseconds(0) || (span >= least && span <= kLongest)) return {};
+  return fail(Errc::kInvalidArgument, what + " is " + std::to_string(span.count()) + "ms; use " +
+                                          duration_text(least) + " to 365 days");
+}
+
+/// A checker puts it into a request's first line.
+Result<void> check_path(const registry::Check& check) {
+  if (check.kind != registry::Check::Kind::kHttp) {
+    if (check.path.empty()) return {};
+    return fail(Errc::kInvalidArgument, "only an http check has a path");
+  }
+  const auto is_plain = [](char each) { return each > ' ' && each < 0x7f; };
+  if (!check.path.starts_with('/') || !std::all_of(check.path.begin(), check.path.end(), is_plain)) {
+    return fail(Errc::kInvalidArgument,
+                "the check's path must begin with / and be ASCII without blanks, as in /health?full=1");
+  }
+  return check_size("the check's path", check.path.size(), kMaxNameBytes);
+}
+
+Result<void> check_health_check(const registry::Instance& instance) {
+  using Kind = registry::Check::Kind;
+  constexpr milliseconds kShortestInterval{100};
+  constexpr std::size_t kMostInARow = 100;
+  const registry::Check& check = instance.check;
+  if (check.kind > Kind::kTtl) {
+    return fail(Errc::kInvalidArgument, "the check is none of tcp, http, exec and ttl");
+  }
+  if (check.kind == Kind::kTtl && check.interval == milliseconds(0)) {
+    return fail(Errc::kInvalidArgument, "a ttl check needs an interval: the longest time between two marks");
+  }
+  if (!check.port.empty() && !instance.ports.contains(check.port)) {
+    return fail(Errc::kInvalidArgument,
+                "the check names a port that is not among the instance's named ports");
+  }
+  if ((check.kind == Kind::kTcp || check.kind == Kind::kHttp) && check.port.empty() && instance.port == 0) {
+    return fail(Errc::kInvalidArgument, "the check has no port to call; give the instance one");
+  }
+  return all_of(
+      check_path(check), check_span("the check's interval", check.interval, kShortestInterval),
+      check_span("the check's timeout", check.timeout, milliseconds(1)),
+      check_span("the time before a critical instance is removed", check.remove_after, kShortestInterval),
+      check_count("the check", check.failures, "failures in a row", kMostInARow),
+      check_count("the check", check.successes, "successes in a row", kMostInARow));
+}
+
+Result<void> check_ownership(const RegisterInstance& wish) {
+  if (!wish.is_without_lease) return check_lease("an instance", wish.instance.lease);
+  if (!wish.instance.lease) return {};
+  return fail(Errc::kInvalidArgument, "an instance that is registered without a lease must not name one");
+}
+
 }  // namespace
 
 Result<void> OperationTraits<RegisterInstance>::validate(const RegisterInstance& wish) {
@@ -36,7 +104,10 @@ Result<void> OperationTraits<RegisterInstance>::validate(const RegisterInstance&
   }
   return all_of(check_name("the service's name", wish.service), check_name("the instance's id", instance.id),
                 check_address(instance.address), check_tags(instance), check_metadata(instance),
-                check_lease("an instance", instance.lease));
+                check_ownership(wish), check_ports(instance),
+                check_text("the zone", instance.zone, kMaxNameBytes),
+                check_text("the version", instance.version, kMaxNameBytes),
+                check_text("the note", instance.note, kMaxNameBytes), check_health_check(instance));
 }
 
 Result<void> OperationTraits<RegisterInstance>::check_return(const RegisterInstance& wish,
@@ -49,7 +120,8 @@ Result<void> OperationTraits<RegisterInstance>::check_return(const RegisterInsta
     return fail(Errc::kInstanceNotFound, name + "was deregistered");
   }
   const registry::Instance* const present = tables.registry.find(key.first, key.second);
-  if (present && present->lease != wish.instance.lease && tables.leases.is_live(present->lease)) {
+  if (present && present->lease != wish.instance.lease &&
+      (!present->lease || tables.leases.is_live(present->lease))) {
     return fail(Errc::kNotHolder, name + "is registered by another process");
   }
   return {};

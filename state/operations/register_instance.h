@@ -13,17 +13,27 @@ struct RegisterInstance {
   /// The owner's earlier registration, which ended without its doing: this one takes nobody's place, and is
   /// refused if the instance was deregistered in the meantime. 0: it takes the place of whatever is there.
   Revision registered_at = {};
+  bool is_without_lease = false;  ///< said, so that a forgotten lease does not make an instance for ever
 };
+
+constexpr std::size_t kMaxNamedPorts = 64;
 
 template <>
 struct OperationTraits<RegisterInstance> {
   static std::uint16_t level_of(const RegisterInstance& wish) {
+    if (wish.is_without_lease || has_details(wish.instance)) return level::kHealth;
     return wish.registered_at ? level::kThirdRelease : level::kFirst;
   }
 
   static Result<void> validate(const RegisterInstance& wish);
 
   static void encode(const RegisterInstance& wish, auto to) {
+    if (level_of(wish) == level::kHealth) {
+      auto out = to.initRegisterInDetail();
+      encode_registration(wish, out.initRegistration());
+      out.setRegisteredAt(wish.registered_at.value());
+      return write_details(wish.instance, out.initDetails());
+    }
     if (!wish.registered_at) return encode_registration(wish, to.initRegisterInstance());
     auto again = to.initRegisterAgain();
     encode_registration(wish, again.initRegistration());
@@ -33,12 +43,24 @@ struct OperationTraits<RegisterInstance> {
     out.setService(as_text(wish.service));
     write_instance(wish.instance, out);
   }
-  static bool is_in(auto from) { return from.isRegisterInstance() || from.isRegisterAgain(); }
+  static bool is_in(auto from) {
+    return from.isRegisterInstance() || from.isRegisterAgain() || from.isRegisterInDetail();
+  }
   static Result<RegisterInstance> decode(auto from, const Blob&) {
     if (from.isRegisterInstance()) return decode_registration(from.getRegisterInstance());
-    const auto again = from.getRegisterAgain();
-    auto wish = decode_registration(again.getRegistration());
-    if (wish) wish->registered_at = Revision(again.getRegisteredAt());
+    if (from.isRegisterAgain()) return decode_again(from.getRegisterAgain());
+    auto wish = decode_again(from.getRegisterInDetail());
+    if (!wish) return wish;
+    wish->is_without_lease = !wish->instance.lease;
+    read_details(from.getRegisterInDetail().getDetails(), wish->instance);
+    if (wish->instance.check.kind > registry::Check::Kind::kTtl) {
+      return fail(Errc::kCorrupt, "a command registers an instance with an unknown kind of check");
+    }
+    return wish;
+  }
+  static Result<RegisterInstance> decode_again(auto in) {
+    auto wish = decode_registration(in.getRegistration());
+    if (wish) wish->registered_at = Revision(in.getRegisteredAt());
     return wish;
   }
   static Result<RegisterInstance> decode_registration(auto in) {
@@ -51,7 +73,8 @@ struct OperationTraits<RegisterInstance> {
   /// Errors: kInstanceNotFound, kNotHolder: see registered_at.
   static Result<void> check_return(const RegisterInstance& wish, const Tables& tables);
   static Reply apply(RegisterInstance& wish, Tables& tables) {
-    if (!tables.leases.is_live(wish.instance.lease)) return no_lease(wish.instance.lease);
+    if (!wish.is_without_lease && !tables.leases.is_live(wish.instance.lease))
+      return no_lease(wish.instance.lease);
     if (auto allowed = check_return(wish, tables); !allowed) return fail(std::move(allowed).error());
     tables.registry.put(wish.service, std::move(wish.instance), tables.registry_moment(),
                         tables.registry_changes);

@@ -93,6 +93,11 @@ class Client {
   // Registry.
   Result<Registration> register_instance(std::string service, Instance instance,
                                          RegisterOptions options = {});
+  /// For what cannot renew a lease: it stays until it is deregistered. Errors: kNotEnabled.
+  Result<void> register_without_lease(std::string service, Instance instance);
+  /// Sets an instance's health, whoever registered it. Errors: kServiceNotFound, kInstanceNotFound,
+  /// kNotEnabled.
+  Result<void> mark(std::string_view service, std::string_view id, Health health, std::string note = {});
   /// Whoever registered it: its owner is told (RegisterOptions::on_lost), and does not register it again.
   Result<void> deregister(std::string_view service, std::string_view id);
   /// Takes an instance out of rotation, or puts it back. Needs no lease. It stays out when its owner
@@ -102,6 +107,8 @@ class Client {
   Result<std::vector<ServiceInfo>> services();
   Result<std::vector<Instance>> resolve(std::string_view service, ResolveOptions options = {});
   Result<ServiceWatch> watch_service(std::string service, ResolveOptions options = {});
+  /// For calling a service see holdfast/resolver.h.
+  Result<ServicesWatch> watch_services(ResolveOptions options = {});
 
   // Locks. lock() waits as its options say; the client's call timeout bounds only reaching the cluster.
   Result<Lock> lock(std::string name, LockOptions options = {});
@@ -177,6 +184,7 @@ class Client {
   Result<std::string> who_am_i();
 
  private:
+  friend class Resolver;
   class Impl;
   std::unique_ptr<Impl> impl_;
 };

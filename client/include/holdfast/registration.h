@@ -9,6 +9,12 @@
 
 namespace holdfast::client {
 
+/// What one run of a check found.
+struct CheckResult {
+  Health health = Health::kPassing;
+  std::string note = {};  ///< its first line goes to the registry
+};
+
 /// What happens to a registration, besides its loss.
 struct RegistrationEvent {
   enum class Type {
@@ -16,6 +22,7 @@ struct RegistrationEvent {
     kReplacedAnother,  ///< another process had its id
     kOutage,           ///< no member serves, or none takes this client: it may not be listed
     kNotAccepting,     ///< RegisterOptions::warm_up is over, and its address accepts no connection
+    kHealthChanged,    ///< by its check
   };
   Type type = Type::kListed;
   std::string message;  ///< for people
@@ -39,6 +46,10 @@ struct RegisterOptions {
   milliseconds warm_up{0};
   /// Runs on the client's executor. With it, registering costs one more call, which reads the service.
   std::function<void(const RegistrationEvent&)> on_event = {};
+  /// What a HealthCheck::Kind::kExec runs: one of the two. The command is for /bin/sh; its exit status 0 is
+  /// passing, 1 a warning, any other a failure. The function runs on a thread of its own.
+  std::string check_command = {};
+  std::function<CheckResult()> check_function = {};
 };
 
 /// An instance that is registered as long as this object lives, unless somebody else deregisters it.
@@ -56,6 +67,11 @@ class [[nodiscard]] Registration {
   /// Waits until the registration has ended for good, or for at most `limit`: somebody else deregistered it
   /// or, with re_register off, it was lost. Returns: true if it has.
   bool wait_lost(milliseconds limit) const;
+  /// Reports its health, for HealthCheck::Kind::kTtl or without a check. It also counts when the instance is
+  /// registered again. Thread: any.
+  Result<void> mark(Health health, std::string note = {});
+  /// Registers it with other details: weight, maintenance, tags, version. Its id, check and health stay.
+  Result<void> update(Instance instance);
   /// Deregisters and ends the lease.
   Result<void> deregister();
   /// As that, but waits for at most `limit`, if the client's call timeout is longer.

@@ -110,6 +110,26 @@ struct LeaseInfo {
 
 enum class Health { kPassing, kWarning, kCritical };
 
+/// How an instance's health is found: docs/CHECKS.md. A zero is the default.
+struct HealthCheck {
+  enum class Kind {
+    kNone,
+    kTcp,   ///< its address accepts a connection
+    kHttp,  ///< a GET of `path` is answered with 2xx
+    kExec,  ///< by a command or function, which the registry does not know
+    kTtl,   ///< it marks itself, at least every `interval`
+  };
+  Kind kind = Kind::kNone;
+  std::string path = {};
+  std::string port = {};         ///< one of the named ports; empty: the instance's own
+  milliseconds interval{0};      ///< 5 s
+  milliseconds timeout{0};       ///< 2 s
+  std::uint32_t failures = 0;    ///< in a row, that make it critical: 3
+  std::uint32_t successes = 0;   ///< in a row, that make it pass: 2
+  milliseconds remove_after{0};  ///< it is not listed while it is critical for longer; zero: it always is
+  friend bool operator==(const HealthCheck&, const HealthCheck&) = default;
+};
+
 struct Instance {
   std::string id = {};
   std::string address = {};
@@ -118,9 +138,16 @@ struct Instance {
   std::map<std::string, std::string> metadata = {};
   std::uint32_t weight = 1;
   Health health = Health::kPassing;
-  bool maintenance = false;                        ///< its owner's flag, or an operator's
-  LeaseId lease = {};                              ///< set by the service, as the next
-  std::chrono::sys_time<milliseconds> since = {};  ///< registered under that lease; the epoch: not known
+  bool maintenance = false;                         ///< its owner's flag, or an operator's
+  LeaseId lease = {};                               ///< set by the service, as the next
+  std::chrono::sys_time<milliseconds> since = {};   ///< registered under that lease; the epoch: not known
+  std::map<std::string, std::uint16_t> ports = {};  ///< beside `port`: "http", "metrics"
+  std::string zone = {};
+  std::string version = {};
+  std::string note = {};  ///< why its health is what it is
+  HealthCheck check = {};
+  std::chrono::sys_time<milliseconds> health_since = {};  ///< set by the service, as the next
+  bool removed = false;                                   ///< critical for longer than its check allows
   friend bool operator==(const Instance&, const Instance&) = default;
 };
 struct ResolveOptions {
@@ -128,6 +155,11 @@ struct ResolveOptions {
   std::map<std::string, std::string> metadata = {};
   bool healthy_only = false;
   bool serializable = false;  ///< from the state of whichever member answers; may lag, works without a quorum
+  std::vector<Health> health = {};  ///< one of them; empty: any
+  std::string zone = {};            ///< empty: any
+  std::string version = {};         ///< the same
+  std::string near = {};            ///< a zone: the nearest come first
+  bool with_removed = false;        ///< of resolve(); a watch has only those that are listed
 };
 struct ServiceInfo {
   std::string name;

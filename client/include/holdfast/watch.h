@@ -71,4 +71,30 @@ class [[nodiscard]] ServiceWatch {
   std::unique_ptr<Impl> impl_;
 };
 
+struct ServiceInstances {
+  std::string service;
+  std::vector<Instance> instances;  ///< empty: none matches any more
+  friend bool operator==(const ServiceInstances&, const ServiceInstances&) = default;
+};
+
+/// The instances of all services, as they are and as they change.
+class [[nodiscard]] ServicesWatch {
+ public:
+  ServicesWatch(ServicesWatch&&) noexcept;
+  ServicesWatch& operator=(ServicesWatch&&) noexcept;
+  ~ServicesWatch();
+
+  /// The first call returns all services, also if there are none; each further one waits, and returns those
+  /// whose matching instances have changed. In order of name. Errors: as ServiceWatch::next.
+  Result<std::vector<ServiceInstances>> next();
+  Result<std::optional<std::vector<ServiceInstances>>> next(milliseconds limit);
+  void cancel();
+
+ private:
+  friend class Client;
+  class Impl;
+  explicit ServicesWatch(std::unique_ptr<Impl> impl);
+  std::unique_ptr<Impl> impl_;
+};
+
 }  // namespace holdfast::client

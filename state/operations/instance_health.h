@@ -1,0 +1,74 @@
+#pragma once
+
+#include <string>
+
+#include "state/operations/operation.h"
+
+namespace holdfast::state {
+
+/// The result of a check, or a program's report of itself.
+struct MarkInstance {
+  std::string service;
+  std::string id;
+  registry::Health health = registry::Health::kPassing;
+  std::string note = {};
+  LeaseId lease = {};  ///< only if it is registered under this one; none: whoever registered it
+};
+
+template <>
+struct OperationTraits<MarkInstance> {
+  static std::uint16_t level_of(const MarkInstance&) { return level::kHealth; }
+
+  static Result<void> validate(const MarkInstance& mark) {
+    if (mark.health > registry::Health::kCritical) {
+      return fail(Errc::kInvalidArgument, "the health is none of passing, warning and critical");
+    }
+    return all_of(check_name("the service's name", mark.service), check_name("the instance's id", mark.id),
+                  check_text("the note", mark.note, limits::kMaxNameBytes));
+  }
+
+  static void encode(const MarkInstance& mark, auto to) {
+    auto out = to.initMarkInstance();
+    out.setService(as_text(mark.service));
+    out.setId(as_text(mark.id));
+    out.setHealth(static_cast<std::uint8_t>(mark.health));
+    out.setNote(as_text(mark.note));
+    out.setLease(mark.lease.value());
+  }
+  static bool is_in(auto from) { return from.isMarkInstance(); }
+  static Result<MarkInstance> decode(auto from, const Blob&) {
+    const auto in = from.getMarkInstance();
+    const auto health = enum_of<registry::Health>(in.getHealth());
+    if (health > registry::Health::kCritical) {
+      return fail(Errc::kCorrupt, "a command marks an instance with an unknown health");
+    }
+    return MarkInstance{string_of(in.getService()), string_of(in.getId()), health, string_of(in.getNote()),
+                        LeaseId(in.getLease())};
+  }
+
+  static Reply apply(const MarkInstance& mark, Tables& tables) {
+    auto done = tables.registry.mark({mark.service, mark.id}, mark.health, mark.note, mark.lease,
+                                     tables.registry_moment(), tables.registry_changes);
+    if (!done) return fail(std::move(done).error());
+    return Done{tables.left_at()};
+  }
+};
+
+/// Carries the time at which marks are overdue and critical instances are removed. Which these are is decided
+/// when it is applied, so a mark that was logged before it counts. Proposed only by the leader.
+struct ExpireChecks {};
+
+template <>
+struct OperationTraits<ExpireChecks> {
+  static std::uint16_t level_of(const ExpireChecks&) { return level::kHealth; }
+  static Result<void> validate(const ExpireChecks&) { return {}; }
+  static void encode(const ExpireChecks&, auto to) { to.setExpireChecks(); }
+  static bool is_in(auto from) { return from.isExpireChecks(); }
+  static Result<ExpireChecks> decode(auto, const Blob&) { return ExpireChecks{}; }
+  static Reply apply(const ExpireChecks&, Tables& tables) {
+    tables.registry.expire_checks(limits::kExpiryBatch, tables.registry_moment(), tables.registry_changes);
+    return Done{tables.left_at()};
+  }
+};
+
+}  // namespace holdfast::state
