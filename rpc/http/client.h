@@ -40,5 +40,6 @@ kj::Own<kj::HttpService> etcd_gateway(Client& client);  ///< /v3/..., /v3beta/..
 kj::Own<kj::HttpService> native_api(Client& client);    ///< /v1/...
 kj::Own<kj::HttpService> health_pages(Client& client);  ///< /version, /health, /livez, /readyz
 kj::Own<kj::HttpService> metrics_page(Client& client);  ///< /metrics
+kj::Own<kj::HttpService> targets_page(Client& client);  ///< /prometheus/sd
 
 }  // namespace holdfast::rpc::http

@@ -18,7 +18,7 @@ constexpr std::string_view kLateBody = "the request took too long to arrive";
 
 constexpr std::string_view kPages =
     "POST /v1/SERVICE/METHOD (Holdfast's API; GET /v1/ lists it), POST /v3/... (etcd's JSON gateway), "
-    "GET /health, /livez, /readyz, /metrics, /version";
+    "GET /health, /livez, /readyz, /metrics, /version, /prometheus/sd";
 
 struct Table {
   kj::Own<kj::HttpHeaderTable> table;
@@ -67,7 +67,8 @@ Routes::Routes(Client& client)
       etcd_(etcd_gateway(client)),
       native_(native_api(client)),
       health_(health_pages(client)),
-      metrics_(metrics_page(client)) {}
+      metrics_(metrics_page(client)),
+      targets_(targets_page(client)) {}
 
 const kj::HttpHeaderTable& Routes::headers() { return *table().table; }
 
@@ -120,6 +121,7 @@ kj::HttpService* Routes::find(std::string_view path) {
   if (path.starts_with("/v3/") || path.starts_with("/v3beta/")) return etcd_.get();
   if (path.starts_with("/v1/")) return native_.get();
   if (path == "/metrics") return metrics_.get();
+  if (path == "/prometheus/sd") return targets_.get();
   for (const std::string_view page : {"/health", "/livez", "/readyz", "/version"}) {
     if (path == page) return health_.get();
   }

@@ -41,6 +41,7 @@ class Routes final : public kj::HttpService {
   kj::Own<kj::HttpService> native_;
   kj::Own<kj::HttpService> health_;
   kj::Own<kj::HttpService> metrics_;
+  kj::Own<kj::HttpService> targets_;
 };
 
 /// What tells the caller why its request failed.

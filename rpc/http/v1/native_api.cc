@@ -11,6 +11,7 @@
 #include "rpc/capnp/api_call.h"
 #include "rpc/http/answer.h"
 #include "rpc/http/client.h"
+#include "rpc/http/login.h"
 #include "rpc/http/v1/native_events.h"
 #include "rpc/http/v1/native_json.h"
 #include "rpc/http/v1/native_methods.h"
@@ -96,7 +97,6 @@ class NativeApi final : public kj::HttpService {
     return send_error(response, client_.headers, error);
   }
   /// `body` is there until it is answered.
-  kj::Promise<Result<std::string>> token_of(const Authorization& shown);
   kj::Promise<void> call(const NativeMethod& method, std::string_view body, const std::string& token,
                          Response& response);
   kj::Promise<void> answer(const NativeMethod& method, std::string_view body, const Results& results,
@@ -150,29 +150,11 @@ kj::Promise<void> NativeApi::request(kj::HttpMethod verb, kj::StringPtr url, con
       .then([this, &method = found->second, &text = *text, &response, too_large,
              shown = Authorization(headers)](bool whole) {
         if (!whole) return refuse(response, too_large);
-        return token_of(shown).then([this, &method, &text, &response](Result<std::string> token) {
+        return token_of(client_, shown).then([this, &method, &text, &response](Result<std::string> token) {
           return token ? call(method, text, *token, response) : refuse(response, token.error());
         });
       })
       .attach(kj::mv(text));
-}
-
-kj::Promise<Result<std::string>> NativeApi::token_of(const Authorization& shown) {
-  // Without users Basic is for a proxy in front, and must not make a call need a leader.
-  if (!shown.is_basic || !client_.context.has_users())
-    return Result<std::string>(shown.is_basic ? "" : shown.text);
-  const std::size_t colon = shown.text.find(':');
-  if (colon == std::string::npos)
-    return Result<std::string>(fail(Errc::kNotLoggedIn, "Basic is followed by USER:PASSWORD in base64"));
-  return ask(client_.context, LogIn{shown.text.substr(0, colon), shown.text.substr(colon + 1), true},
-             client_.options())
-      .then([](Result<Answer> answer) -> Result<std::string> {
-        if (answer) return std::get<IssuedToken>(*answer).text;
-        if (answer.error().code == Errc::kAuthOff) return "";
-        // What is unknown of the login is not unknown of the call.
-        return fail(is_unknown(answer.error().code) ? Errc::kUnavailable : answer.error().code,
-                    answer.error().message);
-      });
 }
 
 kj::Promise<void> NativeApi::call(const NativeMethod& method, std::string_view body, const std::string& token,

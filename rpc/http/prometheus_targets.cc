@@ -1,0 +1,200 @@
+#include <kj/encoding.h>
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <cstddef>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/endpoint.h"
+#include "base/text.h"
+#include "rpc/capnp/api_call.h"
+#include "rpc/http/answer.h"
+#include "rpc/http/client.h"
+#include "rpc/http/login.h"
+#include "rpc/http/v1/native_events.h"
+#include "rpc/http/v1/native_json.h"
+
+/// /prometheus/sd: the instances as targets for Prometheus's http_sd_configs. docs/PROMETHEUS.md
+namespace holdfast::rpc::http {
+namespace {
+
+constexpr milliseconds kTargetsTime{3000};
+constexpr std::size_t kTargetsPieceBytes = std::size_t{64} << 10U;
+constexpr std::string_view kMetricsPort = "metrics";
+
+struct TargetQuery {
+  ListInstances list = {};
+  registry::Filter filter = {};
+  std::string port = {};  ///< a name; empty: kMetricsPort, or else the instance's own
+};
+
+/// A parameter that is misspelt or empty would select everything.
+Result<TargetQuery> read_target_query(kj::StringPtr url) {
+  TargetQuery query;
+  std::string_view rest(url.begin(), url.size());
+  rest.remove_prefix(std::min(rest.size(), path_of(url).size() + 1));
+  while (!rest.empty()) {
+    const std::string_view parameter = rest.substr(0, rest.find('&'));
+    rest.remove_prefix(std::min(rest.size(), parameter.size() + 1));
+    const std::string_view name = parameter.substr(0, parameter.find('='));
+    const std::string_view escaped = parameter.substr(std::min(parameter.size(), name.size() + 1));
+    const auto decoded = kj::decodeWwwForm(kj::arrayPtr(escaped.data(), escaped.size()));
+    std::string value(decoded.begin(), decoded.size());
+    if (value.empty() || decoded.hadErrors) {
+      return fail(Errc::kInvalidArgument,
+                  "a parameter has no value, or a % without two hexadecimal digits; write ?service=web");
+    }
+    if (name == "service") {
+      query.list.services.push_back(std::move(value));
+    } else if (name == "tag") {
+      query.filter.tags.push_back(std::move(value));
+    } else if (name == "zone" && query.filter.zone.empty()) {
+      query.filter.zone = std::move(value);
+    } else if (name == "port" && query.port.empty()) {
+      query.port = std::move(value);
+    } else {
+      return fail(Errc::kInvalidArgument,
+                  "the parameters are service and tag, any number of each, and one zone and one port");
+    }
+  }
+  return query;
+}
+
+/// Zero: it has none, and is no target.
+std::uint16_t port_to_scrape(const registry::Instance& instance, const std::string& name) {
+  const auto named = instance.ports.find(name.empty() ? std::string(kMetricsPort) : name);
+  if (named != instance.ports.end()) return named->second;
+  return name.empty() ? instance.port : 0;
+}
+
+std::map<std::string, std::string> labels_of(const std::string& service, const registry::Instance& instance) {
+  constexpr std::array<const char*, 3> kHealthNames = {"passing", "warning", "critical"};
+  std::map<std::string, std::string> labels;
+  // Of two names that become the same label the first counts.
+  const auto add = [&labels](std::string name, std::string value) {
+    std::replace_if(
+        name.begin(), name.end(), [](unsigned char each) { return std::isalnum(each) == 0; }, '_');
+    labels.emplace("__meta_holdfast_" + name, std::move(value));
+  };
+  add("service", service);
+  add("id", instance.id);
+  add("address", instance.address);
+  add("port", std::to_string(instance.port));
+  add("zone", instance.zone);
+  add("version", instance.version);
+  add("weight", std::to_string(instance.weight));
+  add("health", kHealthNames.at(static_cast<std::size_t>(instance.health)));
+  add("maintenance", instance.maintenance ? "true" : "false");
+  add("tags", "," + joined(instance.tags, ",") + ",");
+  for (const auto& [key, value] : instance.metadata) add("metadata_" + key, value);
+  for (const auto& [name, port] : instance.ports) add("port_" + name, std::to_string(port));
+  return labels;
+}
+
+/// The answer's text, a piece at a time: all of it may take the loop too long.
+class TargetsText {
+ public:
+  TargetsText(TargetQuery query, ListedInstances listed)
+      : query_(std::move(query)), listed_(std::move(listed)) {}
+
+  kj::Promise<void> write_to(kj::AsyncOutputStream& out, kj::Timer& timer) {
+    const bool is_last = make_piece();
+    return out.write(piece_.data(), piece_.size()).then([this, &out, &timer, is_last]() -> kj::Promise<void> {
+      if (is_last) return kj::READY_NOW;
+      piece_.clear();
+      return timer.afterDelay(kj::MICROSECONDS).then([this, &out, &timer] { return write_to(out, timer); });
+    });
+  }
+
+ private:
+  bool make_piece() {
+    for (; service_ < listed_.services.size(); ++service_, instance_ = 0) {
+      const auto& [name, instances] = listed_.services[service_];
+      for (; instance_ < instances->size(); ++instance_) {
+        if (piece_.size() >= kTargetsPieceBytes) return false;
+        add(name, (*instances)[instance_]);
+      }
+    }
+    piece_ += "]\n";
+    return true;
+  }
+
+  void add(const std::string& service, const registry::Instance& instance) {
+    const std::uint16_t port = port_to_scrape(instance, query_.port);
+    if (port == 0 || !query_.filter.matches(instance)) return;
+    if (std::exchange(has_target_, true)) piece_ += ",\n";
+    piece_ += R"({"targets":[)";
+    write_json_text(Endpoint{instance.address, port}.to_string(), piece_);
+    piece_ += R"(],"labels":{)";
+    for (const auto& [name, value] : labels_of(service, instance)) {
+      piece_ += '"' + name + "\":";
+      write_json_text(value, piece_);
+      piece_ += ',';
+    }
+    piece_.back() = '}';
+    piece_ += '}';
+  }
+
+  const TargetQuery query_;
+  const ListedInstances listed_;
+  std::size_t service_ = 0;  // where the next piece begins
+  std::size_t instance_ = 0;
+  bool has_target_ = false;
+  std::string piece_ = "[";
+};
+
+class TargetsPage final : public kj::HttpService {
+ public:
+  explicit TargetsPage(Client& client) : client_(client) {}
+
+  kj::Promise<void> request(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
+                            kj::AsyncInputStream& /*body*/, Response& response) override {
+    if (verb != kj::HttpMethod::GET) {
+      return send_error(response, client_.headers, {Errc::kInvalidArgument, "/prometheus/sd takes GET only"},
+                        405);
+    }
+    Result<TargetQuery> query = read_target_query(url);
+    if (!query) return send_error(response, client_.headers, query.error());
+    return token_of(client_, Authorization(headers))
+        .then([this, list = query->list](Result<std::string> token) -> kj::Promise<Result<Answer>> {
+          if (!token) return Result<Answer>(fail(std::move(token.error())));
+          CallOptions options = client_.options();
+          options.timeout = kTargetsTime;
+          options.caller = client_.context.gate.with_token(options.caller, *token);
+          return ask(client_.context, list, options);
+        })
+        .then([this, &response, query = *std::move(query)](Result<Answer> answer) mutable {
+          if (!answer) return refuse(response, answer.error());
+          return send(response,
+                      kj::heap<TargetsText>(std::move(query), std::get<ListedInstances>(*std::move(answer))));
+        });
+  }
+
+ private:
+  /// With any status but 200 Prometheus keeps the targets that it has.
+  kj::Promise<void> refuse(Response& response, const Error& error) {
+    const unsigned status = status_of(error.code);
+    return send_error(response, client_.headers, error, status < 500 ? status : 503);
+  }
+
+  kj::Promise<void> send(Response& response, kj::Own<TargetsText> text) {
+    kj::HttpHeaders headers(client_.headers);
+    headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
+    auto out = response.send(200, "OK", headers);
+    auto written = text->write_to(*out, client_.timer);
+    return written.attach(kj::mv(out), kj::mv(text));
+  }
+
+  Client& client_;
+};
+
+}  // namespace
+
+kj::Own<kj::HttpService> targets_page(Client& client) { return kj::heap<TargetsPage>(client); }
+
+}  // namespace holdfast::rpc::http
