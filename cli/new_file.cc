@@ -45,7 +45,7 @@ NewFile::~NewFile() {
   to_remove = nullptr;
 }
 
-client::Result<void> NewFile::create() {
+client::Result<void> NewFile::create(Name name) {
   std::error_code error;
   const fs::file_status there = fs::status(path_, error);
   if (fs::exists(there)) {
@@ -53,19 +53,20 @@ client::Result<void> NewFile::create() {
     path_ = fs::canonical(path_, error);  // a link to it stays one
     if (error) return failed("cannot be found: " + error.message());
   }
-  unfinished_ = path_.string() + ".XXXXXX";
+  const std::string dot = name == Name::kHidden ? "." : "";
+  unfinished_ = path_.parent_path() / (dot + path_.filename().string() + ".XXXXXX");
   descriptor_ = mkostemp(unfinished_.data(), O_CLOEXEC);
   if (descriptor_ < 0) return failed("cannot be written: " + std::string(std::strerror(errno)));
   remove_when_ended(unfinished_.c_str());
   return {};
 }
 
-void NewFile::keep_access() {
+bool NewFile::keep_access() {
   struct stat replaced {};
-  if (stat(path_.c_str(), &replaced) != 0) return;
+  if (stat(path_.c_str(), &replaced) != 0) return false;
   // The mode is for that group: without the group it would let others read.
-  if (fchown(descriptor_, replaced.st_uid, replaced.st_gid) == 0)
-    fchmod(descriptor_, replaced.st_mode & 0777);
+  return fchown(descriptor_, replaced.st_uid, replaced.st_gid) == 0 &&
+         fchmod(descriptor_, replaced.st_mode & 0777) == 0;
 }
 
 client::Result<void> NewFile::write(std::string_view bytes) {

@@ -17,10 +17,13 @@ class NewFile {
   NewFile(const NewFile&) = delete;
   NewFile& operator=(const NewFile&) = delete;
 
+  /// kHidden: the temporary name begins with a dot, so that a program which reads "folder/*" leaves it out.
+  enum class Name { kPlain, kHidden };
   /// Readable by its owner only. Errors, as of all these: kInvalidArgument, with the file's name.
-  client::Result<void> create();
-  /// Owner, group and mode of the file that it replaces, if there is one.
-  void keep_access();
+  client::Result<void> create(Name name = Name::kPlain);
+  const std::string& temporary_name() const { return unfinished_; }
+  /// Owner, group and mode of the file that it replaces. Returns: false if there is none, or that is refused.
+  bool keep_access();
   client::Result<void> write(std::string_view bytes);
   /// Durability: file and name survive power loss when it returns.
   client::Result<void> commit();
