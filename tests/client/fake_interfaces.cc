@@ -246,7 +246,11 @@ class RegistryServer final : public schema::Registry::Server {
                    refuse(c, Error{Errc::kLeaseNotFound, "no such lease", {}});
                    return kj::READY_NOW;
                  }
-                 InstanceRow row{text(instance.getAddress()), {}, instance.getLease()};
+                 InstanceRow row{text(instance.getAddress()),
+                                 {},
+                                 instance.getLease(),
+                                 instance.getHealth(),
+                                 text(instance.getNote())};
                  for (auto tag : instance.getTags()) {
                    row.tags.push_back(text(tag));
                  }
@@ -272,6 +276,22 @@ class RegistryServer final : public schema::Registry::Server {
                  c.getResults().initOutcome().initOk();
                  return kj::READY_NOW;
                });
+  }
+  kj::Promise<void> mark(MarkContext context) override {
+    return run(visit_, "registry.mark", context, [visit = visit_](MarkContext& c) -> kj::Promise<void> {
+      auto params = c.getParams();
+      auto& instances = visit.world().services[text(params.getService())];
+      auto found = instances.find(text(params.getId()));
+      if (found == instances.end()) {
+        refuse(c, Error{Errc::kInstanceNotFound, "no such instance", {}});
+        return kj::READY_NOW;
+      }
+      found->second.health = params.getHealth();
+      found->second.note = text(params.getNote());
+      visit.world().tell();
+      c.getResults().initOutcome().initOk();
+      return kj::READY_NOW;
+    });
   }
   kj::Promise<void> services(ServicesContext context) override {
     return run(
@@ -314,6 +334,9 @@ class RegistryServer final : public schema::Registry::Server {
     built.setAddress(row.address);
     built.setLease(row.lease);
     built.setWeight(1);
+    built.setHealth(row.health);
+    built.setNote(row.note);
+    built.setZone(row.zone);
     auto tags = built.initTags(static_cast<unsigned>(row.tags.size()));
     for (unsigned i = 0; i < tags.size(); ++i) {
       tags.set(i, row.tags[i]);

@@ -44,6 +44,9 @@ struct InstanceRow {
   std::string address;
   std::vector<std::string> tags;
   std::uint64_t lease = 0;
+  schema::Registry::Health health = schema::Registry::Health::PASSING;
+  std::string note = {};
+  std::string zone = {};
 };
 
 class World {
