@@ -203,26 +203,6 @@ Result<std::vector<Instance>> Client::resolve(std::string_view service, ResolveO
       });
 }
 
-Result<ServiceWatch> Client::watch_service(std::string service, ResolveOptions options) {
-  auto queue = sdk::make_fork_safe<sdk::InstanceQueue>(kWatchQueueBytes, []() {});
-  auto number = impl_->runtime->run<std::uint64_t>(
-      [service = std::move(service), options = std::move(options), queue](sdk::Engine& engine) mutable {
-        auto task = engine.next_number();
-        return engine.make<sdk::RegistryWatch>(task, std::move(service), std::move(options), queue)
-            .begin()
-            .then([task](holdfast::Result<void> done) -> holdfast::Result<std::uint64_t> {
-              if (!done) {
-                return fail(std::move(done.error()));
-              }
-              return task;
-            });
-      });
-  if (!number) {
-    return tl::unexpected(std::move(number.error()));
-  }
-  return ServiceWatch(std::make_unique<ServiceWatch::Impl>(impl_->runtime, *number, std::move(queue)));
-}
-
 Result<ClusterStatus> Client::status() {
   return impl_->runtime->run<ClusterStatus>([](sdk::Engine& engine) { return sdk::status(engine); });
 }

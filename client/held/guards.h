@@ -11,7 +11,6 @@
 #include "client/held/config_watch.h"
 #include "client/held/lock_claim.h"
 #include "client/held/registration_keeper.h"
-#include "client/held/registry_watch.h"
 #include "client/runtime.h"
 #include "holdfast/lock.h"
 #include "holdfast/registration.h"
@@ -87,22 +86,6 @@ class Watch::Impl {
   const std::shared_ptr<sdk::WatchQueue> queue;  // owners: this guard and its task on the I/O thread
   const std::uint64_t start;
   std::deque<WatchEvent> begun;  ///< of a revision whose other events next_revision() still waits for
-};
-
-class ServiceWatch::Impl {
- public:
-  Impl(std::shared_ptr<sdk::Runtime> from, std::uint64_t task, std::shared_ptr<sdk::InstanceQueue> states)
-      : runtime(std::move(from)), number(task), queue(std::move(states)) {}
-  ~Impl();
-  Impl(const Impl&) = delete;
-  Impl& operator=(const Impl&) = delete;
-
-  Result<std::optional<std::vector<Instance>>> next(std::optional<milliseconds> limit);
-
-  const std::shared_ptr<sdk::Runtime> runtime;  // owners: the client and its guards
-  const std::uint64_t number;
-  const std::shared_ptr<sdk::InstanceQueue> queue;  // owners: this guard and its task on the I/O thread
-  std::optional<std::vector<Instance>> last;        ///< what the user was told
 };
 
 }  // namespace holdfast::client

@@ -30,62 +30,58 @@ class RegistryWatch::Receiver final : public schema::Registry::Watcher::Server {
   const std::shared_ptr<Tie> tie_;  // owners: this receiver and the watch
 };
 
-RegistryWatch::RegistryWatch(Engine& engine, std::uint64_t number, std::string service,
-                             client::ResolveOptions options, std::shared_ptr<InstanceQueue> queue)
-    : Subscription(engine, number, "watch service \"" + service + "\""),
-      service_(std::move(service)),
-      options_(std::move(options)),
-      queue_(std::move(queue)) {}
+RegistryWatch::RegistryWatch(Engine& engine, std::uint64_t number, Wish wish)
+    : Subscription(engine, number,
+                   wish.service.empty() ? "watch the services" : "watch service \"" + wish.service + "\""),
+      wish_(std::move(wish)) {}
 
-RegistryWatch::~RegistryWatch() noexcept(false) { unsubscribed(); }
+RegistryWatch::~RegistryWatch() noexcept(false) { cut_tie(); }
 
 kj::Promise<Result<schema::Handle::Client>> RegistryWatch::subscribe(const Attempt& attempt) {
-  unsubscribed();
+  cut_tie();
   tie_ = std::make_shared<Tie>(Tie{this});
-  instances_.clear();
   auto request = attempt.link.registry().watchRequest();
   attempt.fill(request.initCall());
-  request.setService(as_text(service_));
+  request.setService(as_text(wish_.service));
   request.setWatcher(net::host(kj::heap<Receiver>(tie_)));
-  request.setClusterId(cluster_.value());
+  request.setClusterId(wish_.is_of_any_cluster ? 0 : cluster_.value());
+  request.setLinearizable(wish_.is_linearizable);
   return send(ask_for_outcome<schema::Handle::Client>(
       kj::mv(request), [this, tie = tie_](schema::Registry::Watching::Reader watching) {
         if (tie->watch == this) {
           cluster_ = ClusterId(watching.getClusterId());
+          tie->is_accepted = true;
+          deliver();
         }
         return watching.getHandle();
       }));
 }
 
-void RegistryWatch::unsubscribed() {
+void RegistryWatch::unsubscribed() { cut_tie(); }
+
+void RegistryWatch::cut_tie() {
   if (tie_) {
-    tie_->watch = nullptr;
+    *tie_ = {};
     tie_.reset();
   }
 }
 
-void RegistryWatch::finish(Error error) { queue_->finish(to_public(std::move(error))); }
-
 void RegistryWatch::receive(schema::Registry::Watcher::ChangesParams::Reader params) {
   for (auto change : params.getChanges()) {
-    auto instance = instance_of(change.getInstance());
-    if (change.getRemoved()) {
-      instances_.erase(instance.id);
-    } else {
-      std::string id = instance.id;
-      instances_.insert_or_assign(std::move(id), std::move(instance));
-    }
+    tie_->update.services[string_of(change.getService())][string_of(change.getInstance().getId())] =
+        change.getRemoved() ? nullptr
+                            : std::make_shared<const client::Instance>(instance_of(change.getInstance()));
   }
-  if (!params.getComplete()) {
-    return;
-  }
-  std::vector<client::Instance> matching;
-  for (const auto& [id, instance] : instances_) {
-    if (matches(options_, instance)) {
-      matching.push_back(instance);
-    }
-  }
-  queue_->replace(std::move(matching));
+  tie_->update.lost = read_texts(params.getLost());
+  tie_->is_complete = params.getComplete();
+  deliver();
+}
+
+void RegistryWatch::deliver() {
+  if (!tie_->is_accepted || !tie_->is_complete) return;
+  wish_.is_linearizable = true;
+  tie_->update.cluster = cluster_;
+  take(std::exchange(tie_->update, {}));
 }
 
 }  // namespace holdfast::sdk

@@ -2,46 +2,49 @@
 
 #include <kj/async.h>
 
-#include <map>
 #include <memory>
-#include <optional>
 #include <string>
-#include <vector>
 
 #include "base/ids.h"
-#include "client/held/event_queue.h"
+#include "client/held/registry_update.h"
 #include "client/held/subscription.h"
-#include "holdfast/watch.h"
 
 namespace holdfast::sdk {
 
-using InstanceQueue = EventQueue<std::vector<client::Instance>>;
-
-/// The instances of one service as they are: a member that takes over sends them all anew, and what was
-/// removed meanwhile is missing among them. Thread: the I/O thread.
-class RegistryWatch final : public Subscription {
+/// Follows the instances of one service, or of all. A member that takes over sends them all again, after a
+/// read barrier, so no update is older than the one before. Thread: the I/O thread.
+class RegistryWatch : public Subscription {
  public:
-  RegistryWatch(Engine& engine, std::uint64_t number, std::string service, client::ResolveOptions options,
-                std::shared_ptr<InstanceQueue> queue);
+  struct Wish {
+    std::string service = {};        ///< empty: all
+    bool is_linearizable = true;     ///< the first list too
+    bool is_of_any_cluster = false;  ///< otherwise it ends when the endpoints lead to another cluster
+  };
   ~RegistryWatch() noexcept(false) override;
+
+ protected:
+  RegistryWatch(Engine& engine, std::uint64_t number, Wish wish);
+
+  virtual void take(RegistryUpdate update) = 0;
+  kj::Promise<Result<schema::Handle::Client>> subscribe(const Attempt& attempt) override;
+  void unsubscribed() override;
 
  private:
   class Receiver;
   /// What ties a receiver that a member holds to this watch; cut when another member takes over.
   struct Tie {
     RegistryWatch* watch = nullptr;
+    bool is_accepted = false;  ///< the member has answered the request, and so named its cluster
+    bool is_complete = false;
+    RegistryUpdate update = {.is_whole = true};  ///< as far as it has come
   };
 
-  kj::Promise<Result<schema::Handle::Client>> subscribe(const Attempt& attempt) override;
-  void unsubscribed() override;
-  void finish(Error error) override;
   void receive(schema::Registry::Watcher::ChangesParams::Reader params);
+  void deliver();
+  void cut_tie();
 
-  const std::string service_;
-  const client::ResolveOptions options_;
-  const std::shared_ptr<InstanceQueue> queue_;  // owners: this watch and the one the user holds
-  ClusterId cluster_;                           ///< none until a member has served it
-  std::map<std::string, client::Instance> instances_;
+  Wish wish_;
+  ClusterId cluster_;         ///< none until a member has served it
   std::shared_ptr<Tie> tie_;  // owners: this watch and its receiver
 };
 

@@ -33,7 +33,8 @@ Subscription::Subscription(Engine& engine, std::uint64_t number, std::string wha
 
 Subscription::~Subscription() noexcept(false) = default;
 
-kj::Promise<Result<void>> Subscription::begin() {
+kj::Promise<Result<void>> Subscription::begin(IfUnavailable if_unavailable) {
+  if_unavailable_ = if_unavailable;
   auto beginning = kj::newPromiseAndFulfiller<Result<void>>();
   beginning_ = kj::mv(beginning.fulfiller);
   serving_ = serve().eagerlyEvaluate([this](kj::Exception&& exception) {
@@ -142,6 +143,11 @@ kj::Promise<void> Subscription::again(Link* link, Error error) {
   Decision decision = retry_.after(Outcome::error(error.code), at);
   if (decision.action == Decision::Action::kAgain) {
     return engine_.loop().timer().afterDelay(delay(at, decision.at)).then([this]() { return serve(); });
+  }
+  if (!begun_ && if_unavailable_ == IfUnavailable::kGoOn) {
+    begun_ = true;
+    beginning_->fulfill(Result<void>(fail(Errc::kUnavailable, what_ + ": " + error.message)));
+    beginning_ = nullptr;
   }
   if (begun_) {
     retry_ = fresh_retry(kNever);

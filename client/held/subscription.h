@@ -18,8 +18,9 @@ class Subscription : public Task {
  public:
   ~Subscription() noexcept(false) override;
 
+  enum class IfUnavailable { kGiveUp, kGoOn };
   /// Done when a member has begun to serve it. Errors: what cannot be recovered from; kUnavailable in time.
-  kj::Promise<Result<void>> begin();
+  kj::Promise<Result<void>> begin(IfUnavailable if_unavailable = IfUnavailable::kGiveUp);
   /// No more events; discards the task.
   void stop();
   void close() override;
@@ -50,6 +51,7 @@ class Subscription : public Task {
 
   bool over_ = false;
   bool begun_ = false;
+  IfUnavailable if_unavailable_ = IfUnavailable::kGiveUp;
   Instant served_since_ = kNever;
   session::Retry retry_;
   kj::Own<kj::PromiseFulfiller<Result<void>>> beginning_;  ///< null once begin() is done

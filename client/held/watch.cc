@@ -1,10 +1,15 @@
 #include <algorithm>
 #include <iterator>
+#include <mutex>
 #include <utility>
+#include <variant>
 
+#include "base/instance_choice.h"
+#include "client/client_impl.h"
 #include "client/clock.h"
 #include "client/held/config_watch.h"
 #include "client/held/guards.h"
+#include "client/held/registry_view.h"
 #include "client/held/registry_watch.h"
 #include "client/runtime.h"
 #include "holdfast/watch.h"
@@ -28,6 +33,109 @@ Result<T> certain(Result<std::optional<T>> waited_for) {
   }
   return std::move(**waited_for);
 }
+
+/// What a watch of instances hands from the I/O thread to the thread that asks for it.
+struct SharedView {
+  explicit SharedView(const ResolveOptions& options) : view(options) {}
+  bool is_forked() const { return news.is_forked(); }
+
+  sdk::EventQueue<std::monostate> news{1, [] {}};  ///< has an item after an update
+  std::mutex mutex;
+  sdk::RegistryView view;  ///< guarded by the mutex
+};
+
+class ViewUpdater final : public sdk::RegistryWatch {
+ public:
+  ViewUpdater(sdk::Engine& engine, std::uint64_t number, Wish wish, std::shared_ptr<SharedView> shared)
+      : RegistryWatch(engine, number, std::move(wish)), shared_(std::move(shared)) {}
+
+ private:
+  void take(sdk::RegistryUpdate update) override {
+    {
+      const std::lock_guard guard(shared_->mutex);
+      shared_->view.apply(update);
+    }
+    shared_->news.replace({});
+  }
+  void finish(holdfast::Error error) override { shared_->news.finish(sdk::to_public(std::move(error))); }
+
+  const std::shared_ptr<SharedView> shared_;  // owners: this task and its guard
+};
+
+/// What ServiceWatch and ServicesWatch are made of.
+class ViewReader {
+ public:
+  ViewReader(std::shared_ptr<sdk::Runtime> runtime, const ResolveOptions& options)
+      : runtime_(std::move(runtime)),
+        near_(options.near),
+        shared_(sdk::make_fork_safe<SharedView>(options)) {}
+  ~ViewReader() {
+    runtime_->post([number = number_](sdk::Engine& engine) {
+      if (auto* watch = engine.find<ViewUpdater>(number)) watch->stop();
+    });
+  }
+  ViewReader(const ViewReader&) = delete;
+  ViewReader& operator=(const ViewReader&) = delete;
+
+  Result<void> begin(const sdk::RegistryWatch::Wish& wish) {
+    const auto number = runtime_->run<std::uint64_t>([wish, shared = shared_](sdk::Engine& engine) {
+      const std::uint64_t task = engine.next_number();
+      return engine.make<ViewUpdater>(task, wish, shared).begin().then([task](holdfast::Result<void> done) {
+        return done ? holdfast::Result<std::uint64_t>(task) : fail(std::move(done.error()));
+      });
+    });
+    if (!number) return tl::unexpected(number.error());
+    number_ = *number;
+    return {};
+  }
+
+  Result<std::optional<std::vector<ServiceInstances>>> next_services(std::optional<milliseconds> limit) {
+    const auto changed = wait(limit, &sdk::RegistryView::take_changed);
+    if (!changed) return tl::unexpected(changed.error());
+    const auto& lists = *changed;
+    if (!lists) return std::nullopt;
+    std::vector<ServiceInstances> services;
+    for (const auto& [service, instances] : *lists) services.push_back({service, copy_of(instances)});
+    return services;
+  }
+
+  Result<std::optional<std::vector<Instance>>> next_instances(std::optional<milliseconds> limit) {
+    const auto changed = wait(limit, &sdk::RegistryView::take_all);
+    if (!changed) return tl::unexpected(changed.error());
+    const auto& instances = *changed;
+    if (!instances) return std::nullopt;
+    return copy_of(*instances);
+  }
+
+  void cancel() { shared_->news.cancel(); }
+
+ private:
+  template <typename T>
+  Result<std::optional<T>> wait(std::optional<milliseconds> limit,
+                                std::optional<T> (sdk::RegistryView::*take)()) {
+    const WaitLimit wait(limit);
+    for (;;) {
+      const auto news = shared_->news.pop(wait.left());
+      if (!news) return tl::unexpected(news.error());
+      if (!*news) return std::nullopt;
+      const std::lock_guard guard(shared_->mutex);
+      if (auto changed = (shared_->view.*take)()) return changed;
+    }
+  }
+
+  std::vector<Instance> copy_of(const std::vector<sdk::SharedInstance>& shared) const {
+    std::vector<Instance> instances;
+    instances.reserve(shared.size());
+    for (const sdk::SharedInstance& instance : shared) instances.push_back(*instance);
+    sort_nearest_first(instances, near_);
+    return instances;
+  }
+
+  const std::shared_ptr<sdk::Runtime> runtime_;  // owners: the client and its guards
+  const std::string near_;
+  const std::shared_ptr<SharedView> shared_;  // owners: this guard and its task on the I/O thread
+  std::uint64_t number_ = 0;
+};
 
 }  // namespace
 
@@ -115,46 +223,56 @@ Result<std::optional<WatchedRevision>> Watch::next_revision(milliseconds limit) 
 
 void Watch::cancel() { impl_->queue->cancel(); }
 
+class ServiceWatch::Impl : public ViewReader {
+ public:
+  using ViewReader::ViewReader;
+};
+
+Result<ServiceWatch> Client::watch_service(std::string service, ResolveOptions options) {
+  auto watch = std::make_unique<ServiceWatch::Impl>(impl_->runtime, options);
+  const auto begun = watch->begin({.service = std::move(service), .is_linearizable = false});
+  if (!begun) return tl::unexpected(begun.error());
+  return ServiceWatch(std::move(watch));
+}
+
 ServiceWatch::ServiceWatch(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 ServiceWatch::ServiceWatch(ServiceWatch&&) noexcept = default;
 ServiceWatch& ServiceWatch::operator=(ServiceWatch&&) noexcept = default;
 ServiceWatch::~ServiceWatch() = default;
 
-ServiceWatch::Impl::~Impl() {
-  runtime->post([number = number](sdk::Engine& engine) {
-    if (auto* watch = engine.find<sdk::RegistryWatch>(number)) {
-      watch->stop();
-    }
-  });
-}
-
-Result<std::optional<std::vector<Instance>>> ServiceWatch::Impl::next(std::optional<milliseconds> limit) {
-  const WaitLimit wait(limit);
-  for (;;) {
-    auto state = queue->pop(wait.left());
-    if (!state || !*state) {
-      return state;
-    }
-    // After a reconnect the same instances come again.
-    if (last != **state) {
-      last = **state;
-      return state;
-    }
-  }
-}
-
-Result<std::vector<Instance>> ServiceWatch::next() {
-  auto state = impl_->next(std::nullopt);
-  if (!state) {
-    return tl::unexpected(std::move(state.error()));
-  }
-  return std::move(**state);
-}
+Result<std::vector<Instance>> ServiceWatch::next() { return certain(impl_->next_instances(std::nullopt)); }
 
 Result<std::optional<std::vector<Instance>>> ServiceWatch::next(milliseconds limit) {
-  return impl_->next(limit);
+  return impl_->next_instances(limit);
 }
 
-void ServiceWatch::cancel() { impl_->queue->cancel(); }
+void ServiceWatch::cancel() { impl_->cancel(); }
+
+class ServicesWatch::Impl : public ViewReader {
+ public:
+  using ViewReader::ViewReader;
+};
+
+Result<ServicesWatch> Client::watch_services(ResolveOptions options) {
+  auto watch = std::make_unique<ServicesWatch::Impl>(impl_->runtime, options);
+  const auto begun = watch->begin({.is_linearizable = !options.serializable});
+  if (!begun) return tl::unexpected(begun.error());
+  return ServicesWatch(std::move(watch));
+}
+
+ServicesWatch::ServicesWatch(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+ServicesWatch::ServicesWatch(ServicesWatch&&) noexcept = default;
+ServicesWatch& ServicesWatch::operator=(ServicesWatch&&) noexcept = default;
+ServicesWatch::~ServicesWatch() = default;
+
+Result<std::vector<ServiceInstances>> ServicesWatch::next() {
+  return certain(impl_->next_services(std::nullopt));
+}
+
+Result<std::optional<std::vector<ServiceInstances>>> ServicesWatch::next(milliseconds limit) {
+  return impl_->next_services(limit);
+}
+
+void ServicesWatch::cancel() { impl_->cancel(); }
 
 }  // namespace holdfast::client

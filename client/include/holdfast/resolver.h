@@ -48,11 +48,11 @@ class Picked {
 
  private:
   friend class Resolver;
-  class Failures;
-  Picked(std::shared_ptr<const Instance> instance, std::shared_ptr<Failures> failures);
+  struct Call;
+  Picked(std::shared_ptr<const Instance> instance, std::shared_ptr<const Call> call);
 
   std::shared_ptr<const Instance> instance_;  // owners: the resolver, and what it has picked
-  std::shared_ptr<Failures> failures_;        // the same
+  std::shared_ptr<const Call> call_;          // owners: the copies of this
 };
 
 /// Follows one service and picks an instance for each call. It answers from memory, also while no member

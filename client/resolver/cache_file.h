@@ -1,0 +1,22 @@
+#pragma once
+
+#include <chrono>
+#include <string>
+
+#include "base/result.h"
+#include "client/resolver/known_instances.h"
+
+/// A resolver's cache file: docs/formats/resolver-cache.md. These calls block.
+namespace holdfast::sdk {
+
+struct CachedService {
+  ServiceRecord record = {};
+  std::chrono::sys_time<milliseconds> current_at = {};  ///< when it was last known to be current
+};
+
+/// Errors: kInvalidArgument, with what is wrong with the file.
+Result<CachedService> read_cache_file(const std::string& path, const std::string& service);
+/// Replaces the file, whole or not at all. Returns: whether it did.
+bool write_cache_file(const std::string& path, const std::string& service, const CachedService& cached);
+
+}  // namespace holdfast::sdk

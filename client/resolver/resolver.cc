@@ -1,0 +1,359 @@
+#include "holdfast/resolver.h"
+
+#include <kj/timer.h>
+
+#include <algorithm>
+#include <condition_variable>
+#include <filesystem>
+#include <mutex>
+#include <system_error>
+#include <thread>
+#include <utility>
+
+#include "client/client_impl.h"
+#include "client/clock.h"
+#include "client/held/registry_watch.h"
+#include "client/resolver/cache_file.h"
+#include "client/resolver/known_instances.h"
+#include "client/resolver/picker.h"
+
+namespace holdfast::sdk {
+
+namespace {
+
+constexpr Duration kConfirmEvery = std::chrono::seconds(1);
+/// A member that has not confirmed for longer does not count as serving, whatever its connection looks like.
+constexpr Duration kLongestUnconfirmed = std::chrono::seconds(3);
+constexpr Duration kBetweenCacheWrites = std::chrono::seconds(1);
+/// Without a change, for the time that the file names.
+constexpr Duration kCacheRefresh = std::chrono::seconds(30);
+
+std::chrono::sys_time<milliseconds> wall_time() {
+  return std::chrono::floor<milliseconds>(std::chrono::system_clock::now());
+}
+
+}  // namespace
+
+/// What a resolver's threads share: the user's, the I/O thread, and the one that writes the cache file.
+class ResolverState {
+ public:
+  ResolverState(std::string service, client::ResolverOptions options)
+      : service_(std::move(service)),
+        options_(std::move(options)),
+        picker_(options_, Random(static_cast<std::uint64_t>(now().time_since_epoch().count()))) {
+    owner_.claim();
+  }
+
+  bool is_forked() const { return owner_.is_forked(); }
+  const std::string& service() const { return service_; }
+
+  /// Requires: nothing follows the service yet.
+  Result<void> load_cache() {
+    auto cached = read_cache_file(options_.cache_file, service_);
+    if (!cached) return fail(std::move(cached.error()));
+    known_ = KnownInstances(cached->record, now());
+    current_at_ = now() - std::clamp(wall_time() - cached->current_at, milliseconds(0),
+                                     milliseconds(std::chrono::years(100)));
+    use(known_.in_use(options_.filter));
+    return {};
+  }
+
+  /// Returns: whether a member has sent the list.
+  bool wait_for_list(milliseconds limit) {
+    std::unique_lock guard(mutex_);
+    changed_.wait_for(guard, std::min<milliseconds>(limit, std::chrono::years(1)),
+                      [this] { return has_heard_ || error_; });
+    is_open_ = true;
+    return has_heard_;
+  }
+
+  /// `asked_at`: when its member was asked for the list. Returns: whether on_change is due.
+  bool apply(const RegistryUpdate& update, Instant asked_at) {
+    InstancesInUse used;
+    {
+      const std::lock_guard guard(known_mutex_);
+      known_.apply(update, now());
+      used = known_.in_use(options_.filter);
+    }
+    const std::lock_guard guard(mutex_);
+    if (update.is_whole) current_at_ = asked_at;
+    has_heard_ = is_served_ = is_unsaved_ = true;
+    changed_.notify_all();
+    if (used.basis == in_use_.basis && are_equal(used.instances, in_use_.instances)) return false;
+    use(std::move(used));
+    return is_open_ && options_.on_change;
+  }
+
+  void confirm(Instant time) {
+    const std::lock_guard guard(mutex_);
+    current_at_ = time;
+  }
+
+  void cut_off(std::optional<client::Error> for_good = std::nullopt) {
+    const std::lock_guard guard(mutex_);
+    is_served_ = false;
+    if (!error_) error_ = std::move(for_good);
+    changed_.notify_all();
+  }
+
+  void call_on_change() {
+    const std::lock_guard guard(callback_mutex_);
+    if (!is_silenced_) options_.on_change();
+  }
+
+  /// Waits for an on_change that runs in another thread, and ends keep_cache().
+  void close() {
+    {
+      const std::lock_guard guard(callback_mutex_);
+      is_silenced_ = true;
+    }
+    const std::lock_guard guard(mutex_);
+    is_closed_ = true;
+    changed_.notify_all();
+  }
+
+  /// Writes the cache file until close(), and once more then. A write that fails is tried again later.
+  void keep_cache() {
+    Instant saved_at = Instant::min();
+    std::unique_lock guard(mutex_);
+    for (bool is_last = false; !is_last;) {
+      changed_.wait_for(guard, kCacheRefresh, [this] { return is_unsaved_ || is_closed_; });
+      is_last = is_closed_;
+      if (!has_heard_ || (!is_unsaved_ && current_at_ == saved_at)) continue;
+      is_unsaved_ = false;
+      const Instant current_at = current_at_;
+      guard.unlock();
+      const CachedService cached{record(), wall_time() - std::chrono::ceil<milliseconds>(now() - current_at)};
+      saved_at = write_cache_file(options_.cache_file, service_, cached) ? current_at : Instant::min();
+      guard.lock();
+      changed_.wait_for(guard, kBetweenCacheWrites, [this] { return is_closed_; });
+    }
+  }
+
+  std::optional<Picker::Pick> pick() {
+    const std::lock_guard guard(mutex_);
+    return picker_.pick(now());
+  }
+
+  void failed(const Picker::Pick& pick) {
+    const std::lock_guard guard(mutex_);
+    picker_.failed(pick, now());
+  }
+
+  client::Resolution resolution() {
+    std::unique_lock guard(mutex_);
+    const InstancesInUse used = in_use_;
+    const Duration age = now() - current_at_;
+    const bool is_current = is_served_ && age <= kLongestUnconfirmed;
+    guard.unlock();
+    client::Resolution resolution{
+        {}, used.basis, is_current ? milliseconds(0) : std::chrono::ceil<milliseconds>(age)};
+    resolution.instances.reserve(used.instances.size());
+    for (const SharedInstance& instance : used.instances) resolution.instances.push_back(*instance);
+    return resolution;
+  }
+
+  std::optional<client::Error> error() {
+    const std::lock_guard guard(mutex_);
+    return error_;
+  }
+
+ private:
+  void use(InstancesInUse used) {
+    picker_.set(used.instances);
+    in_use_ = std::move(used);
+  }
+
+  ServiceRecord record() {
+    const std::lock_guard guard(known_mutex_);
+    return known_.record();
+  }
+
+  const std::string service_;
+  const client::ResolverOptions options_;
+  OwnerProcess owner_;
+
+  std::mutex known_mutex_;  // of its own, so that pick() does not wait while a list is gone through
+  KnownInstances known_;
+
+  std::recursive_mutex callback_mutex_;  // on_change may destroy its resolver
+  bool is_silenced_ = false;
+
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  // Guarded by mutex_.
+  InstancesInUse in_use_;
+  Picker picker_;
+  Instant current_at_;  ///< the list had every change up to here
+  std::optional<client::Error> error_;
+  bool has_heard_ = false;  ///< from a member
+  bool is_served_ = false;
+  bool is_unsaved_ = false;
+  bool is_open_ = false;
+  bool is_closed_ = false;
+};
+
+namespace {
+
+class ResolverTask final : public RegistryWatch {
+ public:
+  ResolverTask(Engine& engine, std::uint64_t number, std::shared_ptr<ResolverState> state)
+      : RegistryWatch(engine, number, {.service = state->service(), .is_of_any_cluster = true}),
+        state_(std::move(state)) {}
+
+ private:
+  kj::Promise<Result<schema::Handle::Client>> subscribe(const Attempt& attempt) override {
+    link_ = &attempt.link;
+    asked_at_ = now();
+    return RegistryWatch::subscribe(attempt);
+  }
+
+  void unsubscribed() override {
+    RegistryWatch::unsubscribed();
+    confirming_ = nullptr;
+    state_->cut_off();
+  }
+
+  void take(RegistryUpdate update) override {
+    if (update.is_whole) confirming_ = confirm().eagerlyEvaluate([](kj::Exception&&) {});
+    if (state_->apply(update, asked_at_)) engine().notify([state = state_] { state->call_on_change(); });
+  }
+
+  void finish(Error error) override { state_->cut_off(to_public(std::move(error))); }
+
+  /// A quiet watch and a hung member look the same, and Link::useless() tells them apart only seconds later:
+  /// the age counts from the last question that the member answered with a leader.
+  kj::Promise<void> confirm() {
+    return engine().loop().timer().afterDelay(delay(kConfirmEvery)).then([this] {
+      return link_->cluster().selfRequest().send().then([this, asked_at = now()](auto&& response) {
+        if (response.getMember().getLeader().size() > 0) state_->confirm(asked_at);
+        return confirm();
+      });
+    });
+  }
+
+  const std::shared_ptr<ResolverState> state_;  // owners: see Resolver::Impl
+  Link* link_ = nullptr;                        ///< valid while subscribed
+  Instant asked_at_;
+  kj::Promise<void> confirming_ = nullptr;
+};
+
+}  // namespace
+
+}  // namespace holdfast::sdk
+
+namespace holdfast::client {
+
+class Resolver::Impl {
+ public:
+  Impl(std::shared_ptr<sdk::Runtime> runtime, std::string service, ResolverOptions options)
+      : state(sdk::make_fork_safe<sdk::ResolverState>(std::move(service), std::move(options))),
+        runtime_(std::move(runtime)) {}
+  ~Impl() {
+    if (state->is_forked()) {
+      static_cast<void>(cache_writer_.release());  // the thread is the parent's
+      return;
+    }
+    state->close();
+    runtime_->post([number = number_](sdk::Engine& engine) {
+      if (auto* task = engine.find<sdk::ResolverTask>(number)) task->stop();
+    });
+    if (cache_writer_) cache_writer_->join();
+  }
+  Impl(const Impl&) = delete;
+  Impl& operator=(const Impl&) = delete;
+
+  /// Errors: kUnavailable: it goes on trying.
+  Result<void> follow() {
+    // This thread waits meanwhile.
+    Result<void> begun = runtime_->run<void>([this](sdk::Engine& engine) {
+      number_ = engine.next_number();
+      return engine.make<sdk::ResolverTask>(number_, state).begin(sdk::Subscription::IfUnavailable::kGoOn);
+    });
+    if (state->wait_for_list(begun ? runtime_->options().call_timeout : milliseconds(0))) return {};
+    if (auto error = state->error()) return tl::unexpected(*std::move(error));
+    if (!begun) return begun;
+    return tl::unexpected(Error{Errc::kUnavailable,
+                                "watch service \"" + state->service() + "\": its list did not come in time"});
+  }
+
+  Result<void> start_cache_writer() try {
+    cache_writer_ = std::make_unique<std::thread>(&sdk::ResolverState::keep_cache, state);
+    return {};
+  } catch (const std::system_error& failure) {
+    return tl::unexpected(Error{Errc::kUnavailable, std::string("no thread for the cache file: ") +
+                                                        failure.what() +
+                                                        "; raise the process's limit (ulimit -u)"});
+  }
+
+  /// Owners: this, its task, its cache writer, and an on_change that is due.
+  const std::shared_ptr<sdk::ResolverState> state;
+
+ private:
+  const std::shared_ptr<sdk::Runtime> runtime_;  // owners: the client and its guards
+  std::uint64_t number_ = 0;
+  std::unique_ptr<std::thread> cache_writer_;
+};
+
+struct Picked::Call {
+  std::weak_ptr<sdk::ResolverState> resolver = {};
+  sdk::Picker::Pick pick = {};
+};
+
+Picked::Picked(std::shared_ptr<const Instance> instance, std::shared_ptr<const Call> call)
+    : instance_(std::move(instance)), call_(std::move(call)) {}
+
+void Picked::failed() const {
+  const auto resolver = call_->resolver.lock();
+  if (resolver && !resolver->is_forked()) resolver->failed(call_->pick);
+}
+
+Result<Resolver> Resolver::open(Client& client, std::string service, ResolverOptions options) {
+  if (service.empty()) return tl::unexpected(Error{Errc::kInvalidArgument, "the service's name is empty"});
+  if (auto refused = client.impl_->runtime->begin()) return tl::unexpected(*std::move(refused));
+  const bool has_cache = !options.cache_file.empty();
+  if (has_cache) {
+    std::error_code failure;
+    const auto path =
+        std::filesystem::absolute(options.cache_file, failure);  // the program may change folder
+    if (!failure) options.cache_file = path;
+  }
+  auto impl = std::make_unique<Impl>(client.impl_->runtime, std::move(service), std::move(options));
+  // Also if a member serves: the file has the instances that the member names as lost.
+  const auto cached = has_cache ? impl->state->load_cache() : holdfast::Result<void>();
+  if (auto followed = impl->follow(); !followed) {
+    Error& error = followed.error();
+    if (!cached && error.code == Errc::kUnavailable) error.message += "; " + cached.error().message;
+    if (!has_cache || !cached || error.code != Errc::kUnavailable) return tl::unexpected(std::move(error));
+  }
+  if (has_cache) {
+    if (const auto started = impl->start_cache_writer(); !started) return tl::unexpected(started.error());
+  }
+  return Resolver(std::move(impl));
+}
+
+Resolver::Resolver(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+Resolver::Resolver(Resolver&&) noexcept = default;
+Resolver& Resolver::operator=(Resolver&&) noexcept = default;
+Resolver::~Resolver() = default;
+
+Result<Picked> Resolver::pick() {
+  const auto& state = impl_->state;
+  if (state->is_forked()) return tl::unexpected(sdk::made_before_fork());
+  const auto pick = state->pick();
+  if (!pick) {
+    return tl::unexpected(Error{Errc::kServiceNotFound,
+                                "service \"" + state->service() + "\" has no instance that gets calls"});
+  }
+  return Picked(pick->instance, std::make_shared<const Picked::Call>(Picked::Call{state, *pick}));
+}
+
+Resolution Resolver::resolution() const {
+  return impl_->state->is_forked() ? Resolution() : impl_->state->resolution();
+}
+
+std::optional<Error> Resolver::error() const {
+  return impl_->state->is_forked() ? sdk::made_before_fork() : impl_->state->error();
+}
+
+}  // namespace holdfast::client
