@@ -55,6 +55,8 @@ constexpr std::string_view kExamples[] = {
     "maintenance web web-1 on",
     "services",
     "resolve web --healthy",
+    "render haproxy.cfg.mustache:haproxy.cfg --reload 'systemctl reload haproxy'",
+    "render app.env.mustache:app.env --once",
     "status",
     "health --alive",
     "member list",

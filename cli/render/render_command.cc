@@ -1,0 +1,322 @@
+#include "cli/render/render_command.h"
+
+#include <sys/wait.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <optional>
+#include <set>
+
+#include "cli/arguments.h"
+#include "cli/guard/child_process.h"
+#include "cli/input_file.h"
+#include "cli/quoted_text.h"
+#include "cli/render/followed_sources.h"
+#include "cli/render/rendered_file.h"
+#include "cli/render/template.h"
+
+namespace holdfast::cli {
+
+namespace {
+
+using Time = BootClock::time_point;
+using std::chrono::seconds;
+
+struct RenderArguments {
+  std::vector<std::string> pairs = {};
+  std::string reload = {};
+  std::string check = {};
+  std::optional<Syntax> syntax = {};
+  bool once = false;
+  milliseconds quiet_time{200};
+  milliseconds max_delay = seconds(2);
+  milliseconds command_timeout = seconds(30);
+};
+
+constexpr const char* kStandardOutput = "-";
+
+/// One TEMPLATE:FILE.
+struct RenderTarget {
+  std::string template_path = {};
+  std::string file = {};
+  Template parsed = {};
+  Syntax syntax = Syntax::kShell;
+  std::string said = {};  ///< why the file is not up to date; empty: it is
+};
+
+client::Result<RenderTarget> read_target(const std::string& pair, const RenderArguments& arguments) {
+  const std::size_t colon = pair.find(':');
+  if (colon == std::string::npos || colon == 0 || colon + 1 == pair.size())
+    return invalid(pair + " is not TEMPLATE:FILE");
+  RenderTarget target{pair.substr(0, colon), pair.substr(colon + 1)};
+  const auto text = read_text(target.template_path);
+  if (!text) return tl::unexpected(text.error());
+  auto parsed = Template::parse(*text);
+  if (!parsed) return invalid(target.template_path + ", " + parsed.error().message);
+  target.parsed = *std::move(parsed);
+  std::optional<Syntax> syntax = arguments.syntax ? arguments.syntax : syntax_of_path(target.file);
+  if (!syntax) syntax = syntax_of_path(target.template_path);
+  if (!syntax && target.parsed.needs_syntax())
+    return invalid("the names in " + pair +
+                   " do not tell how to escape: add --syntax nginx|haproxy|shell|json");
+  target.syntax = syntax.value_or(target.syntax);
+  return target;
+}
+
+client::Result<std::vector<RenderTarget>> read_targets(const RenderArguments& arguments) {
+  std::vector<RenderTarget> targets;
+  std::set<std::filesystem::path> taken;
+  for (const std::string& pair : arguments.pairs) {
+    auto target = read_target(pair, arguments);
+    if (!target) return tl::unexpected(target.error());
+    if (const auto path = file_behind(target->template_path)) taken.insert(*path);
+    targets.push_back(*std::move(target));
+  }
+  for (const RenderTarget& target : targets) {
+    if (target.file == kStandardOutput) {
+      if (arguments.once && targets.size() == 1 && arguments.check.empty() && arguments.reload.empty()) break;
+      return invalid("- as FILE needs --once, and goes with no other FILE, --check or --reload");
+    }
+    const auto path = file_behind(target.file);
+    if (!path) return invalid(target.file + " cannot be written: " + path.error().message);
+    if (!taken.insert(*path).second) return invalid(target.file + " is also a TEMPLATE or another FILE");
+  }
+  return targets;
+}
+
+/// When to try again what has failed: after 1 s, then twice as late each time, up to 30 s.
+class Retry {
+ public:
+  bool is_pending() const { return at_ != Time::max(); }
+  bool is_due() const { return BootClock::now() >= at_; }
+  /// Returns: the pause.
+  milliseconds schedule() {
+    pause_ = std::clamp<milliseconds>(pause_ * 2, seconds(1), seconds(30));
+    at_ = BootClock::now() + pause_;
+    return pause_;
+  }
+
+ private:
+  Time at_ = Time::max();
+  milliseconds pause_{0};
+};
+
+/// What no waiting mends, such as a missing right, ends the command.
+bool may_pass(client::Errc code) {
+  using enum client::Errc;
+  return std::set{kUnavailable, kOverloaded,     kUnknown,       kInternal,
+                  kCompacted,   kHistoryChanged, kFutureRevision}
+      .contains(code);
+}
+
+class Renderer {
+ public:
+  Renderer(Context& context, const RenderArguments& arguments, std::vector<RenderTarget> targets)
+      : context_(context), arguments_(arguments), targets_(std::move(targets)) {}
+
+  int run_once() {
+    const auto answers = sources_.read();
+    if (!answers) return fail(answers.error());
+    if (targets_.front().file == kStandardOutput) return print(targets_.front(), *answers);
+    const bool wrote = write_files(*answers);
+    if (wrote && !reload()) return kUnavailable;
+    const bool is_complete = std::ranges::all_of(targets_, &std::string::empty, &RenderTarget::said);
+    return is_complete ? kDone : wrote ? kUnavailable : kRefused;
+  }
+
+  int run() {
+    constexpr milliseconds kPoll{25};  // a Watch has no descriptor to wait for
+    Time due = BootClock::now();
+    Time latest = due;
+    while (!is_told_to_end()) {
+      const Time now = BootClock::now();
+      if (sources_.take_change()) {
+        latest = std::min(latest, now + arguments_.max_delay);
+        due = std::min(latest, now + arguments_.quiet_time);
+      }
+      if (now >= due || (due == Time::max() && write_retry_.is_due())) {
+        due = latest = Time::max();
+        const auto done = update();
+        if (!done && !may_pass(done.error().code)) return fail(done.error());
+        if (!done) due = latest = BootClock::now() + seconds(1);
+      }
+      if (reload_retry_.is_due()) reload();
+      wait_readable(std::array{signals_.descriptor()}, kPoll);
+    }
+    if (reload_retry_.is_pending()) complain("the files are written, but no reload has succeeded");
+    return kDone;
+  }
+
+ private:
+  std::vector<Source> all_sources() const {
+    std::vector<Source> all;
+    for (const RenderTarget& target : targets_)
+      all.insert(all.end(), target.parsed.sources().begin(), target.parsed.sources().end());
+    return all;
+  }
+
+  bool is_told_to_end() { return is_told_to_end_ = signals_.take() || is_told_to_end_; }
+
+  /// Errors: a source's.
+  client::Result<void> update() {
+    const auto answers = sources_.read();
+    const bool was_answered = std::exchange(is_answered_, answers.has_value());
+    if (!answers) {
+      if (was_answered && may_pass(answers.error().code))
+        complain(answers.error().message + "; no file is written until the cluster answers");
+      return tl::unexpected(answers.error());
+    }
+    if (!was_answered) complain("the cluster answers");
+    if (write_files(*answers)) reload();
+    return {};
+  }
+
+  static client::Result<std::string> content_of(const RenderTarget& target, const Answers& answers) {
+    auto content = target.parsed.render(answers, target.syntax);
+    if (!content) return invalid(target.template_path + ", " + content.error().message);
+    return content;
+  }
+
+  int print(const RenderTarget& target, const Answers& answers) {
+    const auto content = content_of(target, answers);
+    if (!content) return fail(content.error());
+    const bool is_safe = !context_.output.is_terminal() || is_plain_text(*content);
+    context_.output.write(is_safe ? *content : in_quotes(*content) + "\n");
+    return kDone;
+  }
+
+  /// Returns: whether one was replaced.
+  bool write_files(const Answers& answers) {
+    bool wrote = false;
+    bool is_worth_retry = false;  // a full disk or a failed check may pass; a value stays what it is
+    for (RenderTarget& target : targets_) {
+      const auto content = content_of(target, answers);
+      const auto replaced = content.and_then([&](const std::string& text) {
+        return update_file(target.file, text, [&](const std::string& candidate) {
+          return run_shell("--check", arguments_.check,
+                           {{"HOLDFAST_CANDIDATE", candidate}, {"HOLDFAST_FILE", target.file}});
+        });
+      });
+      const std::string trouble = replaced ? "" : replaced.error().message;
+      if (std::exchange(target.said, trouble) != trouble)
+        complain(target.file + (replaced ? " is up to date again" : " is left as it is: " + trouble));
+      is_worth_retry = is_worth_retry || (content && !replaced);
+      if (!replaced || !*replaced) continue;
+      wrote = true;
+      context_.output.show([&] { return "wrote " + printable(target.file) + "\n"; },
+                           [&] {
+                             Json json{{"event", "wrote"}};
+                             set_bytes(json, "file", target.file);
+                             return json;
+                           });
+    }
+    if (!is_worth_retry) write_retry_ = {};
+    if (is_worth_retry) write_retry_.schedule();
+    return wrote;
+  }
+
+  /// Returns: whether it succeeded.
+  bool reload() {
+    if (arguments_.reload.empty()) return true;
+    const auto done = run_shell("--reload", arguments_.reload, {});
+    if (!done) {
+      const milliseconds pause = reload_retry_.schedule();
+      const bool ends = arguments_.once || is_told_to_end_;
+      complain(done.error().message + (ends ? "" : "; trying again in " + duration_text(pause)));
+      return false;
+    }
+    reload_retry_ = {};
+    context_.output.show([] { return "reloaded\n"; }, [] { return Json{{"event", "reloaded"}}; });
+    return true;
+  }
+
+  /// What a command that ends by itself leaves running, such as the proxy, is left alone.
+  client::Result<void> run_shell(const std::string& option, const std::string& command,
+                                 const std::vector<std::pair<std::string, std::string>>& variables) {
+    if (command.empty()) return {};
+    Launch launch{{"/bin/sh", "-c", "exec </dev/null >&2; " + command}, context_.exports()};
+    launch.exports.insert(launch.exports.end(), variables.begin(), variables.end());
+    launch.mask = signals_.original_mask();
+    launch.has_own_group = true;
+    const auto shell = spawn(std::move(launch));
+    if (!shell) return invalid(option + " could not be started");
+    const std::optional<int> status = await_status(*shell, arguments_.command_timeout);
+    if (status == 0) return {};
+    if (status) return invalid(option + " failed with exit status " + std::to_string(*status));
+    kill(-*shell, SIGTERM);
+    await_status(*shell, seconds(1));
+    kill(-*shell, SIGKILL);
+    if (is_told_to_end_) return invalid(option + " was ended");
+    return invalid(option + " was ended after the " + duration_text(arguments_.command_timeout) +
+                   " of --command-timeout");
+  }
+
+  /// Returns: nullopt if it runs for longer than `limit`, or than 2 s after a signal.
+  std::optional<int> await_status(pid_t process, milliseconds limit) {
+    for (Time deadline = BootClock::now() + limit; BootClock::now() < deadline;) {
+      signals_.take_child();
+      int how = 0;
+      // Any: also one that was killed earlier.
+      for (pid_t ended = 0; (ended = waitpid(-1, &how, WNOHANG)) > 0;) {
+        if (ended == process) return exit_status_of(how);
+      }
+      if (is_told_to_end()) deadline = std::min(deadline, BootClock::now() + seconds(2));
+      wait_readable(std::array{signals_.descriptor(), signals_.child_descriptor()},
+                    deadline - BootClock::now());
+    }
+    return std::nullopt;
+  }
+
+  Context& context_;
+  const RenderArguments& arguments_;
+  std::vector<RenderTarget> targets_;
+  Signals signals_{Signals::Heeded::kEnd};  // before the client, whose thread inherits the mask
+  client::Client client_ = context_.connect();
+  FollowedSources sources_{client_, all_sources()};
+  Retry write_retry_;
+  Retry reload_retry_;
+  bool is_answered_ = true;
+  bool is_told_to_end_ = false;
+};
+
+int render_files(Context& context, const RenderArguments& arguments) {
+  auto targets = read_targets(arguments);
+  if (!targets) return wrong_usage(targets.error().message);
+  Renderer renderer(context, arguments, *std::move(targets));
+  return arguments.once ? renderer.run_once() : renderer.run();
+}
+
+}  // namespace
+
+void add_render_command(CLI::App& app, Chosen& chosen) {
+  auto arguments = std::make_shared<RenderArguments>();
+  CLI::App* command =
+      app.add_subcommand("render", "Write files from services and keys whenever these change");
+  command->footer(
+      "TEMPLATE is mustache: {{#service web}}server {{endpoint}};{{/service web}}, {{key app/color}}, "
+      "{{#keys app/}}{{name}}={{value}}{{/keys app/}}. {{x}} is escaped for the file's syntax, {{{x}}} is "
+      "not.\n\n"
+      "The commands run in /bin/sh. That of --check finds the new file in $HOLDFAST_CANDIDATE; FILE is still "
+      "the old one.");
+  command->add_option("TEMPLATE:FILE", arguments->pairs, "With --once, - as FILE is standard output")
+      ->required();
+  command->add_option("--reload", arguments->reload, "Runs after files were replaced")->type_name("COMMAND");
+  command->add_option("--check", arguments->check, "Must succeed before a file is replaced")
+      ->type_name("COMMAND");
+  add_choice<std::optional<Syntax>>(*command, "--syntax", arguments->syntax,
+                                    {{"nginx", Syntax::kNginx},
+                                     {"haproxy", Syntax::kHaproxy},
+                                     {"shell", Syntax::kShell},
+                                     {"json", Syntax::kJson}},
+                                    "How values are escaped (as the names of FILE and TEMPLATE suggest)");
+  command->add_flag("--once", arguments->once, "Write the files and end");
+  add_duration(*command, "--quiet-time", arguments->quiet_time, Zero::kAllowed,
+               "Write when nothing has changed for so long (200ms)");
+  add_duration(*command, "--max-delay", arguments->max_delay, Zero::kAllowed,
+               "But no later than this after a change (2s)");
+  add_duration(*command, "--command-timeout", arguments->command_timeout, Zero::kRefused,
+               "End a check or reload that takes longer (30s)");
+  choose(command, chosen, arguments, render_files);
+}
+
+}  // namespace holdfast::cli

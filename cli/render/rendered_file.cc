@@ -1,0 +1,60 @@
+#include "cli/render/rendered_file.h"
+
+#include <sys/stat.h>
+
+#include <system_error>
+
+#include "base/read_file.h"
+#include "cli/input_file.h"
+#include "cli/new_file.h"
+
+namespace holdfast::cli {
+
+namespace {
+
+/// A file that the proxy may not read would be worse than an old one.
+client::Result<void> give_access(NewFile& candidate, const std::filesystem::path& path) {
+  struct stat old {};
+  if (stat(path.c_str(), &old) != 0) {
+    const mode_t mask = umask(0);
+    umask(mask);
+    chmod(candidate.temporary_name().c_str(), 0666 & ~mask);
+    return {};
+  }
+  if (candidate.keep_access()) return {};
+  return invalid("its owner and group cannot be kept: run as its owner, in its group, or as root");
+}
+
+}  // namespace
+
+client::Result<std::filesystem::path> file_behind(const std::filesystem::path& path) {
+  namespace fs = std::filesystem;
+  constexpr int kMostLinks = 40;
+  std::error_code error;
+  fs::path file = fs::absolute(path, error);
+  for (int links = 0; fs::is_symlink(file, error); ++links) {
+    if (links == kMostLinks) return invalid("its symbolic links form a loop");
+    file = file.parent_path() / fs::read_symlink(file, error);
+  }
+  if (fs::exists(file, error) && !fs::is_regular_file(file, error))
+    return invalid("it is not a regular file");
+  const fs::path folder = fs::canonical(file.parent_path(), error);
+  if (error) return invalid("its folder " + file.parent_path().string() + ": " + error.message());
+  return folder / file.filename();
+}
+
+client::Result<bool> update_file(const std::filesystem::path& path, const std::string& content,
+                                 const CheckCandidate& check) {
+  const auto file = file_behind(path);
+  if (!file) return tl::unexpected(file.error());
+  if (const auto old = read_file(*file, content.size()); old && *old == content) return false;
+  NewFile candidate(*file);
+  return candidate.create(NewFile::Name::kHidden)
+      .and_then([&] { return give_access(candidate, *file); })
+      .and_then([&] { return candidate.write(content); })
+      .and_then([&] { return check(candidate.temporary_name()); })
+      .and_then([&] { return candidate.commit(); })
+      .map([] { return true; });
+}
+
+}  // namespace holdfast::cli
