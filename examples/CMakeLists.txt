@@ -2,7 +2,7 @@
 if(NOT TARGET holdfast_client)
   return()
 endif()
-foreach(example log_agent worker_queue microservice)
+foreach(example log_agent worker_queue microservice http_caller)
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${example}/*.cc)
   add_executable(${example} ${sources})
   target_include_directories(${example} PRIVATE ${PROJECT_SOURCE_DIR})
