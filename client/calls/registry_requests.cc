@@ -6,6 +6,7 @@
 
 #include "base/instance_choice.h"
 #include "client/calls/wire.h"
+#include "client/checks/check_rules.h"
 #include "client/client_impl.h"
 #include "schema/instance.h"
 
@@ -33,14 +34,10 @@ client::Instance instance_of(schema::Registry::Instance::Reader in) {
   return instance;
 }
 
-bool matches(const client::ResolveOptions& options, const client::Instance& instance) {
-  return is_wanted(options, instance);
-}
-
 kj::Promise<Result<Revision>> register_instance(Engine& engine, std::string service,
                                                 client::Instance instance, LeaseId lease,
                                                 Revision registered_at, Instant deadline) {
-  Request about{"register \"" + service + "/" + instance.id + "\"", Repeat::kHarmless, deadline, true};
+  Request about{"register \"" + service + "/" + instance.id + "\"", Repeat::kHarmless, deadline, bool(lease)};
   instance.lease = {lease.value()};
   return engine.caller().call<Revision>(
       std::move(about),
@@ -50,6 +47,7 @@ kj::Promise<Result<Revision>> register_instance(Engine& engine, std::string serv
         request.setService(as_text(service));
         write_instance(instance, request.initInstance());
         request.setRegisteredAt(registered_at.value());
+        request.setWithoutLease(!instance.lease);
         return ask_for_outcome<Revision>(
             kj::mv(request), [](schema::Done::Reader done) { return Revision(done.getRevision()); });
       });
@@ -81,6 +79,25 @@ kj::Promise<Result<void>> deregister(Engine& engine, std::string service, std::s
   return without_value(engine.caller().call<std::uint64_t>(std::move(about), std::move(send)));
 }
 
+kj::Promise<Result<void>> mark_instance(Engine& engine, std::string service, std::string id,
+                                        client::CheckResult result, LeaseId lease, Instant deadline) {
+  Request about{"mark \"" + service + "/" + id + "\"", lease ? Repeat::kHarmless : Repeat::kNever, deadline,
+                bool(lease)};
+  auto send = [service = std::move(service), id = std::move(id), result = std::move(result),
+               lease](const Attempt& attempt) {
+    auto request = attempt.link.registry().markRequest();
+    attempt.fill(request.initCall());
+    request.setService(as_text(service));
+    request.setId(as_text(id));
+    request.setHealth(static_cast<schema::Registry::Health>(result.health));
+    request.setNote(as_text(result.note));
+    request.setLease(lease.value());
+    return ask_for_outcome<std::uint64_t>(kj::mv(request),
+                                          [](schema::Done::Reader done) { return done.getRevision(); });
+  };
+  return without_value(engine.caller().call<std::uint64_t>(std::move(about), std::move(send)));
+}
+
 kj::Promise<Result<std::vector<client::ServiceInfo>>> services(Engine& engine) {
   using Services = std::vector<client::ServiceInfo>;
   return engine.caller().call<Services>(
@@ -101,7 +118,14 @@ kj::Promise<Result<std::vector<client::Instance>>> resolve(Engine& engine, std::
                                                            client::ResolveOptions options) {
   using Instances = std::vector<client::Instance>;
   Request about{"resolve \"" + service + "\"", Repeat::kRead, engine.call_deadline()};
-  return engine.caller().call<Instances>(
+  // An older member knows only some of the filters, and no order.
+  auto choose = [options](Result<Instances> found) {
+    if (!found) return found;
+    std::erase_if(*found, [&options](const client::Instance& one) { return !is_wanted(options, one); });
+    sort_nearest_first(*found, options.near);
+    return found;
+  };
+  auto listed = engine.caller().call<Instances>(
       std::move(about), [service = std::move(service), options = std::move(options)](const Attempt& attempt) {
         auto request = attempt.link.registry().resolveRequest();
         attempt.fill(request.initCall());
@@ -116,6 +140,7 @@ kj::Promise<Result<std::vector<client::Instance>>> resolve(Engine& engine, std::
           return instances;
         });
       });
+  return listed.then(std::move(choose));
 }
 
 namespace {
@@ -136,11 +161,41 @@ kj::Promise<Result<void>> set_maintenance(Engine& engine, std::string service, s
   return without_value(engine.caller().call<std::uint64_t>(std::move(about), std::move(send)));
 }
 
+kj::Promise<Result<void>> register_without_lease(Engine& engine, std::string service,
+                                                 client::Instance instance) {
+  return register_instance(engine, std::move(service), before_first_check(std::move(instance)), {}, {},
+                           engine.call_deadline())
+      .then([](Result<Revision> done) -> Result<void> {
+        if (done) return {};
+        // An older member does not see that the lease is left out on purpose.
+        if (!done.error().message.ends_with("needs a lease; grant one first")) return fail(done.error());
+        return fail(Errc::kNotEnabled, "the member is too old for instances without a lease; upgrade it");
+      });
+}
+
 }  // namespace
 
 }  // namespace holdfast::sdk
 
 namespace holdfast::client {
+
+Result<void> Client::register_without_lease(std::string service, Instance instance) {
+  return impl_->runtime->run<void>(
+      [service = std::move(service), instance = std::move(instance)](sdk::Engine& engine) mutable {
+        return sdk::register_without_lease(engine, std::move(service), std::move(instance));
+      },
+      holdfast::Errc::kUnknown);
+}
+
+Result<void> Client::mark(std::string_view service, std::string_view id, Health health, std::string note) {
+  return impl_->runtime->run<void>(
+      [service = std::string(service), id = std::string(id),
+       result = CheckResult{health, std::move(note)}](sdk::Engine& engine) mutable {
+        return sdk::mark_instance(engine, std::move(service), std::move(id), std::move(result), {},
+                                  engine.call_deadline());
+      },
+      holdfast::Errc::kUnknown);
+}
 
 Result<void> Client::set_maintenance(std::string_view service, std::string_view id, bool maintenance) {
   return impl_->runtime->run<void>(

@@ -15,7 +15,8 @@
 namespace holdfast::sdk {
 
 /// Registering is repeated without harm: the same instance under the same lease. `registered_at`: of an
-/// earlier registration that ended without its owner's doing; see schema/api.capnp.
+/// earlier registration that ended without its owner's doing; see schema/api.capnp. `lease` zero: without
+/// one.
 kj::Promise<Result<Revision>> register_instance(Engine& engine, std::string service,
                                                 client::Instance instance, LeaseId lease,
                                                 Revision registered_at, Instant deadline);
@@ -23,12 +24,13 @@ kj::Promise<Result<Revision>> register_instance(Engine& engine, std::string serv
 /// lease, an instance that is gone when an earlier attempt may have removed it counts as removed.
 kj::Promise<Result<void>> deregister(Engine& engine, std::string service, std::string id, LeaseId lease,
                                      Instant deadline);
+/// `lease` zero: whoever registered it; then it is stamped, for a repetition could undo another's mark.
+kj::Promise<Result<void>> mark_instance(Engine& engine, std::string service, std::string id,
+                                        client::CheckResult result, LeaseId lease, Instant deadline);
 kj::Promise<Result<std::vector<client::ServiceInfo>>> services(Engine& engine);
 kj::Promise<Result<std::vector<client::Instance>>> resolve(Engine& engine, std::string service,
                                                            client::ResolveOptions options);
 
 client::Instance instance_of(schema::Registry::Instance::Reader in);
-/// The same question that the service asks of each instance.
-bool matches(const client::ResolveOptions& options, const client::Instance& instance);
 
 }  // namespace holdfast::sdk

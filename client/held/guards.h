@@ -49,6 +49,7 @@ class Registration::Impl {
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
 
+  sdk::Runtime& runtime() const { return *runtime_; }
   const sdk::Registered& registered() const { return registered_; }
   Result<void> deregister(std::optional<milliseconds> limit = std::nullopt);
 

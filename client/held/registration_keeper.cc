@@ -3,20 +3,26 @@
 #include <kj/timer.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
+#include "base/limits.h"
 #include "base/text.h"
 #include "client/calls/errors.h"
 #include "client/calls/registry_requests.h"
 #include "client/calls/requests.h"
+#include "client/checks/check_rules.h"
+#include "client/checks/probe.h"
 #include "client/clock.h"
 #include "net/connect.h"
+#include "schema/instance.h"
 
 namespace holdfast::sdk {
 
 namespace {
 /// Between two tries to register again: each of them already takes the time of a call.
 constexpr milliseconds kBetweenRegistrations{200};
+constexpr milliseconds kBetweenMarks{500};
 constexpr milliseconds kProbeTimeout{1000};
 constexpr milliseconds kBetweenProbes{100};
 
@@ -37,27 +43,38 @@ RegistrationKeeper::RegistrationKeeper(Engine& engine, std::uint64_t number, std
     : engine_(engine),
       number_(number),
       service_(std::move(service)),
-      instance_(std::move(instance)),
       options_(std::move(options)),
+      instance_(before_first_check(std::move(instance))),
       lease_state_(make_fork_safe<LeaseState>(LeaseId(), Instant::min())),
       is_warming_up_(options_.warm_up > milliseconds(0) && instance_.health != client::Health::kCritical) {}
 
+RegistrationKeeper::~RegistrationKeeper() {
+  if (checker_) checker_->close(milliseconds(0));
+}
+
 kj::Promise<Result<Registered>> RegistrationKeeper::begin() {
+  if (auto prepared = prepare_check(); !prepared) {
+    state_ = State::kOver;
+    engine_.discard(number_);
+    return Result<Registered>(fail(std::move(prepared.error())));
+  }
   return register_once().then([this](Result<void> done) -> Result<Registered> {
-    if (done) {
-      state_ = State::kRegistered;
-    } else if (options_.outlast_outages && may_pass(done.error())) {
-      report(Event::kOutage, done.error().message + "; it is listed once a member serves");
-      begin_again();
-    } else {
+    const bool waits = !done && options_.outlast_outages && state_ != State::kOver && may_pass(done.error());
+    if (auto going = done || waits ? start_check() : done; !going) {
       state_ = State::kOver;
       revoke_later();
       engine_.discard(number_);
-      return fail(std::move(done.error()));
+      return fail(std::move(going.error()));
+    }
+    if (waits) {
+      report(Event::kOutage, done.error().message + "; it is listed once a member serves");
+      begin_again();
+    } else {
+      state_ = State::kRegistered;
     }
     observing_ = kj::joinPromises(kj::arr(warm_up(now() + options_.warm_up), report_outages()))
                      .eagerlyEvaluate(nullptr);
-    return Registered{number_, service_, lease_state_};
+    return Registered{number_, service_, lease_state_, checker_};
   });
 }
 
@@ -99,20 +116,42 @@ kj::Promise<void> RegistrationKeeper::look_for_predecessor(Instant deadline) {
   return looked.exclusiveJoin(engine_.loop().timer().afterDelay(delay(now(), deadline) / 2));
 }
 
+kj::Promise<Result<void>> RegistrationKeeper::in_turn(kj::Function<kj::Promise<Result<void>>()> write) {
+  auto outcome = kj::newPromiseAndFulfiller<Result<void>>();
+  writes_ = writes_.then(kj::mv(write))
+                .then([done = kj::mv(outcome.fulfiller)](Result<void> result) mutable {
+                  done->fulfill(std::move(result));
+                })
+                .eagerlyEvaluate([](kj::Exception&&) {});
+  return outcome.promise.catch_([why = named("its registration ended meanwhile")](kj::Exception&&) {
+    return Result<void>(fail(Errc::kUnknown, why));
+  });
+}
+
 kj::Promise<Result<void>> RegistrationKeeper::register_under_lease(Instant deadline) {
+  return in_turn([this, deadline] {
+           is_health_due_ = false;
+           return send_registration(with_present_health(instance_), deadline).then([this](Result<void> done) {
+             if (!done && marked_) is_health_due_ = true;
+             return done;
+           });
+         })
+      .then(
+          [this, deadline, was_warming_up = is_warming_up_](Result<void> done) -> kj::Promise<Result<void>> {
+            if (done && was_warming_up != is_warming_up_) return register_under_lease(deadline);
+            return done;
+          });
+}
+
+kj::Promise<Result<void>> RegistrationKeeper::send_registration(client::Instance instance, Instant deadline) {
   if (!lease_) {
     return Result<void>(fail(Errc::kLeaseNotFound, named("its lease ended before it was registered")));
   }
-  client::Instance instance = instance_;
-  if (is_warming_up_) {
-    instance.health = client::Health::kCritical;
-  }
-  return register_instance(engine_, service_, std::move(instance), lease_, registered_at_, deadline)
-      .then([this, deadline,
-             was_warming_up = is_warming_up_](Result<Revision> done) -> kj::Promise<Result<void>> {
-        if (!done && done.error().code == Errc::kNotEnabled && registered_at_) {
+  return register_instance(engine_, service_, instance, lease_, registered_at_, deadline)
+      .then([this, instance, deadline](Result<Revision> done) -> kj::Promise<Result<void>> {
+        if (!done && done.error().code == Errc::kNotEnabled && registered_at_ && !has_details(instance)) {
           registered_at_ = {};  // below feature level 6 it takes the place of whatever is there
-          return register_under_lease(deadline);
+          return send_registration(instance, deadline);
         }
         if (!done) {
           return Result<void>(fail(std::move(done.error())));
@@ -120,11 +159,157 @@ kj::Promise<Result<void>> RegistrationKeeper::register_under_lease(Instant deadl
         registered_at_ = *done;
         was_taken_ = true;
         listed();
-        if (was_warming_up != is_warming_up_) {
-          return register_under_lease(deadline);
-        }
         return Result<void>();
       });
+}
+
+kj::Promise<Result<void>> RegistrationKeeper::update(client::Instance instance) {
+  instance.id = instance_.id;
+  instance.check = instance_.check;
+  instance.health = instance_.health;
+  instance.note = instance_.note;
+  return in_turn([this, instance = std::move(instance), deadline = engine_.call_deadline()] {
+    return send_update(instance, deadline);
+  });
+}
+
+kj::Promise<Result<void>> RegistrationKeeper::send_update(client::Instance instance, Instant deadline) {
+  // Others may have marked it, or its ttl check may have run out: only the registry knows its health.
+  return resolve(engine_, service_, {.with_removed = true})
+      .then([this, instance,
+             deadline](Result<std::vector<client::Instance>> found) -> kj::Promise<Result<void>> {
+        if (!found) return Result<void>(fail(std::move(found.error())));
+        const auto own = std::find_if(found->begin(), found->end(), [this](const client::Instance& one) {
+          return one.id == instance_.id && lease_ && one.lease.value == lease_.value();
+        });
+        if (own == found->end()) {
+          return Result<void>(fail(Errc::kInstanceNotFound, named("it is not registered at the moment")));
+        }
+        client::Instance next = instance;
+        next.health = own->health;
+        next.note = own->note;
+        return send_registration(std::move(next), deadline);
+      })
+      .then([this, instance](Result<void> done) -> Result<void> {
+        if (!done) return done;
+        instance_ = instance;
+        return start_check();
+      });
+}
+
+kj::Promise<Result<void>> RegistrationKeeper::mark(client::CheckResult result) {
+  // Refused here: it would spoil every later registration.
+  if (result.health > client::Health::kCritical || result.note.size() > limits::kMaxNameBytes ||
+      !is_utf8(result.note)) {
+    return Result<void>(
+        fail(Errc::kInvalidArgument, named("a mark is passing, warning or critical, with a note of at most " +
+                                           std::to_string(limits::kMaxNameBytes) + " bytes of UTF-8")));
+  }
+  if (state_ == State::kStopped || state_ == State::kOver) {
+    return Result<void>(fail(Errc::kInstanceNotFound, named("it is no longer registered")));
+  }
+  marked_ = std::move(result);
+  marked_at_ = now();
+  is_health_due_ = true;
+  return in_turn([this, deadline = engine_.call_deadline()] { return send_health(deadline); });
+}
+
+kj::Promise<Result<void>> RegistrationKeeper::send_health(Instant deadline) {
+  if (!is_health_due_) return Result<void>();  // the write before has carried it
+  if (!lease_) {
+    return Result<void>(
+        fail(Errc::kUnknown, named("it has no lease; the mark counts once it is registered")));
+  }
+  is_health_due_ = false;
+  return mark_instance(engine_, service_, instance_.id, present_health(), lease_, deadline)
+      .then([this](Result<void> done) {
+        if (done) return done;
+        mark_failed(done.error());
+        if (is_safe_to_retry(done.error().code)) done.error().code = Errc::kUnknown;  // it is sent again
+        return done;
+      });
+}
+
+void RegistrationKeeper::mark_failed(const Error& why) {
+  if (why.code == Errc::kNotEnabled && !checker_) {
+    marked_.reset();
+    return;
+  }
+  is_health_due_ = true;
+  // If it is not registered, the next registration carries its health.
+  const bool is_away = why.code == Errc::kServiceNotFound || why.code == Errc::kInstanceNotFound ||
+                       why.code == Errc::kNotHolder;
+  if (is_away || std::exchange(is_repeating_, true)) return;
+  if (!may_pass(why)) report(Event::kOutage, why.message + "; trying again");
+  repeating_ = repeat_health().eagerlyEvaluate(nullptr);
+}
+
+kj::Promise<void> RegistrationKeeper::repeat_health() {
+  return engine_.loop()
+      .timer()
+      .afterDelay(delay(Duration(kBetweenMarks)))
+      .then([this] { return in_turn([this] { return send_health(engine_.call_deadline()); }); })
+      .then([this](const Result<void>&) -> kj::Promise<void> {
+        is_repeating_ = is_health_due_ && state_ != State::kStopped;
+        if (is_repeating_) return repeat_health();
+        return kj::READY_NOW;
+      });
+}
+
+client::CheckResult RegistrationKeeper::present_health() const {
+  if (!marked_) return {is_warming_up_ ? client::Health::kCritical : instance_.health, instance_.note};
+  const client::HealthCheck& check = instance_.check;
+  if (check.kind == client::HealthCheck::Kind::kTtl && now() - marked_at_ > check.interval) {
+    return {client::Health::kCritical, "not marked in time"};
+  }
+  return *marked_;
+}
+
+client::Instance RegistrationKeeper::with_present_health(client::Instance instance) const {
+  client::CheckResult present = present_health();
+  instance.health = present.health;
+  instance.note = std::move(present.note);
+  return instance;
+}
+
+Result<void> RegistrationKeeper::prepare_check() {
+  using Kind = client::HealthCheck::Kind;
+  const Kind kind = instance_.check.kind;
+  if (kind != Kind::kExec && (options_.check_function || !options_.check_command.empty())) {
+    return fail(Errc::kInvalidArgument, named("a command or function needs a check of the kind exec"));
+  }
+  if (kind == Kind::kNone || kind == Kind::kTtl) return {};
+  client::CheckerOptions options{.command = options_.check_command,
+                                 .function = options_.check_function,
+                                 .at_once = 1,
+                                 .calls_link_local = true};  // its owner has named the address
+  if (auto valid = Probe::validate(instance_, options); !valid) {
+    return fail(valid.error().code, named(valid.error().message));
+  }
+  options.on_change = [&engine = engine_, number = number_] {
+    engine.loop().post([&engine, number] {
+      if (auto* keeper = engine.find<RegistrationKeeper>(number)) keeper->check_changed();
+    });
+  };
+  checker_ = std::make_shared<client::Checker>(service_, std::move(options));
+  return {};
+}
+
+Result<void> RegistrationKeeper::start_check() {
+  if (!checker_) return {};
+  const auto started = checker_->start(with_present_health(instance_));
+  if (!started) return fail(Errc::kUnavailable, named(started.error().message));
+  return {};
+}
+
+void RegistrationKeeper::check_changed() {
+  auto result = checker_->result(instance_.id);
+  if (!result || state_ == State::kStopped || state_ == State::kOver) return;
+  constexpr std::array kWords = {"passes", "warns", "fails"};
+  report(Event::kHealthChanged,
+         named(std::string("its check ") + kWords.at(static_cast<std::size_t>(result->health)) +
+               (result->note.empty() ? "" : ": " + result->note)));
+  engine_.spawn(mark(*std::move(result)).ignoreResult());
 }
 
 void RegistrationKeeper::listed() {
@@ -156,7 +341,7 @@ kj::Promise<void> RegistrationKeeper::warm_up(Instant end) {
                        duration_text(options_.warm_up) + "; it is given to callers all the same"));
         }
         is_warming_up_ = false;
-        if (state_ == State::kRegistered) {
+        if (state_ == State::kRegistered && !marked_) {
           begin_again();
         }
         return kj::READY_NOW;
@@ -278,14 +463,22 @@ std::string RegistrationKeeper::named(const std::string& message) const {
 
 void RegistrationKeeper::stop(Error why) {
   state_ = State::kStopped;
+  if (checker_) checker_->close(milliseconds(0));
   lease_state_->lose(why);
   tell(why);
 }
 
-kj::Promise<Result<void>> RegistrationKeeper::end(std::optional<milliseconds> limit) {
+void RegistrationKeeper::halt() {
   state_ = State::kOver;
+  if (checker_) checker_->close(milliseconds(0));
   renewing_ = nullptr;
   observing_ = nullptr;
+  repeating_ = nullptr;
+  writes_ = kj::READY_NOW;
+}
+
+kj::Promise<Result<void>> RegistrationKeeper::end(std::optional<milliseconds> limit) {
+  halt();
   if (!lease_) {
     engine_.discard(number_);
     return Result<void>(
@@ -301,12 +494,18 @@ kj::Promise<Result<void>> RegistrationKeeper::end(std::optional<milliseconds> li
 }
 
 void RegistrationKeeper::close() {
-  if (std::exchange(state_, State::kOver) != State::kOver) {
-    renewing_ = nullptr;
-    observing_ = nullptr;
-    lease_state_->lose({Errc::kCancelled, "the client was closed", {}});
-    revoke_later();
-  }
+  if (state_ == State::kOver) return;
+  halt();
+  lease_state_->lose({Errc::kCancelled, "the client was closed", {}});
+  const LeaseId lease = std::exchange(lease_, LeaseId());
+  if (!lease) return;
+  engine_.keeper().drop(lease);
+  // An instance that only goes with its lease counts as lost, and resolvers may go on calling it.
+  const Instant deadline = engine_.call_deadline();
+  engine_.remote_release(deregister(engine_, service_, instance_.id, lease, deadline)
+                             .then([&engine = engine_, lease, deadline](const Result<void>&) {
+                               return revoke_lease(engine.caller(), lease, deadline).ignoreResult();
+                             }));
 }
 
 void RegistrationKeeper::revoke_later() {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <kj/async.h>
+#include <kj/function.h>
 
 #include <memory>
 #include <optional>
@@ -10,6 +11,7 @@
 #include "base/result.h"
 #include "client/held/lease_state.h"
 #include "client/link/engine.h"
+#include "holdfast/health_check.h"
 #include "holdfast/registration.h"
 
 namespace holdfast::sdk {
@@ -17,7 +19,8 @@ namespace holdfast::sdk {
 struct Registered {
   std::uint64_t number = 0;  ///< of the keeper's task
   std::string service;
-  std::shared_ptr<LeaseState> lease;  // owners: the keeper and the guard that the user holds
+  std::shared_ptr<LeaseState> lease;              // owners: the keeper and the guard that the user holds
+  std::shared_ptr<client::Checker> checker = {};  // the same owners; null: it runs no check
 };
 
 /// Keeps one instance registered: under a lease of its own, and under another one whenever that was lost.
@@ -27,16 +30,21 @@ struct Registered {
 ///     kRenewing --deregistered by others, or refused--> kStopped
 ///
 /// When stopped it still keeps the lease alive, if there is one: its owner may have more attached to it.
-/// Thread: the I/O thread.
+/// Registrations, updates and marks are sent one at a time, each with the health of that moment, so none
+/// undoes a newer one. Thread: the I/O thread.
 class RegistrationKeeper final : public Task {
  public:
   RegistrationKeeper(Engine& engine, std::uint64_t number, std::string service, client::Instance instance,
                      client::RegisterOptions options);
+  ~RegistrationKeeper() override;
 
   /// After an error the keeper discards itself.
   kj::Promise<Result<Registered>> begin();
   /// Deregisters, ends the lease, and discards the keeper. Waits for at most `limit`, or a call's timeout.
   kj::Promise<Result<void>> end(std::optional<milliseconds> limit = std::nullopt);
+  /// The result is that of the first try; it is sent again until it is delivered.
+  kj::Promise<Result<void>> mark(client::CheckResult result);
+  kj::Promise<Result<void>> update(client::Instance instance);
 
   void close() override;
 
@@ -46,6 +54,21 @@ class RegistrationKeeper final : public Task {
   /// With a new lease.
   kj::Promise<Result<void>> register_once();
   kj::Promise<Result<void>> register_under_lease(Instant deadline);
+  /// Runs `write` after those that were asked for before.
+  kj::Promise<Result<void>> in_turn(kj::Function<kj::Promise<Result<void>>()> write);
+  // These three require their turn.
+  kj::Promise<Result<void>> send_registration(client::Instance instance, Instant deadline);
+  kj::Promise<Result<void>> send_update(client::Instance instance, Instant deadline);
+  kj::Promise<Result<void>> send_health(Instant deadline);
+  void mark_failed(const Error& why);
+  kj::Promise<void> repeat_health();
+  client::CheckResult present_health() const;
+  client::Instance with_present_health(client::Instance instance) const;
+  Result<void> prepare_check();
+  Result<void> start_check();
+  void check_changed();
+  /// Ends the check and all that is under way.
+  void halt();
   kj::Promise<void> look_for_predecessor(Instant deadline);
   void listed();
   /// Until the instance's address accepts a connection, or `end`.
@@ -68,8 +91,9 @@ class RegistrationKeeper final : public Task {
   Engine& engine_;
   const std::uint64_t number_;
   const std::string service_;
-  const client::Instance instance_;
   const client::RegisterOptions options_;
+  client::Instance instance_;                 ///< with the health that it began with
+  std::shared_ptr<client::Checker> checker_;  // owners: see Registered
 
   enum class State { kBeginning, kRegistered, kRenewing, kStopped, kOver };
   State state_ = State::kBeginning;
@@ -80,7 +104,13 @@ class RegistrationKeeper final : public Task {
   bool was_taken_ = false;                   ///< it has succeeded once
   bool is_listed_ = false;                   ///< as the owner was told last
   bool is_warming_up_;
-  std::string predecessor_;  ///< the address of the instance that had its id; empty: none
+  std::string predecessor_;                    ///< the address of the instance that had its id; empty: none
+  std::optional<client::CheckResult> marked_;  ///< last, by its check or its owner
+  Instant marked_at_;
+  bool is_health_due_ = false;  ///< marked_ is neither delivered nor on its way
+  bool is_repeating_ = false;   ///< repeat_health() runs
+  kj::Promise<void> writes_ = kj::READY_NOW;
+  kj::Promise<void> repeating_ = nullptr;
   kj::Promise<void> renewing_ = nullptr;
   kj::Promise<void> observing_ = nullptr;  ///< warm_up() and report_outages()
 };
