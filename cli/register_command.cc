@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <limits>
@@ -10,13 +11,14 @@
 
 #include "base/text.h"
 #include "cli/arguments.h"
+#include "cli/check_commands.h"
 #include "cli/command.h"
 #include "cli/guard/child_process.h"
 #include "cli/own_address.h"
 #include "cli/quoted_text.h"
 
-/// register: keeps an instance registered until a signal, or as long as COMMAND runs. It never reads standard
-/// input.
+/// register: keeps an instance registered until a signal, or as long as COMMAND runs; or registers one
+/// without a lease. It never reads standard input.
 namespace holdfast::cli {
 
 namespace {
@@ -27,7 +29,12 @@ struct RegisterArguments {
   Endpoint address;
   bool no_wait = false;
   milliseconds drain{0};
-  milliseconds ttl = std::chrono::seconds(10);
+  std::optional<milliseconds> ttl = {};
+  bool no_lease = false;
+  std::string check_command = {};
+  milliseconds check_ttl{0};
+
+  milliseconds lease_ttl() const { return ttl.value_or(client::RegisterOptions().ttl); }
 };
 
 std::string shown_name(const RegisterArguments& arguments) {
@@ -37,7 +44,8 @@ std::string shown_name(const RegisterArguments& arguments) {
 void show_registered(Output& output, const RegisterArguments& arguments, client::LeaseId lease) {
   output.show(
       [&] {
-        return printable(shown_name(arguments)) + " registered under lease " + lease_text(lease) + "\n";
+        return printable(shown_name(arguments)) + " registered " +
+               (arguments.no_lease ? "without a lease" : "under lease " + lease_text(lease)) + "\n";
       },
       [&] {
         return Json{
@@ -96,14 +104,20 @@ std::function<void(const client::RegistrationEvent&)> reporter(const Context& co
   };
 }
 
-client::Result<client::Registration> begin_registration(Context& context, client::Client& client,
-                                                        const RegisterArguments& arguments) {
+client::Instance described_instance(const Context& context, const RegisterArguments& arguments) {
   client::Instance instance = arguments.instance;
   instance.address =
       arguments.address.host == "auto" ? own_address(context.options.endpoints) : arguments.address.host;
   instance.port = arguments.address.port;
+  if (instance.check.kind == client::HealthCheck::Kind::kTtl) instance.check.interval = arguments.check_ttl;
+  return instance;
+}
+
+client::Result<client::Registration> begin_registration(Context& context, client::Client& client,
+                                                        const RegisterArguments& arguments) {
   client::RegisterOptions options;
-  options.ttl = arguments.ttl;
+  options.ttl = arguments.lease_ttl();
+  options.check_command = arguments.check_command;
   options.on_lost = [](const client::Error& error) {
     complain(error.message + std::string(outlook(error.code)));
   };
@@ -112,7 +126,8 @@ client::Result<client::Registration> begin_registration(Context& context, client
     options.outlast_outages = true;
     if (!arguments.no_wait) options.warm_up = kWarmUp;
   }
-  return client.register_instance(arguments.service, std::move(instance), std::move(options));
+  return client.register_instance(arguments.service, described_instance(context, arguments),
+                                  std::move(options));
 }
 
 /// As long as COMMAND runs, with or without a registry. It is off the list before it is told to end: callers
@@ -135,7 +150,7 @@ int serve(const RegisterArguments& arguments, Signals& signals, ChildProcess& co
       }
       if (status_of(registration.deregister(kDeregisterLimit)) != kDone) {
         complain(shown_name(arguments) + " is listed until its lease has ended, within " +
-                 duration_text(arguments.ttl));
+                 duration_text(arguments.lease_ttl()));
       }
       held_back = signal;
       drained = BootClock::now() + arguments.drain;
@@ -169,17 +184,54 @@ int register_with_command(Context& context, const RegisterArguments& arguments, 
   return command ? serve(arguments, signals, *command, *registration) : command.error();
 }
 
+int register_without_lease(Context& context, const RegisterArguments& arguments) {
+  const auto done =
+      context.connect().register_without_lease(arguments.service, described_instance(context, arguments));
+  if (!done) return fail(done.error());
+  show_registered(context.output, arguments, {});
+  return kDone;
+}
+
+/// Returns: why the options do not go together; empty: they do.
+std::string contradiction(const Context& context, const RegisterArguments& arguments) {
+  using Kind = client::HealthCheck::Kind;
+  const client::HealthCheck& check = arguments.instance.check;
+  if (arguments.no_lease && !context.command.empty()) {
+    return "--no-lease registers and ends, so it runs no COMMAND; leave out one of them";
+  }
+  if (arguments.no_lease && arguments.ttl) {
+    return "--ttl is the lease's, and --no-lease has none; leave it out, or use --check ttl=DURATION";
+  }
+  if (arguments.no_lease && !arguments.check_command.empty()) {
+    return "--no-lease: the registry keeps no command; write --check exec, and run holdfast check " +
+           arguments.service + " --exec COMMAND";
+  }
+  if (!arguments.no_lease && check.kind == Kind::kExec && arguments.check_command.empty()) {
+    return "--check exec needs its command: exec=COMMAND";
+  }
+  if (check.kind == Kind::kTtl &&
+      check != client::HealthCheck{.kind = Kind::kTtl, .remove_after = check.remove_after}) {
+    return "--check ttl=DURATION runs nothing; leave out the --check-... options";
+  }
+  if (!check.port.empty() && !arguments.instance.ports.contains(check.port)) {
+    return "--check-port " + check.port + " is no named port; add --port " + check.port + "=NUMBER";
+  }
+  if (arguments.drain > milliseconds(0) && context.command.empty()) return "--drain needs a COMMAND after --";
+  return "";
+}
+
 int run_register(Context& context, const RegisterArguments& arguments) {
   if (arguments.address.is_wildcard()) {
     return wrong_usage(
         "--address: nobody can call " + arguments.address.to_string() +
         "; write an address of this machine, or auto:" + std::to_string(arguments.address.port));
   }
+  if (const std::string why = contradiction(context, arguments); !why.empty()) return wrong_usage(why);
+  if (arguments.no_lease) return register_without_lease(context, arguments);
   if (!context.command.empty()) {
     Signals signals(Signals::Heeded::kAll);
     return signals.end_like_command(register_with_command(context, arguments, signals));
   }
-  if (arguments.drain > milliseconds(0)) return wrong_usage("--drain needs a COMMAND after --");
   Signals signals(Signals::Heeded::kEnd);
   client::Client client = context.connect();
   auto registration = begin_registration(context, client, arguments);
@@ -190,6 +242,87 @@ int run_register(Context& context, const RegisterArguments& arguments) {
   return status_of(registration->deregister());
 }
 
+void read_check(const std::string& text, RegisterArguments& arguments) {
+  using Kind = client::HealthCheck::Kind;
+  client::HealthCheck& check = arguments.instance.check;
+  const std::string value = text.substr(text.find('=') + 1);
+  if (text == "tcp") {
+    check.kind = Kind::kTcp;
+  } else if (text.starts_with("http=")) {
+    const auto is_visible = [](char each) { return each > ' ' && each < 0x7f; };
+    if (!value.starts_with('/') || !std::all_of(value.begin(), value.end(), is_visible)) {
+      refuse_word("--check", value, "a path such as /health, in ASCII without blanks");
+    }
+    check.kind = Kind::kHttp;
+    check.path = value;
+  } else if (text == "exec" || text.starts_with("exec=")) {
+    check.kind = Kind::kExec;
+    if (text != "exec") arguments.check_command = trimmed(value).empty() ? "" : value;
+  } else if (text.starts_with("ttl=")) {
+    check.kind = Kind::kTtl;
+    arguments.check_ttl = parse_duration_or_seconds(value).value_or(milliseconds(0));
+    if (arguments.check_ttl == milliseconds(0)) refuse_word("--check", value, "a duration such as 30s");
+  } else {
+    refuse_word("--check", text, "one of tcp, http=PATH, exec=COMMAND, ttl=DURATION");
+  }
+}
+
+std::uint64_t read_positive(const std::string& name, const std::string& text, std::uint64_t most) {
+  const std::uint64_t number = parse_number(name, text);
+  if (number == 0 || number > most) refuse_word(name, text, "a number from 1 to " + std::to_string(most));
+  return number;
+}
+
+/// Returns: --check.
+CLI::Option* add_check_options(CLI::App& command, RegisterArguments& arguments) {
+  client::HealthCheck& check = arguments.instance.check;
+  CLI::Option* const kind =
+      command
+          .add_option_function<std::string>(
+              "--check", [&arguments](const std::string& text) { read_check(text, arguments); },
+              "tcp, http=PATH, exec=COMMAND, or ttl=DURATION for one that runs holdfast mark")
+          ->type_name("KIND");
+  const auto add_count = [&command](const std::string& name, std::uint32_t& count, const char* description) {
+    const auto read = [name, &count](const std::string& text) {
+      count = static_cast<std::uint32_t>(read_positive(name, text, 100));
+    };
+    return command.add_option_function<std::string>(name, read, description)->type_name("NUMBER");
+  };
+  for (CLI::Option* const option :
+       {add_duration(command, "--check-interval", check.interval, Zero::kRefused, "Between two runs (5s)"),
+        add_duration(command, "--check-timeout", check.timeout, Zero::kRefused, "Of one run (2s)"),
+        add_count("--check-failures", check.failures, "So many in a row make it critical (3)"),
+        add_count("--check-successes", check.successes, "So many in a row make it pass (2)"),
+        command.add_option("--check-port", check.port, "Check this named port, not that of --address")
+            ->type_name("NAME"),
+        add_duration(command, "--remove-after", check.remove_after, Zero::kRefused,
+                     "It is not listed while it is critical for longer (never)")}) {
+    option->needs(kind);
+  }
+  return kind;
+}
+
+void add_detail_options(CLI::App& command, client::Instance& instance) {
+  const auto read_ports = [&instance](const std::vector<std::string>& texts) {
+    for (const std::string& text : texts) {
+      const std::size_t equals = text.find('=');
+      if (equals == std::string::npos || equals == 0) {
+        refuse_word("--port", text, "NAME=NUMBER; the instance's own port is in --address");
+      }
+      instance.ports[text.substr(0, equals)] =
+          static_cast<std::uint16_t>(read_positive("--port", text.substr(equals + 1), 65535));
+    }
+  };
+  command
+      .add_option_function<std::vector<std::string>>(
+          "--port", read_ports, "A further port, as metrics=9100; may be given several times")
+      ->allow_extra_args(false)
+      ->type_name("NAME=NUMBER");
+  command.add_option("--zone", instance.zone, "Where it runs, as eu-west-1a")->type_name("TEXT");
+  command.add_option("--version", instance.version, "Of the service's program")->type_name("TEXT");
+  command.add_flag("--maintenance", instance.maintenance, "Register it out of rotation");
+}
+
 }  // namespace
 
 void add_register_command(CLI::App& app, Chosen& chosen) {
@@ -197,7 +330,8 @@ void add_register_command(CLI::App& app, Chosen& chosen) {
   CLI::App* command = app.add_subcommand(
       "register", "Register an instance of a service for as long as this, or COMMAND, runs");
   command->footer(
-      "With COMMAND the instance is critical until its address accepts connections, for 30 s at most. "
+      "With --check the instance is critical until the check passes. Without one, but with COMMAND, it is "
+      "until its address accepts connections, for 30 s at most. "
       "Signals are passed on; before SIGTERM, SIGINT and SIGQUIT the instance is deregistered.\n\n"
       "COMMAND starts and runs on when the cluster cannot be reached, and is listed when it can, under "
       "another lease than HOLDFAST_LEASE. It also runs on when somebody deregisters it, and is not "
@@ -217,12 +351,15 @@ void add_register_command(CLI::App& app, Chosen& chosen) {
       ->add_option_function<std::string>("--weight", read_weight,
                                          "Its share of the calls, for clients that heed it (1)")
       ->type_name("NUMBER");
-  add_choice(*command, "--health", arguments->instance.health,
-             {{"passing", client::Health::kPassing},
-              {"warning", client::Health::kWarning},
-              {"critical", client::Health::kCritical}},
-             "resolve --healthy lists those that pass (passing)");
-  command->add_flag("--no-wait", arguments->no_wait, "Do not wait for COMMAND to accept connections");
+  add_detail_options(*command, arguments->instance);
+  CLI::Option* const check = add_check_options(*command, *arguments);
+  add_health_choice(*command, "--health", arguments->instance.health,
+                    "resolve --healthy lists those that pass (passing)")
+      ->excludes(check);
+  command->add_flag("--no-wait", arguments->no_wait, "Do not wait for COMMAND to accept connections")
+      ->excludes(check);
+  command->add_flag("--no-lease", arguments->no_lease,
+                    "Register it and end; it stays until it is deregistered. holdfast check runs its check");
   add_duration(*command, "--drain", arguments->drain, Zero::kAllowed,
                "Wait this long between the deregistration and the signal to COMMAND; a second signal ends "
                "the wait (0)");
