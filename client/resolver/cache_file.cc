@@ -25,7 +25,7 @@ namespace {
 
 using CacheMessage = schema::Registry::Watcher::ChangesParams;
 
-// DO NOT CHANGE: docs/formats/resolver-cache.md.
+// DO NOT CHANGE: docs/formats/RESOLVER.md.
 constexpr std::array<char, 8> kCacheMagic = {'H', 'F', 'R', 'E', 'S', 'O', 'L', '1'};
 struct CacheHead {
   std::array<char, 8> magic = kCacheMagic;

@@ -6,7 +6,7 @@
 #include "base/result.h"
 #include "client/resolver/known_instances.h"
 
-/// A resolver's cache file: docs/formats/resolver-cache.md. These calls block.
+/// A resolver's cache file: docs/formats/RESOLVER.md. These calls block.
 namespace holdfast::sdk {
 
 struct CachedService {

@@ -5,6 +5,7 @@ import sys
 from pathlib import Path
 
 HEAD = """#include <holdfast/client.h>
+#include <holdfast/resolver.h>
 
 #include <atomic>
 #include <chrono>
@@ -14,6 +15,7 @@ HEAD = """#include <holdfast/client.h>
 
 using namespace holdfast::client;
 void write_to_the_disk_array(std::uint64_t token);
+bool call(const std::string& address, std::uint16_t port);
 """
 
 
