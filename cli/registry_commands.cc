@@ -1,10 +1,19 @@
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "base/instance_choice.h"
+#include "base/random.h"
 #include "base/text.h"
 #include "cli/arguments.h"
 #include "cli/command.h"
+#include "cli/guard/boot_clock.h"
 #include "cli/moment.h"
 #include "cli/quoted_text.h"
 #include "cli/table.h"
@@ -14,9 +23,20 @@ namespace holdfast::cli {
 
 namespace {
 
-std::string pairs(const std::map<std::string, std::string>& metadata) {
+using Instances = std::vector<client::Instance>;
+
+constexpr milliseconds kBetweenServiceTables{200};
+
+template <typename Value>
+std::string pairs(const std::map<std::string, Value>& values) {
   std::vector<std::string> parts;
-  for (const auto& [key, value] : metadata) parts.push_back(key + "=" + value);
+  for (const auto& [key, value] : values) {
+    if constexpr (std::is_integral_v<Value>) {
+      parts.push_back(key + "=" + std::to_string(value));
+    } else {
+      parts.push_back(key + "=" + value);
+    }
+  }
   return joined(parts, ",");
 }
 
@@ -70,8 +90,88 @@ int set_maintenance(Context& context, const MaintenanceArguments& arguments) {
   return kDone;
 }
 
-int services(Context& context, const NoArguments&) {
+struct ServicesArguments {
+  bool watch = false;
+};
+
+/// A row of the live table. An instance in maintenance counts only as that.
+struct ServiceCounts {
+  std::size_t instances = 0;
+  std::size_t passing = 0;
+  std::size_t warning = 0;
+  std::size_t critical = 0;
+  std::size_t maintenance = 0;
+  bool is_health_ignored = false;
+  friend bool operator==(const ServiceCounts&, const ServiceCounts&) = default;
+};
+using CountsByService = std::map<std::string, ServiceCounts>;
+
+ServiceCounts counts_of(const Instances& instances) {
+  ServiceCounts counts{.instances = instances.size(),
+                       .is_health_ignored = HealthCount(instances).ignores_health()};
+  for (const client::Instance& instance : instances) {
+    ++(instance.maintenance                          ? counts.maintenance
+       : instance.health == client::Health::kPassing ? counts.passing
+       : instance.health == client::Health::kWarning ? counts.warning
+                                                     : counts.critical);
+  }
+  return counts;
+}
+
+std::string counts_text(const CountsByService& services) {
+  if (services.empty()) return "no service has instances\n";
+  Table table({"SERVICE", "INSTANCES", "PASSING", "WARNING", "CRITICAL", "MAINTENANCE", ""});
+  for (const auto& [name, counts] : services) {
+    table.add({name, std::to_string(counts.instances), std::to_string(counts.passing),
+               std::to_string(counts.warning), std::to_string(counts.critical),
+               std::to_string(counts.maintenance), counts.is_health_ignored ? "health is ignored" : ""});
+  }
+  return table.text();
+}
+
+Json counts_json(const CountsByService::value_type& service) {
+  const ServiceCounts& counts = service.second;
+  Json json;
+  json["name"] = service.first;
+  json["instances"] = counts.instances;
+  json["passing"] = counts.passing;
+  json["warning"] = counts.warning;
+  json["critical"] = counts.critical;
+  json["maintenance"] = counts.maintenance;
+  json["health_ignored"] = counts.is_health_ignored;
+  return json;
+}
+
+/// A terminal has one table, which is drawn again; elsewhere each follows the last after an empty line.
+int watch_services(Context& context, client::Client& client) {
+  auto watch = client.watch_services();
+  if (!watch) return fail(watch.error());
+  const std::string home = context.output.is_terminal() ? "\x1b[H\x1b[J" : "";
+  CountsByService services;
+  std::optional<CountsByService> shown;
+  while (context.output.has_reader()) {
+    const auto next = watch->next(kReaderCheck);
+    if (!next) return fail(next.error());
+    const auto& changed = *next;
+    if (!changed) continue;
+    for (const client::ServiceInstances& one : *changed) {
+      services[one.service] = counts_of(one.instances);
+      if (one.instances.empty()) services.erase(one.service);
+    }
+    if (shown == services) continue;
+    shown = services;
+    context.output.show([&] { return home + counts_text(services) + "\n"; },
+                        [&] {
+                          return Json{{"services", list_json(services, counts_json)}};
+                        });
+    wait_readable(std::array{-1}, kBetweenServiceTables);
+  }
+  return kDone;
+}
+
+int services(Context& context, const ServicesArguments& arguments) {
   client::Client client = context.connect();
+  if (arguments.watch) return watch_services(context, client);
   const auto found = client.services();
   if (!found) return fail(found.error());
   context.output.show(
@@ -94,7 +194,33 @@ struct ResolveArguments {
   std::string service;
   client::ResolveOptions options;
   bool watch = false;
+  bool one = false;
+  std::string port;
+  std::optional<std::uint64_t> wait_for;
+  std::optional<milliseconds> wait;
+
+  /// Who gets calls depends on all instances of the service, so --one filters by itself.
+  client::ResolveOptions asked() const {
+    return one ? client::ResolveOptions{.serializable = options.serializable} : options;
+  }
 };
+
+/// Null: it has none. A zero is the checker's default.
+Json check_json(const client::HealthCheck& check) {
+  constexpr std::array kKinds = {"none", "tcp", "http", "exec", "ttl"};
+  const auto kind = static_cast<std::size_t>(check.kind);
+  Json json;
+  if (check == client::HealthCheck()) return json;
+  json["kind"] = kind < kKinds.size() ? kKinds.at(kind) : "unknown";
+  json["path"] = check.path;
+  json["port"] = check.port;
+  json["interval_ms"] = check.interval.count();
+  json["timeout_ms"] = check.timeout.count();
+  json["failures"] = check.failures;
+  json["successes"] = check.successes;
+  json["remove_after_ms"] = check.remove_after.count();
+  return json;
+}
 
 Json to_json(const client::Instance& instance) {
   Json json;
@@ -109,17 +235,58 @@ Json to_json(const client::Instance& instance) {
   json["maintenance"] = instance.maintenance;
   json["lease"] = lease_text(instance.lease);
   json["since"] = time_json(instance.since);
+  json["ports"] = Json::object();
+  for (const auto& [name, port] : instance.ports) json["ports"][name] = port;
+  json["zone"] = instance.zone;
+  json["version"] = instance.version;
+  json["note"] = instance.note;
+  json["health_since"] = time_json(instance.health_since);
+  json["removed"] = instance.removed;
+  json["check"] = check_json(instance.check);
   return json;
 }
 
-std::string to_text(const std::string& service, const std::vector<client::Instance>& instances) {
+std::string health_cell(const client::Instance& instance) {
+  std::string text(name_of(instance.health));
+  if (instance.health != client::Health::kPassing && instance.health_since != Moment()) {
+    const Moment now = std::chrono::floor<milliseconds>(std::chrono::system_clock::now());
+    text += " for " + about(std::max(now - instance.health_since, milliseconds(0)));
+  }
+  return text + (instance.maintenance ? ", in maintenance" : "") + (instance.removed ? ", removed" : "");
+}
+
+std::string to_text(const std::string& service, const Instances& instances) {
   if (instances.empty()) return printable(service) + " has no instance that matches\n";
-  Table table({"INSTANCE", "ADDRESS", "HEALTH", "SINCE", "TAGS", "METADATA"});
-  for (const client::Instance& instance : instances) {
-    table.add({instance.id, Endpoint{instance.address, instance.port}.to_string(),
-               std::string(name_of(instance.health)) + (instance.maintenance ? ", in maintenance" : ""),
-               instance.since == Moment() ? "-" : moment_text(instance.since),
-               or_dash(joined(instance.tags, ",")), or_dash(pairs(instance.metadata))});
+  using One = const client::Instance&;
+  struct Column {
+    const char* title = nullptr;
+    std::string (*cell)(One) = nullptr;
+    bool is_optional = false;  ///< shown if an instance has something to say there
+  };
+  std::vector<Column> shown = {
+      {"INSTANCE", [](One one) { return one.id; }},
+      {"ADDRESS",
+       [](One one) {
+         return Endpoint{one.address, one.port}.to_string();
+       }},
+      {"HEALTH", health_cell},
+      {"SINCE", [](One one) { return one.since == Moment() ? "" : moment_text(one.since); }},
+      {"TAGS", [](One one) { return joined(one.tags, ","); }},
+      {"METADATA", [](One one) { return pairs(one.metadata); }},
+      {"ZONE", [](One one) { return one.zone; }, true},
+      {"VERSION", [](One one) { return one.version; }, true},
+      {"PORTS", [](One one) { return pairs(one.ports); }, true},
+      {"NOTE", [](One one) { return one.note; }, true}};
+  std::erase_if(shown, [&instances](const Column& column) {
+    return column.is_optional && std::ranges::all_of(instances, &std::string::empty, column.cell);
+  });
+  std::vector<std::string> titles;
+  for (const Column& column : shown) titles.emplace_back(column.title);
+  Table table(std::move(titles));
+  for (One instance : instances) {
+    std::vector<std::string> row;
+    for (const Column& column : shown) row.push_back(or_dash(column.cell(instance)));
+    table.add(std::move(row));
   }
   return table.text();
 }
@@ -145,15 +312,151 @@ int watch_service(Context& context, client::Client& client, const ResolveArgumen
   return kDone;
 }
 
+/// Of the instances that were asked for: all, or with --one those that get calls and pass its filters.
+Instances matching(const ResolveArguments& arguments, Instances instances) {
+  if (!arguments.one) return instances;
+  const HealthCount count(instances);
+  std::erase_if(instances, [&](const client::Instance& one) {
+    return !count.is_in_use(one) || !is_wanted(arguments.options, one) ||
+           (!arguments.port.empty() && !one.ports.contains(arguments.port));
+  });
+  return instances;
+}
+
+/// By weight, in the nearest zone; one of weight 0 only if all are. Requires: there is one.
+client::Instance draw_instance(Instances instances, const std::string& near) {
+  const auto has_weight = [](const client::Instance& one) { return one.weight > 0; };
+  if (std::ranges::any_of(instances, has_weight)) std::erase_if(instances, std::not_fn(has_weight));
+  sort_nearest_first(instances, near);
+  Random random(static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch().count()) ^
+                (static_cast<std::uint64_t>(::getpid()) << 32U));
+  const client::Instance* drawn = &instances.front();
+  std::uint64_t total = 0;
+  for (const client::Instance& one : instances) {
+    if (zone_nearness(near, one.zone) < zone_nearness(near, drawn->zone)) break;
+    const std::uint64_t weight = std::max(one.weight, 1U);
+    total += weight;
+    if (random.below(total) < weight) drawn = &one;
+  }
+  return *drawn;
+}
+
+int show_one(Context& context, const ResolveArguments& arguments, const Instances& all) {
+  const std::string service = printable(arguments.service);
+  const Instances candidates = matching(arguments, all);
+  if (candidates.empty()) {
+    complain(all.empty()
+                 ? service + " has no instance"
+                 : service + " has no instance that gets calls and matches" +
+                       (arguments.port.empty() ? "" : ", with a port named " + printable(arguments.port)) +
+                       "; holdfast resolve " + service + " shows all");
+    return kRefused;
+  }
+  const client::Instance drawn = draw_instance(candidates, arguments.options.near);
+  if (is_critical(drawn)) complain("health is ignored: too many instances of " + service + " are critical");
+  const std::string endpoint =
+      Endpoint{drawn.address, arguments.port.empty() ? drawn.port : drawn.ports.at(arguments.port)}
+          .to_string();
+  context.output.show(
+      [&] { return printable(endpoint) + "\n"; },
+      [&] {
+        return Json{{"service", arguments.service}, {"endpoint", endpoint}, {"instance", to_json(drawn)}};
+      });
+  return kDone;
+}
+
+/// Returns: `instances`, or the first later list in which enough match. Errors: kWaitTimedOut.
+client::Result<Instances> await_instances(client::Client& client, const ResolveArguments& arguments,
+                                          std::uint64_t wanted, Instances instances) {
+  std::size_t count = matching(arguments, instances).size();
+  if (count >= wanted) return instances;
+  auto watch = client.watch_service(arguments.service, arguments.asked());
+  if (!watch) return tl::unexpected(watch.error());
+  const auto begun = std::chrono::steady_clock::now();
+  const milliseconds limit = arguments.wait.value_or(milliseconds::max());
+  while (count < wanted) {
+    const auto waited = std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - begun);
+    if (waited >= limit) {
+      return tl::unexpected(client::Error{client::Errc::kWaitTimedOut,
+                                          printable(arguments.service) + " has " + std::to_string(count) +
+                                              " of " + std::to_string(wanted) + " matching instances after " +
+                                              duration_text(limit)});
+    }
+    auto next = watch->next(limit - waited);
+    if (!next) return tl::unexpected(next.error());
+    if (auto& changed = *next) instances = *std::move(changed);
+    count = matching(arguments, instances).size();
+  }
+  return instances;
+}
+
 int resolve(Context& context, const ResolveArguments& arguments) {
   client::Client client = context.connect();
   if (arguments.watch) return watch_service(context, client, arguments);
-  const auto found = client.resolve(arguments.service, arguments.options);
+  // Also before a wait: the member has then caught up, which the first list of a watch does not ask for.
+  auto found = client.resolve(arguments.service, arguments.asked());
   // A service is its instances: one that was never registered has none.
-  const bool none = !found && found.error().code == client::Errc::kServiceNotFound;
-  if (!found && !none) return fail(found.error());
-  show(context, arguments.service, none ? std::vector<client::Instance>() : *found);
+  if (!found && found.error().code == client::Errc::kServiceNotFound) found = Instances();
+  if (found && arguments.wait_for) found = await_instances(client, arguments, *arguments.wait_for, *found);
+  if (!found) return fail(found.error());
+  if (arguments.one) return show_one(context, arguments, *found);
+  show(context, arguments.service, *found);
   return kDone;
+}
+
+void add_resolve_filters(CLI::App& command, client::ResolveOptions& options) {
+  add_list(command, "--tag", options.tags, "Only those with this tag; several: with all of them");
+  add_pairs(command, "--meta", options.metadata, "Only those with this metadata; several: with all of it");
+  command.add_flag("--healthy", options.healthy_only, "Only those that are passing and not in maintenance");
+  const auto read_health = [&options](const std::vector<std::string>& texts) {
+    constexpr std::array kAll = {client::Health::kPassing, client::Health::kWarning,
+                                 client::Health::kCritical};
+    for (const std::string& word : split_list(joined(texts, ","))) {
+      const auto* const found =
+          std::ranges::find_if(kAll, [&word](auto health) { return name_of(health) == word; });
+      if (found == kAll.end()) refuse_word("--health", word, "one of passing, warning, critical");
+      options.health.push_back(*found);
+    }
+  };
+  command
+      .add_option_function<std::vector<std::string>>("--health", read_health,
+                                                     "Only those with this health; several: with one of them")
+      ->allow_extra_args(false)
+      ->type_name("passing|warning|critical");
+  command.add_option("--zone", options.zone, "Only those in this zone")->type_name("ZONE");
+  command.add_option("--version", options.version, "Only those of this version")->type_name("VERSION");
+  command.add_option("--near", options.near, "This zone first, then those whose names begin most like it")
+      ->type_name("ZONE");
+}
+
+void add_resolve_command(CLI::App& app, Chosen& chosen) {
+  auto arguments = std::make_shared<ResolveArguments>();
+  CLI::App* command = app.add_subcommand("resolve", "Show the instances of a service");
+  command->add_option("SERVICE", arguments->service)->required();
+  add_resolve_filters(*command, arguments->options);
+  CLI::Option* watch =
+      command->add_flag("--watch", arguments->watch, "Print them again whenever they change");
+  CLI::Option* one =
+      command
+          ->add_flag("--one", arguments->one, "Print HOST:PORT of one that gets calls, at random by weight")
+          ->excludes(watch);
+  command->add_option("--port", arguments->port, "With --one: print this named port")
+      ->type_name("NAME")
+      ->needs(one);
+  CLI::Option* wait_for =
+      add_number(*command, "--wait-for", arguments->wait_for, "Wait until at least so many match")
+          ->excludes(watch);
+  add_duration(*command, "--wait", arguments->wait, Zero::kAllowed,
+               "Give up --wait-for after so long, with status 1")
+      ->needs(wait_for);
+  command
+      ->add_flag("--removed", arguments->options.with_removed, "Also those that were critical for too long")
+      ->excludes(watch, one, wait_for);
+  command
+      ->add_flag("--serializable", arguments->options.serializable,
+                 "From any member's own state: works without a quorum, may lag")
+      ->excludes(watch, wait_for);
+  choose(command, chosen, arguments, resolve);
 }
 
 }  // namespace
@@ -177,24 +480,13 @@ void add_registry_commands(CLI::App& app, Chosen& chosen) {
     add_choice(*command, "STATE", arguments->is_on, {{"on", true}, {"off", false}}, "on or off")->required();
     choose(command, chosen, arguments, set_maintenance);
   }
-  choose(app.add_subcommand("services", "List the services that have instances"), chosen,
-         std::make_shared<NoArguments>(), services);
   {
-    auto arguments = std::make_shared<ResolveArguments>();
-    CLI::App* command = app.add_subcommand("resolve", "Show the instances of a service");
-    command->add_option("SERVICE", arguments->service)->required();
-    add_list(*command, "--tag", arguments->options.tags,
-             "Only those with this tag; several: with all of them");
-    command->add_flag("--healthy", arguments->options.healthy_only,
-                      "Only those that are passing and not in maintenance");
-    CLI::Option* watch =
-        command->add_flag("--watch", arguments->watch, "Print them again whenever they change");
-    command
-        ->add_flag("--serializable", arguments->options.serializable,
-                   "From any member's own state: works without a quorum, may lag")
-        ->excludes(watch);
-    choose(command, chosen, arguments, resolve);
+    auto arguments = std::make_shared<ServicesArguments>();
+    CLI::App* command = app.add_subcommand("services", "List the services that have instances");
+    command->add_flag("--watch", arguments->watch, "A live table, with the instances counted by health");
+    choose(command, chosen, arguments, services);
   }
+  add_resolve_command(app, chosen);
 }
 
 }  // namespace holdfast::cli
