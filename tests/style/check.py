@@ -28,6 +28,7 @@ EDGES = {
     "rpc/capnp": {"base", "schema", "net", "node", "state", "raft"} | DOMAINS,
     "rpc/etcd": {"base", "net", "node", "state", "raft", "tls/sha256.h"} | DOMAINS,
     "rpc/http": {"base", "schema", "net", "node", "state", "raft"} | DOMAINS,
+    "rpc/dns": {"base", "registry"},
     "client/session": {"base"},
     "client": {"base", "schema", "tls", "net", "holdfast"},
     "client/include": {"holdfast"},
@@ -42,6 +43,7 @@ OWN_MODULE = {
     "client/session": r"client/session/",  # knows no network
     "rpc": r"rpc/((reads|auth)/)?[^/]+$",  # knows no protocol
     "rpc/etcd": r"rpc/((etcd|reads|auth)/)?[^/]+$|rpc/etcd/api/",
+    "rpc/dns": r"rpc/(dns/)?[^/]+$",
 }
 # Others' headers, and the folders that may include them.
 THIRD_PARTY = {
@@ -58,6 +60,7 @@ THIRD_PARTY = {
     "nghttp2/": {"net/http2", "bench"},
     "google/": {"rpc/etcd", "rpc/http"},
     "prometheus/": {"rpc/http"},
+    "ldns/": {"rpc/dns"},
     "openssl/": {"tls"},
 }
 IN_STRING = r'(?:[^"\\]|\\.)*'
@@ -139,7 +142,7 @@ def one_way_in(root):
     """What a protocol wants to know of the node is a request of rpc/methods.h. Metrics read the counters, once they are admitted."""
     for path in sources(root):
         relative = path.relative_to(root)
-        if relative.parts[:2] not in (("rpc", "capnp"), ("rpc", "etcd"), ("rpc", "http")) or "metrics" in relative.parts:
+        if relative.parts[:2] not in (("rpc", "capnp"), ("rpc", "etcd"), ("rpc", "http"), ("rpc", "dns")) or "metrics" in relative.parts:
             continue
         for number, line in enumerate(without_comments(path.read_text()), 1):
             if re.search(r"\bcontext_?\.node\b", line):

@@ -1,0 +1,131 @@
+#include "rpc/dns/responder.h"
+
+#include <chrono>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "rpc/call_sequence.h"
+
+namespace holdfast::rpc::dns {
+namespace {
+
+using Why = ExtendedError::Kind;
+
+// Beyond so many that wait, a query over UDP is sent to TCP, where a connection has one at a time.
+constexpr std::size_t kMaxWaiting = 512;
+constexpr std::uint16_t kFirstUnprivilegedPort = 1024;
+constexpr std::chrono::minutes kBetweenWarnings{1};
+
+}  // namespace
+
+Responder::Responder(ServiceContext& context, Settings settings, LogSink& logging)
+    : context_(context),
+      settings_(std::move(settings)),
+      logging_(logging),
+      datagrams_(admit()),
+      zone_(settings_.domain, Random(settings_.seed).next()),
+      rate_limit_(settings_.rate, settings_.seed),
+      calls_(std::make_unique<CallSequence>(context)) {}
+
+Responder::~Responder() = default;
+
+std::shared_ptr<const Caller> Responder::admit() {
+  return context_.admit({.address = "dns", .user = settings_.user});
+}
+
+void Responder::answer_datagram(std::string_view bytes, const Address& from, std::uint16_t from_port,
+                                const Address& to, Send send) {
+  std::optional<Query> query = read_query(bytes, Transport::kUdp);
+  // Services such as chargen reply to anything, and would to our error, for ever.
+  if (!query || (query->name.empty() && from_port < kFirstUnprivilegedPort)) return send("");
+  const bool is_admitted = rate_limit_.admit(from, context_.loop.recent()) && waiting_ < kMaxWaiting;
+  if (is_admitted) return answer(*std::move(query), datagrams_, to, std::move(send));
+  // No larger than the query, so it amplifies nothing.
+  Reply reply(*query, query->fault);
+  reply.mark_truncated();
+  send(reply.bytes());
+}
+
+void Responder::answer_on_connection(std::string_view bytes, std::shared_ptr<const Caller> connection,
+                                     const Address& to, Send send) {
+  std::optional<Query> query = read_query(bytes, Transport::kTcp);
+  if (!query) return send("");
+  answer(*std::move(query), std::move(connection), to, std::move(send));
+}
+
+void Responder::answer(Query query, std::shared_ptr<const Caller> caller, const Address& to, Send send) {
+  if (query.fault != Code::kNoError) return send(Reply(query, query.fault).bytes());
+  std::optional<Subject> subject = zone_.subject_of(query.name);
+  if (!subject) return send(Reply(query, Code::kRefused, ExtendedError{Why::kNotAuthoritative}).bytes());
+  if (!is_caught_up_) {
+    const ExtendedError why{Why::kNotReady, "this member has not caught up with its cluster"};
+    return send(Reply(query, Code::kServerFailure, why).bytes());
+  }
+
+  Services services;
+  // Every query asks, for its rights. No service has the empty name; without any name, all would be listed.
+  ListInstances list{.services = {""}, .any_case = true, .serializable = true};
+  for (const Subject::Reading& reading : subject->readings) {
+    if (auto held = cache_.held(reading.service, context_.loop.recent())) {
+      services.emplace(reading.service, std::move(held));
+    } else {
+      list.services.push_back(reading.service);
+    }
+  }
+  CallOptions options;
+  options.caller = std::move(caller);
+  options.at_once = true;
+  ++waiting_;
+  calls_->ask(std::move(list), options,
+              [this, query = std::move(query), subject = *std::move(subject), services = std::move(services),
+               to, send = std::move(send)](const Result<Answer>& listed) mutable {
+                --waiting_;
+                if (!listed) {
+                  return send(is_access_refusal(listed.error().code)
+                                  ? refuse(query)
+                                  : Reply(query, Code::kServerFailure).bytes());
+                }
+                add_services(std::get<ListedInstances>(*listed), services);
+                send(zone_.answer(query, subject, services, to));
+              });
+}
+
+void Responder::add_services(const ListedInstances& listed, Services& services) {
+  std::map<std::string, std::vector<Instances>> spellings;
+  for (const auto& [name, instances] : listed.services) spellings[lower_case(name)].push_back(instances);
+  for (const auto& [name, instances] : spellings) {
+    const auto& records = services[name] = cache_.records_of(name, instances, context_.loop.recent());
+    if (!records->ignores_health() || !is_warning_due(name)) continue;
+    logging_.write(LogLevel::kWarn, "dns_ignores_health",
+                   {{"service", name},
+                    {"explanation",
+                     "too many of its instances are critical, so DNS answers with all that are not in "
+                     "maintenance; \"holdfast resolve\" shows why their checks fail"}});
+  }
+}
+
+std::string Responder::refuse(const Query& query) {
+  if (is_warning_due("")) {
+    const std::string explanation =
+        settings_.user.empty()
+            ? "users are enabled and DNS has no credentials; start this member with --dns-user USER, a user "
+              "who may read the services that DNS is to show"
+            : "--dns-user " + settings_.user + " is no user; add it: holdfast user add " + settings_.user +
+                  " --no-password";
+    logging_.write(LogLevel::kWarn, "dns_refused", {{"explanation", explanation}});
+  }
+  return Reply(query, Code::kRefused, ExtendedError{Why::kProhibited, "DNS has no user; see --dns-user"})
+      .bytes();
+}
+
+bool Responder::is_warning_due(const std::string& subject) {
+  const Instant now = context_.loop.recent();
+  if (now >= warned_until_) {
+    warned_.clear();
+    warned_until_ = now + kBetweenWarnings;
+  }
+  return warned_.insert(subject).second;
+}
+
+}  // namespace holdfast::rpc::dns

@@ -1,0 +1,1 @@
+holdfast_test(rpc_dns LINK holdfast_rpc_dns)
