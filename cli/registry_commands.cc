@@ -5,11 +5,11 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <random>
 #include <string>
 #include <vector>
 
 #include "base/instance_choice.h"
-#include "base/random.h"
 #include "base/text.h"
 #include "cli/arguments.h"
 #include "cli/command.h"
@@ -328,15 +328,16 @@ client::Instance draw_instance(Instances instances, const std::string& near) {
   const auto has_weight = [](const client::Instance& one) { return one.weight > 0; };
   if (std::ranges::any_of(instances, has_weight)) std::erase_if(instances, std::not_fn(has_weight));
   sort_nearest_first(instances, near);
-  Random random(static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch().count()) ^
-                (static_cast<std::uint64_t>(::getpid()) << 32U));
+  std::mt19937_64 random(
+      static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch().count()) ^
+      (static_cast<std::uint64_t>(::getpid()) << 32U));
   const client::Instance* drawn = &instances.front();
   std::uint64_t total = 0;
   for (const client::Instance& one : instances) {
     if (zone_nearness(near, one.zone) < zone_nearness(near, drawn->zone)) break;
     const std::uint64_t weight = std::max(one.weight, 1U);
     total += weight;
-    if (random.below(total) < weight) drawn = &one;
+    if (random() % total < weight) drawn = &one;
   }
   return *drawn;
 }
