@@ -1,8 +1,8 @@
 # The targets with a driver that needs no libFuzzer: it replays corpora and regressions, in every build.
 set(fault_vfs ${CMAKE_SOURCE_DIR}/tests/storage/fault_vfs.cc ${CMAKE_SOURCE_DIR}/tests/storage/faulty_disk.cc)
 set(targets server_under_fire.cc machine_check.cc peer_frame.cc rpc_stream.cc grpc_stream.cc http_stream.cc
-            etcd_methods.cc apply.cc snapshot_rows.cc wal_scan.cc ${fault_vfs})
-set(modules holdfast_peer holdfast_rpc holdfast_rpc_etcd holdfast_server holdfast_state holdfast_storage)
+            etcd_methods.cc apply.cc snapshot_rows.cc wal_scan.cc dns_query.cc ${fault_vfs})
+set(modules holdfast_peer holdfast_rpc holdfast_rpc_dns holdfast_rpc_etcd holdfast_server holdfast_state holdfast_storage)
 
 add_executable(test_fuzz replay_test.cc ${targets})
 target_compile_definitions(test_fuzz PRIVATE HOLDFAST_FUZZ_INPUTS="${CMAKE_CURRENT_SOURCE_DIR}")
@@ -28,4 +28,5 @@ if(HOLDFAST_FUZZ)
   add_fuzzer(apply SOURCES apply.cc machine_check.cc LINK holdfast_state)
   add_fuzzer(snapshot_rows SOURCES snapshot_rows.cc apply.cc machine_check.cc LINK holdfast_state)
   add_fuzzer(wal_scan SOURCES wal_scan.cc ${fault_vfs} LINK holdfast_storage)
+  add_fuzzer(dns_query SOURCES dns_query.cc LINK holdfast_rpc_dns)
 endif()

@@ -25,6 +25,8 @@ void apply(std::string_view bytes);
 void snapshot_rows(std::string_view bytes);
 /// A write-ahead log, scanned before SQLite sees it.
 void wal_scan(std::string_view bytes);
+/// A query of DNS, read and answered.
+void dns_query(std::string_view bytes);
 
 struct Target {
   const char* name;
@@ -41,13 +43,19 @@ std::vector<std::string> etcd_methods_seeds();
 std::vector<std::string> apply_seeds();
 std::vector<std::string> snapshot_rows_seeds();
 std::vector<std::string> wal_scan_seeds();
+std::vector<std::string> dns_query_seeds();
 
 inline const std::vector<Target>& targets() {
   static const std::vector<Target> all = {
-      {"peer_frame", peer_frame, peer_frame_seeds},          {"rpc_stream", rpc_stream, rpc_stream_seeds},
-      {"grpc_stream", grpc_stream, grpc_stream_seeds},       {"http_stream", http_stream, http_stream_seeds},
-      {"etcd_methods", etcd_methods, etcd_methods_seeds},    {"apply", apply, apply_seeds},
-      {"snapshot_rows", snapshot_rows, snapshot_rows_seeds}, {"wal_scan", wal_scan, wal_scan_seeds},
+      {"peer_frame", peer_frame, peer_frame_seeds},
+      {"rpc_stream", rpc_stream, rpc_stream_seeds},
+      {"grpc_stream", grpc_stream, grpc_stream_seeds},
+      {"http_stream", http_stream, http_stream_seeds},
+      {"etcd_methods", etcd_methods, etcd_methods_seeds},
+      {"apply", apply, apply_seeds},
+      {"snapshot_rows", snapshot_rows, snapshot_rows_seeds},
+      {"wal_scan", wal_scan, wal_scan_seeds},
+      {"dns_query", dns_query, dns_query_seeds},
   };
   return all;
 }
