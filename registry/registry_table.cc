@@ -38,7 +38,8 @@ void carry_over(const Instance& present, Instance& next) {
   }
   if (next.health != present.health) return;
   next.health_since = present.health_since;
-  next.health_changed = present.health_changed;
+  // An instance from before level::kHealth has no such time, and no limit either.
+  if (present.check.remove_after > milliseconds(0)) next.health_changed = present.health_changed;
   next.removed = present.removed && next.check.remove_after == present.check.remove_after;
 }
 
@@ -196,7 +197,7 @@ Result<RegistryTable::Table::iterator> RegistryTable::registered(std::string_vie
   auto found = registered(service, id);
   if (!found || !lease || lease == (*found)->second.lease) return found;
   return fail(Errc::kNotHolder, "instance \"" + std::string(id) + "\" of service \"" + std::string(service) +
-                                    "\" was registered again under another lease and stays as it is");
+                                    "\" was registered again under another lease and stays");
 }
 
 void RegistryTable::erase(Table::iterator instance, Ending ending, const Moment& at,

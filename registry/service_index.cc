@@ -18,7 +18,7 @@ std::string in_lower_case(std::string_view name) {
 
 /// A stored command may name any span.
 ClusterTime after(ClusterTime start, milliseconds span) {
-  return span > ClusterTime::max() - start ? ClusterTime::max() : start + span;
+  return start > ClusterTime::max() - span ? ClusterTime::max() : start + span;
 }
 
 template <typename Set>
