@@ -140,6 +140,16 @@ bool may_have_stale_rights(const ServiceContext& context, const Caller& caller) 
          context.node.machine().feature_level() < state::level::kUsers;
 }
 
+/// An older leader would ignore an instance's zone or check, and report success. Nothing is known of a leader
+/// whose announcement this member has not applied.
+Result<void> check_understood(const state::Machine& machine, MemberId leader, const Request& request) {
+  const auto* const wish = std::get_if<state::RegisterInstance>(&request);
+  if (wish == nullptr || !machine.members().contains(leader)) return {};
+  const std::uint16_t needed = state::OperationTraits<state::RegisterInstance>::level_of(*wish);
+  if (needed < state::level::kHealth || needed <= machine.level_of(leader)) return {};
+  return state::check_level(needed, machine.feature_level());
+}
+
 Error not_leader_here(const node::Node& node) {
   const auto leader = node.leader();
   return {Errc::kNotLeader,
@@ -301,6 +311,8 @@ void Call::pass_on(const node::LeaderInfo& leader) {
   if (auto understood = check_understood(request_, context_.node.machine(), leader.id); !understood) {
     return finish(fail(std::move(understood.error())));
   }
+  if (Result<void> known = check_understood(context_.node.machine(), leader.id, request_); !known)
+    return finish(fail(std::move(known.error())));
   const Term term = context_.node.term();
   if (order_ && !is_its_turn(leader.id, term)) return;
   CallOptions options = options_;
