@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/limits.h"
+#include "base/seeded_bug.h"
 #include "node/history/history_compaction.h"
 #include "raft/quorum.h"
 
@@ -126,7 +127,8 @@ void LeaderDuties::expire_checks(Instant now) {
   if (!deadline || expiring_checks_ || now < expire_checks_from_ || *deadline > clock_.at(now)) return;
   expiring_checks_ = true;
   expire_checks_from_ = now + kBetweenCheckExpiries;
-  propose(state::ExpireChecks{}, [this] { expiring_checks_ = false; });
+  propose(state::ExpireChecks{},
+          [this] { expiring_checks_ = HOLDFAST_SEEDED_BUG(leader_expires_checks_once); });
 }
 
 void LeaderDuties::announce_members() {

@@ -1,8 +1,28 @@
 #include "node/watch/registry_watchers.h"
 
 #include <utility>
+#include <vector>
+
+#include "base/limits.h"
+#include "base/seeded_bug.h"
 
 namespace holdfast::node {
+
+namespace {
+
+/// As many as fit one message beside its changes.
+std::vector<std::string> ids_that_fit(std::vector<std::string> ids) {
+  constexpr std::size_t kBesideAnId = 16;
+  std::size_t fitting = 0;
+  for (std::size_t bytes = 0; fitting < ids.size(); ++fitting) {
+    bytes += kBesideAnId + ids[fitting].size();
+    if (bytes > limits::kMaxReadPageBytes) break;
+  }
+  ids.resize(fitting);
+  return ids;
+}
+
+}  // namespace
 
 RegistryWatchers::RegistryWatchers(const state::Machine& machine, Notify notify)
     : machine_(machine), notify_(std::move(notify)) {}
@@ -40,7 +60,7 @@ RegistryBatch RegistryWatchers::take(WatchId id, std::size_t most_changes) {
     registry::Change change;
     change.service = node.key().first;
     const registry::Instance* instance = machine_.registry().find(change.service, node.key().second);
-    if (instance && !instance->removed) {
+    if (instance && (!instance->removed || HOLDFAST_SEEDED_BUG(watcher_keeps_a_removed_instance))) {
       change.instance = *instance;
     } else {
       change.removed = true;
@@ -52,7 +72,7 @@ RegistryBatch RegistryWatchers::take(WatchId id, std::size_t most_changes) {
   batch.revision = machine_.revision();
   watcher.complete = watcher.complete || watcher.dirty.empty();
   batch.complete = watcher.complete;
-  if (watcher.dirty.empty()) batch.lost = machine_.registry().lost(watcher.service);
+  if (watcher.dirty.empty()) batch.lost = ids_that_fit(machine_.registry().lost(watcher.service));
   if (!watcher.dirty.empty()) notify_(id);
   return batch;
 }

@@ -151,6 +151,7 @@ class RegistryWatcher final : public Actor, public node::WatchSink {
   bool alive() const { return member_ && member_->up() && member_->incarnation() == incarnation_; }
   /// What a removed member tells is not news.
   bool at_a_member() const;
+  bool has_true_picture() const;
   void look_after();
   void take();
 

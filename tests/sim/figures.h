@@ -43,8 +43,13 @@ enum class Figure : std::size_t {
   kDelayed,         ///< the delay after a lost holder ended
   kUnlocked,        ///< an operator took a lock away
   kRunRefused,      ///< a waiter left because another had made its run
+  kUnmarked,        ///< an instance became critical for want of a mark
+  kUnlisted,        ///< one was removed, critical for too long
+  kSpared,          ///< one stayed beyond its time, since most of its service was critical
+  kListedAgain,     ///< a mark brought one back
+  kMarkRefused,     ///< of an owner that was replaced
 };
-constexpr std::size_t kFigures = 34;
+constexpr std::size_t kFigures = 39;
 
 using Figures = std::array<std::uint64_t, kFigures>;
 
@@ -56,7 +61,8 @@ constexpr std::string_view name_of(Figure figure) {
       "disks_exchanged", "cloned",         "low_leases",    "history_ended", "watch_ended", "lone_copies",
       "limited",         "restored",       "past_reads",    "transactions",  "allowed",     "denied",
       "denied_at_apply", "watches_denied", "claims_denied", "shared",        "permits",     "several_locks",
-      "successors",      "delays",         "unlocked",      "runs_refused"};
+      "successors",      "delays",         "unlocked",      "runs_refused",  "unmarked",    "unlisted",
+      "spared",          "listed_again",   "marks_refused"};
   return kNames[static_cast<std::size_t>(figure)];
 }
 

@@ -58,6 +58,8 @@ std::string_view name_of(Invariant invariant) {
       return "kept history";
     case Invariant::kOperatorsWord:
       return "an operator's word";
+    case Invariant::kHealth:
+      return "health of instances";
     case Invariant::kRestored:
       return "restored clusters";
     case Invariant::kRights:

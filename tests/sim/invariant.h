@@ -34,6 +34,7 @@ enum class Invariant {
   kNoOrphan,       ///< nothing is left that nobody wants
   kKeptHistory,    ///< history stays for as long as the options say
   kOperatorsWord,  ///< what an operator said of an instance holds when its owner registers it again
+  kHealth,         ///< instances are critical and removed when marks and times say so, and no sooner
   kRestored,       ///< a cluster that begins with a backup repeats no number of the old one
   kRights,         ///< nothing is done or shown without the right, and nothing refused with it
   kAssertion,      ///< the code itself found that it was wrong: no promise of this list

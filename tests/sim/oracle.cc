@@ -16,17 +16,13 @@ namespace {
 // Numbers that a cluster may have handed out behind its last backup.
 constexpr std::uint64_t kUnknown = 100'000;
 
-/// How long a lease lasts for all others by a clock that is fast; a millisecond is for rounding.
-Duration at_least(milliseconds ttl) {
-  return Duration(ttl) * 1000 / (1000 + kMostDriftPermille) - milliseconds(1);
-}
-
 }  // namespace
 
 Oracle::Oracle(const Schedule& schedule, Verdict& verdict)
     : schedule_(schedule),
       verdict_(verdict),
       operators_word_(verdict),
+      health_(schedule, verdict),
       locks_(verdict),
       rights_(std::make_unique<RightsChecker>(verdict)) {}
 
@@ -47,6 +43,7 @@ void Oracle::begin_with(const Backup& backup) {
   machine_.swap(**machine);
   founded_at_ = machine_.applied();
   rights_->begin_with(machine_);
+  health_.begin_with(machine_);
   changes_ = backup.changes;
   for (const config::Change& change : changes_) versions_.changed(change);
   for (const auto& [key, row] : machine_.config().all()) keys_[key] = row.now.revision();
@@ -146,6 +143,7 @@ void Oracle::apply(const raft::Entry& entry) {
     }
   }
   operators_word_.check(*command, applied, machine_.feature_level());
+  health_.check(*command, applied, machine_);
   check_effect(*command, applied);
   check_transaction(*command, applied, std::move(ran));
 }

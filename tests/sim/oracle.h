@@ -11,6 +11,7 @@
 
 #include "raft/types.h"
 #include "state/machine.h"
+#include "tests/sim/health_checker.h"
 #include "tests/sim/kept_history.h"
 #include "tests/sim/lock_checker.h"
 #include "tests/sim/operators_word.h"
@@ -30,6 +31,11 @@ class RightsChecker;
 
 /// How far a clock may be from another's, in thousandths: what the service and the SDK are made for.
 constexpr int kMostDriftPermille = 50;
+
+/// How long a TTL lasts for all others by a clock that is fast; a millisecond is for rounding.
+inline Duration at_least(milliseconds ttl) {
+  return Duration(ttl) * 1000 / (1000 + kMostDriftPermille) - milliseconds(1);
+}
 
 /// The world's own replica: applies every entry when the first member knows it committed, remembers what came
 /// of it, and holds it against what clients were told.
@@ -78,6 +84,7 @@ class Oracle {
   const std::vector<config::Change>& changes() const { return changes_; }
   const Versions& versions() const { return versions_; }
   const RightsChecker& rights() const { return *rights_; }
+  HealthChecker& health() { return health_; }
 
   // What clients were told. Values are unique in a world: each names its write.
   void write_acknowledged(const std::string& value, Revision revision);
@@ -134,6 +141,7 @@ class Oracle {
   std::vector<config::Change> changes_;
   KeptHistory kept_history_;
   OperatorsWord operators_word_;
+  HealthChecker health_;
   LockChecker locks_;
   std::unique_ptr<RightsChecker> rights_;
   Versions versions_;

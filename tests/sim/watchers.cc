@@ -215,7 +215,7 @@ bool RegistryWatcher::at_a_member() const {
   return member_ && find(world_.oracle.membership(), member_->id());
 }
 
-bool RegistryWatcher::idle() const { return alive() && at_a_member() && complete_; }
+bool RegistryWatcher::idle() const { return alive() && at_a_member() && has_true_picture(); }
 
 void RegistryWatcher::look_after() {
   world_.schedule.after(milliseconds(random_.between(50, 300)), [this] { look_after(); });
@@ -259,11 +259,21 @@ void RegistryWatcher::take() {
   complete_ = batch.complete;
 }
 
+bool RegistryWatcher::has_true_picture() const {
+  auto seen = picture_.begin();
+  for (const auto& [key, instance] : world_.oracle.machine().registry().all()) {
+    if (instance.removed) continue;
+    if (seen == picture_.end() || seen->first != key) return false;
+    registry::Instance told = (seen++)->second;
+    told.marked = instance.marked;  // a mark that changes nothing else is no news
+    if (told != instance) return false;
+  }
+  return complete_ && seen == picture_.end();
+}
+
 void RegistryWatcher::check() {
-  const auto& all = world_.oracle.machine().registry().all();
-  bool same =
-      complete_ && all.size() == picture_.size() && std::equal(all.begin(), all.end(), picture_.begin());
-  if (!same) world_.verdict.fail(Invariant::kWatch, "a registry watcher's picture is not what is registered");
+  if (!has_true_picture())
+    world_.verdict.fail(Invariant::kWatch, "a registry watcher's picture is not what is listed");
 }
 
 }  // namespace holdfast::sim

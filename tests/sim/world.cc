@@ -7,6 +7,7 @@
 
 #include "tests/sim/auth/users.h"
 #include "tests/sim/broken_invariant.h"
+#include "tests/sim/checked_instance.h"
 #include "tests/sim/past_reader.h"
 #include "tests/sim/service_owner.h"
 #include "tests/sim/transactor.h"
@@ -140,6 +141,9 @@ void World::make_actors() {
   for (int number = 0; const Locker::Kind kind : options_.lockers_with_modes) {
     actors_.push_back(std::make_unique<Locker>(surroundings(), random_.fork(), number++, kind));
   }
+  for (int i = 0; i < options_.checked_instances; ++i) {
+    actors_.push_back(std::make_unique<CheckedInstance>(surroundings(), random_.fork(), i));
+  }
   if (options_.users == 0) return;
   const Surroundings of_users = surroundings();
   for (auto& actor : make_users(of_users, random_.fork(), options_.users))
@@ -269,10 +273,13 @@ void World::come_to_rest() {
     return std::all_of(actors_.begin(), actors_.end(), [](const auto& actor) { return actor->idle(); }) &&
            converged();
   };
+  auto checks_over = [&] { return oracle_.health().is_at_rest(); };
   // A large checkpoint that goes in small pieces takes most of a minute (seed 990002219).
   if (!run_until(std::chrono::seconds(90), idle))
     verdict_.fail(Invariant::kConvergence, "healed, but it does not come to rest" + standing());
   if (verdict_.failure()) return;
+  if (!run_until(std::chrono::seconds(20), checks_over))
+    verdict_.fail(Invariant::kHealth, "an instance that nobody marks is not made critical, or not removed");
   // A claim whose client could not reach anybody may last as long as its lease.
   auto unclaimed = [&] { return oracle_.machine().locks().all().empty(); };
   if (!run_until(std::chrono::seconds(8), unclaimed))
@@ -296,14 +303,15 @@ void World::come_to_rest() {
     verdict_.fail(Invariant::kConvergence, "emptied, but it does not come to rest" + standing());
   run_for(milliseconds(500));
   // A late write may have come in this while, and a watcher may be slow.
-  if (!run_until(std::chrono::seconds(20), idle))
+  if (!run_until(std::chrono::seconds(20), [&] { return checks_over() && idle(); }))
     verdict_.fail(Invariant::kConvergence, "emptied, but it does not stay at rest");
   if (!run_until(std::chrono::seconds(20), [this] { return !keeper_of_history(); }))
     verdict_.fail(Invariant::kDiskSpace,
                   "history that was compacted stays on the disk of " + keeper_of_history()->name());
   if (verdict_.failure()) return;
-  if (!oracle_.machine().registry().all().empty())
-    verdict_.fail(Invariant::kNoOrphan, "an instance outlived its lease");
+  for (const auto& [key, instance] : oracle_.machine().registry().all()) {
+    if (instance.lease) verdict_.fail(Invariant::kNoOrphan, "an instance outlived its lease");
+  }
   for (auto& actor : actors_) actor->check();
 }
 

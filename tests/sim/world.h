@@ -32,6 +32,7 @@ struct WorldOptions {
   int transactors = 0;
   int past_readers = 0;
   int service_owners = 0;
+  int checked_instances = 0;
   int users = 0;  ///< clients that need rights; with any, there is an administrator too
   Duration trouble = std::chrono::seconds(8);  ///< before everything is healed
   FaultOptions faults;

@@ -164,6 +164,13 @@ void draw_lock_modes(std::uint64_t seed, WorldOptions& options) {
   options.lockers_with_modes.push_back(any_kind());
 }
 
+/// Some worlds have instances with checks. Those with lock modes do not: their rare events need the time.
+void draw_checks(std::uint64_t seed, WorldOptions& options) {
+  Random random(seed ^ 0x4ea174ea174ea17);  // its own: all other worlds stay as they are
+  if (options.lockers_with_modes.empty() && random.chance(25))
+    options.checked_instances = static_cast<int>(random.between(3, 5));
+}
+
 }  // namespace
 
 WorldOptions draw_options(std::uint64_t seed) {
@@ -200,6 +207,7 @@ WorldOptions draw_options(std::uint64_t seed) {
   draw_services(seed, options);
   draw_users(seed, options);
   draw_lock_modes(seed, options);
+  draw_checks(seed, options);
   if (random.chance(50)) options.node.raft.commit_news_delay = milliseconds(random.between(1, 100));
   return options;
 }
