@@ -230,8 +230,9 @@ int run_check(Context& context, const CheckArguments& arguments) {
   if (arguments.parallel == 0 || arguments.parallel > kMostParallelChecks) {
     return wrong_usage("--parallel is 1 to " + std::to_string(kMostParallelChecks));
   }
+  if (arguments.ttl < std::chrono::seconds(1)) return wrong_usage("--ttl is at least 1s");
   // A lock that is being renewed is safe for longer than that.
-  context.options.timeout = std::clamp(arguments.ttl / 3, milliseconds(1), context.options.timeout);
+  context.options.timeout = std::min(context.options.timeout, arguments.ttl / 3);
   return CheckDaemon(context, arguments).run();
 }
 
