@@ -106,6 +106,7 @@ TEST_CASE_METHOD(EnabledTeams, "each operation asks for its right when it is app
                                           instance,
                                           DeregisterInstance{"a/web", "1", {}},
                                           SetMaintenance{"a/web", "1", true},
+                                          MarkInstance{"a/web", "1"},
                                           claim("a/l", LeaseId(999)),
                                           CancelAcquire{"a/l", LeaseId(999), 1},
                                           ReleaseLock{"a/l", Token(1)},
@@ -116,6 +117,7 @@ TEST_CASE_METHOD(EnabledTeams, "each operation asks for its right when it is app
                                            EndToken{"none"}};
   const std::vector<Operation> of_administrators = {EndLeases{},
                                                     TimeOutWaiters{},
+                                                    ExpireChecks{},
                                                     AnnounceMember{MemberId(1), "n1", "h:1"},
                                                     RaiseFeatureLevel{level::kUsers},
                                                     CompareStates{},

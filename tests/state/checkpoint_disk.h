@@ -85,6 +85,9 @@ inline void check_equal(const Machine& a, const Machine& b) {
   CHECK(a.registry().all() == b.registry().all());
   CHECK(a.registry().services() == b.registry().services());
   CHECK(a.registry().by_lease() == b.registry().by_lease());
+  CHECK(a.registry().next_deadline() == b.registry().next_deadline());
+  CHECK(a.registry().marks().flags() == b.registry().marks().flags());
+  CHECK(a.registry().marks().departures() == b.registry().marks().departures());
   CHECK(a.locks().all() == b.locks().all());
   CHECK(a.locks().by_lease() == b.locks().by_lease());
   CHECK(a.locks().runs().all() == b.locks().runs().all());

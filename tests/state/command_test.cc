@@ -25,6 +25,24 @@ RegisterInstance full_instance() {
   return wish;
 }
 
+RegisterInstance detailed_instance() {
+  RegisterInstance wish = full_instance();
+  wish.registered_at = Revision(9);
+  wish.instance.ports = {{"admin", 8081}, {"metrics", 9100}};
+  wish.instance.zone = "eu-1";
+  wish.instance.version = "2.0";
+  wish.instance.note = "starting";
+  wish.instance.check = {registry::Check::Kind::kHttp,
+                         "/health",
+                         "admin",
+                         milliseconds(500),
+                         milliseconds(200),
+                         4,
+                         5,
+                         milliseconds(6000)};
+  return wish;
+}
+
 lock::Acquire full_acquire() {
   return {"deploy", LeaseId(4), lock::Mode::kExclusive, "me", true, milliseconds(77), 5};
 }
@@ -58,7 +76,9 @@ std::vector<Operation> one_of_each() {
           EndToken{std::string("\xff\0", 2)},
           Proclaim{"shop", Token(12), "value"},
           AskToResign{"shop", Token(12), "next"},
-          lock::Unlock{"deploy", Token(12), true, {"me", "why"}}};
+          lock::Unlock{"deploy", Token(12), true, {"me", "why"}},
+          MarkInstance{"web", "web-1", registry::Health::kWarning, "slow", LeaseId(4)},
+          ExpireChecks{}};
 }
 
 std::string hex(std::string_view bytes) {
@@ -94,6 +114,11 @@ TEST_CASE("the fields of a command keep their values and their bytes") {
     return decode(encode(Command{{}, {}, std::move(operation)}).value()).value().operation;
   };
   CHECK(std::get<RegisterInstance>(round_trip(full_instance())).instance == full_instance().instance);
+  const auto detailed = std::get<RegisterInstance>(round_trip(detailed_instance()));
+  CHECK(detailed.instance == detailed_instance().instance);
+  CHECK((detailed.registered_at == Revision(9) && !detailed.is_without_lease));
+  const auto mark = std::get<MarkInstance>(round_trip(one_of_each()[25]));
+  CHECK((mark.health == registry::Health::kWarning && mark.note == "slow" && mark.lease == LeaseId(4)));
   const auto acquire = std::get<lock::Acquire>(round_trip(full_acquire()));
   CHECK(acquire.lock == "deploy");
   CHECK(acquire.owner == "me");
@@ -163,6 +188,10 @@ TEST_CASE("what the machine could not hold is refused when it is decoded") {
   RegisterInstance instance = full_instance();
   instance.instance.health = static_cast<registry::Health>(3);
   CHECK(refused(instance));
+  instance = detailed_instance();
+  instance.instance.check.kind = static_cast<registry::Check::Kind>(5);
+  CHECK(refused(instance));
+  CHECK(refused(MarkInstance{"web", "web-1", static_cast<registry::Health>(3)}));
   lock::Acquire acquire = full_acquire();
   acquire.mode = static_cast<lock::Mode>(250);
   CHECK(refused(acquire));

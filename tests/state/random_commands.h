@@ -1,8 +1,10 @@
 #pragma once
 
 #include <algorithm>
+#include <iterator>
 #include <limits>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "base/random.h"
@@ -89,7 +91,31 @@ class RandomCommands {
     wish.instance.maintenance = random_.chance(20);
     wish.instance.lease = any_lease();
     if (random_.chance(20)) wish.registered_at = Revision(any_number(machine.revision().value() + 2));
+    if (random_.chance(40)) add_details(wish);
     return wish;
+  }
+  void add_details(RegisterInstance& wish) {
+    using Kind = registry::Check::Kind;
+    registry::Instance& instance = wish.instance;
+    wish.is_without_lease = random_.chance(50);
+    if (wish.is_without_lease) instance.lease = {};
+    if (random_.chance(30)) instance.ports[any_text("port-")] = 9100;
+    if (random_.chance(30)) instance.zone = any_text("zone-");
+    if (random_.chance(30)) instance.version = any_text("version-");
+    instance.check.kind = random_.chance(50) ? Kind::kTtl : static_cast<Kind>(random_.below(4));
+    if (instance.check.kind == Kind::kHttp) instance.check.path = any_text("/");
+    instance.check.interval = milliseconds(100 + (any_number(1000) >> 2));
+    if (random_.chance(70)) instance.check.remove_after = milliseconds(100 + (any_number(1000) >> 2));
+  }
+  Operation any_change_of_health(const Machine& machine) {
+    if (random_.chance(40)) return ExpireChecks{};
+    MarkInstance mark{any_text("service-"), any_text("instance-"),
+                      static_cast<registry::Health>(random_.below(3)), any_text("note-")};
+    const auto& all = machine.registry().all();
+    if (!all.empty() && random_.chance(80))
+      std::tie(mark.service, mark.id) = std::next(all.begin(), random_.below(all.size()))->first;
+    if (random_.chance(20)) mark.lease = any_lease();
+    return mark;
   }
   config::KeyRange any_range() {
     if (random_.chance(70)) return config::KeyRange::one(any_text("key-"));
@@ -156,6 +182,7 @@ class RandomCommands {
   }
   Operation any_operation(const Machine& machine) {
     if (random_.chance(6)) return any_change_of_users();
+    if (random_.chance(5)) return any_change_of_health(machine);
     switch (random_.below(18)) {
       case 0:
       case 1:

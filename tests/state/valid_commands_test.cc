@@ -15,11 +15,17 @@ struct Distort {
 
   void operator()(RegisterInstance& wish) {
     if (random.chance(20)) wish.instance.health = static_cast<registry::Health>(random.below(256));
+    if (random.chance(10)) wish.instance.check.kind = static_cast<registry::Check::Kind>(random.below(256));
+    if (random.chance(10))
+      wish.instance.check.timeout = milliseconds(static_cast<std::int64_t>(random.next()));
     if (random.chance(10)) wish.instance.tags.resize(random.below(2 * limits::kMaxTags), "tag");
     if (random.chance(10)) {
       for (std::uint64_t i = random.below(2 * limits::kMaxMetadataPairs); i > 0; --i)
         wish.instance.metadata[std::to_string(i)] = std::string(random.below(5000), 'x');
     }
+  }
+  void operator()(MarkInstance& mark) {
+    if (random.chance(20)) mark.health = static_cast<registry::Health>(random.below(256));
   }
   void operator()(lock::Acquire& wish) {
     if (random.chance(20)) wish.mode = static_cast<lock::Mode>(random.below(256));

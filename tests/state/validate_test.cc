@@ -101,6 +101,63 @@ TEST_CASE("an instance is bounded in every field and needs a lease") {
   CHECK(has(limit(wish), "the 4096 "));
 }
 
+TEST_CASE("an instance has a lease, or says that it has none") {
+  auto wish = instance();
+  wish.is_without_lease = true;
+  CHECK(has(wrong(wish), "without a lease must not name one"));
+  wish.instance.lease = {};
+  CHECK(wrong(wish).empty());
+}
+
+TEST_CASE("named ports, zones, versions and notes are bounded text") {
+  auto wish = instance();
+  wish.instance.ports = {{"metrics", 0}};
+  CHECK(wrong(wish) == "the port \"metrics\" is 0; use 1 to 65535");
+  wish.instance.ports = {{"", 1}};
+  CHECK(wrong(wish) == "a port's name is empty");
+  wish = instance();
+  for (std::size_t i = 0; i < kMaxNamedPorts; ++i) wish.instance.ports[std::to_string(i)] = 1;
+  CHECK(limit(wish).empty());
+  wish.instance.ports["more"] = 1;
+  CHECK(has(limit(wish), "65 named ports, more than the 64 "));
+  for (const auto field :
+       {&registry::Instance::zone, &registry::Instance::version, &registry::Instance::note}) {
+    wish = instance();
+    wish.instance.*field = long_text(limits::kMaxNameBytes + 1);
+    CHECK(has(limit(wish), "more than the 1024 "));
+    wish.instance.*field = "\xff";
+    CHECK(has(wrong(wish), "not UTF-8"));
+  }
+  CHECK(has(limit(MarkInstance{"web", "1", {}, long_text(limits::kMaxNameBytes + 1)}), "the note has 1025 "));
+  CHECK(has(wrong(MarkInstance{"web", "1", static_cast<registry::Health>(3)}),
+            "passing, warning and critical"));
+}
+
+TEST_CASE("a check that no checker could run is refused, with the way out") {
+  using Kind = registry::Check::Kind;
+  const auto with = [](const registry::Check& check, std::uint16_t port = 80) {
+    auto wish = instance();
+    wish.instance.port = port;
+    wish.instance.ports = {{"admin", 8081}};
+    wish.instance.check = check;
+    return wish;
+  };
+  CHECK(wrong(with({Kind::kHttp, "/health?full=1", "admin"}, 0)).empty());
+  CHECK(wrong(with({.kind = Kind::kTtl, .interval = milliseconds(100)}, 0)).empty());
+  CHECK(has(wrong(with({static_cast<Kind>(5)})), "none of tcp, http, exec and ttl"));
+  CHECK(has(wrong(with({Kind::kTtl})), "needs an interval"));
+  CHECK(has(wrong(with({Kind::kTcp}, 0)), "no port to call"));
+  CHECK(has(wrong(with({Kind::kTcp, "", "metrics"})), "not among the instance's named ports"));
+  CHECK(has(wrong(with({Kind::kTcp, "/health"})), "only an http check has a path"));
+  for (const char* path : {"", "health", "/a b", "/a\r\nHost: b", "/\x7f", "/é"})
+    CHECK(has(wrong(with({Kind::kHttp, path})), "must begin with /"));
+  CHECK(wrong(with({.interval = milliseconds(99)})) == "the check's interval is 99ms; use 100ms to 365 days");
+  CHECK(has(wrong(with({.timeout = milliseconds(-1)})), "timeout is -1ms"));
+  CHECK(has(wrong(with({.remove_after = std::chrono::hours(366 * 24)})), "to 365 days"));
+  CHECK(has(limit(with({.failures = 101})), "101 failures in a row, more than the 100 "));
+  CHECK(has(limit(with({.successes = 101})), "101 successes in a row"));
+}
+
 TEST_CASE("the largest instance that is valid fits an entry of the log") {
   auto wish = instance();
   for (std::size_t i = 0; i < limits::kMaxMetadataPairs; ++i) {
@@ -109,6 +166,8 @@ TEST_CASE("the largest instance that is valid fits an entry of the log") {
         long_text(limits::kMaxMetadataBytes);
     wish.instance.tags.push_back(number + long_text(limits::kMaxNameBytes - number.size()));
   }
+  for (std::size_t i = 0; i < kMaxNamedPorts; ++i) wish.instance.ports[wish.instance.tags[i]] = 1;
+  wish.instance.zone = wish.instance.version = wish.instance.note = long_text(limits::kMaxNameBytes);
   CHECK(limit(wish).empty());
   CHECK(encode(Command{{}, {}, wish}));
 }
