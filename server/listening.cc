@@ -53,6 +53,7 @@ Result<void> check_addresses(const Options& options) {
   std::vector<Given> all;
   for (const Endpoint& endpoint : options.listen) all.push_back({"--listen", &endpoint});
   for (const Endpoint& endpoint : options.pages_listen) all.push_back({"--pages-listen", &endpoint});
+  for (const Endpoint& endpoint : options.dns.listen) all.push_back({"--dns-listen", &endpoint});
   all.push_back({"--peer-listen", &options.peer_listen});
   for (auto one = all.begin(); one != all.end(); ++one) {
     for (auto other = std::next(one); other != all.end(); ++other) {

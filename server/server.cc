@@ -123,13 +123,17 @@ Server::~Server() noexcept(false) {
   // Calls that a connection's end cancelled let go of the node in the loop's next turn, not before.
   connections_.clear();
   page_readers_.clear();
+  dns_.reset();
   loop_.wait_scope().poll();
 }
 
 Result<void> Server::take_client_ports() {
   net::Listener::Options to_clients;
   to_clients.logging = &logging_;
-  to_clients.max_connections = client_connections(options_.max_connections, raise_descriptor_limit());
+  const std::size_t descriptors = raise_descriptor_limit();
+  const std::size_t of_dns =
+      options_.dns.listen.empty() ? 0 : std::min(DnsPorts::kMaxConnections, descriptors / 2);
+  to_clients.max_connections = client_connections(options_.max_connections, descriptors - of_dns);
   to_clients.encryption = encryption_.clients;
   auto listeners = listen_on(options_.listen, loop_, to_clients,
                              [this](net::Socket socket) { accept(std::move(socket)); });
@@ -144,6 +148,11 @@ Result<void> Server::take_client_ports() {
                                   [this](net::Socket socket) { accept_page_reader(std::move(socket)); });
   if (!page_listeners) return blame("--pages-listen", page_listeners.error());
   page_listeners_ = *std::move(page_listeners);
+
+  if (options_.dns.listen.empty()) return {};
+  auto dns = DnsPorts::open(options_, loop_, logging_);
+  if (!dns) return blame("--dns-listen", dns.error());
+  dns_ = *std::move(dns);
   return {};
 }
 
@@ -292,6 +301,7 @@ void Server::start() {
   tell_when_ready();
   promotion_ = std::make_unique<Promotion>(api_server_->context());
   promotion_->start();
+  if (dns_) dns_->start(api_server_->context(), random_seed());
 }
 
 peer::Events Server::peer_events() {
@@ -383,6 +393,7 @@ void Server::stop() {
   logging_.write(LogLevel::kInfo, "stopping", {{"name", name()}});
   listeners_.clear();
   page_listeners_.clear();
+  dns_.reset();
   node_->stop([this] { finish(); });
   backups_->stop();
   api_server_->stop();

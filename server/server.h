@@ -17,6 +17,7 @@
 #include "rpc/capnp/api_server.h"
 #include "server/backups.h"
 #include "server/client_connections.h"
+#include "server/dns_ports.h"
 #include "server/encryption.h"
 #include "server/listening.h"
 #include "server/loop.h"
@@ -118,6 +119,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   std::unique_ptr<Protocols> protocols_;
   Listeners listeners_;
   Listeners page_listeners_;
+  std::unique_ptr<DnsPorts> dns_;  // null without --dns-listen
   ClientConnections connections_;
   ClientConnections page_readers_;
   kj::TaskSet tasks_;

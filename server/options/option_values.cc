@@ -9,6 +9,8 @@
 #include "base/member_name.h"
 #include "base/read_file.h"
 #include "base/text.h"
+#include "rpc/dns/rate_limit.h"
+#include "rpc/dns/zone.h"
 #include "server/listening.h"
 #include "server/options/tls_options.h"
 
@@ -195,6 +197,27 @@ Applied apply_peer_secret(const std::string& text, Options& options) {
   return {};
 }
 
+Applied apply_dns_domain(const std::string& text, Options& options) {
+  constexpr std::size_t kLongest = rpc::dns::Zone::kMaxDomainBytes;
+  if (text.size() > kLongest || !rpc::dns::parse_host_name(text)) {
+    return fail(Errc::kInvalidArgument, "\"" + text + "\" is no domain; write at most " +
+                                            std::to_string(kLongest) +
+                                            " letters, digits and - with dots between, at most 63 from dot "
+                                            "to dot, for example consul or sd.example.com");
+  }
+  options.dns.domain = text;
+  return {};
+}
+
+/// "0" stands for no limit.
+Applied apply_dns_rate(const std::string& text, Options& options) {
+  constexpr std::size_t kMost = rpc::dns::RateLimit::kMaxRate;
+  if (text == "0") return options.dns.rate = 0, Applied();
+  if (apply_count(text, options.dns.rate) && options.dns.rate <= kMost) return {};
+  return fail(Errc::kInvalidArgument,
+              "\"" + text + "\" must be between 1 and " + std::to_string(kMost) + ", or 0 for no limit");
+}
+
 std::vector<OptionValue> options_of_member() {
   return {
       {"name", "NAME", "Name of this member [n1]", apply_name},
@@ -248,6 +271,22 @@ std::vector<OptionValue> options_of_member() {
        [](const std::string& text, Options& options) {
          return apply_switch(text, options.hold_feature_level);
        }},
+  };
+}
+
+std::vector<OptionValue> options_of_dns() {
+  return {
+      {"dns-listen", "HOST:PORT,...",
+       "Where services are served by DNS, over UDP and TCP, unencrypted and to everybody; for example "
+       "127.0.0.1:8600 [nowhere]",
+       [](const std::string& text, Options& options) { return apply_endpoints(text, options.dns.listen); }},
+      {"dns-domain", "DOMAIN", "The names are SERVICE.service.DOMAIN [holdfast]", apply_dns_domain},
+      {"dns-user", "USER",
+       "With users enabled, DNS shows the services that this one may read [none: DNS refuses]",
+       [](const std::string& text, Options& options) { return options.dns.user = text, Applied(); }},
+      {"dns-rate", "NUMBER",
+       "Queries a second from one address over UDP; further ones are sent to TCP; 0: without limit [1000]",
+       apply_dns_rate},
   };
 }
 
@@ -321,7 +360,7 @@ std::vector<OptionValue> options_of_process() {
 const std::vector<OptionValue>& option_values() {
   static const std::vector<OptionValue> values = [] {
     std::vector<OptionValue> all = options_of_member();
-    for (const auto& more : {options_of_tls(), options_of_data(), options_of_process()}) {
+    for (const auto& more : {options_of_tls(), options_of_dns(), options_of_data(), options_of_process()}) {
       all.insert(all.end(), more.begin(), more.end());
     }
     return all;

@@ -36,11 +36,20 @@ struct PortTls {
   bool is_automatic = false;          ///< a certificate of its own making, which nobody verifies
 };
 
+/// docs/DNS.md
+struct DnsOptions {
+  std::vector<Endpoint> listen = {};  ///< over UDP and TCP; empty: no DNS
+  std::string domain = "holdfast";
+  std::string user = {};    ///< whose rights queries have; empty: nobody's
+  std::size_t rate = 1000;  ///< queries a second from one address over UDP; zero: no limit
+};
+
 struct Options {
   std::optional<std::string> name;  ///< not given: the data directory's, at the first boot "n1"
   std::filesystem::path data_dir = "holdfast-data";
   std::vector<Endpoint> listen{{"127.0.0.1", 2379}};
   std::vector<Endpoint> pages_listen;  ///< health and metrics alone, in plaintext
+  DnsOptions dns = {};
   Endpoint peer_listen{"127.0.0.1", 2380};
   std::optional<Endpoint> advertise;       ///< not given: reachable_address() of `listen`
   std::optional<Endpoint> peer_advertise;  ///< not given: its own entry in `cluster`, or where it listens
