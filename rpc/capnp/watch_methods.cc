@@ -139,12 +139,14 @@ class InstancesStream final : public WatchStream {
 
  private:
   bool next() override;
-  bool has_left() const override { return sent_of_batch_ < batch_.changes.size(); }
+  bool has_left() const override { return sent_of_batch_ < batch_.changes.size() || is_batch_full(); }
+  /// Further changes of its revision may wait: only the next batch, be it empty, is complete.
+  bool is_batch_full() const { return batch_.changes.size() == kMaxInstancesPerBatch; }
   void send_slice();
 
   node::RegistryBatch batch_;
   std::size_t sent_of_batch_ = 0;
-  bool told_complete_ = false;
+  bool told_complete_ = false;  // by the last call
 };
 
 bool KeysStream::next() {
@@ -221,12 +223,15 @@ void InstancesStream::send_slice() {
   auto params = told.params().initAs<schema::Registry::Watcher::ChangesParams>();
   auto changes = params.initChanges(static_cast<unsigned>(sent_of_batch_ - first));
   for (unsigned i = 0; i < changes.size(); ++i) write_change(batch_.changes[first + i], changes[i]);
-  const bool complete = batch_.complete && sent_of_batch_ == batch_.changes.size();
-  told_complete_ = told_complete_ || complete;
+  const bool complete = batch_.complete && !has_left();
+  told_complete_ = complete;
   params.setRevision(batch_.revision.value());
   params.setComplete(complete);
   if (complete) write_texts(batch_.lost, params.initLost(static_cast<unsigned>(batch_.lost.size())));
   call(told);
+  if (has_left()) return;
+  batch_ = {};  // a quiet watcher would keep its copy of the whole list
+  sent_of_batch_ = 0;
 }
 
 WatcherCalls::WatcherCalls(capnp::Capability::Client watcher, Listener& listener)
