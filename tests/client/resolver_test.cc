@@ -1,0 +1,332 @@
+#include "holdfast/resolver.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <catch2/catch.hpp>
+#include <filesystem>
+#include <fstream>
+#include <mutex>
+
+#include "base/read_file.h"
+#include "client/held/registry_view.h"
+#include "client/resolver/cache_file.h"
+#include "client/resolver/picker.h"
+#include "tests/client/options.h"
+
+namespace holdfast::sdk {
+
+namespace {
+
+using namespace std::chrono_literals;
+using client::Health;
+using client::Instance;
+using Basis = client::Resolution::Basis;
+
+constexpr Instant kOrigin = {};
+
+std::vector<SharedInstance> shared(const std::vector<Instance>& instances) {
+  std::vector<SharedInstance> list;
+  for (const Instance& instance : instances) list.push_back(std::make_shared<const Instance>(instance));
+  return list;
+}
+
+std::string ids_of(const std::vector<SharedInstance>& instances) {
+  std::string ids;
+  for (const SharedInstance& instance : instances) ids += instance->id;
+  return ids;
+}
+
+RegistryUpdate coming(const std::vector<Instance>& instances, const std::string& service = "web") {
+  RegistryUpdate update;
+  for (const SharedInstance& instance : shared(instances)) update.services[service][instance->id] = instance;
+  return update;
+}
+
+RegistryUpdate going(const std::string& id, std::vector<std::string> lost = {}) {
+  return {.services = {{"web", {{id, nullptr}}}}, .lost = std::move(lost)};
+}
+
+RegistryUpdate whole(RegistryUpdate update) {
+  update.is_whole = true;
+  return update;
+}
+
+Picker picker_of(const std::vector<Instance>& instances, const client::ResolverOptions& options = {}) {
+  Picker picker(options, Random(7));
+  picker.set(shared(instances));
+  return picker;
+}
+
+Picker::Pick next_pick(Picker& picker, Instant now) {
+  auto pick = picker.pick(now).value_or(Picker::Pick());
+  REQUIRE(pick.instance);
+  return pick;
+}
+
+std::string picks(Picker& picker, int count, Instant now = kOrigin) {
+  std::string ids;
+  for (int i = 0; i < count; ++i) ids += next_pick(picker, now).instance->id;
+  return ids;
+}
+
+std::string sorted(std::string ids) {
+  std::ranges::sort(ids);
+  return ids;
+}
+
+Picker::Pick pick_of(Picker& picker, const std::string& id, Instant now) {
+  for (int i = 0; i < 10; ++i) {
+    if (auto pick = next_pick(picker, now); pick.instance->id == id) return pick;
+  }
+  FAIL(id << " is not picked");
+  return {};
+}
+
+struct CacheFolder {
+  CacheFolder() { std::filesystem::create_directory(path); }
+  ~CacheFolder() { std::filesystem::remove_all(path); }
+  const std::filesystem::path path =
+      std::filesystem::temp_directory_path() / ("holdfast-resolver-test." + std::to_string(::getpid()));
+  const std::string file = path / "web.cache";
+};
+
+void list_instance(fake::Service& service, const std::string& id) {
+  service.world([&id](fake::World& world) {
+    world.services["web"][id] = {"10.0.0.1", {}, 0};
+    world.tell();
+  });
+}
+
+}  // namespace
+
+TEST_CASE("a view keeps services apart, and hands out only those that differ") {
+  RegistryView view({.zone = "eu"});
+  const auto changed = [&view] {
+    std::string text;
+    for (const auto& [service, list] : view.take_changed().value_or(RegistryView::Lists{{"none", {}}})) {
+      text += service + ":" + ids_of(list) + " ";
+    }
+    return text;
+  };
+  CHECK(changed().empty());
+  view.apply(coming({{.id = "a", .zone = "eu"}, {.id = "b", .zone = "us"}}));
+  view.apply(coming({{.id = "a", .zone = "eu"}}, "db"));
+  CHECK(ids_of(view.take_all().value_or(shared({}))) == "aa");
+  view.apply(coming({{.id = "b", .zone = "eu"}}));
+  CHECK(changed() == "web:ab ");
+  view.apply(coming({{.id = "c", .zone = "eu"}}));
+  view.apply(going("c"));
+  CHECK(changed() == "none: ");
+  view.apply(whole(coming({{.id = "a", .zone = "eu"}, {.id = "b", .zone = "eu"}})));
+  CHECK(changed() == "db: ");
+  view.apply(coming({{.id = "a", .zone = "us"}}));
+  CHECK(changed() == "web:b ");
+}
+
+TEST_CASE("health is counted over the whole service, before the filter") {
+  KnownInstances known;
+  known.apply(coming({{.id = "a", .health = Health::kCritical, .zone = "eu"},
+                      {.id = "b", .health = Health::kWarning, .zone = "us"},
+                      {.id = "c", .zone = "eu-2"}}),
+              kOrigin);
+  CHECK(ids_of(known.in_use({.near = "eu"}).instances) == "cb");
+  CHECK(known.in_use({.zone = "eu"}).instances.empty());
+  CHECK(known.in_use({.zone = "eu"}).basis == Basis::kHealth);
+  known.apply(coming({{.id = "b", .health = Health::kCritical, .maintenance = true}}), kOrigin);
+  CHECK(ids_of(known.in_use({}).instances) == "ac");
+  CHECK(known.in_use({}).basis == Basis::kHealthIgnored);
+}
+
+TEST_CASE("instances that all went with their leases stay in use until one is listed") {
+  KnownInstances known;
+  known.apply(coming({{.id = "a"}, {.id = "b"}, {.id = "c"}, {.id = "d", .maintenance = true}}), kOrigin);
+  known.apply(going("a"), kOrigin);
+  known.apply(going("d"), kOrigin);
+  CHECK(ids_of(known.in_use({}).instances) == "bc");
+  SECTION("one by one") {
+    known.apply(going("b"), kOrigin + 10s);
+    known.apply(going("c", {"d", "c", "a", "stranger"}), kOrigin + 20s);
+  }
+  SECTION("while the resolver is cut off") { known.apply(whole({.lost = {"a", "c", "d"}}), kOrigin + 24h); }
+  CHECK(ids_of(known.in_use({}).instances) == "ac");
+  CHECK(known.in_use({}).basis == Basis::kLeasesLost);
+  CHECK(ids_of(KnownInstances(known.record(), kOrigin).in_use({}).instances) == "ac");
+  known.apply(coming({{.id = "c"}}), kOrigin + 25h);
+  CHECK(ids_of(known.in_use({}).instances) == "c");
+  known.apply(going("c"), kOrigin + 25h);
+  CHECK(known.in_use({}).instances.empty());
+  CHECK(known.in_use({}).basis == Basis::kHealth);
+}
+
+TEST_CASE("another cluster's lost ids bring back no instance") {
+  KnownInstances known;
+  known.apply(coming({{.id = "a"}}), kOrigin);
+  known.apply(whole({.cluster = ClusterId(2), .lost = {"a"}}), kOrigin);
+  CHECK(known.in_use({}).instances.empty());
+}
+
+TEST_CASE("instances that went are remembered for a bounded time and number") {
+  KnownInstances known;
+  for (std::size_t i = 0; i < KnownInstances::kMostRemembered + 5; ++i) {
+    known.apply(whole(coming({{.id = std::to_string(i)}})), kOrigin);
+  }
+  CHECK(known.record().gone.size() == KnownInstances::kMostRemembered);
+  known.apply({}, kOrigin + KnownInstances::kRemembered + 1s);
+  CHECK(known.record().gone.empty());
+}
+
+TEST_CASE("each round has every instance as often as its weight says, spread out") {
+  const std::vector<Instance> instances = {
+      {.id = "a", .weight = 4}, {.id = "b", .weight = 2}, {.id = "c", .weight = 0}};
+  Picker weighted = picker_of(instances);
+  for (int round = 0; round < 100; ++round) REQUIRE(sorted(picks(weighted, 6)) == "aaaabb");
+  CHECK(picks(weighted, 60).find("aaa") == std::string::npos);
+  Picker in_turn = picker_of(instances, {.balance = client::ResolverOptions::Balance::kRoundRobin});
+  CHECK(sorted(picks(in_turn, 3)) == "abc");
+  Picker weightless = picker_of({{.id = "a", .weight = 0}, {.id = "b", .weight = 0}});
+  CHECK(sorted(picks(weightless, 2)) == "ab");
+  CHECK_FALSE(picker_of({}).pick(kOrigin));
+}
+
+TEST_CASE("calls stay in the nearest zone that has an instance which is not left out") {
+  Picker picker =
+      picker_of({{.id = "a", .zone = "eu-1"}, {.id = "b", .zone = "eu-2"}, {.id = "c", .zone = "us"}},
+                {.filter = {.near = "eu-1"}});
+  for (const std::string id : {"a", "b", "c"}) {
+    CHECK(picks(picker, 2) == id + id);
+    picker.failed(pick_of(picker, id, kOrigin), kOrigin);
+  }
+  CHECK(sorted(picks(picker, 3)) == "abc");
+  CHECK(picks(picker, 2, kOrigin + 5s) == "aa");
+}
+
+TEST_CASE("an instance that goes on failing is left out twice as long each time, up to a bound") {
+  Picker picker = picker_of({{.id = "a"}, {.id = "b"}});
+  Instant now = kOrigin;
+  const auto is_left_out_for = [&](Duration time) {
+    const auto first = pick_of(picker, "a", now);
+    const auto at_the_same_time = pick_of(picker, "a", now);
+    picker.failed(first, now);
+    picker.failed(at_the_same_time, now + 1s);
+    now += time;
+    return picks(picker, 4, now - 1ms) == "bbbb";
+  };
+  for (const auto time : {5s, 10s, 20s, 40s, 80s, 80s}) CHECK(is_left_out_for(time));
+  picks(picker, 2 * Picker::kTrials, now);
+  CHECK(is_left_out_for(5s));
+  CHECK(sorted(picks(picker, 2, now)) == "ab");
+}
+
+TEST_CASE("an instance stays left out over other changes, but not when it has registered again") {
+  Picker picker = picker_of({{.id = "a"}, {.id = "b"}});
+  const auto pick = pick_of(picker, "a", kOrigin);
+  picker.failed(pick, kOrigin);
+  picker.set(shared({{.id = "a", .note = "changed"}, {.id = "c"}}));
+  CHECK(picks(picker, 2) == "cc");
+  picker.set(shared({{.id = "a", .lease = {9}}, {.id = "c"}}));
+  picker.failed(pick, kOrigin);
+  CHECK(sorted(picks(picker, 2)) == "ac");
+}
+
+TEST_CASE("a cache file is private, and is refused unless it is whole and of its service") {
+  const CacheFolder folder;
+  const CachedService written{
+      {ClusterId(5), shared({{.id = "a", .ports = {{"http", 80}}}}), shared({{.id = "b"}}), {"b"}},
+      std::chrono::sys_time<milliseconds>(1234s)};
+  CHECK_FALSE(read_cache_file(folder.file, "web"));
+  REQUIRE(write_cache_file(folder.file, "web", written));
+  using std::filesystem::perms;
+  CHECK(std::filesystem::status(folder.file).permissions() == (perms::owner_read | perms::owner_write));
+  const auto read = read_cache_file(folder.file, "web");
+  REQUIRE(read);
+  CHECK(read->current_at == written.current_at);
+  CHECK(read->record.cluster == ClusterId(5));
+  CHECK(are_equal(read->record.listed, written.record.listed));
+  CHECK(are_equal(read->record.gone, written.record.gone));
+  CHECK(read->record.lost == written.record.lost);
+  CHECK_FALSE(read_cache_file(folder.file, "db"));
+
+  const std::string bytes = read_file(folder.file).value();
+  for (std::size_t place = 0; place < bytes.size(); place += 3) {
+    std::string changed = bytes;
+    changed[place] ^= 1;
+    for (const std::string& damaged : {changed, bytes.substr(0, place)}) {
+      std::filesystem::remove(folder.file);
+      std::ofstream(folder.file) << damaged;
+      REQUIRE_FALSE(read_cache_file(folder.file, "web"));
+    }
+  }
+}
+
+TEST_CASE("a cache file takes the place of no folder or pipe, and leaves no draft") {
+  const CacheFolder folder;
+  REQUIRE(::mkfifo(folder.file.c_str(), 0600) == 0);
+  std::filesystem::create_directory(folder.path / "folder");
+  for (const char* name : {"web.cache", "folder", "missing/file"}) {
+    CHECK_FALSE(write_cache_file(folder.path / name, "web", {}));
+    CHECK_FALSE(read_cache_file(folder.path / name, "web"));
+  }
+  CHECK(std::distance(std::filesystem::directory_iterator(folder.path), {}) == 2);
+}
+
+TEST_CASE("on_change does not run once its resolver is destroyed, and a pick outlives it") {
+  fake::Service service;
+  std::mutex mutex;
+  std::vector<std::function<void()>> due;
+  const auto has_due = [&](std::size_t count) {
+    return fake::eventually([&] {
+      const std::lock_guard guard(mutex);
+      return due.size() == count;
+    });
+  };
+  auto options = fake::options_for(service);
+  options.executor = [&](std::function<void()> callback) {
+    const std::lock_guard guard(mutex);
+    due.push_back(std::move(callback));
+  };
+  client::Client client(options);
+  int changes = 0;
+  auto resolver = client::Resolver::open(client, "web", {.on_change = [&changes] { ++changes; }});
+  REQUIRE(resolver);
+  CHECK(resolver->pick().error().code == client::Errc::kServiceNotFound);
+  list_instance(service, "a");
+  REQUIRE(has_due(1));
+  due[0]();
+  CHECK(changes == 1);
+  list_instance(service, "b");
+  REQUIRE(has_due(2));
+  const auto picked = resolver->pick();
+  resolver = tl::unexpected(client::Error());
+  due[1]();
+  CHECK(changes == 1);
+  picked->failed();
+  CHECK(picked->instance().address == "10.0.0.1");
+}
+
+TEST_CASE("a resolver whose client is closed says so, and serves on") {
+  fake::Service service;
+  list_instance(service, "a");
+  auto client = std::make_unique<client::Client>(fake::options_for(service));
+  CHECK(client::Resolver::open(*client, "").error().code == client::Errc::kInvalidArgument);
+  auto resolver = client::Resolver::open(*client, "web");
+  REQUIRE(resolver);
+  CHECK_FALSE(resolver->error());
+  client.reset();
+  CHECK(resolver->error().value_or(client::Error()).code == client::Errc::kCancelled);
+  CHECK(resolver->pick()->instance().id == "a");
+  CHECK(resolver->resolution().age > 0ms);
+}
+
+TEST_CASE("a cache file is no way around a refusal") {
+  const CacheFolder folder;
+  REQUIRE(write_cache_file(folder.file, "web", {{.listed = shared({{.id = "a"}})}}));
+  fake::Service service;
+  service.fault("registry.watch", {fake::Fault::Kind::kRefuse, Errc::kPermissionDenied});
+  client::Client client(fake::options_for(service));
+  const auto resolver = client::Resolver::open(client, "web", {.cache_file = folder.file});
+  REQUIRE_FALSE(resolver);
+  CHECK(resolver.error().code == client::Errc::kPermissionDenied);
+}
+
+}  // namespace holdfast::sdk
