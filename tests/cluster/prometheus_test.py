@@ -25,8 +25,8 @@ def fetch(address, path, body=None, token=None):
             return error.code, json.load(error)
 
 
-def register(address, service, **instance):
-    status, answer = fetch(address, "/v1/registry/register", {"service": service, "withoutLease": True, "instance": {"address": "127.0.0.1"} | instance})
+def register(member, service, **instance):
+    status, answer = fetch(member, "/v1/registry/register", {"service": service, "withoutLease": True, "instance": {"address": "127.0.0.1"} | instance})
     assert status == 200, answer
 
 
