@@ -42,13 +42,19 @@ std::vector<state::Operation> invalid_instances() {
   valid.instance.id = "web-1";
   valid.instance.address = "127.0.0.1";
   valid.instance.lease = LeaseId(1);
-  return {changed(valid, [](auto& wish) { wish.service = long_name(); }),
-          changed(valid, [](auto& wish) { wish.instance.id = "\xff"; }),
-          changed(valid, [](auto& wish) { wish.instance.address.resize(limits::kMaxAddressBytes + 1); }),
-          changed(valid, [](auto& wish) { wish.instance.health = static_cast<registry::Health>(250); }),
-          changed(valid, [](auto& wish) { wish.instance.tags.resize(limits::kMaxTags + 1, "x"); }),
-          changed(valid, [](auto& wish) { wish.instance.metadata[long_name()].resize(1 << 20); }),
-          changed(valid, [](auto& wish) { wish.instance.lease = LeaseId(); })};
+  return {
+      changed(valid, [](auto& wish) { wish.service = long_name(); }),
+      changed(valid, [](auto& wish) { wish.instance.id = "\xff"; }),
+      changed(valid, [](auto& wish) { wish.instance.address.resize(limits::kMaxAddressBytes + 1); }),
+      changed(valid, [](auto& wish) { wish.instance.health = static_cast<registry::Health>(250); }),
+      changed(valid, [](auto& wish) { wish.instance.tags.resize(limits::kMaxTags + 1, "x"); }),
+      changed(valid, [](auto& wish) { wish.instance.metadata[long_name()].resize(1 << 20); }),
+      changed(valid, [](auto& wish) { wish.instance.lease = LeaseId(); }),
+      changed(valid, [](auto& wish) { wish.is_without_lease = true; }),
+      changed(valid, [](auto& wish) { wish.instance.zone = long_name(); }),
+      changed(valid, [](auto& wish) { wish.instance.check.kind = static_cast<registry::Check::Kind>(250); }),
+      state::MarkInstance{"web", "web-1", static_cast<registry::Health>(250)},
+      state::MarkInstance{"web", "web-1", {}, long_name()}};
 }
 
 std::vector<state::Operation> invalid_claims() {
@@ -100,8 +106,9 @@ std::vector<state::Operation> invalid_operations() {
   return all;
 }
 
-/// These are valid whatever numbers they have.
-constexpr std::size_t kAlwaysValid = 5;  // CompareStates, BeginEpoch, CompactHistory, BeginRestored, EndToken
+/// Valid whatever they have: CompareStates, BeginEpoch, CompactHistory, BeginRestored, EndToken,
+/// ExpireChecks.
+constexpr std::size_t kAlwaysValid = 6;
 
 }  // namespace
 

@@ -35,13 +35,25 @@ struct Office {
     while (!proposed.empty()) {
       for (auto& [operation, settled] : std::exchange(proposed, {})) {
         raises += std::holds_alternative<RaiseFeatureLevel>(operation) ? 1 : 0;
-        const auto bytes = state::encode({{}, {}, operation});
+        const auto bytes = state::encode({{}, clock.at(now), operation});
         REQUIRE(bytes);
         REQUIRE_FALSE(machine.apply(machine.applied().next(), *bytes).not_understood);
         settled();
       }
       duties.run(now);
     }
+  }
+
+  /// Of a cluster of one, in which nothing else is due.
+  void register_with_ttl(const std::string& id, milliseconds ttl) {
+    membership.voters = {member(1)};
+    reach(1, level::kHealth);
+    decide();
+    state::RegisterInstance wish{"web", {}, {}, true};
+    wish.instance.id = id;
+    wish.instance.check = {.kind = registry::Check::Kind::kTtl, .interval = ttl, .remove_after = ttl};
+    proposed.emplace_back(wish, [] {});
+    decide();
   }
 
   Instant now{std::chrono::seconds(1)};
@@ -205,6 +217,44 @@ TEST_CASE_METHOD(Office, "a new leader raises what its predecessor left undone")
   duties.start_leading();
   decide();
   CHECK(machine.feature_level() == level::kBoundedDeletes);
+}
+
+TEST_CASE_METHOD(Office, "a leader wakes when a mark is overdue, and rests when none may be removed") {
+  const Instant begun = now;
+  register_with_ttl("a", milliseconds(500));
+  register_with_ttl("b", milliseconds(503));
+  CHECK(duties.due() == begun + milliseconds(500));
+  now = begun + milliseconds(499);
+  duties.run(now);
+  CHECK(proposed.empty());
+  now = begun + milliseconds(500);
+  duties.run(now);
+  CHECK(proposed.size() == 1);
+  CHECK(duties.due() == kNever);  // until that is decided
+  decide();
+  CHECK(duties.due() == begun + milliseconds(510));  // close deadlines share a command
+  now = duties.due();
+  decide();
+  CHECK(machine.registry().find("web", "b")->health == registry::Health::kCritical);
+  CHECK(duties.due() == kNever);
+}
+
+TEST_CASE_METHOD(Office, "an expiry of checks that came to nothing is proposed again, after a pause") {
+  register_with_ttl("a", milliseconds(500));
+  now += milliseconds(500);
+  duties.run(now);
+  REQUIRE(proposed.size() == 1);
+  SECTION("it was refused") { proposed.front().second(); }
+  SECTION("leadership was lost and won") {
+    duties.stop_leading();
+    duties.start_leading();
+  }
+  proposed.clear();
+  duties.run(now);
+  CHECK(proposed.empty());
+  now = duties.due();
+  decide();
+  CHECK(machine.registry().find("web", "a")->health == registry::Health::kCritical);
 }
 
 }  // namespace holdfast::node

@@ -21,9 +21,10 @@ struct Fixture {
   state::Machine leader;        // it applies everything
   WatchHub hub{machine, checkpoints, loop};
   Sink sink;
+  ClusterTime now{0};
 
-  static state::Applied apply_to(state::Machine& to, const state::Operation& operation) {
-    return to.apply(to.applied().next(), *state::encode({{}, ClusterTime(0), operation}));
+  state::Applied apply_to(state::Machine& to, const state::Operation& operation) const {
+    return to.apply(to.applied().next(), *state::encode({{}, now, operation}));
   }
   state::Applied both(const state::Operation& operation) {
     hub.on_events(apply_to(machine, operation).events);
@@ -181,6 +182,39 @@ TEST_CASE_METHOD(Fixture,
   CHECK(batch.changes[1].removed);
   CHECK(batch.changes[2].instance.port == 2);
   CHECK(batch.revision == leader.revision());
+}
+
+TEST_CASE_METHOD(Fixture, "a registry watcher is told who was removed, listed again or lost meanwhile") {
+  using registry::Health;
+  both(state::RaiseFeatureLevel{state::level::kHealth});
+  const LeaseId lease =
+      std::get<state::LeaseGranted>(*both(state::GrantLease{milliseconds(1000)}).reply).lease;
+  state::RegisterInstance wish{"web", {}};
+  wish.instance.lease = lease;
+  wish.instance.check.remove_after = milliseconds(100);
+  for (const char* id : {"back", "out", "still out", "well"}) {
+    wish.instance.id = id;
+    both(wish);
+  }
+  for (const char* id : {"back", "still out"}) both(state::MarkInstance{"web", id, Health::kCritical});
+  now = ClusterTime(100);
+  both(state::ExpireChecks{});
+  const WatchId watch = hub.open_registry("web", sink);
+  CHECK(hub.take_registry(watch, 99).changes.size() == 2);
+
+  only_leader(state::MarkInstance{"web", "back"});
+  only_leader(state::MarkInstance{"web", "out", Health::kCritical});
+  only_leader(state::MarkInstance{"web", "still out", Health::kCritical, "another reason"});
+  now = ClusterTime(200);
+  only_leader(state::ExpireChecks{});
+  const bool is_lost = GENERATE(false, true);
+  if (is_lost) only_leader(state::EndLeases{{lease}});
+  install();
+  const RegistryBatch batch = hub.take_registry(watch, 99);
+  Keys told;
+  for (const auto& change : batch.changes) told.push_back((change.removed ? "-" : "+") + change.instance.id);
+  CHECK(told == (is_lost ? Keys{"-out", "-well"} : Keys{"+back", "-out"}));
+  CHECK(batch.lost.size() == (is_lost ? 4 : 0));
 }
 
 }  // namespace

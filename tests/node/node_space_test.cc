@@ -98,6 +98,21 @@ TEST_CASE_METHOD(Fixture, "with only the reserve left a dead holder's lock passe
   CHECK(lock->holders.begin()->second.lease == lease);
 }
 
+TEST_CASE_METHOD(Fixture,
+                 "with only the reserve left marks are taken, and an unmarked instance is critical") {
+  auto wish = std::get<state::RegisterInstance>(registration("web-1"));
+  wish.instance.check = {.kind = registry::Check::Kind::kTtl, .interval = milliseconds(500)};
+  REQUIRE(propose(wish));
+  const auto health = [this] { return node.machine().registry().find("web", "web-1")->health; };
+  space(DiskSpace::kReserve);
+  OneNode::pass(node, milliseconds(400));
+  CHECK(propose(state::MarkInstance{"web", "web-1"}));
+  OneNode::pass(node, milliseconds(490));
+  CHECK(health() == registry::Health::kPassing);
+  OneNode::pass(node, milliseconds(20));
+  CHECK(health() == registry::Health::kCritical);
+}
+
 TEST_CASE_METHOD(Fixture, "without any space nothing is written, and what is due is made up for later") {
   const LeaseId short_one = grant(milliseconds(500));
   space(DiskSpace::kNone);

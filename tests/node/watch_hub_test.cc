@@ -23,9 +23,10 @@ struct Fixture {
   state::Machine machine;
   WatchHub hub{machine, checkpoints, loop};
   Sink sink;
+  ClusterTime now{0};
 
   state::Applied apply(state::Operation operation) {
-    Result<Blob> command = state::encode({{}, ClusterTime(0), std::move(operation)});
+    Result<Blob> command = state::encode({{}, now, std::move(operation)});
     state::Applied applied = machine.apply(machine.applied().next(), *command);
     hub.on_events(applied.events);
     return applied;
@@ -348,6 +349,62 @@ TEST_CASE_METHOD(Fixture, "a registry watcher that takes nothing remembers no in
   CHECK(news.changes[0].removed);
   CHECK(news.changes[0].instance.id == "told");
   CHECK(news.changes[0].instance.mod_revision == machine.revision());
+}
+
+TEST_CASE_METHOD(Fixture, "a registry watcher hears of a removed instance once, and again when it is back") {
+  using registry::Health;
+  apply(state::RaiseFeatureLevel{state::level::kHealth});
+  state::RegisterInstance wish{"web", {}, {}, true};
+  wish.instance.check = {
+      .kind = registry::Check::Kind::kTtl, .interval = milliseconds(1000), .remove_after = milliseconds(100)};
+  for (const char* id : {"a", "b"}) {
+    wish.instance.id = id;
+    apply(wish);
+  }
+  const auto news = [this](WatchId watch) {
+    std::string told;
+    for (const registry::Change& change : hub.take_registry(watch, 99).changes)
+      told += (change.removed ? "-" : "+") + change.instance.id;
+    return told;
+  };
+  const WatchId early = hub.open_registry("web", sink);
+  CHECK(news(early) == "+a+b");
+  const WatchId slow = hub.open_registry("web", sink);
+  apply(state::MarkInstance{"web", "a", Health::kCritical});
+  now = ClusterTime(100);
+  apply(state::ExpireChecks{});
+  CHECK(news(early) == "-a");
+  CHECK(news(slow) == "+b");
+  const WatchId late = hub.open_registry("", sink);
+  CHECK(news(late) == "+b");
+
+  apply(state::MarkInstance{"web", "a", Health::kCritical, "another reason"});
+  apply(state::MarkInstance{"web", "b"});
+  for (const WatchId watch : {early, slow, late}) CHECK(news(watch).empty());
+  apply(state::MarkInstance{"web", "a"});
+  for (const WatchId watch : {early, slow, late}) CHECK(news(watch) == "+a");
+}
+
+TEST_CASE_METHOD(Fixture, "the watcher of an empty service is told who was lost, as far as a message goes") {
+  constexpr std::size_t kInstances = 1100;
+  apply(state::RaiseFeatureLevel{state::level::kHealth});
+  state::RegisterInstance wish{"web", {}};
+  wish.instance.lease = lease();
+  const std::size_t id_bytes = GENERATE(std::size_t{8}, limits::kMaxNameBytes);
+  for (std::size_t i = 0; i < kInstances; ++i) {
+    wish.instance.id = std::to_string(i);
+    wish.instance.id.resize(id_bytes, 'x');
+    apply(wish);
+  }
+  const WatchId watch = hub.open_registry("web", sink);
+  CHECK(hub.take_registry(watch, kInstances).lost.empty());
+  apply(state::EndLeases{{wish.instance.lease}});
+  CHECK(hub.take_registry(watch, kInstances - 1).lost.empty());
+  const Keys lost = hub.take_registry(watch, 1).lost;
+  CHECK(lost.size() >= (id_bytes == 8 ? kInstances : 1000));
+  CHECK(lost.size() * id_bytes <= limits::kMaxReadPageBytes);
+  CHECK(hub.take_registry(hub.open_registry("web", sink), 1).lost == lost);
+  CHECK(hub.take_registry(hub.open_registry("", sink), 1).lost.empty());
 }
 
 }  // namespace
