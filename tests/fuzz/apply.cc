@@ -87,6 +87,25 @@ std::vector<Command> with_lock_modes() {
           at(12, EndLeases{{first}})};
 }
 
+std::vector<Command> with_checks() {
+  const LeaseId lease(1);
+  RegisterInstance checked = instance(lease);
+  checked.instance.ports = {{"metrics", 9100}};
+  checked.instance.zone = "eu-1";
+  checked.instance.check = {
+      .kind = registry::Check::Kind::kTtl, .interval = milliseconds(100), .remove_after = milliseconds(100)};
+  RegisterInstance lasting = instance({});
+  lasting.instance.id = "web-2";
+  lasting.is_without_lease = true;
+  return {at(1, GrantLease{milliseconds(1000)}),
+          at(2, RaiseFeatureLevel{level::kHealth}),
+          at(3, checked),
+          at(4, lasting),
+          at(200, ExpireChecks{}),
+          at(300, ExpireChecks{}),
+          at(301, MarkInstance{"web", "web-1", registry::Health::kWarning, "slow", lease})};
+}
+
 }  // namespace
 
 /// The machine decides alike on every member: two of them apply the same, and so does one that takes over
@@ -127,6 +146,7 @@ std::vector<std::string> apply_seeds() {
                at(5, transaction(lease), {lease, 1, 0}), at(6, transaction(lease), {lease, 1, 0})}),
       entries(with_users()),
       entries(with_lock_modes()),
+      entries(with_checks()),
   };
 }
 

@@ -11,6 +11,7 @@ void go_on(state::Machine& machine) {
     INVARIANT(bytes, "a small command can be encoded");
     static_cast<void>(machine.apply(machine.applied().next(), *bytes));
   };
+  apply(state::ExpireChecks{});
   state::EndLeases end;
   for (const auto& [id, lease] : machine.leases().all()) end.leases.push_back(id);
   apply(std::move(end));
