@@ -136,6 +136,19 @@ void add_watch(CLI::App& app, Load& load) {
   watch->add_flag("--in-step", load.in_step, "Write again when all watchers received the last change");
 }
 
+void add_discovery(CLI::App& app, Load& load) {
+  auto* const discovery = add_operation(app, load, Op::kDiscovery, "discovery",
+                                        "change a service, and wait until all watchers received that");
+  discovery->add_option("--instances", load.instances, "kept alive, in services of 100")
+      ->check(CLI::Range(1, 10'000'000));
+  discovery->add_option("--ttl", load.ttl, "milliseconds, of their leases")
+      ->check(CLI::Range(300, 3'600'000));
+  discovery->add_option("--watchers", load.watchers, "watchers, over all connections")
+      ->check(CLI::Range(1, 1'000'000));
+  discovery->add_flag("--all-services", load.all_services,
+                      "Each watches all services; else the one that changes");
+}
+
 void add_failover(CLI::App& app, Load& load, Seconds& seconds) {
   auto* const failover =
       add_operation(app, load, Op::kFailover, "failover", "write through all members while one fails");
@@ -159,6 +172,7 @@ void set_defaults(const CLI::App& app, Load& load) {
     if (!given("--in-flight")) load.in_flight = 1;
     if (!bounded) load.total = 1000;
   }
+  if (load.op == Op::kDiscovery && !bounded) load.total = 100;
   if (load.op == Op::kConnect) {
     if (!given("--in-flight")) load.in_flight = 8;
     if (!bounded) load.duration = std::chrono::seconds(10);
@@ -202,6 +216,7 @@ std::optional<CommandLine> read_command_line(int argc, char** argv, int& status)
   add_call_operations(app, line.load);
   add_lease_operations(app, line.load);
   add_watch(app, line.load);
+  add_discovery(app, line.load);
   add_connect(app, line.load);
   add_failover(app, line.load, seconds);
   app.add_option("-o,--output", output, "text or json")->check(CLI::IsMember({"text", "json"}));

@@ -12,7 +12,6 @@
 namespace holdfast::bench {
 namespace {
 
-constexpr kj::StringPtr kServicePrefix = "bench-live-"_kj;
 constexpr std::uint64_t kInstancesPerService = 100;
 
 }  // namespace

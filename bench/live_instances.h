@@ -13,6 +13,9 @@
 
 namespace holdfast::bench {
 
+/// Of the live instances' services, before their numbers.
+constexpr kj::StringPtr kServicePrefix = "bench-live-"_kj;
+
 /// `load.instances` registered instances, each with its own lease, which is renewed every third of its TTL.
 /// Each call renews `load.leases_per_call` leases.
 class LiveInstances {

@@ -23,6 +23,7 @@ enum class Op {
   kKeepAlive,
   kWatch,
   kChurn,
+  kDiscovery,
   kConnect,
   kFailover
 };
@@ -68,6 +69,9 @@ struct Load {
   std::uint64_t instances = 0;  ///< registered before the run and kept alive during it
   bool live = false;            ///< only keep them alive, and measure that
   milliseconds ttl{10'000};     ///< of their leases
+
+  // Discovery, which has watchers and instances too.
+  bool all_services = false;  ///< each watches all; else the one that changes
 
   // Failover.
   int kill_pid = 0;  ///< 0: none

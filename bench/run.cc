@@ -29,6 +29,8 @@ void run_raw(const Load& load, Recorder& recorder) {
       return run_watch(loop, load, recorder);
     case Op::kChurn:
       return run_churn(loop, load, recorder);
+    case Op::kDiscovery:
+      return run_discovery(loop, load, recorder);
     case Op::kConnect:
       return run_connect(loop, load, recorder);
     case Op::kFailover:

@@ -16,6 +16,8 @@ void run_calls(net::EventLoop& loop, const Load& load, Recorder& recorder);
 void run_churn(net::EventLoop& loop, const Load& load, Recorder& recorder);
 /// An operation is one change received by one watcher.
 void run_watch(net::EventLoop& loop, const Load& load, Recorder& recorder);
+/// An operation is one change of a service, until all watchers received it.
+void run_discovery(net::EventLoop& loop, const Load& load, Recorder& recorder);
 /// An operation is a connection with one call.
 void run_connect(net::EventLoop& loop, const Load& load, Recorder& recorder);
 /// Writes through all members while one of them is killed or stopped.

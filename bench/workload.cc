@@ -157,6 +157,7 @@ std::unique_ptr<Workload> make_workload(const Load& load) {
     case Op::kGet:
     case Op::kMixed:
     case Op::kWatch:
+    case Op::kDiscovery:
     case Op::kConnect:
     case Op::kFailover:
       break;

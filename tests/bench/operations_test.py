@@ -80,6 +80,13 @@ class Operations(unittest.TestCase):
         own = self.figures("watch", "--watchers", 20, "--own-prefix", "--connections", 4, "--in-flight", 3, "--total", 30)
         self.assertEqual((own["count"], own["writes"]), (30, 30))
 
+    def test_discovery_counts_the_changes_that_all_watchers_heard_of(self):
+        for more in ((), ("--all-services",)):
+            figures = self.figures("discovery", "--instances", 150, "--watchers", 20, "--connections", 4, "--total", 5, *more)
+            self.assertEqual(figures["count"], 5)
+            self.assertGreater(figures["first_lists_us"], 0)
+        self.assertEqual([service for service in self.cluster.ok("services")["services"] if "bench-live" in service["name"]], [])
+
     def test_live_instances_are_kept_alive_past_their_time_and_leave_nothing(self):
         figures = self.figures("churn", "--live", "--instances", 40, "--ttl", 600, "--leases-per-call", 7, "--connections", 2,
                                "--duration", 1)
