@@ -62,7 +62,8 @@ struct GatedMember : node::OneNode {
 /// ana, whose password is "pw", may read and write the keys and locks that begin with a/.
 class Gates : private OtherMembers {
  public:
-  Gates() {
+  /// `level`: what each member hears that the others support.
+  explicit Gates(std::uint16_t level = state::kSupportedLevel) {
     raft::Restored restored;
     for (const std::uint64_t id : {1, 2, 3})
       restored.membership.voters.push_back(
@@ -72,7 +73,7 @@ class Gates : private OtherMembers {
     for (GatedMember& member : members_) {
       for (const raft::Member& other : restored.membership.voters) {
         if (other.id != member.context.identity.member)
-          member.node.peer_connected(other.id, "h:1", {"data-" + other.name, raft::Founding::kNew});
+          member.node.peer_connected(other.id, "h:1", {"data-" + other.name, raft::Founding::kNew}, level);
       }
     }
     pass(seconds(60));
@@ -161,6 +162,7 @@ class Gates : private OtherMembers {
   }
 
   int renewals_passed_on = 0;
+  int registrations_passed_on = 0;
 
  private:
   struct Passed final : Waiting {
@@ -195,6 +197,7 @@ class Gates : private OtherMembers {
   std::unique_ptr<Waiting> call(const Target& to, const Request& request, const CallOptions& options,
                                 std::optional<Duration>, Callback<void(PassedOn)> done) override {
     if (std::holds_alternative<KeepAlive>(request)) ++renewals_passed_on;
+    if (std::holds_alternative<state::RegisterInstance>(request)) ++registrations_passed_on;
     GatedMember& member = members_.at(to.id.value() - 1);
     auto passed = std::make_unique<Passed>(member.context);
     CallOptions there = options;
@@ -211,6 +214,13 @@ class Gates : private OtherMembers {
 
   std::deque<GatedMember> members_;
 };
+
+state::RegisterInstance instance_without_lease(const std::string& service) {
+  state::RegisterInstance wish{service, {}, {}, true};
+  wish.instance.id = "1";
+  wish.instance.address = "10.0.0.1";
+  return wish;
+}
 
 }  // namespace
 
@@ -383,6 +393,67 @@ TEST_CASE_METHOD(Gates, "a cluster that only warns lets everybody pass, and name
   CHECK(leader().told.lines.size() == 2);
   pass(seconds(601));
   CHECK(leader().context.gate.would_refuse().empty());
+}
+
+TEST_CASE_METHOD(Gates, "a list of instances has the services that were asked for and may be read") {
+  using Names = std::vector<std::string>;
+  const std::string ana = log_in();
+  const std::string root = log_in("root");
+  for (const char* service : {"A/web", "a/web", "b/web"})
+    REQUIRE(ask(leader(), root, instance_without_lease(service)) == "ok");
+  change({{kGrantRights, "a", {}, {*parse_right("read", "services:a/")}}});
+  const auto listed = [this](const std::string& token, const ListInstances& list) {
+    Names names;
+    for (const auto& [name, instances] : answer_to<ListedInstances>(follower(), token, list).services) {
+      CHECK(instances->size() == 1);
+      names.push_back(name);
+    }
+    return names;
+  };
+  CHECK(listed(root, {}) == Names{"A/web", "a/web", "b/web"});
+  CHECK(listed(root, {{"b/web", "none", "a/web", "b/web"}}) == Names{"a/web", "b/web"});
+  CHECK(listed(root, {{"a/WEB"}, true}) == Names{"A/web", "a/web"});
+  CHECK(listed(ana, {}) == Names{"a/web"});
+  CHECK(listed(ana, {{"a/WEB", "b/web"}, true}) == Names{"a/web"});
+  CHECK(ask(follower(), ana, ListInstances{{"a/web", "b/web"}}) == "permission_denied");
+  CHECK(ask(follower(), "", ListInstances{}) == "not_logged_in");
+  CHECK(ask(follower(), ana, state::MarkInstance{"a/web", "1"}) == "permission_denied");
+}
+
+TEST_CASE_METHOD(Gates, "a member that lags catches up before a linearizable watch or list of instances") {
+  GatedMember& lagging = follower();
+  lagging.is_cut_off = true;
+  REQUIRE(begin(leader(), nullptr, instance_without_lease("web"))->verdict() == "ok");
+  const auto told = [](const Asking& asked) {
+    REQUIRE(asked.verdict() == "ok");
+    return std::get<OpenedWatch>(*asked.answer).watch->take_instances(9).changes.size();
+  };
+  CHECK(told(*begin(lagging, nullptr, WatchService{"web"})) == 0);
+  CHECK(begin(lagging, nullptr, ListInstances{{}, false, true})->verdict() == "ok");
+  begin(lagging, nullptr, WatchService{"web", {}, true});  // its client gives up
+  const auto watch = begin(lagging, nullptr, WatchService{"web", {}, true});
+  const auto list = begin(lagging, nullptr, ListInstances{});
+  CHECK((watch->verdict() == "waits" && list->verdict() == "waits"));
+  lagging.is_cut_off = false;
+  pass(milliseconds(100));
+  CHECK(told(*watch) == 1);
+  REQUIRE(list->verdict() == "ok");
+  CHECK(std::get<ListedInstances>(*list->answer).services.size() == 1);
+  CHECK(lagging.node.held().watches == 1);
+}
+
+TEST_CASE("an instance's details are not passed on to a leader that would ignore them") {
+  Gates gates(state::level::kLockModes);
+  GatedMember& leader = gates.leader();
+  const state::AnnounceMember older{leader.context.identity.member, "n", "h:1", state::level::kLockModes};
+  leader.node.propose(older, {}, seconds(1), [](const state::Reply& reply) { CHECK(reply); });
+  const std::string root = gates.log_in("root");
+  state::RegisterInstance wish{"web", instance_without_lease("web").instance};
+  wish.instance.lease = gates.lease_of(root);
+  CHECK(gates.ask(gates.follower(), root, wish) == "ok");
+  wish.instance.zone = "eu-1";
+  CHECK(gates.ask(gates.follower(), root, wish) == "not_enabled");
+  CHECK(gates.registrations_passed_on == 1);
 }
 
 }  // namespace holdfast::rpc

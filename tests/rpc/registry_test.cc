@@ -29,20 +29,51 @@ auto register_request(schema::Registry::Client registry, const std::string& serv
 
 class RegistryWatcher final : public schema::Registry::Watcher::Server {
  public:
-  RegistryWatcher(std::map<std::string, bool>& present, bool& complete)
-      : present_(present), complete_(complete) {}
+  RegistryWatcher(std::map<std::string, bool>& present, bool& complete,
+                  std::vector<std::string>* lost = nullptr)
+      : present_(present), complete_(complete), lost_(lost) {}
   kj::Promise<void> changes(ChangesContext context) override {
     for (auto change : context.getParams().getChanges()) {
       present_[string_of(change.getInstance().getId())] = !change.getRemoved();
     }
     complete_ = complete_ || context.getParams().getComplete();
+    if (lost_ != nullptr) *lost_ = read_texts(context.getParams().getLost());
     return kj::READY_NOW;
   }
 
  private:
   std::map<std::string, bool>& present_;
   bool& complete_;
+  std::vector<std::string>* lost_;
 };
+
+void reach_level_of_health(Cluster& cluster) {
+  for (const auto& member : cluster.members)
+    REQUIRE(
+        cluster.run_until([&] { return member->node->machine().feature_level() >= state::level::kHealth; }));
+}
+
+auto mark_request(schema::Registry::Client registry, const char* id, schema::Registry::Health health) {
+  auto request = registry.markRequest();
+  request.setService("web");
+  request.setId(id);
+  request.setHealth(health);
+  request.setNote("why");
+  return request;
+}
+
+/// Of the service "web", in the order of the answer.
+template <typename SetFilter>
+std::string resolved_ids(Cluster& cluster, schema::Registry::Client registry, const SetFilter& set) {
+  auto request = registry.resolveRequest();
+  request.setService("web");
+  set(request.initFilter());
+  const auto results = cluster.call(request);
+  REQUIRE(error_of(results));
+  std::string ids;
+  for (const auto instance : results.getOutcome().getOk().getInstances()) ids += string_of(instance.getId());
+  return ids;
+}
 
 }  // namespace
 
@@ -78,6 +109,70 @@ TEST_CASE("registered instances are resolved by tag, metadata and health, and li
   auto services = cluster.call(registry.servicesRequest());
   REQUIRE(services.getOutcome().getOk().getServices().size() == 1);
   CHECK(services.getOutcome().getOk().getServices()[0].getInstances() == 2);
+}
+
+TEST_CASE("instances are resolved by zone, version and marked health, the nearest first") {
+  using Health = schema::Registry::Health;
+  Cluster cluster(3);
+  reach_level_of_health(cluster);
+  auto registry = cluster.connect(cluster.follower()).registryRequest().send().getRegistry();
+  for (const auto& [id, zone] : {std::pair("a", "us-1"), std::pair("b", "eu-2"), std::pair("c", "eu-1")}) {
+    auto request = register_request(registry, "web", id, {}, "blue");
+    request.setWithoutLease(true);
+    request.getInstance().setZone(zone);
+    request.getInstance().setVersion(id);
+    REQUIRE(error_of(cluster.call(request)));
+  }
+  REQUIRE(error_of(cluster.call(mark_request(registry, "b", Health::WARNING))));
+  CHECK(error_of(cluster.call(mark_request(registry, "b", static_cast<Health>(256)))).error().code ==
+        Errc::kInvalidArgument);
+
+  const auto ids = [&](const auto& set) { return resolved_ids(cluster, registry, set); };
+  CHECK(ids([](auto) {}) == "abc");
+  CHECK(ids([](auto filter) { filter.setNear("eu-1"); }) == "cba");
+  CHECK(ids([](auto filter) { filter.setZone("eu-1"); }) == "c");
+  CHECK(ids([](auto filter) { filter.setVersion("a"); }) == "a");
+  CHECK(ids([](auto filter) { filter.initHealth(1).set(0, Health::WARNING); }) == "b");
+  CHECK(ids([](auto filter) { filter.setHealthyOnly(true); }) == "ac");
+}
+
+TEST_CASE("a watcher sees an unmarked instance go and come back, and hears who was lost with its lease") {
+  Cluster cluster;
+  reach_level_of_health(cluster);
+  auto holdfast = cluster.connect(cluster.leader());
+  auto registry = holdfast.registryRequest().send().getRegistry();
+  auto leases = holdfast.leasesRequest().send().getLeases();
+  const LeaseId lease = grant(cluster, leases, milliseconds(60'000));
+  auto silent = register_request(registry, "web", "a", lease, "blue");
+  auto check = silent.getInstance().initCheck();
+  check.setKind(schema::Registry::CheckKind::TTL);
+  check.setIntervalMs(100);
+  check.setRemoveAfterMs(100);
+  REQUIRE(error_of(cluster.call(silent)));
+  std::map<std::string, bool> present;
+  bool complete = false;
+  std::vector<std::string> lost;
+  auto request = registry.watchRequest();
+  request.setService("web");
+  request.setLinearizable(true);
+  request.setWatcher(kj::heap<RegistryWatcher>(present, complete, &lost));
+  const auto opened = cluster.call(request);
+  REQUIRE(cluster.run_until([&] { return present["a"]; }));
+
+  // Alone it is not removed.
+  REQUIRE(error_of(cluster.call(register_request(registry, "web", "b", lease, "blue"))));
+  REQUIRE(cluster.run_until([&] { return !present["a"]; }));
+  CHECK(resolved_ids(cluster, registry, [](auto) {}) == "b");
+  CHECK(resolved_ids(cluster, registry, [](auto filter) { filter.setWithRemoved(true); }) == "ab");
+  REQUIRE(error_of(cluster.call(register_request(registry, "web", "a", lease, "blue"))));
+  REQUIRE(cluster.run_until([&] { return present["a"]; }));
+
+  CHECK(lost.empty());
+  auto revoke = leases.revokeRequest();
+  revoke.setLease(lease.value());
+  REQUIRE(error_of(cluster.call(revoke)));
+  REQUIRE(cluster.run_until([&] { return !present["b"]; }));
+  CHECK(lost == std::vector<std::string>{"a", "b"});
 }
 
 TEST_CASE("an instance whose health nobody knows is refused, and the members live on") {

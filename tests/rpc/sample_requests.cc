@@ -3,8 +3,22 @@
 namespace holdfast::rpc {
 
 registry::Instance sample_instance() {
-  return {"web-1", "10.0.0.7", 80,          {"blue", "eu"}, {{"zone", "a"}}, 3, registry::Health::kWarning,
-          true,    LeaseId(9), Revision(12)};
+  registry::Instance instance{
+      "web-1", "10.0.0.7", 80,          {"blue", "eu"}, {{"zone", "a"}}, 3, registry::Health::kWarning,
+      true,    LeaseId(9), Revision(12)};
+  instance.ports = {{"admin", 8081}};
+  instance.zone = "eu-1";
+  instance.version = "2.0";
+  instance.note = "slow";
+  instance.check = {registry::Check::Kind::kHttp,
+                    "/health",
+                    "admin",
+                    milliseconds(500),
+                    milliseconds(200),
+                    4,
+                    5,
+                    milliseconds(6000)};
+  return instance;
 }
 
 GetRange sample_get() {
@@ -79,8 +93,13 @@ std::vector<Request> sample_requests() {
           state::RegisterInstance{"web", registered, Revision(7)},
           state::DeregisterInstance{"web", "web-1", LeaseId(9)},
           state::SetMaintenance{"web", "web-1", true},
+          state::MarkInstance{"web", "web-1", registry::Health::kWarning, "slow", LeaseId(9)},
+          ListInstances{{"web", "mail"}},
           ListServices{true},
-          ResolveService{"web", {{"blue"}, {{"zone", "a"}}, true}, true},
+          ResolveService{
+              "web",
+              {{"blue"}, {{"zone", "a"}}, true, {registry::Health::kWarning}, "eu-1", "2.0", true, "eu-2"},
+              true},
           WatchService{"web"},
           NewestRevision{},
           ListMembers{true},

@@ -66,6 +66,8 @@ unlock: administer locks l;
 register_instance: write services web; write leases 9;
 deregister_instance: write services web;
 set_maintenance: write services web;
+mark_instance: write services web;
+list_instances: read services web; read services mail;
 list_services: login;
 resolve_service: read services web;
 watch_service: read services web;
