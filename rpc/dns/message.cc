@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 #include <initializer_list>
 
 #include "base/check.h"
@@ -30,6 +29,16 @@ using Packet = std::unique_ptr<ldns_pkt, void (*)(ldns_pkt*)>;
 std::size_t byte_at(std::string_view bytes, std::size_t at) { return static_cast<unsigned char>(bytes[at]); }
 std::size_t number_at(std::string_view bytes, std::size_t at) {
   return byte_at(bytes, at) << 8U | byte_at(bytes, at + 1);
+}
+
+std::string two_bytes_of(std::size_t number) {
+  return {static_cast<char>(number >> 8U), static_cast<char>(number & 0xffU)};
+}
+
+/// A name that the question ends with, compressed. ldns's own compression takes time that grows with the cube
+/// of a name's labels: 20 ms for a long one. Ref: RFC 1035, section 4.1.4
+Name pointer_to(const Name& suffix, const Query& query) {
+  return two_bytes_of(0xc000U | (kHeaderBytes + query.name.size() - suffix.size()));
 }
 
 /// One question without compression, at most an OPT record, and nothing else: ldns, which can read every type
@@ -116,12 +125,8 @@ void push_address(ldns_pkt* packet, ldns_pkt_section section, const Name& owner,
 
 std::string option_of(const ExtendedError& why) {
   constexpr std::size_t kExtendedError = 15;
-  std::string option;
-  for (const std::size_t number : {kExtendedError, 2 + why.text.size(), static_cast<std::size_t>(why.kind)}) {
-    option += static_cast<char>(number >> 8U);
-    option += static_cast<char>(number & 0xffU);
-  }
-  return option.append(why.text);
+  const std::string data = two_bytes_of(static_cast<std::size_t>(why.kind)).append(why.text);
+  return two_bytes_of(kExtendedError) + two_bytes_of(data.size()) + data;
 }
 
 }  // namespace
@@ -217,27 +222,29 @@ bool Reply::take_room(std::size_t data_bytes) {
 
 bool Reply::add_address(const Address& address) {
   if (!take_room(address.size())) return false;
-  push_address(packet_.get(), LDNS_SECTION_ANSWER, query_.name, address);
+  push_address(packet_.get(), LDNS_SECTION_ANSWER, pointer_to(query_.name, query_), address);
   return true;
 }
 
 bool Reply::add_service(std::uint16_t weight, std::uint16_t port, const Name& target) {
   constexpr std::uint16_t kPriority = 1;
   if (!take_room(3 * sizeof(std::uint16_t) + target.size())) return false;
-  push_record(packet_.get(), LDNS_SECTION_ANSWER, query_.name, Type::kSrv,
+  push_record(packet_.get(), LDNS_SECTION_ANSWER, pointer_to(query_.name, query_), Type::kSrv,
               {short_field(kPriority), short_field(weight), short_field(port), name_field(target)});
   return true;
 }
 
 bool Reply::add_alias(const Name& target) {
   if (!take_room(target.size())) return false;
-  push_record(packet_.get(), LDNS_SECTION_ANSWER, query_.name, Type::kCname, {name_field(target)});
+  push_record(packet_.get(), LDNS_SECTION_ANSWER, pointer_to(query_.name, query_), Type::kCname,
+              {name_field(target)});
   return true;
 }
 
 bool Reply::add_name_server(const Name& server) {
   if (!take_room(server.size())) return false;
-  push_record(packet_.get(), LDNS_SECTION_ANSWER, query_.name, Type::kNs, {name_field(server)});
+  push_record(packet_.get(), LDNS_SECTION_ANSWER, pointer_to(query_.name, query_), Type::kNs,
+              {name_field(server)});
   return true;
 }
 
@@ -246,30 +253,31 @@ bool Reply::add_start_of_authority(Section section, const Name& domain, const Na
   const Name mailbox = "\12hostmaster" + domain;
   if (!take_room(server.size() + mailbox.size() + 5 * sizeof(std::uint32_t))) return false;
   push_record(packet_.get(), section == Section::kAnswer ? LDNS_SECTION_ANSWER : LDNS_SECTION_AUTHORITY,
-              domain, Type::kSoa,
+              pointer_to(domain, query_), Type::kSoa,
               {name_field(server), name_field(mailbox), long_field(1), long_field(3600), long_field(600),
                long_field(86400), long_field(kNegativeSeconds)});
   return true;
 }
 
 bool Reply::add_additional(const Name& owner, const Name& domain, const Address& address) {
-  const std::size_t bytes = owner.size() - domain.size() + kRecordBytes + address.size();
+  const Name labels = owner.substr(0, owner.size() - domain.size());
+  const std::size_t bytes = labels.size() + kRecordBytes + address.size();
   if (bytes > room_) return false;
   room_ -= bytes;
-  push_address(packet_.get(), LDNS_SECTION_ADDITIONAL, owner, address);
+  push_address(packet_.get(), LDNS_SECTION_ADDITIONAL, labels + pointer_to(domain, query_), address);
   return true;
 }
 
 void Reply::mark_truncated() { ldns_pkt_set_tc(packet_.get(), true); }
 
 std::string Reply::bytes() const {
-  std::uint8_t* wire = nullptr;
-  std::size_t size = 0;
-  const ldns_status status = ldns_pkt2wire(&wire, packet_.get(), &size);
-  const std::unique_ptr<std::uint8_t, void (*)(void*)> owned(wire, std::free);
+  const std::unique_ptr<ldns_buffer, void (*)(ldns_buffer*)> buffer(
+      allocated(ldns_buffer_new(query_.max_reply_bytes - room_)), ldns_buffer_free);
+  const ldns_status status = ldns_pkt2buffer_wire_compress(buffer.get(), packet_.get(), nullptr);
+  std::uint8_t* const wire = ldns_buffer_begin(buffer.get());
   INVARIANT(status == LDNS_STATUS_OK, "ldns writes the records that it was given");
   LDNS_OPCODE_SET(wire, query_.opcode);  // ldns's enumeration has no room for all of them
-  return {reinterpret_cast<const char*>(wire), size};
+  return {reinterpret_cast<const char*>(wire), ldns_buffer_position(buffer.get())};
 }
 
 }  // namespace holdfast::rpc::dns

@@ -186,6 +186,9 @@ TEST_CASE_METHOD(Served, "a name that exists, or has names below it, is never NX
     CHECK(ask(name).has_no_data());
   for (const char* const name : {"db.service.", "_db._tcp.service.", "web.", "web.node."})
     CHECK(ask(name).has_no_name());
+  std::string longest = "service.";
+  for (int label = 0; label < 118; ++label) longest.insert(0, "a.");
+  CHECK(ask(longest).has_no_name());
 }
 
 TEST_CASE_METHOD(Served, "the domain has an SOA, and a name server at the address that was asked") {
