@@ -1,3 +1,5 @@
+#include <kj/common.h>
+
 #include <condition_variable>
 #include <map>
 #include <mutex>
@@ -5,13 +7,50 @@
 #include <thread>
 #include <tuple>
 #include <utility>
-#include <vector>
 
 #include "client/calls/errors.h"
 #include "client/checks/check_rules.h"
 #include "client/checks/probe.h"
 #include "client/owner_process.h"
 #include "holdfast/health_check.h"
+
+namespace holdfast::sdk {
+
+/// The user's function with its calls under way, also those for instances that are no longer checked.
+class CountedFunction {
+ public:
+  explicit CountedFunction(std::function<client::CheckResult()> function) : function_(std::move(function)) {}
+
+  client::CheckResult call() {
+    std::unique_lock hold(mutex_);
+    if (is_closed_) return {client::Health::kCritical, ""};
+    ++calls_;
+    hold.unlock();
+    const auto count_down = kj::defer([this] {
+      const std::lock_guard guard(mutex_);
+      --calls_;
+      returned_.notify_all();
+    });
+    return function_();
+  }
+
+  /// No call begins after it.
+  void close(CheckClock::time_point deadline) {
+    std::unique_lock hold(mutex_);
+    is_closed_ = true;
+    returned_.wait_until(hold, deadline, [this] { return calls_ == 0; });
+  }
+
+ private:
+  const std::function<client::CheckResult()> function_;
+  std::mutex mutex_;
+  std::condition_variable returned_;
+  // Guarded by mutex_.
+  std::size_t calls_ = 0;
+  bool is_closed_ = false;
+};
+
+}  // namespace holdfast::sdk
 
 namespace holdfast::client {
 
@@ -22,9 +61,8 @@ class Checker::State : public std::enable_shared_from_this<State> {
       : service_(std::move(service)), options_(std::move(options)) {
     owner_.claim();
     if (!options_.function) return;
-    // Owners: the calls, which may outlive this. They share what the function counts or caches.
-    options_.function = [function = std::make_shared<std::function<CheckResult()>>(
-                             std::move(options_.function))] { return (*function)(); };
+    function_ = std::make_shared<sdk::CountedFunction>(std::move(options_.function));
+    options_.function = [function = function_] { return function->call(); };
   }
 
   bool is_forked() const { return owner_.is_forked(); }
@@ -60,7 +98,8 @@ class Checker::State : public std::enable_shared_from_this<State> {
   void enqueue(Clock::time_point due, const std::shared_ptr<Entry>& entry);
 
   const std::string service_;
-  CheckerOptions options_;  ///< constant after construction
+  CheckerOptions options_;                          ///< constant after construction
+  std::shared_ptr<sdk::CountedFunction> function_;  // owners: this and the calls; null: there is none
   sdk::OwnerProcess owner_;
   std::atomic<bool> is_closed_ = false;
 
@@ -113,13 +152,9 @@ void Checker::State::close(milliseconds limit) {
   std::unique_lock hold(mutex_);
   is_closed_ = true;
   changed_.notify_all();
-  if (!changed_.wait_until(hold, deadline, [this] { return threads_ == 0; })) return;
-  std::vector<std::shared_future<CheckResult>> calls;
-  for (const auto& [id, entry] : entries_) calls.push_back(entry->probe.function_call());
+  changed_.wait_until(hold, deadline, [this] { return threads_ == 0; });
   hold.unlock();
-  for (const auto& call : calls) {
-    if (call.valid()) call.wait_until(deadline);
-  }
+  if (function_) function_->close(deadline);
 }
 
 void Checker::State::work() {

@@ -360,7 +360,7 @@ Result<client::CheckResult> Probe::run_command(const std::string& address, const
 Result<client::CheckResult> Probe::call_function(const RunLimit& limit) {
   const bool is_free = !function_call_.valid() || wait_for_future(function_call_, limit);
   if (is_free && !*limit.is_closed) {
-    function_call_ = run_detached([function = options_.function] { return function(); }).share();
+    function_call_ = run_detached([function = options_.function] { return function(); });
     if (wait_for_future(function_call_, limit)) return function_call_.get();
   }
   return fail(timed_out("the check's function did not return"));

@@ -41,8 +41,6 @@ class Probe {
 
   /// Blocks for at most the check's timeout.
   client::CheckResult run(const std::atomic<bool>& is_closed);
-  /// Of the function's last call; not valid if there was none.
-  std::shared_future<client::CheckResult> function_call() const { return function_call_; }
 
  private:
   Result<client::CheckResult> attempt(const RunLimit& limit);
@@ -60,7 +58,7 @@ class Probe {
   const Endpoint target_;
   const client::CheckerOptions& options_;
   std::future<Result<std::vector<std::string>>> lookup_;
-  std::shared_future<client::CheckResult> function_call_;
+  std::future<client::CheckResult> function_call_;
 };
 
 }  // namespace holdfast::sdk

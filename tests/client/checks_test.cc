@@ -198,6 +198,22 @@ TEST_CASE("a checker runs many checks at once, and no more than it may") {
   CHECK_FALSE(checker.result("1"));
 }
 
+TEST_CASE("closing a checker waits for the function, also of an instance that is no longer checked") {
+  std::promise<void> release;
+  std::atomic<int> calls = 0;
+  Checker checker("web", {.function = [&calls, released = release.get_future().share()] {
+                    ++calls;
+                    released.wait();
+                    return CheckResult{};
+                  }});
+  REQUIRE(checker.start(with_exec_check()));
+  REQUIRE(eventually([&] { return calls == 1; }));
+  checker.stop("1");
+  auto closed = std::async(std::launch::async, [&] { checker.close(1min); });
+  CHECK(closed.wait_for(200ms) == std::future_status::timeout);
+  release.set_value();
+}
+
 TEST_CASE("a check that cannot be run is refused before anything is registered") {
   Service service;
   Client client(options_for(service));
