@@ -92,10 +92,7 @@ struct CacheFolder {
 };
 
 void list_instance(fake::Service& service, const std::string& id) {
-  service.world([&id](fake::World& world) {
-    world.services["web"][id] = {"10.0.0.1", {}, 0};
-    world.tell();
-  });
+  service.world([&id](fake::World& world) { world.services["web"][id] = {"10.0.0.1", {}, 0}; });
 }
 
 }  // namespace
@@ -276,6 +273,8 @@ TEST_CASE("on_change does not run once its resolver is destroyed, and a pick out
   std::vector<std::function<void()>> due;
   const auto has_due = [&](std::size_t count) {
     return fake::eventually([&] {
+      // Again and again: the made-up member misses it while its last call is unanswered.
+      service.world([](fake::World& world) { world.tell(); });
       const std::lock_guard guard(mutex);
       return due.size() == count;
     });
