@@ -10,6 +10,17 @@ namespace holdfast::node {
 
 namespace {
 
+/// Until a watcher is `complete`, its last dirty key is a cursor: every listed instance after it is untold
+/// too. So watchers that begin together do not each hold all keys. Requires: the old cursor is erased.
+void set_cursor(auto& watcher, const std::set<registry::InstanceKey>& present,
+                std::set<registry::InstanceKey>::const_iterator next) {
+  if (next == present.end()) {
+    watcher.complete = true;
+  } else {
+    watcher.dirty[*next].untold = true;
+  }
+}
+
 /// As many as fit one message beside its changes.
 std::vector<std::string> ids_that_fit(std::vector<std::string> ids) {
   constexpr std::size_t kBesideAnId = 16;
@@ -29,15 +40,16 @@ RegistryWatchers::RegistryWatchers(const state::Machine& machine, Notify notify)
 
 void RegistryWatchers::open(WatchId id, std::string service) {
   Watched& watched = by_service_[service];
+  const auto& all = machine_.registry().all();
+  if (watched.watchers.empty()) {
+    auto i = all.lower_bound(registry::InstanceKey(service, ""));
+    for (; i != all.end() && (service.empty() || i->first.first == service); ++i) {
+      if (!i->second.removed) watched.present.emplace_hint(watched.present.end(), i->first);
+    }
+  }
   watched.watchers.insert(id);
   Watcher& watcher = watchers_[id];
-  const auto& all = machine_.registry().all();
-  auto i = service.empty() ? all.begin() : all.lower_bound(registry::InstanceKey(service, ""));
-  for (; i != all.end() && (service.empty() || i->first.first == service); ++i) {
-    if (i->second.removed) continue;
-    watcher.dirty.emplace_hint(watcher.dirty.end(), i->first, Dirty{i->second.mod_revision, true});
-    watched.present.emplace_hint(watched.present.end(), i->first);
-  }
+  set_cursor(watcher, watched.present, watched.present.begin());
   watcher.service = std::move(service);
   notify_(id);  // also if there are none: to say so
 }
@@ -54,9 +66,13 @@ bool RegistryWatchers::close(WatchId id) {
 
 RegistryBatch RegistryWatchers::take(WatchId id, std::size_t most_changes) {
   Watcher& watcher = watchers_.at(id);
+  const auto& present = by_service_.at(watcher.service).present;
   RegistryBatch batch;
   while (!watcher.dirty.empty() && batch.changes.size() < most_changes) {
     auto node = watcher.dirty.extract(watcher.dirty.begin());
+    if (!watcher.complete && watcher.dirty.empty()) {
+      set_cursor(watcher, present, present.upper_bound(node.key()));
+    }
     registry::Change change;
     change.service = node.key().first;
     const registry::Instance* instance = machine_.registry().find(change.service, node.key().second);
@@ -70,8 +86,7 @@ RegistryBatch RegistryWatchers::take(WatchId id, std::size_t most_changes) {
     batch.changes.push_back(std::move(change));
   }
   batch.revision = machine_.revision();
-  watcher.complete = watcher.complete || watcher.dirty.empty();
-  batch.complete = watcher.complete;
+  batch.complete = watcher.dirty.empty();
   if (watcher.dirty.empty()) batch.lost = ids_that_fit(machine_.registry().lost(watcher.service));
   if (!watcher.dirty.empty()) notify_(id);
   return batch;
@@ -105,10 +120,14 @@ void RegistryWatchers::mark(const registry::InstanceKey& instance, Revision revi
     const bool added = !removed && present.insert(instance).second;
     if (removed && present.erase(instance) == 0) return;  // it was not listed
     for (const WatchId id : watched->second.watchers) {
-      auto& all_dirty = watchers_.at(id).dirty;
+      Watcher& watcher = watchers_.at(id);
+      auto& all_dirty = watcher.dirty;
+      if (!watcher.complete && instance > all_dirty.rbegin()->first) continue;
+      const bool is_cursor = !watcher.complete && instance == all_dirty.rbegin()->first;
       const auto dirty = all_dirty.try_emplace(instance, Dirty{{}, added}).first;
       dirty->second.revision = revision;
       if (removed && dirty->second.untold) all_dirty.erase(dirty);
+      if (removed && is_cursor) set_cursor(watcher, present, present.upper_bound(instance));
       notify_(id);
     }
   };
