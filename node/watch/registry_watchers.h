@@ -41,7 +41,7 @@ class RegistryWatchers {
   struct Watcher {
     std::string service;  ///< empty: all
     std::map<registry::InstanceKey, Dirty> dirty;
-    bool complete = false;
+    bool complete = false;  ///< the first list has no instance left that is not in `dirty`
   };
 
   /// The watchers of a service (of all, under the empty name) and the instances there are.

@@ -82,6 +82,9 @@ class WatchStream : public schema::Handle::Server,
   virtual bool next() = 0;
   /// Of what was taken something was not sent yet.
   virtual bool has_left() const = 0;
+  /// The client can take more, and there may be some.
+  virtual void go_on() { pump(); }
+  void wait_for_turn() { watch_->tell_again(); }
   void call(net::SharedCall& call) { calls_.call(call); }
   /// For take_keys() and take_instances(): from here on the listener hears of what comes later.
   Watch& taking() {
@@ -139,9 +142,9 @@ class InstancesStream final : public WatchStream {
 
  private:
   bool next() override;
-  bool has_left() const override { return sent_of_batch_ < batch_.changes.size() || is_batch_full(); }
-  /// Further changes of its revision may wait: only the next batch, be it empty, is complete.
-  bool is_batch_full() const { return batch_.changes.size() == kMaxInstancesPerBatch; }
+  bool has_left() const override { return sent_of_batch_ < batch_.changes.size(); }
+  /// Thousands of watchers may each have a whole list to send: heartbeats must not wait for all of them.
+  void go_on() override { wait_for_turn(); }
   void send_slice();
 
   node::RegistryBatch batch_;
@@ -286,12 +289,12 @@ void WatchStream::pump() {
 void WatchStream::answered(kj::Maybe<kj::Exception> failure, capnp::AnyPointer::Reader) {
   if (failure != nullptr) return close();
   is_busy_ = false;
-  if (watch_ && (has_news_ || has_left())) pump();
+  if (watch_ && (has_news_ || has_left())) go_on();
 }
 
 void WatchStream::room() {
   is_busy_ = false;
-  if (watch_) pump();
+  if (watch_) go_on();
 }
 
 /// A stream for a watch of keys, or of a service's instances.
