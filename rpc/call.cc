@@ -158,15 +158,6 @@ Error not_leader_here(const node::Node& node) {
           {}};
 }
 
-/// An older leader would register an instance without the fields that it does not know.
-Result<void> check_understood(const Request& request, const state::Machine& machine, MemberId leader) {
-  const auto* const wish = std::get_if<state::RegisterInstance>(&request);
-  if (wish == nullptr || machine.level_of(leader) == state::level::kFirst) return {};  // or not known yet
-  const std::uint16_t needed = state::OperationTraits<state::RegisterInstance>::level_of(*wish);
-  if (needed < state::level::kHealth || needed <= machine.level_of(leader)) return {};
-  return state::check_level(needed, machine.feature_level());
-}
-
 Error stopping_here() { return {Errc::kStopping, "this member is stopping; ask another one", {}}; }
 
 Error no_leader(const Error& last) {
@@ -308,9 +299,6 @@ void Call::find_leader() {
 }
 
 void Call::pass_on(const node::LeaderInfo& leader) {
-  if (auto understood = check_understood(request_, context_.node.machine(), leader.id); !understood) {
-    return finish(fail(std::move(understood.error())));
-  }
   if (Result<void> known = check_understood(context_.node.machine(), leader.id, request_); !known)
     return finish(fail(std::move(known.error())));
   const Term term = context_.node.term();
