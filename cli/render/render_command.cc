@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 
+#include "base/text.h"
 #include "cli/arguments.h"
 #include "cli/guard/child_process.h"
 #include "cli/input_file.h"
@@ -51,6 +52,8 @@ client::Result<RenderTarget> read_target(const std::string& pair, const RenderAr
   RenderTarget target{pair.substr(0, colon), pair.substr(colon + 1)};
   const auto text = read_text(target.template_path);
   if (!text) return tl::unexpected(text.error());
+  // What a failed copy leaves must not take the place of a proxy's configuration.
+  if (trimmed(*text).empty()) return invalid("the template " + target.template_path + " is empty");
   auto parsed = Template::parse(*text);
   if (!parsed) return invalid(target.template_path + ", " + parsed.error().message);
   target.parsed = *std::move(parsed);

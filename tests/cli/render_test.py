@@ -105,6 +105,7 @@ class Templates(InFolder):
                               (f"{template}:{self.dir}", "not a regular file"), (f"{template}:{self.dir}/no/out", "its folder"),
                               (f"{template}:-", "needs --once"), (f"{self.dir}/no:{self.file}", "cannot be read")):
             self.assert_refused(self.run_cli("render", pair), 2, message)
+        self.assert_refused(self.run_cli("render", self.pair("\n"), "--once"), 2, "is empty")
 
 
 class Escaping(InFolder):
