@@ -160,19 +160,20 @@ class TargetsPage final : public kj::HttpService {
     }
     Result<TargetQuery> query = read_target_query(url);
     if (!query) return send_error(response, client_.headers, query.error());
-    return token_of(client_, Authorization(headers))
-        .then([this, list = query->list](Result<std::string> token) -> kj::Promise<Result<Answer>> {
-          if (!token) return Result<Answer>(fail(std::move(token.error())));
-          CallOptions options = client_.options();
-          options.timeout = kTargetsTime;
-          options.caller = client_.context.gate.with_token(options.caller, *token);
-          return ask(client_.context, list, options);
-        })
-        .then([this, &response, query = *std::move(query)](Result<Answer> answer) mutable {
-          if (!answer) return refuse(response, answer.error());
-          return send(response,
-                      kj::heap<TargetsText>(std::move(query), std::get<ListedInstances>(*std::move(answer))));
-        });
+    auto listed =
+        token_of(client_, Authorization(headers))
+            .then([this, list = query->list](Result<std::string> token) -> kj::Promise<Result<Answer>> {
+              if (!token) return Result<Answer>(fail(std::move(token.error())));
+              CallOptions options = client_.options();
+              options.timeout = kTargetsTime;
+              options.caller = client_.context.gate.with_token(options.caller, *token);
+              return ask(client_.context, list, options);
+            });
+    return listed.then([this, &response, query = *std::move(query)](Result<Answer> answer) mutable {
+      if (!answer) return refuse(response, answer.error());
+      return send(response,
+                  kj::heap<TargetsText>(std::move(query), std::get<ListedInstances>(*std::move(answer))));
+    });
   }
 
  private:
