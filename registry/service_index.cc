@@ -2,19 +2,12 @@
 
 #include <algorithm>
 
+#include "base/letter_case.h"
 #include "base/seeded_bug.h"
 
 namespace holdfast::registry {
 
 namespace {
-
-std::string in_lower_case(std::string_view name) {
-  std::string lower(name);
-  for (char& letter : lower) {
-    if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
-  }
-  return lower;
-}
 
 /// A stored command may name any span.
 ClusterTime after(ClusterTime start, milliseconds span) {
@@ -42,7 +35,7 @@ void ServiceIndex::remove(const std::string& service, const Instance& instance) 
 
 void ServiceIndex::change(const std::string& name, const Instance& instance, bool is_added) {
   const auto [found, is_new] = services_.try_emplace(name);
-  if (is_new) by_lower_case_.emplace(in_lower_case(name), name);
+  if (is_new) by_lower_case_.emplace(lower_case(name), name);
   Service& service = found->second;
   if (const auto due = next_removal(service)) removals_due_.erase({*due, name});
 
@@ -61,7 +54,7 @@ void ServiceIndex::change(const std::string& name, const Instance& instance, boo
     counts_[name] = service.health.all();
     return;
   }
-  by_lower_case_.erase({in_lower_case(name), name});
+  by_lower_case_.erase({lower_case(name), name});
   counts_.erase(name);
   services_.erase(found);
 }
@@ -74,7 +67,7 @@ std::optional<ClusterTime> ServiceIndex::next_removal(const Service& service) {
 }
 
 std::vector<std::string> ServiceIndex::spellings(std::string_view name) const {
-  const std::string lower = in_lower_case(name);
+  const std::string lower = lower_case(name);
   std::vector<std::string> found;
   for (auto next = by_lower_case_.lower_bound({lower, ""});
        next != by_lower_case_.end() && next->first == lower; ++next) {

@@ -9,6 +9,7 @@
 #include <initializer_list>
 
 #include "base/check.h"
+#include "base/letter_case.h"
 
 namespace holdfast::rpc::dns {
 namespace {
@@ -130,14 +131,6 @@ std::string option_of(const ExtendedError& why) {
 }
 
 }  // namespace
-
-std::string lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& letter : lower) {
-    if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
-  }
-  return lower;
-}
 
 std::optional<Name> parse_host_name(std::string_view text) {
   if (text.ends_with('.')) text.remove_suffix(1);

@@ -20,8 +20,6 @@ using Name = std::string;
 /// The 4 bytes of IPv4 or the 16 of IPv6.
 using Address = std::string;
 
-/// ASCII letters only, as DNS compares names.
-std::string lower_case(std::string_view text);
 /// Reads "db.example.com", with or without a last dot, in lower case.
 /// Returns: nothing unless it is made of letters, digits, - and _, fits DNS, and does not end with a number.
 std::optional<Name> parse_host_name(std::string_view text);

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/letter_case.h"
 #include "rpc/call_sequence.h"
 
 namespace holdfast::rpc::dns {

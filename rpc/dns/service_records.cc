@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/instance_choice.h"
+#include "base/letter_case.h"
 
 namespace holdfast::rpc::dns {
 namespace {

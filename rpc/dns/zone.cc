@@ -6,6 +6,7 @@
 #include <string_view>
 #include <unordered_set>
 #include <utility>
+#include "base/letter_case.h"
 
 namespace holdfast::rpc::dns {
 namespace {
