@@ -24,7 +24,7 @@ kj::Promise<Result<Revision>> register_instance(Engine& engine, std::string serv
 /// lease, an instance that is gone when an earlier attempt may have removed it counts as removed.
 kj::Promise<Result<void>> deregister(Engine& engine, std::string service, std::string id, LeaseId lease,
                                      Instant deadline);
-/// `lease` zero: whoever registered it; then it is stamped, for a repetition could undo another's mark.
+/// `lease` zero: under any lease; then it is stamped, for a repetition could undo another's mark.
 kj::Promise<Result<void>> mark_instance(Engine& engine, std::string service, std::string id,
                                         client::CheckResult result, LeaseId lease, Instant deadline);
 kj::Promise<Result<std::vector<client::ServiceInfo>>> services(Engine& engine);

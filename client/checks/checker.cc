@@ -16,7 +16,7 @@
 
 namespace holdfast::sdk {
 
-/// The user's function with its calls under way, also those for instances that are no longer checked.
+/// The user's function with its calls under way, also those for instances whose check was stopped.
 class CountedFunction {
  public:
   explicit CountedFunction(std::function<client::CheckResult()> function) : function_(std::move(function)) {}

@@ -20,7 +20,7 @@ Result<void> ask_keeper(sdk::Runtime& runtime, std::uint64_t number, Ask ask) {
         if (auto* keeper = engine.find<sdk::RegistrationKeeper>(number)) {
           return ask(*keeper);
         }
-        return holdfast::Result<void>(fail(holdfast::Errc::kInstanceNotFound, "it is no longer registered"));
+        return holdfast::Result<void>(fail(holdfast::Errc::kInstanceNotFound, "its registration has ended"));
       },
       holdfast::Errc::kUnknown);
 }

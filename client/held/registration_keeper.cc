@@ -206,7 +206,7 @@ kj::Promise<Result<void>> RegistrationKeeper::mark(client::CheckResult result) {
                                            std::to_string(limits::kMaxNameBytes) + " bytes of UTF-8")));
   }
   if (state_ == State::kStopped || state_ == State::kOver) {
-    return Result<void>(fail(Errc::kInstanceNotFound, named("it is no longer registered")));
+    return Result<void>(fail(Errc::kInstanceNotFound, named("its registration has ended")));
   }
   marked_ = std::move(result);
   marked_at_ = now();

@@ -112,7 +112,7 @@ class ResolverState {
     changed_.notify_all();
   }
 
-  /// Writes the cache file until close(), and once more then. A write that fails is tried again later.
+  /// Writes the cache file until close(), and a last time then. A write that fails is tried again later.
   void keep_cache() {
     Instant saved_at = Instant::min();
     std::unique_lock guard(mutex_);

@@ -12,7 +12,7 @@ struct MarkInstance {
   std::string id;
   registry::Health health = registry::Health::kPassing;
   std::string note = {};
-  LeaseId lease = {};  ///< only if it is registered under this one; none: whoever registered it
+  LeaseId lease = {};  ///< only if it is registered under this one; none: under any
 };
 
 template <>

@@ -198,7 +198,7 @@ TEST_CASE("a checker runs many checks at once, and no more than it may") {
   CHECK_FALSE(checker.result("1"));
 }
 
-TEST_CASE("closing a checker waits for the function, also of an instance that is no longer checked") {
+TEST_CASE("closing a checker waits for the function, also of an instance whose check was stopped") {
   std::promise<void> release;
   std::atomic<int> calls = 0;
   Checker checker("web", {.function = [&calls, released = release.get_future().share()] {

@@ -53,7 +53,7 @@ void check_reply(const std::string& reply, const dns::Query& query) {
 void dns_query(std::string_view bytes) {
   static const dns::Services kFixed = fixed_services();
   dns::Services services = kFixed;
-  // Whoever registers chooses addresses and tags as freely.
+  // A client that registers chooses addresses and tags as freely.
   const std::string text(bytes.substr(bytes.rfind('\0') + 1, 256));
   services["db"] = service_at({text}, text, registry::Health::kPassing);
 

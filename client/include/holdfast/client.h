@@ -95,7 +95,7 @@ class Client {
                                          RegisterOptions options = {});
   /// For what cannot renew a lease: it stays until it is deregistered. Errors: kNotEnabled.
   Result<void> register_without_lease(std::string service, Instance instance);
-  /// Sets an instance's health, whoever registered it. Errors: kServiceNotFound, kInstanceNotFound,
+  /// Sets an instance's health. Needs no lease for it. Errors: kServiceNotFound, kInstanceNotFound,
   /// kNotEnabled.
   Result<void> mark(std::string_view service, std::string_view id, Health health, std::string note = {});
   /// Whoever registered it: its owner is told (RegisterOptions::on_lost), and does not register it again.
