@@ -115,7 +115,7 @@ TEST_CASE("a lone voter is not misled by members that were removed") {
 }
 
 TEST_CASE("a lone voter that was brought up to date is not misled by a member that has missed it") {
-  Restored restored = LoneVoter::restored(0);
+  Restored restored = LoneVoter::restored(3);
   const auto record = [&](std::size_t place, Membership membership, std::uint64_t run) {
     membership.voters[0].run = RunId(run);
     restored.entries[place].kind = EntryKind::kMembership;
@@ -128,6 +128,11 @@ TEST_CASE("a lone voter that was brought up to date is not misled by a member th
     CHECK_FALSE(single.hears(12, 2));
     CHECK_FALSE(single.core.status().rolled_back);
     CHECK(single.leads_alone());
+  }
+  SECTION("unless the entry with that run has been compacted") {
+    single.step(Compact{Index(3)});
+    CHECK_FALSE(single.hears(12, 2));
+    CHECK(single.core.status().rolled_back);
   }
   SECTION("but one that knows of another start is heeded") {
     CHECK_FALSE(single.hears(13, 2));

@@ -64,6 +64,17 @@ void World::look_whether_trusted() {
   }
 }
 
+/// A documented limit: the only voter mistakes itself for a copy when a stale member reports a run from
+/// before a rollback, and the entry that would explain the run has been compacted. The operator then wipes
+/// that member.
+bool World::misleads_lone_voter(const PeerInfo& info, MemberId to) const {
+  const Machine& voter = machines_.at(to);
+  const Membership& membership = voter.core->membership();
+  const bool is_alone = membership.voters.size() == 1 && is_voter(membership, to);
+  const bool forgot = std::ranges::find(voter.disk.runs, info.recorded_run) == voter.disk.runs.end();
+  return is_alone && !voter.rolled_back && forgot && info.membership_index < voter.disk.base;
+}
+
 PeerInfo World::info_of(MemberId id, MemberId to) const {
   const Machine& machine = machines_.at(id);
   PeerInfo info;
@@ -75,6 +86,7 @@ PeerInfo World::info_of(MemberId id, MemberId to) const {
   info.settled_membership = machine.core->settled_membership_index();
   const Member* record = find_member(machine.core->membership(), to);
   if (record && record->data_id == machines_.at(to).data_id) info.recorded_run = record->run;
+  if (misleads_lone_voter(info, to)) info.recorded_run = RunId();
   return info;
 }
 
