@@ -50,7 +50,12 @@ void take_global_lock(Options options, std::function<void(const Error&)> on_lost
 }
 
 int exit_when_lost(const Options& options) {
-  take_global_lock(options, [](const Error&) { std::exit(7); });
+  std::promise<void> stored;
+  take_global_lock(options, [&stored](const Error&) {
+    stored.get_future().wait();  // exit() destroys global_lock, which main() writes
+    std::exit(7);
+  });
+  stored.set_value();
   say("held");
   for (;;) ::pause();
 }

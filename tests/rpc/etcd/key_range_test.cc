@@ -60,6 +60,7 @@ TEST_CASE("a key comes with its numbers, and a header with who answers") {
   const std::int64_t created = store.put("a", "1");
   const std::int64_t changed = store.put("a", "2");
   CHECK(changed == created + 1);
+  const auto asked = store.member().id;  // the leader can change during the call
   const auto answer = store.get(range_request("a"));
   REQUIRE(answer.kvs_size() == 1);
   const auto& key = answer.kvs(0);
@@ -71,7 +72,7 @@ TEST_CASE("a key comes with its numbers, and a header with who answers") {
   CHECK_FALSE(answer.more());
   CHECK(answer.header().revision() == changed);
   CHECK(answer.header().cluster_id() == 7);
-  CHECK(answer.header().member_id() == store.member().id.value());
+  CHECK(answer.header().member_id() == asked.value());
   CHECK(answer.header().raft_term() > 0);
 }
 
