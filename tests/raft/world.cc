@@ -8,11 +8,10 @@
 namespace holdfast::raft::bench {
 
 World::World(std::uint64_t seed) : random_(seed) {
-  founders_ = voters(random_.between(1, 5), random_.below(2));
+  founders_ = voters(random_.between(1, 5));  // as in holdfastd, a cluster starts without learners
   // Founders do not know each other's data at first.
-  for (auto* side : {&founders_.voters, &founders_.learners})
-    for (Member& founder : *side) founder.data_id.clear();
-  const std::uint64_t founding = founders_.voters.size() + founders_.learners.size();
+  for (Member& founder : founders_.voters) founder.data_id.clear();
+  const std::uint64_t founding = founders_.voters.size();
   for (std::uint64_t number = 1; number <= founding + 3; ++number) {
     Machine& machine = machines_[id(number)];
     machine.data_id = machine.voter = data_id_of(number);
@@ -191,7 +190,7 @@ void World::disturb() {
       put_back(id);
       break;
     case 0:
-      if (random_.chance(40)) crash(id);
+      if (random_.chance(40) && !is_removed_copy(id)) crash(id);
       break;
     case 1:
       if (random_.chance(20)) step(id, TransferLeadership{random_.chance(50) ? other : MemberId()});

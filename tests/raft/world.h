@@ -96,6 +96,7 @@ class World {
   bool is_minority(MemberId id) const;
   bool is_known_to_lack(MemberId id, const std::vector<RunId>& runs) const;
   void look_whether_trusted();
+  bool is_removed_copy(MemberId id) const;
   bool misleads_lone_voter(const PeerInfo& info, MemberId to) const;
   PeerInfo info_of(MemberId id, MemberId to) const;
   void change_membership();

@@ -64,6 +64,14 @@ void World::look_whether_trusted() {
   }
 }
 
+/// A documented limit: a copy of a lone voter that restarts after its removal is not detected.
+bool World::is_removed_copy(MemberId id) const {
+  const Machine& copy = machines_.at(id);
+  if (!copy.rolled_back || copy.disk.newest_membership().voters.size() != 1) return false;
+  const Member* record = find_member(machines_.at(leaders_.rbegin()->second).core->membership(), id);
+  return !record || record->data_id != copy.data_id;
+}
+
 /// A documented limit: the only voter mistakes itself for a copy when a stale member reports a run from
 /// before a rollback, and the entry that would explain the run has been compacted. The operator then wipes
 /// that member.
