@@ -50,21 +50,6 @@ Result<void> edit_rights(Rights& rights, const Change& change) {
   return {};
 }
 
-/// A right of these roles that has the name `at`; null: none has.
-const Right* right_at(const AuthTable::Roles& all, const std::vector<std::string>& roles, Right::Kind kind,
-                      unsigned access, std::string_view at) {
-  for (const std::string& name : roles) {
-    const auto role = all.find(name);
-    if (role == all.end()) continue;
-    for (const Right& right : role->second) {
-      if (right.kind == kind && (right.access & access) != 0 && right.begin <= at &&
-          (right.end.empty() || at < right.end))
-        return &right;
-    }
-  }
-  return nullptr;
-}
-
 }  // namespace
 
 bool has_role(const User& user, std::string_view role) {
@@ -77,23 +62,6 @@ tl::unexpected<Error> no_user(const std::string& name) {
 
 tl::unexpected<Error> no_role(const std::string& name) {
   return fail(Errc::kRoleNotFound, "role " + name + " does not exist; create it with holdfast role add");
-}
-
-bool AuthTable::allows(const std::vector<std::string>& roles, Right::Kind kind, unsigned access,
-                       std::string_view begin, std::string_view end) const {
-  if (std::find(roles.begin(), roles.end(), kRoot) != roles.end()) return true;
-  // No name is empty, and etcd's clients write "all" as "from the zero byte on".
-  if (begin.empty()) begin = std::string_view("\0", 1);
-  for (const unsigned bit : {Right::kRead, Right::kWrite, Right::kAdminister}) {
-    if ((access & bit) == 0) continue;
-    std::string_view covered = begin;
-    do {
-      const Right* const right = right_at(roles_, roles, kind, bit, covered);
-      if (right == nullptr) return false;
-      covered = right->end;
-    } while (!covered.empty() && (end.empty() || covered < end));
-  }
-  return true;
 }
 
 const User* AuthTable::find(UserId id) const {
@@ -210,10 +178,13 @@ Result<void> AuthTable::change_role(const Change& change, UserId by) {
     set_role(change.name, before);
     return safe;
   }
-  for (auto& [id, user] : users_) {
-    if (!removes || !has_role(user, change.name)) continue;
+  if (!removes) return {};
+  const auto members = permissions_.users_with(change.name);
+  for (const UserId id : std::vector(members.rbegin(), members.rend())) {
+    User& user = users_.at(id);
     changes_.users.touch(id, &user);
     std::erase(user.roles, change.name);
+    permissions_.remove_user(id, {&change.name, 1});
   }
   return {};
 }
@@ -250,6 +221,7 @@ void AuthTable::set_user(UserId id, std::optional<User> user) {
   if (before != nullptr) {
     by_name_.erase(before->name);
     for (const std::string& name : before->names) by_certificate_.erase(name);
+    permissions_.remove_user(id, before->roles);
     users_.erase(id);
   }
   if (user) load(id, *std::move(user));
@@ -262,6 +234,7 @@ void AuthTable::set_role(const std::string& name, std::optional<Rights> rights) 
     load(name, *std::move(rights));
   } else {
     changes_.roles.touch_erased(name, found->second);
+    permissions_.remove_role(name);
     roles_.erase(found);
   }
 }
@@ -277,6 +250,7 @@ void AuthTable::end_token(const std::string& hash) {
   if (found == tokens_.end()) return;
   changes_.tokens.touch_erased(found->first, found->second);
   by_lease_.erase(found->second.lease);
+  by_expiry_.erase({found->second.ends, found->first});
   tokens_.erase(found);
 }
 
@@ -285,7 +259,10 @@ void AuthTable::end_lease(LeaseId lease) {
 }
 
 void AuthTable::forget_ended_tokens(WallTime now) {
-  end_tokens_if([now](const AccessToken& token) { return !token.lease && token.ends <= now; });
+  while (!by_expiry_.empty() && by_expiry_.begin()->first <= now) {
+    const auto expired = by_expiry_.extract(by_expiry_.begin());
+    end_token(expired.value().second);
+  }
 }
 
 void AuthTable::load(Mode mode, std::uint64_t revision) {
@@ -296,12 +273,23 @@ void AuthTable::load(Mode mode, std::uint64_t revision) {
 void AuthTable::load(UserId id, User user) {
   by_name_[user.name] = id;
   for (const std::string& name : user.names) by_certificate_[name] = id;
+  if (const User* const duplicate = find(id)) permissions_.remove_user(id, duplicate->roles);
+  permissions_.add_user(id, user.roles);
   users_[id] = std::move(user);
+}
+
+void AuthTable::load(std::string role, Rights rights) {
+  const auto& [name, stored] = *roles_.insert_or_assign(std::move(role), std::move(rights)).first;
+  permissions_.set_role(name, stored);
 }
 
 void AuthTable::load(const std::string& hash, const AccessToken& token) {
   tokens_[hash] = token;
-  if (token.lease) by_lease_[token.lease] = hash;
+  if (token.lease) {
+    by_lease_[token.lease] = hash;
+  } else {
+    by_expiry_.emplace(token.ends, hash);
+  }
 }
 
 }  // namespace holdfast::auth

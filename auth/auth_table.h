@@ -3,10 +3,13 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "auth/permission_index.h"
 #include "base/changed_rows.h"
 #include "base/ids.h"
 #include "base/result.h"
@@ -15,9 +18,6 @@
 
 /// Users, their roles, the rights of these, and the tokens that stand for users.
 namespace holdfast::auth {
-
-/// The role that may do everything, whether or not it was added. etcd has a user of that name, too.
-constexpr std::string_view kRoot = "root";
 
 /// The numbers of both enums are stored: DO NOT CHANGE THEM.
 enum class Mode : std::uint8_t { kOff = 0, kWarn = 1, kOn = 2 };
@@ -73,6 +73,11 @@ class AuthTable {
   using Users = std::map<UserId, User, std::less<>>;
   using Roles = std::map<std::string, Rights, std::less<>>;
   using Tokens = std::map<std::string, AccessToken, std::less<>>;
+  using UsersByName = std::map<std::string, UserId, std::less<>>;
+
+  AuthTable() = default;
+  AuthTable(const AuthTable&) = delete;  // permissions_ points into roles_
+  AuthTable& operator=(const AuthTable&) = delete;
 
   /// `by`: who asks, and so has a way to log in. A refusal changes nothing.
   /// Errors: kUserNotFound, kUserExists, kRoleNotFound, kRoleExists, kNotGranted, kWouldLockOut,
@@ -88,6 +93,8 @@ class AuthTable {
   /// Grows with every Change.
   std::uint64_t revision() const { return revision_; }
   const Users& users() const { return users_; }
+  const UsersByName& users_by_name() const { return by_name_; }
+  const PermissionIndex& permissions() const { return permissions_; }
   const Roles& roles() const { return roles_; }
   const Tokens& tokens() const { return tokens_; }
   /// Null: there is none.
@@ -98,7 +105,9 @@ class AuthTable {
   UserId holder_of(std::string_view common_name, const std::vector<std::string>& names) const;
   /// Whether the rights of these roles, taken together, cover [begin, end) for each bit of `access`.
   bool allows(const std::vector<std::string>& roles, Right::Kind kind, unsigned access,
-              std::string_view begin = {}, std::string_view end = {}) const;
+              std::string_view begin = {}, std::string_view end = {}) const {
+    return permissions_.allows(roles, kind, access, begin, end);
+  }
   bool administers_cluster(const User& user) const {
     return allows(user.roles, Right::Kind::kCluster, Right::kAdminister);
   }
@@ -106,7 +115,7 @@ class AuthTable {
   // The checkpoint: see base/changed_rows.h.
   void load(Mode mode, std::uint64_t revision);
   void load(UserId id, User user);
-  void load(std::string role, Rights rights) { roles_[std::move(role)] = std::move(rights); }
+  void load(std::string role, Rights rights);
   void load(const std::string& hash, const AccessToken& token);
   struct Changes {
     ChangedRows<UserId, User> users;
@@ -137,9 +146,11 @@ class AuthTable {
   Users users_;
   Roles roles_;
   Tokens tokens_;
-  std::map<std::string, UserId, std::less<>> by_name_;
+  UsersByName by_name_;
   std::map<std::string, UserId, std::less<>> by_certificate_;
   std::map<LeaseId, std::string> by_lease_;
+  std::set<std::pair<WallTime, std::string>> by_expiry_;  // tokens without a lease
+  PermissionIndex permissions_;
   Changes changes_;
 };
 

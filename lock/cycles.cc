@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstddef>
 #include <map>
+#include <set>
+#include <string_view>
 #include <utility>
 
 namespace holdfast::lock {
@@ -18,9 +20,10 @@ namespace {
 /// What can end is struck out, one after the other. Each node that stays has an edge to another that stays.
 class WaitGraph {
  public:
-  explicit WaitGraph(const LockTable& locks) {
-    for (const auto& [name, lock] : locks.all()) {
-      if (!lock.queue.empty()) add(name, lock);
+  WaitGraph(const LockTable& locks, const std::set<std::string_view>& names) {
+    for (const std::string_view name : names) {
+      const auto& [stored_name, lock] = *locks.all().find(name);
+      if (!lock.queue.empty()) add(stored_name, lock);
     }
     strike_out_what_can_end();
   }
@@ -126,10 +129,71 @@ class WaitGraph {
   std::map<LeaseId, Number> leases_;
 };
 
+/// Adds the locks at which the lease waits, itself or through a claim nested inside it.
+void add_awaited(const LockTable& locks, LeaseId lease, std::vector<std::string_view>& names) {
+  if (const LockTable::Claims* const claims = locks.attached_to(lease)) {
+    for (const auto& [name, claim] : *claims) {
+      if (!claim.holds) names.push_back(name);
+    }
+  }
+  const auto& nested = locks.nested_waits();
+  for (auto next = nested.lower_bound({lease, {}}); next != nested.end() && next->first == lease; ++next)
+    names.push_back(next->second.first);
+}
+
+/// The given locks, and every lock that their queues depend on.
+std::set<std::string_view> with_dependencies(const LockTable& locks, std::vector<std::string_view> pending) {
+  std::set<std::string_view> found;
+  std::set<LeaseId> visited;
+  while (!pending.empty()) {
+    const std::string_view name = pending.back();
+    pending.pop_back();
+    if (!found.insert(name).second) continue;
+    const auto visit = [&](LeaseId lease) {
+      if (visited.insert(lease).second) add_awaited(locks, lease, pending);
+    };
+    const Lock& lock = *locks.find(name);
+    for (const auto& [token, holder] : lock.holders) visit(holder.lease);
+    for (const auto& [ticket, waiter] : lock.queue.waiters()) {
+      if (waiter.is_joint) visit(waiter.lease);
+    }
+  }
+  return found;
+}
+
+/// Queues are ordered by ticket, so waiters alone form no cycle. Every cycle passes through a holder that
+/// waits.
+std::vector<std::string_view> locks_with_waiting_holders(const LockTable& locks) {
+  std::vector<std::string_view> found;
+  std::map<LeaseId, bool> waits;
+  for (const auto& [name, lock] : locks.all()) {
+    if (lock.queue.empty()) continue;
+    for (const auto& [token, holder] : lock.holders) {
+      const auto [known, is_new] = waits.try_emplace(holder.lease, false);
+      if (is_new) {
+        std::vector<std::string_view> awaited;
+        add_awaited(locks, holder.lease, awaited);
+        known->second = !awaited.empty();
+      }
+      if (known->second) found.push_back(name);
+    }
+  }
+  return found;
+}
+
 }  // namespace
 
-std::vector<Cycle> find_cycles(const LockTable& locks) {
-  return locks.waiters() == 0 ? std::vector<Cycle>() : WaitGraph(locks).cycles();
+std::vector<Cycle> find_cycles(const LockTable& locks, const std::string& through) {
+  if (locks.waiters() == 0 || (!through.empty() && locks.find(through) == nullptr)) return {};
+  const auto starts =
+      through.empty() ? locks_with_waiting_holders(locks) : std::vector<std::string_view>{through};
+  std::vector<Cycle> cycles = WaitGraph(locks, with_dependencies(locks, starts)).cycles();
+  if (through.empty()) return cycles;
+  std::erase_if(cycles, [&through](const Cycle& cycle) {
+    return std::none_of(cycle.begin(), cycle.end(),
+                        [&through](const Blocked& wait) { return wait.lock == through; });
+  });
+  return cycles;
 }
 
 }  // namespace holdfast::lock

@@ -172,13 +172,13 @@ void LockTable::take_over(const Acquire& acquire, const std::string& lock, Ticke
   Waiter& waiter = *locks_.at(lock).queue.find(ticket);
   waiter_changes_.touch({lock, ticket}, &waiter);
   changes.push_back(change_of_waiter(ChangeType::kCancelled, lock, waiter, moment));
-  if (waiter.deadline) deadlines_.erase({*waiter.deadline, lock, Claim{false, ticket}});
+  unindex_waiter(lock, waiter);
   Waiter newer = waiter_of(acquire, lock, ticket, moment);
   newer.since = waiter.since;
   newer.since_wall = waiter.since_wall;
   newer.is_joint = waiter.is_joint;
   waiter = std::move(newer);
-  if (waiter.deadline) deadlines_.emplace(*waiter.deadline, lock, Claim{false, ticket});
+  index_waiter(lock, waiter);
 }
 
 void LockTable::cancel(std::string_view name, LeaseId lease, std::uint64_t attempt, const Moment& moment,
@@ -357,7 +357,7 @@ Waiter LockTable::take_from_queue(const std::string& name, Ticket ticket) {
   Waiter* const waiter = queue.find(ticket);
   INVARIANT(waiter, "a ticket was called that does not wait");
   waiter_changes_.touch_erased({name, ticket}, *waiter);
-  if (waiter->deadline) deadlines_.erase({*waiter->deadline, name, Claim{false, ticket}});
+  unindex_waiter(name, *waiter);
   forget_claim(name, waiter->lease);
   Waiter taken = std::move(*waiter);
   queue.erase(ticket);

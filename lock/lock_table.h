@@ -113,6 +113,8 @@ class LockTable {
   /// The lease's claims, in order of the locks' names; null if none.
   const Claims* attached_to(LeaseId lease) const;
   const std::map<LeaseId, Claims>& by_lease() const { return by_lease_; }
+  /// Each waiter, under each lease in its Terms::around.
+  const std::set<std::pair<LeaseId, ClaimKey>>& nested_waits() const { return nested_waits_; }
   /// The lease holds a lock that an operator has unlocked.
   bool is_evicted(LeaseId lease) const;
   /// The earliest deadline of any waiter or delay.
@@ -169,6 +171,8 @@ class LockTable {
   /// All locks of the claim, in order; `lock` is one of them.
   Names locks_of(std::string_view lock, Claim claim) const;
   void note_claim(const std::string& lock, LeaseId lease, Claim claim, bool is_joint);
+  void index_waiter(const std::string& lock, const Waiter& waiter);
+  void unindex_waiter(const std::string& lock, const Waiter& waiter);
   void forget_claim(const std::string& lock, LeaseId lease);
 
   Table locks_;
@@ -181,6 +185,7 @@ class LockTable {
   std::map<LeaseId, Claims> by_lease_;
   std::map<Claim, std::set<std::string>> joint_;  // the locks of claims that have several
   std::set<std::tuple<ClusterTime, std::string, Claim>> deadlines_;
+  std::set<std::pair<LeaseId, ClaimKey>> nested_waits_;
   std::size_t held_ = 0;
   std::size_t waiters_ = 0;
 };

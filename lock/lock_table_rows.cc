@@ -92,9 +92,19 @@ void LockTable::load_holder(const std::string& name, Holder holder) {
 
 void LockTable::load_waiter(const std::string& name, Waiter waiter) {
   note_claim(name, waiter.lease, {false, waiter.ticket}, waiter.is_joint);
-  if (waiter.deadline) deadlines_.emplace(*waiter.deadline, name, Claim{false, waiter.ticket});
+  index_waiter(name, waiter);
   locks_[name].queue.insert(std::move(waiter));
   ++waiters_;
+}
+
+void LockTable::index_waiter(const std::string& lock, const Waiter& waiter) {
+  if (waiter.deadline) deadlines_.emplace(*waiter.deadline, lock, Claim{false, waiter.ticket});
+  for (const LeaseId lease : waiter.terms.around) nested_waits_.insert({lease, {lock, waiter.ticket}});
+}
+
+void LockTable::unindex_waiter(const std::string& lock, const Waiter& waiter) {
+  if (waiter.deadline) deadlines_.erase({*waiter.deadline, lock, Claim{false, waiter.ticket}});
+  for (const LeaseId lease : waiter.terms.around) nested_waits_.erase({lease, {lock, waiter.ticket}});
 }
 
 void LockTable::freeze() {

@@ -13,6 +13,7 @@ using How = Use::How;
 using What = Use::What;
 
 constexpr std::size_t kMostNamed = 3;
+constexpr std::size_t kCheckedSeparately = 500;  // for more names, merging the user's roles first is faster
 constexpr std::size_t kShownOfRight = 300;
 
 /// `names`: a sorted container, or null.
@@ -25,8 +26,14 @@ bool allows_all(const auth::AuthTable& auth, const auth::User& user, Right::Kind
                        std::string(name_of(last)) + '\0');
   };
   // As a rule one right has them all.
-  return allows(*names->begin(), *names->rbegin()) ||
-         std::all_of(names->begin(), names->end(), [&](const auto& one) { return allows(one, one); });
+  if (allows(*names->begin(), *names->rbegin())) return true;
+  if (names->size() <= kCheckedSeparately)
+    return std::all_of(names->begin(), names->end(), [&](const auto& one) { return allows(one, one); });
+  const auth::NameRanges allowed = auth.permissions().merged(user.roles, kind, static_cast<unsigned>(how));
+  return std::all_of(names->begin(), names->end(), [&](const auto& one) {
+    // Like allows(), which reads an empty name as a zero byte.
+    return allowed.contains(std::max(name_of(one), std::string_view("\0", 1)));
+  });
 }
 
 bool may_use_lease(const Tables& tables, UserId id, const auth::User& user, const Use& use) {
@@ -86,11 +93,10 @@ std::string why_denied(const Tables& tables, const auth::User& user, Use use) {
   if (use.what > What::kCluster) use = {How::kAdminister, What::kCluster};
   const Right missing{static_cast<Right::Kind>(use.what), static_cast<unsigned>(use.how), use.range.begin,
                       use.range.end};
-  use.how = How::kAdminister;
   std::vector<std::string> granters;
-  for (const auto& [id, other] : tables.auth.users()) {
-    if (may_use(tables, id, other, use)) granters.push_back(other.name);
-    if (granters.size() == kMostNamed) break;
+  for (const UserId id :
+       tables.auth.permissions().administrators(missing.kind, missing.begin, missing.end, kMostNamed)) {
+    granters.push_back(tables.auth.users().at(id).name);
   }
   return "user " + user.name + " lacks the permission " + right_text(missing).substr(0, kShownOfRight) +
          (granters.empty() ? "" : "; " + joined(granters, " or ") + " can grant it");

@@ -82,7 +82,7 @@ class Uses {
 /// The one decision, whatever the mode. `user`: zero, or removed: nobody.
 /// Errors: kNotLoggedIn; kPermissionDenied, naming the right that is missing and who can grant it.
 Result<void> check_access(const Tables& tables, UserId user, std::span<const Use> uses);
-/// The same without the reason, which is slow to find.
+/// The same without the reason.
 bool has_access(const Tables& tables, UserId user, const Use& use);
 /// Of a command that is to be applied: it passes unless a client asks and the mode is kOn.
 Result<void> check_access(const Tables& tables, const Command& command);
