@@ -27,6 +27,7 @@ bool is_wanted(const Wanted& wanted, const Record& instance) {
   const bool is_healthy = instance.health == decltype(instance.health)::kPassing && !instance.maintenance;
   return (wanted.with_removed || !instance.removed) && (!wanted.healthy_only || is_healthy) &&
          (wanted.health.empty() || has(wanted.health, instance.health)) &&
+         (wanted.id.empty() || wanted.id == instance.id) &&
          (wanted.zone.empty() || wanted.zone == instance.zone) &&
          (wanted.version.empty() || wanted.version == instance.version) &&
          std::all_of(wanted.tags.begin(), wanted.tags.end(), has_tag) &&

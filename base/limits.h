@@ -47,6 +47,8 @@ constexpr std::uint32_t kMaxFrameSegments = 64;
 constexpr int kMaxNesting = 32;
 constexpr std::size_t kMaxReadPageBytes = 1 * kMiB;
 constexpr std::size_t kMaxReadPageEntries = 10'000;
+constexpr std::size_t kMaxListPageBytes = 512 * kKiB;  // one item may exceed it
+constexpr std::size_t kMaxListPageItems = 5'000;       // returned or examined
 constexpr std::size_t kMaxAppendBytes = 1 * kMiB;  // entries in one AppendEntries; one entry may exceed it
 
 // What one client or one node may hold in memory.

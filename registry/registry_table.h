@@ -37,6 +37,7 @@ struct Filter {
   std::string version = {};                     ///< the same
   bool with_removed = false;
   std::string near = {};  ///< a zone: no condition, but the order of an answer
+  std::string id = {};    ///< empty: any
   bool matches(const Instance& instance) const;
 };
 

@@ -29,8 +29,13 @@ constexpr bool is_worth_another_attempt(Errc code) {
   return is_safe_to_retry(code) && code != Errc::kOverloaded && code != Errc::kDiskFull;
 }
 
+/// A read whose response depends on what the user may see.
 template <typename Asked>
-constexpr bool kIsRead = requires(const Asked& asked, ServiceContext& context) {
+constexpr bool kReadsAsUser = requires(const Asked& asked, ServiceContext& context) {
+  asked.look(context, UserId());
+};
+template <typename Asked>
+constexpr bool kIsRead = kReadsAsUser<Asked> || requires(const Asked& asked, ServiceContext& context) {
   asked.look(context);
 };
 template <typename Asked>
@@ -93,14 +98,23 @@ std::string subject_of(const Request& request) {
 }
 
 template <typename Asked>
+auto look(ServiceContext& context, const Asked& asked, [[maybe_unused]] UserId user) {
+  if constexpr (kReadsAsUser<Asked>) {
+    return asked.look(context, user);
+  } else {
+    return asked.look(context);
+  }
+}
+
+template <typename Asked>
 void read(ServiceContext& context, const Asked& asked, Duration within, Pending pending) {
   std::size_t cost = 1;
   if constexpr (requires { asked.cost(); }) cost = asked.cost();
   // `asked` is the call's, which is there while the answer is wanted.
   auto ready = [&context, &asked, cost, pending = std::move(pending)](Result<void> confirmed) mutable {
     if (!confirmed) return pending.end(fail(std::move(confirmed.error())));
-    pending.end_in_turn(cost, [&context, &asked]() -> Result<Answer> {
-      auto found = asked.look(context);
+    pending.end_in_turn(cost, [&context, &asked, user = pending.user()]() -> Result<Answer> {
+      auto found = look(context, asked, user);
       if (!found) return fail(std::move(found.error()));
       return Answer(std::move(*found));
     });
@@ -367,7 +381,10 @@ void Call::ended_here(Result<Answer> answer) {
     const bool is_final = answer || !is_safe_to_retry(answer.error().code);
     if (has_no_effect && is_final &&
         !(HOLDFAST_SEEDED_BUG(follower_reads_by_a_stale_role) && !context_.node.is_leader())) {
+      const UserId read_as = user_;
       if (Result<void> allowed = check_again(); !allowed) return settle(std::move(allowed.error()));
+      if (answer && user_ != read_as)
+        return settle({Errc::kUnavailable, "the caller's user changed; try again"});
     }
     if (answer) context_.gate.filter(user_, *answer);
   }

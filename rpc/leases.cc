@@ -12,19 +12,44 @@ namespace holdfast::rpc {
 
 namespace {
 
-constexpr std::size_t kMaxAttachmentsShown = 5'000;
-// What fits a frame with room to spare.
-constexpr std::size_t kMaxLeasesListed = 50'000;
+// Without pages, earlier releases list up to 50,000 leases, and that many still fit.
+constexpr std::size_t kListedLeaseBytes = kMaxAnswerBytes / 50'000;
 
-/// How many of the texts an answer takes.
-std::size_t count_that_fit(const std::vector<std::string>& texts) {
-  std::size_t bytes = 0;
-  std::size_t count = 0;
-  for (; count < std::min(texts.size(), kMaxAttachmentsShown); ++count) {
-    bytes += wire_bytes(texts[count]);
-    if (bytes > kMaxAnswerBytes) break;
+/// Adds a lease's keys, then its instances, then its lock claims, until the page is full.
+void add_attachments(const state::Machine& machine, Pager& pager, LeaseDetails& details) {
+  enum Section : std::uint8_t { kKeys, kInstances, kClaims };
+  const Cursor& start = pager.start();
+  const auto start_of = [&start](Section section) { return start.section == section ? start.name : ""; };
+  const auto add = [&](std::string text, const auto& cursor) {
+    if (details.attached.size() < limits::kMaxListPageItems && pager.take(wire_bytes(text))) {
+      details.attached.push_back(std::move(text));
+    } else {
+      pager.stop_at(cursor());
+    }
+  };
+  if (const auto* const keys = machine.config().attached_to(details.lease); keys && start.section == kKeys) {
+    for (auto key = keys->lower_bound(start.name); key != keys->end() && !pager.has_more(); ++key)
+      add("key:" + *key, [&] { return Cursor{kKeys, 0, *key}; });
   }
-  return count;
+  if (const auto* const all = machine.registry().attached_to(details.lease);
+      all && start.section <= kInstances) {
+    // The cursor's name is the service followed by the id, and its number is the length of the service.
+    const std::string both = start_of(kInstances);
+    const std::size_t split = std::min<std::uint64_t>(start.number, both.size());
+    for (auto key = all->lower_bound({both.substr(0, split), both.substr(split)});
+         key != all->end() && !pager.has_more(); ++key) {
+      add("instance:" + key->first + "/" + key->second, [&] {
+        return Cursor{kInstances, key->first.size(), key->first + key->second};
+      });
+    }
+  }
+  if (const auto* const claims = machine.locks().attached_to(details.lease)) {
+    for (auto claim = claims->lower_bound(start_of(kClaims)); claim != claims->end() && !pager.has_more();
+         ++claim)
+      add((claim->second.holds ? "lock:" : "queue:") + claim->first, [&] {
+        return Cursor{kClaims, 0, claim->first};
+      });
+  }
 }
 
 KeptAlive answer_of(const std::vector<node::KeptAlive>& kept, const state::Machine& machine) {
@@ -64,27 +89,31 @@ Result<LeaseDetails> ShowLease::look(ServiceContext& context) const {
   if (!found || found->ending) {
     return fail(Errc::kLeaseNotFound, "lease not found: it has expired, was revoked or never existed");
   }
-  LeaseDetails details{lease, found->ttl, context.node.remaining(lease),
-                       machine.attachments(lease, kMaxAttachmentsShown + 1)};
-  const std::size_t count = count_that_fit(details.attached);
-  details.more = count < details.attached.size();
-  details.attached.resize(count);
+  auto pager = Pager::open(page);
+  if (!pager) return fail(pager.error());
+  LeaseDetails details{lease, found->ttl, context.node.remaining(lease), {}};
+  add_attachments(machine, *pager, details);
+  // Unlike the other lists, this one may be incomplete without a Page: `more` is part of the released API.
+  details.more = pager->has_more();
+  details.page = pager->end();
   return details;
 }
 
 Result<LeaseList> ListLeases::look(ServiceContext& context) const {
+  auto pager = Pager::open(page);
+  if (!pager) return fail(pager.error());
   const auto& all = context.node.machine().leases().all();
-  if (all.size() > kMaxLeasesListed) {
-    return fail(Errc::kLimitExceeded, "there are " + std::to_string(all.size()) + " leases, but at most " +
-                                          std::to_string(kMaxLeasesListed) +
-                                          " can be listed; request them individually");
-  }
   LeaseList list{{}, context.node.machine().revision()};
-  for (const auto& [id, lease] : all) {
-    if (!lease.ending && lease.owner != lease::kOfLogin)
-      list.leases.push_back({id, lease.ttl, context.node.remaining(id), {}});
+  for (auto next = all.lower_bound(LeaseId(pager->start().number)); next != all.end(); ++next) {
+    const auto& [id, lease] = *next;
+    const bool is_listed = !lease.ending && lease.owner != lease::kOfLogin;
+    if (!pager->take(is_listed ? kListedLeaseBytes : 0)) {
+      pager->stop_at({.number = id.value()});
+      break;
+    }
+    if (is_listed) list.leases.push_back({id, lease.ttl, context.node.remaining(id), {}});
   }
-  return list;
+  return pager->finish(std::move(list), "the leases");
 }
 
 Result<AttachedKeys> ListAttachedKeys::look(ServiceContext& context) const {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -8,6 +9,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "rpc/call_options.h"
+#include "rpc/page.h"
 
 namespace holdfast::rpc {
 
@@ -32,9 +34,11 @@ struct LeaseDetails {
   milliseconds remaining{0};
   std::vector<std::string> attached;  ///< the first of them, as many as an answer takes
   bool more = false;                  ///< there are further ones
+  PageEnd page = {};
 };
 struct ShowLease {
   LeaseId lease;
+  std::optional<Page> page = {};
 
   Result<LeaseDetails> look(ServiceContext& context) const;
 };
@@ -42,8 +46,12 @@ struct ShowLease {
 struct LeaseList {
   std::vector<LeaseDetails> leases;  ///< without what is attached
   Revision revision;
+  PageEnd page = {};
 };
 struct ListLeases {
+  std::optional<Page> page = {};
+
+  std::size_t cost() const { return kCostOfPage; }
   Result<LeaseList> look(ServiceContext& context) const;
 };
 

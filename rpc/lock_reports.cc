@@ -13,59 +13,104 @@ namespace holdfast::rpc {
 
 namespace {
 
-// In reads of one key.
+// In reads of one key. Elections have many observers, and each reads only one holder.
 constexpr std::size_t kCostOfReport = 8;
 
-LockDetails details_of(const std::string& name, const lock::Lock& lock, bool holders_only,
-                       const node::Node& node) {
-  const auto age = [now = node.cluster_time(), wall = node.wall_time()](const auto& claim) {
-    return lock::age_of(claim, now, wall);
-  };
-  LockDetails details{name, {}, {}, lock.permits()};
-  for (const auto& [token, holder] : lock.holders) {
-    details.holders.push_back({token, holder.lease, holder.mode, holder.owner, age(holder),
-                               holder.terms.value, holder.is_asked_to_resign, holder.successor,
-                               holder.eviction});
-  }
-  for (const auto& [token, lost] : lock.lost) {
-    details.delay = std::max({details.delay, lost.terms.delay - age(lost), milliseconds(1)});
-  }
-  if (holders_only) return details;
-  for (const auto& [ticket, waiter] : lock.queue.waiters()) {
-    details.waiters.push_back({{}, waiter.lease, waiter.mode, waiter.owner, age(waiter), waiter.terms.value});
-  }
-  return details;
+std::size_t cost_of(const InspectLocks& asked) {
+  return asked.holders_only && !asked.lock.empty() ? kCostOfReport : kCostOfPage;
 }
 
-/// An empty name: all.
-Result<std::vector<LockDetails>> locks_named(const std::string& name, bool holders_only,
-                                             const node::Node& node) {
-  const auto& all = node.machine().locks().all();
-  const auto first = name.empty() ? all.begin() : all.find(name);
-  const auto last = name.empty() || first == all.end() ? all.end() : std::next(first);
-  std::size_t bytes = 0;
-  for (auto found = first; found != last && bytes <= kMaxAnswerBytes; ++found) {
-    bytes += wire_bytes(found->first, found->second, holders_only);
+/// Lists locks with their holders and waiters until the page is full.
+class LockLister {
+ public:
+  LockLister(const node::Node& node, Pager& pager, bool holders_only)
+      : table_(node.machine().locks()),
+        now_(node.cluster_time()),
+        wall_(node.wall_time()),
+        pager_(pager),
+        holders_only_(holders_only) {}
+
+  std::vector<LockDetails> one(const std::string& name) && {
+    if (const lock::Lock* const lock = table_.find(name)) add(name, *lock);
+    return std::move(locks_);
   }
-  if (bytes > kMaxAnswerBytes) {
-    return fail(Errc::kLimitExceeded, "the locks and their queues exceed the response limit of " +
-                                          std::to_string(kMaxAnswerBytes) +
-                                          " bytes; request one lock by name");
+
+  std::vector<LockDetails> all(const auth::NameRanges& readable) && {
+    const auto& table = table_.all();
+    for (auto next = table.lower_bound(pager_.start().name);
+         !pager_.has_more() && (next = readable.seek(table, next)) != table.end(); ++next) {
+      add(next->first, next->second);
+    }
+    return std::move(locks_);
   }
-  std::vector<LockDetails> locks;
-  for (auto found = first; found != last; ++found)
-    locks.push_back(details_of(found->first, found->second, holders_only, node));
-  return locks;
+
+ private:
+  enum Section : std::uint8_t { kHolders, kWaiters };  // the cursor's number is a token or a ticket
+
+  milliseconds age(const auto& claim) const { return lock::age_of(claim, now_, wall_); }
+
+  void add(const std::string& name, const lock::Lock& lock) {
+    const Cursor start = name == pager_.start().name ? pager_.start() : Cursor();
+    LockDetails details{name, {}, {}, lock.permits()};
+    for (const auto& [token, lost] : lock.lost) {
+      details.delay = std::max({details.delay, lost.terms.delay - age(lost), milliseconds(1)});
+    }
+    std::size_t name_bytes = wire_bytes_of_lock(name);  // counted with the lock's first item
+    const auto fits = [&](std::size_t bytes, Section section, std::uint64_t number) {
+      if (!pager_.take(bytes + name_bytes)) pager_.stop_at({section, number, name});
+      if (!pager_.has_more()) name_bytes = 0;
+      return !pager_.has_more();
+    };
+    if (start.section == kHolders) {
+      for (auto next = lock.holders.lower_bound(Token(start.number)); next != lock.holders.end(); ++next) {
+        const auto& [token, holder] = *next;
+        if (!fits(wire_bytes(holder), kHolders, token.value())) break;
+        details.holders.push_back({token, holder.lease, holder.mode, holder.owner, age(holder),
+                                   holder.terms.value, holder.is_asked_to_resign, holder.successor,
+                                   holder.eviction});
+      }
+    }
+    const auto& waiters = lock.queue.waiters();
+    for (auto next = waiters.lower_bound(start.section == kWaiters ? start.number : 0);
+         !holders_only_ && !pager_.has_more() && next != waiters.end(); ++next) {
+      const auto& [ticket, waiter] = *next;
+      if (!fits(wire_bytes(waiter), kWaiters, ticket)) break;
+      if (details.waiters.empty()) details.first_position = lock.queue.position(ticket);
+      details.waiters.push_back(
+          {{}, waiter.lease, waiter.mode, waiter.owner, age(waiter), waiter.terms.value});
+    }
+    // A lock in its delay may have nothing to list, and is then an item itself.
+    if (name_bytes == 0 || (!pager_.has_more() && fits(0, kHolders, 0))) locks_.push_back(std::move(details));
+  }
+
+  const lock::LockTable& table_;
+  const ClusterTime now_;
+  const WallTime wall_;
+  Pager& pager_;
+  const bool holders_only_;
+  std::vector<LockDetails> locks_;
+};
+
+/// An empty name: all locks that the user may read. The permission for a named lock was checked with the
+/// request.
+std::vector<LockDetails> locks_named(const std::string& name, bool holders_only, Pager& pager,
+                                     const ServiceContext& context, UserId user) {
+  LockLister lister(context.node, pager, holders_only);
+  if (!name.empty()) return std::move(lister).one(name);
+  return std::move(lister).all(context.gate.readable(user, Right::Kind::kLocks));
 }
 
 /// As many as fit beside the locks.
-std::vector<lock::Cycle> cycles_through(const std::string& name, const lock::LockTable& locks) {
+std::vector<lock::Cycle> cycles_through(const std::string& name, const ServiceContext& context, UserId user) {
   constexpr std::size_t kMostBytes = 512 * limits::kKiB;
+  std::vector<lock::Cycle> cycles = lock::find_cycles(context.node.machine().locks(), name);
+  if (cycles.empty()) return cycles;
+  const auth::NameRanges readable = context.gate.readable(user, Right::Kind::kLocks);
+  const auto is_hidden = [&readable](const lock::Blocked& wait) { return !readable.contains(wait.lock); };
   std::vector<lock::Cycle> found;
   std::size_t bytes = 0;
-  for (lock::Cycle& cycle : lock::find_cycles(locks)) {
-    const auto is_there = [&name](const lock::Blocked& wait) { return wait.lock == name; };
-    if (!name.empty() && std::none_of(cycle.begin(), cycle.end(), is_there)) continue;
+  for (lock::Cycle& cycle : cycles) {
+    if (std::any_of(cycle.begin(), cycle.end(), is_hidden)) continue;
     for (const lock::Blocked& wait : cycle)
       bytes += wire_bytes(wait.lock) + wire_bytes(wait.owner) + wire_bytes(wait.blocker);
     if (bytes > kMostBytes) break;
@@ -90,17 +135,23 @@ std::uint64_t digest_of(const LockReport& report) {
   for (const lock::Cycle& cycle : report.cycles) {
     for (const lock::Blocked& wait : cycle) add(wait.lease.value());
   }
+  if (!report.page.value_or("").empty()) add(std::string("more"));
   return digest.value();
 }
 
-Result<LockReport> report_of(const InspectLocks& asked, const node::Node& node) {
-  auto locks = locks_named(asked.lock, asked.holders_only, node);
-  if (!locks) return fail(std::move(locks).error());
-  const lock::LockTable& table = node.machine().locks();
-  LockReport report{*std::move(locks), {}, {}, 0, node.machine().revision()};
-  if (asked.past) report.past = table.past().of(asked.lock);
-  if (asked.cycles) report.cycles = cycles_through(asked.lock, table);
-  report.digest = digest_of(report);
+Result<LockReport> report_of(const InspectLocks& asked, const ServiceContext& context, UserId user) {
+  auto pager = Pager::open(asked.page);
+  if (!pager) return fail(pager.error());
+  const state::Machine& machine = context.node.machine();
+  auto report = pager->finish(
+      LockReport{
+          locks_named(asked.lock, asked.holders_only, *pager, context, user), {}, {}, 0, machine.revision()},
+      "the locks and their queues");
+  if (!report) return report;
+  const bool is_first_page = !asked.page || asked.page->cursor.empty();
+  if (asked.past && is_first_page) report->past = machine.locks().past().of(asked.lock);
+  if (asked.cycles && is_first_page) report->cycles = cycles_through(asked.lock, context, user);
+  report->digest = digest_of(*report);
   return report;
 }
 
@@ -113,7 +164,7 @@ Result<Answer> as_answer(Result<LockReport> report) {
 class LockFollower {
  public:
   static void start(ServiceContext& context, const InspectLocks& asked, Duration wait, Pending pending) {
-    const auto follower = std::make_shared<LockFollower>(context.node, asked, std::move(pending));
+    const auto follower = std::make_shared<LockFollower>(context, asked, std::move(pending));
     follower->pending_.reached(Pending::Point::kQueued);
     follower->pending_.keep(follower);
     follower->timer_ = context.loop.after(wait, [self = follower.get()] { self->answer(); });
@@ -121,20 +172,21 @@ class LockFollower {
         asked.lock, asked.holders_only, [self = follower.get()](const Result<void>&) { self->answer(); });
   }
 
-  LockFollower(node::Node& node, const InspectLocks& asked, Pending pending)
-      : node_(node), asked_(asked), pending_(std::move(pending)) {}
-  ~LockFollower() { node_.grants().forget(id_); }
+  LockFollower(ServiceContext& context, const InspectLocks& asked, Pending pending)
+      : context_(context), asked_(asked), pending_(std::move(pending)) {}
+  ~LockFollower() { context_.node.grants().forget(id_); }
   LockFollower(const LockFollower&) = delete;
   LockFollower& operator=(const LockFollower&) = delete;
 
  private:
   /// Whatever has become of this member: its state is no older than when the read was confirmed.
   void answer() {
-    pending_.end_in_turn(kCostOfReport,
-                         [&node = node_, &asked = asked_] { return as_answer(report_of(asked, node)); });
+    pending_.end_in_turn(cost_of(asked_), [&context = context_, &asked = asked_, user = pending_.user()] {
+      return as_answer(report_of(asked, context, user));
+    });
   }
 
-  node::Node& node_;
+  ServiceContext& context_;
   const InspectLocks& asked_;  // the call's
   Pending pending_;
   std::unique_ptr<Loop::Timer> timer_;
@@ -143,10 +195,12 @@ class LockFollower {
 
 }  // namespace
 
-Result<LockList> ShowLocks::look(ServiceContext& context) const {
-  auto locks = locks_named(lock, false, context.node);
-  if (!locks) return fail(std::move(locks).error());
-  return LockList{*std::move(locks), context.node.machine().revision()};
+Result<LockList> ShowLocks::look(ServiceContext& context, UserId user) const {
+  auto pager = Pager::open(page);
+  if (!pager) return fail(pager.error());
+  return pager->finish(
+      LockList{locks_named(lock, false, *pager, context, user), context.node.machine().revision()},
+      "the locks and their queues");
 }
 
 Result<LockChecked> CheckLock::look(ServiceContext& context) const {
@@ -166,16 +220,16 @@ void InspectLocks::start(ServiceContext& context, const CallOptions& options, Du
   if (Result<void> valid = validate(); !valid) return pending.end(fail(std::move(valid).error()));
   const Duration patience = std::min<Duration>(std::min(wait, limits::kMaxCallTimeout), options.timeout / 2);
   auto look = [&context, this, patience](Pending in_turn) {
-    Result<LockReport> report = report_of(*this, context.node);
+    Result<LockReport> report = report_of(*this, context, in_turn.user());
     if (!report || report->digest != seen || patience == Duration(0))
       return in_turn.end(as_answer(std::move(report)));
     LockFollower::start(context, *this, patience, std::move(in_turn));
   };
-  context.node.linearizable_read(within,
-                                 [look, pending = std::move(pending)](Result<void> confirmed) mutable {
-                                   if (!confirmed) return pending.end(fail(std::move(confirmed).error()));
-                                   pending.begin_in_turn(kCostOfReport, look);
-                                 });
+  context.node.linearizable_read(
+      within, [look, cost = cost_of(*this), pending = std::move(pending)](Result<void> confirmed) mutable {
+        if (!confirmed) return pending.end(fail(std::move(confirmed).error()));
+        pending.begin_in_turn(cost, look);
+      });
 }
 
 }  // namespace holdfast::rpc

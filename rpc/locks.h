@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -10,6 +11,7 @@
 #include "lock/cycles.h"
 #include "lock/lock_table.h"
 #include "rpc/call_options.h"
+#include "rpc/page.h"
 
 namespace holdfast::rpc {
 
@@ -43,17 +45,21 @@ struct LockDetails {
   std::vector<Claim> holders;
   std::vector<Claim> waiters;  ///< the next one first
   std::uint32_t permits = 0;
-  milliseconds delay{0};  ///< what is left of it, after a holder was lost
+  milliseconds delay{0};             ///< what is left of it, after a holder was lost
+  std::uint64_t first_position = 1;  ///< of `waiters`, which may continue an earlier page
 };
 struct LockList {
   std::vector<LockDetails> locks;
   Revision revision;
+  PageEnd page = {};
 };
 /// An empty name: all locks that are held or waited for.
 struct ShowLocks {
   std::string lock;
+  std::optional<Page> page = {};
 
-  Result<LockList> look(ServiceContext& context) const;
+  std::size_t cost() const { return kCostOfPage; }
+  Result<LockList> look(ServiceContext& context, UserId user) const;
 };
 
 struct LockReport {
@@ -62,6 +68,7 @@ struct LockReport {
   std::vector<lock::Cycle> cycles;
   std::uint64_t digest = 0;  ///< of all above but durations
   Revision revision;
+  PageEnd page = {};
 };
 /// As ShowLocks, with more; and it can wait for a change. Its answer may be the same as before.
 struct InspectLocks {
@@ -71,6 +78,7 @@ struct InspectLocks {
   bool cycles = false;     ///< those that the lock is part of
   std::uint64_t seen = 0;  ///< it waits while the report has this digest
   milliseconds wait{0};    ///< at most, and half of the call's timeout at most
+  std::optional<Page> page = {};
 
   Result<void> validate() const;
   void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;

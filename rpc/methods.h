@@ -19,6 +19,7 @@
 #include "rpc/maintenance.h"
 #include "rpc/services.h"
 #include "rpc/transactions.h"
+#include "rpc/usage.h"
 #include "rpc/watch.h"
 #include "state/access.h"
 #include "state/command.h"
@@ -140,7 +141,8 @@ using Methods = Table<
     Row<"digest_state", DigestState, StateDigest, AnsweredBy::kThisMember>,
     Row<"write_checkpoint", WriteCheckpoint, state::Done, AnsweredBy::kThisMember>,
     Row<"make_backup", MakeBackup, std::shared_ptr<const Backup>, AnsweredBy::kThisMember>,
-    Row<"show_caller", ShowCaller, Caller, AnsweredBy::kThisMember>>;
+    Row<"show_caller", ShowCaller, Caller, AnsweredBy::kThisMember>,
+    Row<"show_usage", ShowUsage, Usage, AnsweredBy::kThisMember>>;
 
 using Request = Methods::Request;
 template <typename Asked>
@@ -153,7 +155,7 @@ using Answer =
                  InstanceList, Position, MemberList, MemberChanged, LeadershipTransferred, MemberStatus,
                  ClusterStatus, OpenedWatch, KeysHash, LeaseIds, AttachedKeys, Endpoints, Health, Admitted,
                  StateDigest, std::shared_ptr<const Backup>, Caller, IssuedToken, AuthView, RightVerdict,
-                 LockChecked, LockReport, ListedInstances>;
+                 LockChecked, LockReport, ListedInstances, Usage>;
 
 /// Errors: of the request itself. Nothing was tried.
 Result<void> validate(const Request& request);

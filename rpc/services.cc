@@ -1,6 +1,8 @@
 #include "rpc/services.h"
 
+#include <algorithm>
 #include <set>
+#include <utility>
 
 #include "base/instance_choice.h"
 #include "rpc/service_context.h"
@@ -14,36 +16,43 @@ constexpr std::size_t kServiceBytes = 16;  // in a list of services, beside the 
 
 }  // namespace
 
-Result<ServiceList> ListServices::look(ServiceContext& context) const {
+Result<ServiceList> ListServices::look(ServiceContext& context, UserId user) const {
+  auto pager = Pager::open(page);
+  if (!pager) return fail(pager.error());
   const state::Machine& machine = context.node.machine();
   const auto& services = machine.registry().services();
-  std::size_t bytes = 0;
-  for (const auto& [name, instances] : services) bytes += kServiceBytes + wire_bytes(name);
-  if (bytes > kMaxAnswerBytes) {
-    return fail(Errc::kLimitExceeded, "the names of " + std::to_string(services.size()) +
-                                          " services exceed the response limit of " +
-                                          std::to_string(kMaxAnswerBytes) +
-                                          " bytes; resolve them by name, or watch them all");
+  const auth::NameRanges readable = context.gate.readable(user, Right::Kind::kServices);
+  ServiceList list{{}, machine.revision()};
+  for (auto next = services.lower_bound(pager->start().name);
+       (next = readable.seek(services, next)) != services.end(); ++next) {
+    if (!pager->take(kServiceBytes + wire_bytes(next->first))) {
+      pager->stop_at({.name = next->first});
+      break;
+    }
+    list.services.emplace_back(*next);
   }
-  return ServiceList{{services.begin(), services.end()}, machine.revision()};
+  return pager->finish(std::move(list), "the services");
 }
 
 Result<InstanceList> ResolveService::look(ServiceContext& context) const {
+  auto pager = Pager::open(page);
+  if (!pager) return fail(pager.error());
   const state::Machine& machine = context.node.machine();
-  const auto found = machine.registry().resolve(service, filter);
-  std::size_t bytes = 0;
-  for (const registry::Instance* instance : found) bytes += wire_bytes(*instance);
-  if (bytes > kMaxAnswerBytes) {
-    return fail(Errc::kLimitExceeded, "the " + std::to_string(found.size()) + " instances of \"" + service +
-                                          "\" exceed the response limit of " +
-                                          std::to_string(kMaxAnswerBytes) +
-                                          " bytes; filter by tags or metadata, or watch the service");
-  }
+  const auto& all = machine.registry().all();
   InstanceList list{{}, machine.revision()};
-  list.instances.reserve(found.size());
-  for (const registry::Instance* instance : found) list.instances.push_back(*instance);
+  for (auto next = all.lower_bound(registry::InstanceKey(service, std::max(pager->start().name, filter.id)));
+       next != all.end() && next->first.first == service; ++next) {
+    const registry::Instance& instance = next->second;
+    if (!filter.id.empty() && instance.id != filter.id) break;
+    const bool matches = filter.matches(instance);
+    if (!pager->take(matches ? wire_bytes(instance) : 0)) {
+      pager->stop_at({.name = instance.id});
+      break;
+    }
+    if (matches) list.instances.push_back(instance);
+  }
   sort_nearest_first(list.instances, filter.near);
-  return list;
+  return pager->finish(std::move(list), "the service's instances");
 }
 
 Result<ListedInstances> ListInstances::look(ServiceContext& context) const {

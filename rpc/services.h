@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -8,6 +9,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "registry/registry_table.h"
+#include "rpc/page.h"
 
 namespace holdfast::rpc {
 
@@ -16,22 +18,28 @@ struct ServiceContext;
 struct ServiceList {
   std::vector<std::pair<std::string, std::uint64_t>> services;  ///< with the number of their instances
   Revision revision;
+  PageEnd page = {};
 };
 struct ListServices {
   bool serializable = false;
+  std::optional<Page> page = {};
 
-  Result<ServiceList> look(ServiceContext& context) const;
+  std::size_t cost() const { return kCostOfPage; }
+  Result<ServiceList> look(ServiceContext& context, UserId user) const;
 };
 
 struct InstanceList {
   std::vector<registry::Instance> instances;
   Revision revision;
+  PageEnd page = {};
 };
 struct ResolveService {
   std::string service;
   registry::Filter filter;
   bool serializable = false;
+  std::optional<Page> page = {};
 
+  std::size_t cost() const { return filter.id.empty() ? kCostOfPage : 1; }
   Result<InstanceList> look(ServiceContext& context) const;
 };
 

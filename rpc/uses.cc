@@ -27,7 +27,7 @@ class RequestUses : public state::Uses {
   void add(const HashKeys&) { cluster(How::kAdminister); }
 
   // --- Leases. Of these lists, and those of locks and services, a user gets what it may read:
-  // Gate::filter().
+  // Gate::filter() and Gate::readable().
   void add(const KeepAlive& request) {
     for (const LeaseId id : request.leases) found.push_back({How::kWrite, What::kRenewal, {}, id});
     if (found.empty()) login();
@@ -87,6 +87,8 @@ class RequestUses : public state::Uses {
   /// It has everything, secrets too.
   void add(const MakeBackup&) { cluster(How::kAdminister); }
   void add(const ShowCaller&) {}
+  /// It reveals names of every kind.
+  void add(const ShowUsage&) { cluster(How::kAdminister); }
 
  private:
   void show_locks(const std::string& name) { name.empty() ? login() : names(How::kRead, What::kLocks, name); }

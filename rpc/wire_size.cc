@@ -27,17 +27,15 @@ std::size_t wire_bytes(const registry::Instance& instance) {
 
 std::size_t wire_bytes(const std::string& text) { return kTextBytes + text.size(); }
 
-std::size_t wire_bytes(const std::string& name, const lock::Lock& lock, bool holders_only) {
-  std::size_t bytes = kStructBytes + name.size();
-  for (const auto& [token, holder] : lock.holders) {
-    bytes += kStructBytes + holder.owner.size() + holder.terms.value.size() + holder.successor.size() +
-             holder.eviction.by.size() + holder.eviction.why.size();
-  }
-  if (holders_only) return bytes;
-  for (const auto& [ticket, waiter] : lock.queue.waiters()) {
-    bytes += kStructBytes + waiter.owner.size() + waiter.terms.value.size();
-  }
-  return bytes;
+std::size_t wire_bytes(const lock::Holder& holder) {
+  return kStructBytes + holder.owner.size() + holder.terms.value.size() + holder.successor.size() +
+         holder.eviction.by.size() + holder.eviction.why.size();
 }
+
+std::size_t wire_bytes(const lock::Waiter& waiter) {
+  return kStructBytes + waiter.owner.size() + waiter.terms.value.size();
+}
+
+std::size_t wire_bytes_of_lock(const std::string& name) { return kStructBytes + name.size(); }
 
 }  // namespace holdfast::rpc

@@ -21,6 +21,9 @@ std::size_t wire_bytes(const config::KeyValue& key, bool keys_only);
 std::size_t wire_bytes(const config::Change& change);
 std::size_t wire_bytes(const registry::Instance& instance);
 std::size_t wire_bytes(const std::string& text);
-std::size_t wire_bytes(const std::string& name, const lock::Lock& lock, bool holders_only);
+std::size_t wire_bytes(const lock::Holder& holder);
+std::size_t wire_bytes(const lock::Waiter& waiter);
+/// Without its holders and waiters.
+std::size_t wire_bytes_of_lock(const std::string& name);
 
 }  // namespace holdfast::rpc

@@ -41,6 +41,19 @@ struct Position {
   epoch @2 :UInt64;                # in which it was made: docs/GLOSSARY.md; 0: not known, and not compared
 }
 
+# Requests one page of a list. Without a page, the response is the complete list or the error limit_exceeded.
+# Each page is a separate read: an item that exists during all of them is returned exactly once.
+struct Page {
+  cursor @0 :Text;                 # PageEnd.next of the previous page; empty for the first page
+  limit @1 :UInt32;                # at most this many items; 0: as many as the member chooses
+}
+
+# Present in a response if the request had a Page. If it is absent, the response is the complete list, because the member
+# does not support pages.
+struct PageEnd {
+  next @0 :Text;                   # the cursor of the next page; empty on the last page. Any page may have no items
+}
+
 # The bootstrap capability.
 interface Holdfast {
   leases @0 () -> (leases :Leases);
@@ -60,16 +73,18 @@ interface Leases {
   grant @0 (call :Call, ttlMs :UInt64, lease :UInt64) -> (outcome :Outcome(Granted));
   keepAlive @1 (call :Call, leases :List(UInt64)) -> (outcome :Outcome(KeptAlive));
   revoke @2 (call :Call, lease :UInt64) -> (outcome :Outcome(Done));
-  show @3 (call :Call, lease :UInt64) -> (outcome :Outcome(Lease));
-  list @4 (call :Call) -> (outcome :Outcome(LeaseList));
+  show @3 (call :Call, lease :UInt64, page :Page) -> (outcome :Outcome(Lease));
+  list @4 (call :Call, page :Page) -> (outcome :Outcome(LeaseList));
 
   struct Granted { lease @0 :UInt64; ttlMs @1 :UInt64; }
   # ttlMs: one for each lease asked for, in that order; 0: the lease has ended or never was. ended: these leases.
   # instances: how many services' instances are registered under each; empty below feature level 6.
   struct KeptAlive { ttlMs @0 :List(UInt64); ended @1 :List(UInt64); instances @2 :List(UInt32); }
-  # more: attached has only the first of all.
-  struct Lease { lease @0 :UInt64; ttlMs @1 :UInt64; remainingMs @2 :UInt64; attached @3 :List(Text); more @4 :Bool; }
-  struct LeaseList { leases @0 :List(Lease); revision @1 :UInt64; }
+  # more: the lease has further attachments. Request pages to read them all.
+  struct Lease {
+    lease @0 :UInt64; ttlMs @1 :UInt64; remainingMs @2 :UInt64; attached @3 :List(Text); more @4 :Bool; page @5 :PageEnd;
+  }
+  struct LeaseList { leases @0 :List(Lease); revision @1 :UInt64; page @2 :PageEnd; }
 }
 
 # ---------------------------------------------------------------------------------------------------------------
@@ -210,8 +225,8 @@ interface Registry {
       -> (outcome :Outcome(Done));
   # lease 0: whoever registered it.
   deregister @1 (call :Call, service :Text, id :Text, lease :UInt64) -> (outcome :Outcome(Done));
-  services @2 (call :Call, serializable :Bool) -> (outcome :Outcome(ServiceList));
-  resolve @3 (call :Call, service :Text, filter :Filter, serializable :Bool) -> (outcome :Outcome(InstanceList));
+  services @2 (call :Call, serializable :Bool, page :Page) -> (outcome :Outcome(ServiceList));
+  resolve @3 (call :Call, service :Text, filter :Filter, serializable :Bool, page :Page) -> (outcome :Outcome(InstanceList));
   # The instances as they are, then every change; an empty service name: all services.
   # clusterId: refused with history_changed in any other; 0: any.
   # linearizable: the first list has every write that was acknowledged before the call; it needs a quorum.
@@ -254,11 +269,12 @@ interface Registry {
     health @3 :List(Health);       # one of them; empty: any
     zone @4 :Text; version @5 :Text;
     withRemoved @6 :Bool;
-    near @7 :Text;                 # a zone: the nearest come first
+    near @7 :Text;                 # a zone: the nearest come first, within each page
+    id @8 :Text;                   # looks up one instance; empty: any
   }
-  struct ServiceList { services @0 :List(Service); revision @1 :UInt64; }
+  struct ServiceList { services @0 :List(Service); revision @1 :UInt64; page @2 :PageEnd; }
   struct Service { name @0 :Text; instances @1 :UInt64; }
-  struct InstanceList { instances @0 :List(Instance); revision @1 :UInt64; }
+  struct InstanceList { instances @0 :List(Instance); revision @1 :UInt64; page @2 :PageEnd; }
   struct Watching { handle @0 :Handle; clusterId @1 :UInt64; }
 
   interface Watcher {
@@ -282,12 +298,14 @@ interface Locks {
   # successor: a leader's release elects the waiting candidate with that owner or value, if there is one.
   release @2 (call :Call, lock :Text, token :UInt64, successor :Text) -> (outcome :Outcome(Done));
   # An empty name: all locks that are held or waited for.
-  show @3 (call :Call, lock :Text) -> (outcome :Outcome(LockList));
+  # The items of a page are holders and waiters. A lock whose items do not fit continues on the next page, under the same name.
+  show @3 (call :Call, lock :Text, page :Page) -> (outcome :Outcome(LockList));
   # Whether that token holds the lock: true only for its moment.
   check @4 (call :Call, lock :Text, token :UInt64) -> (outcome :Outcome(Checked));
   # As show, with more. While the report's digest would be `seen`, the answer waits for a change: for at most waitMs, and
   # half of the call's timeout. past: of a lock that is named. holdersOnly: without the queues.
-  inspect @5 (call :Call, lock :Text, holdersOnly :Bool, past :Bool, cycles :Bool, seen :UInt64, waitMs :UInt64)
+  # Only the first page has past and cycles. The digest covers one page.
+  inspect @5 (call :Call, lock :Text, holdersOnly :Bool, past :Bool, cycles :Bool, seen :UInt64, waitMs :UInt64, page :Page)
       -> (outcome :Outcome(Report));
   # The leader of an election changes its value.
   proclaim @6 (call :Call, lock :Text, token :UInt64, value :Text) -> (outcome :Outcome(Done));
@@ -313,7 +331,7 @@ interface Locks {
   # ignore them, but refuses this mode.
   enum Mode { exclusive @0; shared @1; permit @2; candidate @3; exclusiveOnTerms @4; }
   struct Grant { token @0 :UInt64; revision @1 :UInt64; }
-  struct LockList { locks @0 :List(Lock); revision @1 :UInt64; }
+  struct LockList { locks @0 :List(Lock); revision @1 :UInt64; page @2 :PageEnd; }
   struct Lock {
     lock @0 :Text; holders @1 :List(Holder); queue @2 :List(Waiter);
     permits @3 :UInt32;                                 # of a semaphore
@@ -331,6 +349,7 @@ interface Locks {
     past @2 :List(PastHolder);                          # the newest first
     cycles @3 :List(Cycle);
     digest @4 :UInt64;                                  # of all but revision and durations
+    page @5 :PageEnd;
   }
   struct PastHolder {
     token @0 :UInt64; mode @1 :Mode; owner @2 :Text; waitedMs @3 :UInt64; heldMs @4 :UInt64;
@@ -374,6 +393,16 @@ interface Cluster {
   # capability is dropped.
   # serializable: as this node has it, without asking a quorum.
   backup @11 (call :Call, serializable :Bool) -> (outcome :Outcome(Backup));
+  # What uses this member's memory, largest first. Needs no quorum. prefix: only names that start with it.
+  # limit: the length of each list; 0: 10.
+  usage @12 (call :Call, prefix :Data, limit :UInt32) -> (outcome :Outcome(Usage));
+
+  struct Usage { keys @0 :UsageList; services @1 :UsageList; locks @2 :UsageList; leases @3 :UsageList; }
+  # count: of keys, instances, holders and waiters, or leases. bytes: estimated memory.
+  struct UsageList { count @0 :UInt64; bytes @1 :UInt64; largest @2 :List(UsageGroup); }
+  # name: a prefix or a complete name. For leases it is the user who granted them, and empty if no user did.
+  # Groups may contain each other.
+  struct UsageGroup { name @0 :Data; isPrefix @1 :Bool; count @2 :UInt64; bytes @3 :UInt64; }
 
   struct MemberList {
     clusterId @0 :UInt64;
@@ -448,7 +477,7 @@ interface Auth {
   change @3 (call :Call, action :Action, name :Text, items :List(Text), rights :List(Right), password :Text)
       -> (outcome :Outcome(Done));
   # The caller or a user, with its roles; a role; all users; or all roles.
-  show @4 (call :Call, subject :Subject, name :Text) -> (outcome :Outcome(View));
+  show @4 (call :Call, subject :Subject, name :Text, page :Page) -> (outcome :Outcome(View));
   check @5 (call :Call, user :Text, right :Right) -> (outcome :Outcome(Verdict));
 
   enum Action {
@@ -463,6 +492,6 @@ interface Auth {
   struct Token { token @0 :Text; }
   struct User { name @0 :Text; roles @1 :List(Text); names @2 :List(Text); hasPassword @3 :Bool; }
   struct Role { name @0 :Text; rights @1 :List(Right); }
-  struct View { mode @0 :Mode; revision @1 :UInt64; users @2 :List(User); roles @3 :List(Role); }
+  struct View { mode @0 :Mode; revision @1 :UInt64; users @2 :List(User); roles @3 :List(Role); page @4 :PageEnd; }
   struct Verdict { allowed @0 :Bool; reason @1 :Text; }
 }

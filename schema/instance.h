@@ -121,6 +121,7 @@ void write_filter(const Wanted& wanted, auto out) {
   out.setVersion(as_text(wanted.version));
   out.setWithRemoved(wanted.with_removed);
   out.setNear(as_text(wanted.near));
+  out.setId(as_text(wanted.id));
 }
 
 template <typename Wanted>
@@ -135,6 +136,7 @@ Wanted read_filter(auto in) {
   wanted.version = string_of(in.getVersion());
   wanted.with_removed = in.getWithRemoved();
   wanted.near = string_of(in.getNear());
+  wanted.id = string_of(in.getId());
   return wanted;
 }
 

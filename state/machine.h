@@ -101,9 +101,6 @@ class Machine {
   std::uint16_t level_of(MemberId member) const;
   /// The outcome of that stamped command is known, and is what a repetition would be answered with.
   bool remembers(const Stamp& stamp) const;
-  /// What hangs on a lease, for people: "key:/a", "instance:web/web-1", "lock:deploy", "queue:deploy". At
-  /// most `most`.
-  std::vector<std::string> attachments(LeaseId lease, std::size_t most) const;
   /// Rolls over every command, reply and event since the cluster began: equal on all members at the same
   /// index.
   std::uint64_t digest() const;

@@ -41,29 +41,6 @@ bool Machine::remembers(const Stamp& stamp) const {
 }
 std::uint64_t Machine::digest() const { return impl_->digest.value(); }
 
-std::vector<std::string> Machine::attachments(LeaseId lease, std::size_t most) const {
-  std::vector<std::string> found;
-  if (const auto* keys = impl_->config.attached_to(lease)) {
-    for (const std::string& key : *keys) {
-      if (found.size() >= most) return found;
-      found.push_back("key:" + key);
-    }
-  }
-  if (const auto* instances = impl_->registry.attached_to(lease)) {
-    for (const auto& [service, id] : *instances) {
-      if (found.size() >= most) return found;
-      found.push_back("instance:" + service + "/" + id);
-    }
-  }
-  if (const auto* claims = impl_->locks.attached_to(lease)) {
-    for (const auto& [lock, claim] : *claims) {
-      if (found.size() >= most) return found;
-      found.push_back((claim.holds ? "lock:" : "queue:") + lock);
-    }
-  }
-  return found;
-}
-
 bool Machine::walk_config(Walk walk) { return impl_->walk_config(walk); }
 std::vector<RowChange> Machine::take_config_rows(std::size_t most) { return impl_->take_config_rows(most); }
 bool Machine::is_walking_config() const { return impl_->config.stale_rows().walking(); }

@@ -18,8 +18,16 @@ namespace holdfast::cli {
 
 namespace {
 
+/// Reads the lock without its queue, which may be long. A member older than 0.3.0 can only return both.
+client::Result<std::vector<client::LockInfo>> holders_of(client::Client& client, const std::string& name) {
+  auto report = client.inspect_locks(name, {.holders_only = true});
+  if (report) return std::move(report->locks);
+  if (report.error().code == client::Errc::kNotEnabled) return client.locks(name);
+  return tl::unexpected(report.error());
+}
+
 std::string describe_holder(client::Client& client, const std::string& name) {
-  const auto locks = client.locks(name);
+  const auto locks = holders_of(client, name);
   if (!locks || locks->empty() || locks->front().holders.empty()) return "";
   const client::LockHolder& holder = locks->front().holders.front();
   return "held by '" + holder.owner + "' with token " + std::to_string(holder.token);
@@ -56,7 +64,7 @@ std::vector<std::string> held_around(client::Client& client, const LockArguments
   std::vector<std::string> names = arguments.also;
   names.push_back(arguments.name);
   for (const std::string& name : names) {
-    const auto locks = client.locks(name);
+    const auto locks = holders_of(client, name);
     if (!locks) break;
     if (!locks->empty() && std::ranges::any_of(locks->front().holders, is_outer)) held.push_back(name);
   }

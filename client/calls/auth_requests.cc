@@ -1,6 +1,7 @@
 #include <utility>
 
 #include "base/right.h"
+#include "client/calls/pages.h"
 #include "client/calls/wire.h"
 #include "client/client_impl.h"
 #include "schema/auth.h"
@@ -50,15 +51,21 @@ Result<void> Client::change_auth(AuthChange change) {
 }
 
 Result<AuthInfo> Client::show_auth(AuthSubject subject, std::string name) {
-  const auto ask = [subject, name = std::move(name)](const sdk::Attempt& attempt) {
+  const auto ask = [subject, name = std::move(name)](const sdk::Attempt& attempt, const std::string& cursor) {
     auto request = attempt.link.auth().showRequest();
     attempt.fill(request.initCall());
     request.setSubject(static_cast<schema::Auth::Subject>(subject));
     request.setName(as_text(name));
-    return sdk::ask_for_outcome<AuthInfo>(kj::mv(request),
-                                          [](auto view) { return read_auth_view<AuthInfo, Right>(view); });
+    return sdk::ask_for_page<AuthInfo>(kj::mv(request), cursor,
+                                       [](auto view) { return read_auth_view<AuthInfo, Right>(view); });
   };
-  return call_auth<AuthInfo>(*impl_->runtime, "show users or roles", Repeat::kRead, ask);
+  const auto append = [](AuthInfo& all, AuthInfo page) {
+    sdk::append_items(all.users, std::move(page.users));
+    sdk::append_items(all.roles, std::move(page.roles));
+  };
+  return impl_->runtime->run<AuthInfo>([ask, append](sdk::Engine& engine) {
+    return sdk::read_pages<AuthInfo>(engine, {"show users or roles", ask, append});
+  });
 }
 
 Result<RightCheck> Client::check_right(std::string user, Right right) {

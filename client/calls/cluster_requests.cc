@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/endpoint.h"
-#include "base/limits.h"
+#include "client/calls/pages.h"
 #include "client/calls/wire.h"
 #include "client/clock.h"
 #include "client/link/link.h"
@@ -93,31 +93,36 @@ kj::Promise<Result<std::vector<milliseconds>>> keep_alive(Engine& engine,
 }
 
 kj::Promise<Result<client::LeaseInfo>> show_lease(Engine& engine, LeaseId lease) {
-  return engine.caller().call<client::LeaseInfo>(
-      {"show a lease", Repeat::kRead, engine.call_deadline()}, [lease](const Attempt& attempt) {
-        auto request = attempt.link.leases().showRequest();
-        attempt.fill(request.initCall());
-        request.setLease(lease.value());
-        return ask_for_outcome<client::LeaseInfo>(kj::mv(request), [](schema::Leases::Lease::Reader shown) {
-          return read_lease<client::LeaseInfo>(shown);
-        });
-      });
+  using client::LeaseInfo;
+  const auto ask = [lease](const Attempt& attempt, const std::string& cursor) {
+    auto request = attempt.link.leases().showRequest();
+    attempt.fill(request.initCall());
+    request.setLease(lease.value());
+    return ask_for_page<LeaseInfo>(kj::mv(request), cursor, [](schema::Leases::Lease::Reader shown) {
+      return read_lease<LeaseInfo>(shown);
+    });
+  };
+  const auto append = [](LeaseInfo& all, LeaseInfo page) {
+    all.remaining = page.remaining;
+    append_items(all.attached, std::move(page.attached));
+  };
+  return read_pages<LeaseInfo>(engine, {"show a lease", ask, append});
 }
 
 kj::Promise<Result<std::vector<client::LeaseInfo>>> list_leases(Engine& engine) {
   using Leases = std::vector<client::LeaseInfo>;
-  return engine.caller().call<Leases>(
-      {"list the leases", Repeat::kRead, engine.call_deadline()}, [](const Attempt& attempt) {
-        auto request = attempt.link.leases().listRequest();
-        attempt.fill(request.initCall());
-        return ask_for_outcome<Leases>(kj::mv(request), [](schema::Leases::LeaseList::Reader list) {
-          Leases leases;
-          for (auto lease : list.getLeases()) {
-            leases.push_back(read_lease<client::LeaseInfo>(lease));
-          }
-          return leases;
-        });
-      });
+  const auto ask = [](const Attempt& attempt, const std::string& cursor) {
+    auto request = attempt.link.leases().listRequest();
+    attempt.fill(request.initCall());
+    return ask_for_page<Leases>(kj::mv(request), cursor, [](schema::Leases::LeaseList::Reader list) {
+      Leases leases;
+      for (auto lease : list.getLeases()) {
+        leases.push_back(read_lease<client::LeaseInfo>(lease));
+      }
+      return leases;
+    });
+  };
+  return read_pages<Leases>(engine, {"list the leases", ask, append_items});
 }
 
 kj::Promise<Result<client::ClusterStatus>> status(Engine& engine) {

@@ -5,6 +5,7 @@
 #include <array>
 #include <utility>
 
+#include "client/calls/pages.h"
 #include "client/calls/wire.h"
 #include "client/clock.h"
 
@@ -18,6 +19,8 @@ using schema::Locks;
 constexpr milliseconds kLongPoll{5000};
 constexpr milliseconds kAfterSameReport{20};
 constexpr milliseconds kAfterFailedPoll{500};
+/// A member can wait for changes of one page only, so a longer report is polled.
+constexpr milliseconds kAfterSameLongReport{1000};
 
 std::string mode_name(Locks::Mode mode) {
   constexpr std::array kNames = {"exclusive", "shared", "permit", "candidate"};
@@ -75,23 +78,52 @@ client::LockReport read_report(Locks::Report::Reader in) {
   return report;
 }
 
-kj::Promise<Result<client::LockReport>> ask_for_report(Engine& engine, LockQuery query, std::uint64_t seen,
-                                                       milliseconds wait) {
+/// The first lock of a page may continue the last lock of the previous page.
+void append_locks(std::vector<client::LockInfo>& all, std::vector<client::LockInfo> page) {
+  if (!all.empty() && !page.empty() && all.back().lock == page.front().lock) {
+    client::LockInfo& lock = all.back();
+    append_items(lock.holders, std::move(page.front().holders));
+    for (client::LockWaiter& waiter : page.front().queue) {
+      waiter.position = lock.queue.size() + 1;  // the queue may have advanced between the pages
+      lock.queue.push_back(std::move(waiter));
+    }
+    page.erase(page.begin());
+  }
+  append_items(all, std::move(page));
+}
+
+struct PagedReport {
+  client::LockReport report;
+  bool has_several_pages = false;
+};
+
+kj::Promise<Result<PagedReport>> ask_for_report(Engine& engine, LockQuery query, std::uint64_t seen,
+                                                milliseconds wait) {
+  auto ask = [query = std::move(query), seen, wait](const Attempt& attempt, const std::string& cursor) {
+    auto request = attempt.link.locks().inspectRequest();
+    attempt.fill(request.initCall());
+    request.setLock(as_text(query.name));
+    request.setHoldersOnly(query.options.holders_only);
+    request.setPast(query.options.past);
+    request.setCycles(query.options.cycles);
+    request.setSeen(seen);
+    request.setWaitMs(cursor.empty() ? count_of(wait) : 0);
+    return ask_for_page<PagedReport>(kj::mv(request), cursor,
+                                     [](Locks::Report::Reader in) { return PagedReport{read_report(in)}; });
+  };
+  const auto append = [](PagedReport& all, PagedReport page) {
+    constexpr std::uint64_t kOddMultiplier = 0x100000001b3;
+    append_locks(all.report.locks, std::move(page.report.locks));
+    all.report.digest = all.report.digest * kOddMultiplier + page.report.digest;
+    all.has_several_pages = true;
+  };
   // An attempt gets half of the time that is left, and a member waits for half of that.
-  const Instant deadline = engine.call_deadline() + 4 * wait;
-  return engine.caller().call<client::LockReport>(
-      {"show locks", session::Repeat::kRead, deadline},
-      [query = std::move(query), seen, wait](const Attempt& attempt) {
-        auto request = attempt.link.locks().inspectRequest();
-        attempt.fill(request.initCall());
-        request.setLock(as_text(query.name));
-        request.setHoldersOnly(query.options.holders_only);
-        request.setPast(query.options.past);
-        request.setCycles(query.options.cycles);
-        request.setSeen(seen);
-        request.setWaitMs(count_of(wait));
-        return ask_for_outcome<client::LockReport>(kj::mv(request), read_report);
-      });
+  return read_pages<PagedReport>(engine, {"show locks", std::move(ask), append, 4 * wait});
+}
+
+Result<client::LockReport> without_pages(Result<PagedReport> paged) {
+  if (!paged) return fail(std::move(paged).error());
+  return std::move(paged->report);
 }
 
 /// A write to the holder with that token. `make(locks)` returns the request, with its other fields.
@@ -114,19 +146,20 @@ kj::Promise<Result<std::uint64_t>> write_to_holder(Engine& engine, const std::st
 
 kj::Promise<Result<std::vector<client::LockInfo>>> show_locks(Engine& engine, std::string name) {
   using LockList = std::vector<client::LockInfo>;
-  return engine.caller().call<LockList>(
-      {"show locks", session::Repeat::kRead, engine.call_deadline()},
-      [name = std::move(name)](const Attempt& attempt) {
-        auto request = attempt.link.locks().showRequest();
-        attempt.fill(request.initCall());
-        request.setLock(as_text(name));
-        return ask_for_outcome<LockList>(
-            kj::mv(request), [](Locks::LockList::Reader list) { return read_locks(list.getLocks()); });
-      });
+  auto ask = [name = std::move(name)](const Attempt& attempt, const std::string& cursor) {
+    auto request = attempt.link.locks().showRequest();
+    attempt.fill(request.initCall());
+    request.setLock(as_text(name));
+    return ask_for_page<LockList>(kj::mv(request), cursor,
+                                  [](Locks::LockList::Reader list) { return read_locks(list.getLocks()); });
+  };
+  return read_pages<LockList>(engine, {"show locks", std::move(ask), append_locks});
 }
 
 kj::Promise<Result<client::LockReport>> inspect_locks(Engine& engine, LockQuery query) {
-  return ask_for_report(engine, std::move(query), 0, milliseconds(0));
+  return ask_for_report(engine, std::move(query), 0, milliseconds(0)).then([](Result<PagedReport> paged) {
+    return without_pages(std::move(paged));
+  });
 }
 
 kj::Promise<Result<client::LockReport>> await_locks(Engine& engine, LockQuery query, std::uint64_t seen,
@@ -134,12 +167,12 @@ kj::Promise<Result<client::LockReport>> await_locks(Engine& engine, LockQuery qu
   using Report = Result<client::LockReport>;
   if (!is_wanted()) return Report(fail(Errc::kCancelled, "the watch was cancelled"));
   return ask_for_report(engine, query, seen, kLongPoll)
-      .then([&engine, query, seen, is_wanted](Report report) -> kj::Promise<Report> {
-        const bool goes_on = report
-                                 ? report->digest == seen
-                                 : is_safe_to_retry(report.error().code) || is_unknown(report.error().code);
-        if (!goes_on) return report;
-        const Duration pause = report ? kAfterSameReport : kAfterFailedPoll;
+      .then([&engine, query, seen, is_wanted](Result<PagedReport> paged) -> kj::Promise<Report> {
+        const bool goes_on = paged ? paged->report.digest == seen
+                                   : is_safe_to_retry(paged.error().code) || is_unknown(paged.error().code);
+        if (!goes_on) return without_pages(std::move(paged));
+        Duration pause = kAfterFailedPoll;
+        if (paged) pause = paged->has_several_pages ? kAfterSameLongReport : kAfterSameReport;
         return engine.loop().timer().afterDelay(delay(pause)).then([&engine, query, seen, is_wanted] {
           return await_locks(engine, query, seen, is_wanted);
         });

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/instance_choice.h"
+#include "client/calls/pages.h"
 #include "client/calls/wire.h"
 #include "client/checks/check_rules.h"
 #include "client/client_impl.h"
@@ -100,47 +101,48 @@ kj::Promise<Result<void>> mark_instance(Engine& engine, std::string service, std
 
 kj::Promise<Result<std::vector<client::ServiceInfo>>> services(Engine& engine) {
   using Services = std::vector<client::ServiceInfo>;
-  return engine.caller().call<Services>(
-      {"list the services", Repeat::kRead, engine.call_deadline()}, [](const Attempt& attempt) {
-        auto request = attempt.link.registry().servicesRequest();
-        attempt.fill(request.initCall());
-        return ask_for_outcome<Services>(kj::mv(request), [](schema::Registry::ServiceList::Reader list) {
-          Services services;
-          for (auto service : list.getServices()) {
-            services.push_back({string_of(service.getName()), service.getInstances()});
-          }
-          return services;
-        });
-      });
+  const auto ask = [](const Attempt& attempt, const std::string& cursor) {
+    auto request = attempt.link.registry().servicesRequest();
+    attempt.fill(request.initCall());
+    return ask_for_page<Services>(kj::mv(request), cursor, [](schema::Registry::ServiceList::Reader list) {
+      Services services;
+      for (auto service : list.getServices()) {
+        services.push_back({string_of(service.getName()), service.getInstances()});
+      }
+      return services;
+    });
+  };
+  return read_pages<Services>(engine, {"list the services", ask, append_items});
 }
 
 kj::Promise<Result<std::vector<client::Instance>>> resolve(Engine& engine, std::string service,
                                                            client::ResolveOptions options) {
   using Instances = std::vector<client::Instance>;
-  Request about{"resolve \"" + service + "\"", Repeat::kRead, engine.call_deadline()};
-  // An older member knows only some of the filters, and no order.
+  std::string what = "resolve \"" + service + "\"";
+  // An older member knows only some of the filters, and any member sorts only one page.
   auto choose = [options](Result<Instances> found) {
     if (!found) return found;
     std::erase_if(*found, [&options](const client::Instance& one) { return !is_wanted(options, one); });
     sort_nearest_first(*found, options.near);
     return found;
   };
-  auto listed = engine.caller().call<Instances>(
-      std::move(about), [service = std::move(service), options = std::move(options)](const Attempt& attempt) {
-        auto request = attempt.link.registry().resolveRequest();
-        attempt.fill(request.initCall());
-        request.setService(as_text(service));
-        write_filter(options, request.initFilter());
-        request.setSerializable(options.serializable);
-        return ask_for_outcome<Instances>(kj::mv(request), [](schema::Registry::InstanceList::Reader list) {
-          Instances instances;
-          for (auto instance : list.getInstances()) {
-            instances.push_back(instance_of(instance));
-          }
-          return instances;
-        });
-      });
-  return listed.then(std::move(choose));
+  auto ask = [service = std::move(service), options = std::move(options)](const Attempt& attempt,
+                                                                          const std::string& cursor) {
+    auto request = attempt.link.registry().resolveRequest();
+    attempt.fill(request.initCall());
+    request.setService(as_text(service));
+    write_filter(options, request.initFilter());
+    request.setSerializable(options.serializable);
+    return ask_for_page<Instances>(kj::mv(request), cursor, [](schema::Registry::InstanceList::Reader list) {
+      Instances instances;
+      for (auto instance : list.getInstances()) {
+        instances.push_back(instance_of(instance));
+      }
+      return instances;
+    });
+  };
+  return read_pages<Instances>(engine, {std::move(what), std::move(ask), append_items})
+      .then(std::move(choose));
 }
 
 namespace {

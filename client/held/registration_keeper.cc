@@ -107,12 +107,14 @@ kj::Promise<void> RegistrationKeeper::look_for_predecessor(Instant deadline) {
   if (!options_.on_event || was_taken_) {
     return kj::READY_NOW;
   }
-  auto looked = resolve(engine_, service_, {}).then([this](Result<std::vector<client::Instance>> found) {
-    if (!found) return;
-    for (const client::Instance& other : *found) {
-      if (other.id == instance_.id) predecessor_ = Endpoint{other.address, other.port}.to_string();
-    }
-  });
+  auto looked = resolve(engine_, service_, {.id = instance_.id})
+                    .then([this](Result<std::vector<client::Instance>> found) {
+                      if (!found) return;
+                      for (const client::Instance& other : *found) {
+                        if (other.id == instance_.id)
+                          predecessor_ = Endpoint{other.address, other.port}.to_string();
+                      }
+                    });
   // It is only for a message: registering keeps half of the time.
   return looked.exclusiveJoin(engine_.loop().timer().afterDelay(delay(now(), deadline) / 2));
 }
@@ -176,7 +178,7 @@ kj::Promise<Result<void>> RegistrationKeeper::update(client::Instance instance) 
 
 kj::Promise<Result<void>> RegistrationKeeper::send_update(client::Instance instance, Instant deadline) {
   // Others may have marked it, or its ttl check may have run out: only the registry knows its health.
-  return resolve(engine_, service_, {.with_removed = true})
+  return resolve(engine_, service_, {.with_removed = true, .id = instance_.id})
       .then([this, instance,
              deadline](Result<std::vector<client::Instance>> found) -> kj::Promise<Result<void>> {
         if (!found) return Result<void>(fail(std::move(found.error())));

@@ -110,29 +110,26 @@ Result<void> Gate::check(const Caller& caller, UserId user, std::span<const Use>
   return {};
 }
 
+auth::NameRanges Gate::readable(UserId user, Right::Kind kind) const {
+  if (table().mode() != auth::Mode::kOn) return auth::NameRanges::all();
+  const auth::User* const known = table().find(user);
+  return known != nullptr ? table().permissions().merged(known->roles, kind, Right::kRead)
+                          : auth::NameRanges();
+}
+
 void Gate::filter(UserId user, Answer& answer) const {
   if (table().mode() != auth::Mode::kOn) return;
-  const auto hides = [&](Use::What what, const std::string& name, LeaseId lease = {}) {
+  const auto hides = [&](LeaseId lease) {
     return !state::has_access(context_.node.machine().tables(), user,
-                              {Use::How::kRead, what, config::KeyRange::one(name), lease});
+                              {Use::How::kRead, Use::What::kLeases, {}, lease});
   };
-  const auto hides_lock = [&](const auto& one) { return hides(Use::What::kLocks, one.lock); };
-  if (auto* const services = std::get_if<ServiceList>(&answer)) {
-    std::erase_if(services->services,
-                  [&](const auto& one) { return hides(Use::What::kServices, one.first); });
-  } else if (auto* const listed = std::get_if<ListedInstances>(&answer)) {
-    std::erase_if(listed->services, [&](const auto& one) { return hides(Use::What::kServices, one.first); });
-  } else if (auto* const locks = std::get_if<LockList>(&answer)) {
-    std::erase_if(locks->locks, hides_lock);
-  } else if (auto* const report = std::get_if<LockReport>(&answer)) {
-    std::erase_if(report->locks, hides_lock);
-    std::erase_if(report->cycles,
-                  [&](const lock::Cycle& one) { return std::any_of(one.begin(), one.end(), hides_lock); });
+  if (auto* const listed = std::get_if<ListedInstances>(&answer)) {
+    const auth::NameRanges names = readable(user, Right::Kind::kServices);
+    std::erase_if(listed->services, [&](const auto& one) { return !names.contains(one.first); });
   } else if (auto* const leases = std::get_if<LeaseList>(&answer)) {
-    std::erase_if(leases->leases,
-                  [&](const LeaseDetails& one) { return hides(Use::What::kLeases, {}, one.lease); });
+    std::erase_if(leases->leases, [&](const LeaseDetails& one) { return hides(one.lease); });
   } else if (auto* const ids = std::get_if<LeaseIds>(&answer)) {
-    std::erase_if(ids->leases, [&](LeaseId one) { return hides(Use::What::kLeases, {}, one); });
+    std::erase_if(ids->leases, hides);
   }
 }
 

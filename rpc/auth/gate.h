@@ -43,7 +43,10 @@ class Gate {
   /// Errors: kNotLoggedIn, kInvalidToken, kPermissionDenied.
   Result<void> check(const Caller& caller, UserId user, const Request& request);
   Result<void> check(const Caller& caller, UserId user, std::span<const Use> uses);
-  /// Takes out of a list what the user may not read.
+  /// The names that the user may see in a list. Valid until the next change of a role.
+  auth::NameRanges readable(UserId user, Right::Kind kind) const;
+  /// Takes out of a list what the user may not read. Paged lists of names use readable() instead, because a
+  /// cursor must not reveal a hidden name.
   void filter(UserId user, Answer& answer) const;
   /// The caller's login is in use for as long as the result lives. Owners: its watches and waits.
   std::shared_ptr<void> hold(const Caller& caller);

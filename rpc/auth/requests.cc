@@ -118,47 +118,35 @@ AuthView::Role view_of_role(const auth::AuthTable& table, const std::string& nam
   return {name, table.roles().at(name)};
 }
 
-std::size_t bytes_of(const AuthView& view) {
-  constexpr std::size_t kAround = 32;
-  std::size_t bytes = 0;
-  for (const AuthView::User& user : view.users) {
-    bytes += kAround + wire_bytes(user.name);
-    for (const auto* const texts : {&user.roles, &user.names}) {
-      for (const std::string& text : *texts) bytes += wire_bytes(text);
-    }
-  }
-  for (const AuthView::Role& role : view.roles) {
-    bytes += kAround + wire_bytes(role.name);
-    for (const Right& right : role.rights) bytes += kAround + right.begin.size() + right.end.size();
-  }
-  return bytes;
+constexpr std::size_t kAuthItemBytes = 32;  // of a user, role or permission, without its texts
+
+AuthView::User view_of_user(const auth::User& user) {
+  return {user.name, user.roles, user.names, !user.password_hash.empty()};
 }
 
-Result<Answer> show(const auth::AuthTable& table, const ShowAuth& asked, UserId caller) {
-  using Subject = ShowAuth::Subject;
-  AuthView view{table.mode(), table.revision(), {}, {}};
-  const auto add_user = [&view](const auth::User& user) {
-    view.users.push_back({user.name, user.roles, user.names, !user.password_hash.empty()});
-  };
-  if (asked.subject == Subject::kUsers) {
-    for (const auto& [id, user] : table.users()) add_user(user);
-    std::sort(view.users.begin(), view.users.end(),
-              [](const auto& a, const auto& b) { return a.name < b.name; });
-  } else if (asked.subject == Subject::kRoles) {
-    for (const auto& [name, rights] : table.roles()) view.roles.push_back(view_of_role(table, name));
-  } else if (asked.subject == Subject::kRole) {
-    if (asked.name != auth::kRoot && !table.roles().contains(asked.name)) return auth::no_role(asked.name);
-    view.roles.push_back(view_of_role(table, asked.name));
-  } else if (const auth::User* const user =
-                 table.find(asked.subject == Subject::kUser ? table.id_of(asked.name) : caller)) {
-    add_user(*user);
-    for (const std::string& role : user->roles) view.roles.push_back(view_of_role(table, role));
-  } else if (asked.subject == Subject::kUser) {
-    return auth::no_user(asked.name);
+/// Both return false if the page is full.
+bool add_to_view(const auth::User& user, Pager& pager, AuthView& view) {
+  std::size_t bytes = kAuthItemBytes + wire_bytes(user.name);
+  for (const auto* const texts : {&user.roles, &user.names}) {
+    for (const std::string& text : *texts) bytes += wire_bytes(text);
   }
-  if (bytes_of(view) <= kMaxAnswerBytes) return Answer(std::move(view));
-  return fail(Errc::kLimitExceeded, "the users and roles exceed the response limit of " +
-                                        std::to_string(kMaxAnswerBytes) + " bytes; request one by name");
+  if (!pager.take(bytes)) {
+    pager.stop_at({.name = user.name});
+    return false;
+  }
+  view.users.push_back(view_of_user(user));
+  return true;
+}
+
+bool add_to_view(AuthView::Role role, Pager& pager, AuthView& view) {
+  std::size_t bytes = kAuthItemBytes + wire_bytes(role.name);
+  for (const Right& right : role.rights) bytes += kAuthItemBytes + right.begin.size() + right.end.size();
+  if (!pager.take(bytes)) {
+    pager.stop_at({.name = role.name});
+    return false;
+  }
+  view.roles.push_back(std::move(role));
+  return true;
 }
 
 }  // namespace
@@ -220,14 +208,31 @@ void ChangeAuth::start(ServiceContext& context, const CallOptions& options, Dura
   });
 }
 
-void ShowAuth::start(ServiceContext& context, const CallOptions&, Duration within, Pending pending) const {
-  context.node.linearizable_read(
-      within, [this, &context, pending = std::move(pending)](Result<void> confirmed) mutable {
-        if (!confirmed) return pending.end(fail(confirmed.error()));
-        pending.end_in_turn(ServiceContext::kAnswersAtATime, [this, &context, caller = pending.user()] {
-          return show(context.node.machine().auth(), *this, caller);
-        });
-      });
+Result<AuthView> ShowAuth::look(ServiceContext& context, UserId caller) const {
+  auto pager = Pager::open(page);
+  if (!pager) return fail(pager.error());
+  const std::string& start = pager->start().name;
+  const auth::AuthTable& table = context.node.machine().auth();
+  AuthView view{table.mode(), table.revision(), {}, {}};
+  if (subject == Subject::kUsers) {
+    auto next = table.users_by_name().lower_bound(start);
+    while (next != table.users_by_name().end() && add_to_view(table.users().at(next->second), *pager, view))
+      ++next;
+  } else if (subject == Subject::kRoles) {
+    auto next = table.roles().lower_bound(start);
+    while (next != table.roles().end() && add_to_view(view_of_role(table, next->first), *pager, view)) ++next;
+  } else if (subject == Subject::kRole) {
+    if (name != auth::kRoot && !table.roles().contains(name)) return auth::no_role(name);
+    view.roles.push_back(view_of_role(table, name));
+  } else if (const auth::User* const user =
+                 table.find(subject == Subject::kUser ? table.id_of(name) : caller)) {
+    if (start.empty()) view.users.push_back(view_of_user(*user));
+    auto next = std::lower_bound(user->roles.begin(), user->roles.end(), start);
+    while (next != user->roles.end() && add_to_view(view_of_role(table, *next), *pager, view)) ++next;
+  } else if (subject == Subject::kUser) {
+    return auth::no_user(name);
+  }
+  return pager->finish(std::move(view), "the users and roles");
 }
 
 Result<RightVerdict> CheckRight::look(ServiceContext& context) const {

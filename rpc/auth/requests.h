@@ -1,10 +1,12 @@
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "auth/auth_table.h"
 #include "rpc/call_options.h"
+#include "rpc/page.h"
 
 /// Logging in, and looking after users and roles.
 namespace holdfast::rpc {
@@ -62,6 +64,7 @@ struct AuthView {
   std::uint64_t revision = 0;
   std::vector<User> users;  ///< by name, as the next
   std::vector<Role> roles;
+  PageEnd page = {};
 };
 
 struct ShowAuth {
@@ -69,8 +72,10 @@ struct ShowAuth {
   enum class Subject : std::uint8_t { kCaller, kUser, kRole, kUsers, kRoles };
   Subject subject = Subject::kCaller;
   std::string name = {};
+  std::optional<Page> page = {};  ///< of users, of roles, or of one user's roles
 
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  std::size_t cost() const { return kCostOfPage; }
+  Result<AuthView> look(ServiceContext& context, UserId caller) const;
 };
 
 struct RightVerdict {

@@ -7,9 +7,7 @@
 
 #include <cstdint>
 #include <string_view>
-#include <type_traits>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "base/result.h"
@@ -63,92 +61,6 @@ struct ApiMethod {
                 capnp::AnyPointer::Builder params) = nullptr;
   Result<Answer> (*parse)(capnp::AnyPointer::Reader results) = nullptr;
 };
-
-/// `M` has, for one method:
-///   Params, Results                          of the schema
-///   Request                                  of the call layer
-///   read(Params::Reader)                     -> Request, or Result<Request>
-///   write(Request, Params::Builder)
-///   fill(Answer, Builder), parse(Reader)     of the outcome's ok, or of results without an outcome
-///   words(Answer)                            what a large answer takes; optional
-template <typename M>
-struct MethodCodec {
-  using Params = typename M::Params;
-  using Results = typename M::Results;
-  using Asked = typename M::Request;
-  using Answered = typename RowOf<Asked>::Answer;
-
-  static Result<Request> read(capnp::AnyPointer::Reader params) {
-    using Read = decltype(M::read(params.getAs<Params>()));
-    if constexpr (std::is_same_v<Read, Result<Asked>>) {
-      Read asked = M::read(params.getAs<Params>());
-      if (!asked) return fail(std::move(asked.error()));
-      return Request(std::in_place_type<Asked>, *std::move(asked));
-    } else {
-      return Request(std::in_place_type<Asked>, M::read(params.getAs<Params>()));
-    }
-  }
-
-  static schema::Call::Reader call(capnp::AnyPointer::Reader params) {
-    if constexpr (requires(typename Params::Reader typed) { typed.getCall(); }) {
-      return params.getAs<Params>().getCall();
-    }
-    return {};
-  }
-
-  static capnp::MessageSize size(const Answer& answer) {
-    if constexpr (requires(const Answered& typed) { M::words(typed); }) {
-      return {kShortAnswer.wordCount + M::words(std::get<Answered>(answer)), 0};
-    }
-    return kShortAnswer;
-  }
-
-  static void fill(const Result<Answer>& answer, capnp::AnyPointer::Builder raw) {
-    auto results = raw.initAs<Results>();
-    if constexpr (requires { results.initOutcome(); }) {
-      auto outcome = results.initOutcome();
-      if (!answer) return write_error(answer.error(), outcome.initError());
-      M::fill(std::get<Answered>(*answer), outcome.initOk());
-    } else {
-      if (!answer) kj::throwFatalException(exception_of(answer.error()));
-      M::fill(std::get<Answered>(*answer), results);
-    }
-  }
-
-  static void write(const Request& request, const CallOptions& options, capnp::AnyPointer::Builder raw) {
-    auto params = raw.initAs<Params>();
-    if constexpr (requires { params.initCall(); }) write_options(options, params.initCall());
-    M::write(std::get<Asked>(request), params);
-  }
-
-  static Result<Answer> parse(capnp::AnyPointer::Reader raw) {
-    const auto results = raw.getAs<Results>();
-    if constexpr (requires { results.getOutcome(); }) {
-      const auto outcome = results.getOutcome();
-      if (outcome.isError()) return fail(read_error(outcome.getError()));
-      return Answer(std::in_place_type<Answered>, M::parse(outcome.getOk()));
-    } else {
-      return Answer(std::in_place_type<Answered>, M::parse(results));
-    }
-  }
-};
-
-/// `name`: of the method in the schema.
-template <typename Interface, typename M>
-ApiMethod api_method(kj::StringPtr name) {
-  using Codec = MethodCodec<M>;
-  ApiMethod method;
-  method.interface_id = capnp::typeId<Interface>();
-  method.number = schema::method_number<Interface>(name);
-  method.read = Codec::read;
-  method.read_call = Codec::call;
-  method.answer_size = Codec::size;
-  method.fill = Codec::fill;
-  method.request = Request(std::in_place_type<typename M::Request>).index();
-  method.write = Codec::write;
-  method.parse = Codec::parse;
-  return method;
-}
 
 template <typename Interface>
 ApiMethod local_method(kj::StringPtr name, kj::Promise<void> (*answer)(ClientConnection&, RawContext)) {

@@ -1,12 +1,13 @@
 #include <optional>
 #include <utility>
 
-#include "rpc/capnp/api_method.h"
 #include "rpc/capnp/backup_methods.h"
 #include "rpc/capnp/conversions.h"
+#include "rpc/capnp/method_codec.h"
 #include "rpc/member_status.h"
 #include "schema/api.capnp.h"
 #include "schema/fields.h"
+#include "schema/usage.h"
 
 namespace holdfast::rpc {
 
@@ -303,6 +304,20 @@ struct TransferMethod : Named<Cluster::TransferLeadershipParams, TransferLeaders
   }
 };
 
+struct UsageMethod {
+  using Params = Cluster::UsageParams;
+  using Results = Cluster::UsageResults;
+  using Request = ShowUsage;
+
+  static ShowUsage read(Params::Reader in) { return {string_of(in.getPrefix()), in.getLimit()}; }
+  static void write(const ShowUsage& asked, Params::Builder out) {
+    out.setPrefix(as_data(asked.prefix));
+    out.setLimit(asked.limit);
+  }
+  static void fill(const Usage& usage, Cluster::Usage::Builder ok) { write_usage(usage, ok); }
+  static Usage parse(Cluster::Usage::Reader ok) { return read_usage<Usage>(ok); }
+};
+
 struct WhoAmIMethod {
   using Params = Cluster::WhoAmIParams;
   using Results = Cluster::WhoAmIResults;
@@ -349,6 +364,7 @@ std::vector<ApiMethod> cluster_methods() {
           api_method<Cluster, TransferMethod>("transferLeadership"),
           api_method<Cluster, WhoAmIMethod>("whoAmI"),
           api_method<Cluster, EndpointsMethod>("endpoints"),
+          api_method<Cluster, UsageMethod>("usage"),
           local_method<Cluster>("backup", answer_backup)};
 }
 

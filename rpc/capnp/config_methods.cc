@@ -1,7 +1,7 @@
 #include <optional>
 
-#include "rpc/capnp/api_method.h"
 #include "rpc/capnp/conversions.h"
+#include "rpc/capnp/method_codec.h"
 #include "rpc/capnp/transaction_codec.h"
 #include "rpc/capnp/watch_methods.h"
 #include "rpc/wire_size.h"

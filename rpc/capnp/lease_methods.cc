@@ -1,5 +1,5 @@
-#include "rpc/capnp/api_method.h"
 #include "rpc/capnp/conversions.h"
+#include "rpc/capnp/method_codec.h"
 #include "schema/lease.h"
 
 namespace holdfast::rpc {

@@ -1,5 +1,5 @@
-#include "rpc/capnp/api_method.h"
 #include "rpc/capnp/conversions.h"
+#include "rpc/capnp/method_codec.h"
 #include "schema/lock.h"
 
 namespace holdfast::rpc {
@@ -143,7 +143,7 @@ void write_lock(const LockDetails& lock, Locks::Lock::Builder out) {
   auto queue = out.initQueue(static_cast<unsigned>(lock.waiters.size()));
   for (unsigned i = 0; i < queue.size(); ++i) {
     write_claim(lock.waiters[i], queue[i]);
-    queue[i].setPosition(i + 1);
+    queue[i].setPosition(lock.first_position + i);
     queue[i].setWaitingMs(count_of(lock.waiters[i].since));
   }
 }
@@ -166,6 +166,7 @@ std::vector<LockDetails> read_locks(capnp::List<Locks::Lock>::Reader list) {
       claim.successor = string_of(holder.getSuccessor());
       claim.eviction = read_eviction(holder);
     }
+    if (in.getQueue().size() > 0) lock.first_position = in.getQueue()[0].getPosition();
     for (const auto waiter : in.getQueue())
       lock.waiters.push_back(read_claim(waiter, {}, waiter.getWaitingMs()));
   }

@@ -1,8 +1,8 @@
 #include <string>
 
 #include "base/limits.h"
-#include "rpc/capnp/api_method.h"
 #include "rpc/capnp/conversions.h"
+#include "rpc/capnp/method_codec.h"
 #include "rpc/capnp/watch_methods.h"
 #include "schema/fields.h"
 #include "schema/instance.h"

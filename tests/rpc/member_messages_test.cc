@@ -91,7 +91,7 @@ std::vector<Answer> answers() {
                      {{{"l", LeaseId(3), "you", "me"}}},
                      77,
                      Revision(7)},
-          ServiceList{{{"web", 2}}, Revision(7)},
+          ServiceList{{{"web", 2}}, Revision(7), "next"},
           InstanceList{{sample_instance()}, Revision(8)},
           Position{{}, Revision(9), 3},
           members,
@@ -106,7 +106,8 @@ std::vector<Answer> answers() {
                    3,
                    {{"ana", {"shop"}, {"dns:a"}, true}},
                    {{"shop", {{Right::Kind::kLocks, Right::kAll, "a", "b"}}}}},
-          RightVerdict{true, "why"}};
+          RightVerdict{true, "why"},
+          Usage{{3, 900, {{"app/", true, 2, 600}}}, {1, 2}, {3, 4}, {5, 6}}};
 }
 
 /// Of the methods that may be asked of another member, whichever was called.

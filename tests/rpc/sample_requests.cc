@@ -95,7 +95,7 @@ std::vector<Request> sample_requests() {
           state::SetMaintenance{"web", "web-1", true},
           state::MarkInstance{"web", "web-1", registry::Health::kWarning, "slow", LeaseId(9)},
           ListInstances{{"web", "mail"}},
-          ListServices{true},
+          ListServices{true, Page{"cursor", 7}},
           ResolveService{
               "web",
               {{"blue"}, {{"zone", "a"}}, true, {registry::Health::kWarning}, "eu-1", "2.0", true, "eu-2"},
@@ -122,7 +122,8 @@ std::vector<Request> sample_requests() {
           DigestState{},
           WriteCheckpoint{},
           MakeBackup{},
-          ShowCaller{}};
+          ShowCaller{},
+          ShowUsage{"app/", 5}};
 }
 
 }  // namespace holdfast::rpc

@@ -93,6 +93,7 @@ digest_state: administer cluster;
 write_checkpoint: administer cluster;
 make_backup: administer cluster;
 show_caller:
+show_usage: administer cluster;
 )");
 }
 

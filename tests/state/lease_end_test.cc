@@ -105,10 +105,11 @@ TEST_CASE("a lock is not granted to a waiter whose lease is ending but has still
   cluster.acquire("deploy", dying);
   cluster.acquire("deploy", living);
   cluster.apply(EndLeases{{dying}});
-  CHECK(cluster.machine.attachments(dying, 10) == std::vector<std::string>{"queue:deploy"});
+  REQUIRE(cluster.machine.locks().attached_to(dying));
+  CHECK_FALSE(cluster.machine.locks().attached_to(dying)->at("deploy").holds);
   REQUIRE(cluster.apply(ReleaseLock{"deploy", token}).reply);
   CHECK(cluster.machine.locks().find("deploy")->holders.begin()->second.lease == living);
-  CHECK(cluster.machine.attachments(dying, 10).empty());
+  CHECK_FALSE(cluster.machine.locks().attached_to(dying));
   cluster.apply(EndLeases{{dying}});
   CHECK(cluster.machine.leases().find(dying) == nullptr);
 }

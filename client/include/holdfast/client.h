@@ -16,6 +16,7 @@
 #include "holdfast/tls.h"
 #include "holdfast/transaction.h"
 #include "holdfast/types.h"
+#include "holdfast/usage.h"
 #include "holdfast/users.h"
 #include "holdfast/watch.h"
 
@@ -180,6 +181,8 @@ class Client {
   /// The call timeout bounds reaching a member, and how long it may be silent. Errors: kUnavailable,
   /// kOverloaded, kNotEnabled, and those of `take`.
   Result<BackupInfo> backup(const TakeBackup& take, BackupOptions options = {});
+  /// The largest key prefixes, services and locks, and the leases by user. Needs no quorum.
+  Result<Usage> usage(UsageOptions options = {});
   /// This process's address as the cluster sees it: "host:port".
   Result<std::string> who_am_i();
 

@@ -61,8 +61,7 @@ class [[nodiscard]] LockWatch {
   ~LockWatch();
 
   /// The first call returns the locks as they are.
-  /// Errors: kCancelled (the client was closed), kLimitExceeded (too large an answer), a right that is
-  /// missing.
+  /// Errors: kCancelled (the client was closed), or a missing permission.
   Result<LockReport> next();
   /// Returns: nullopt if nothing has changed within `limit`.
   Result<std::optional<LockReport>> next(milliseconds limit);

@@ -24,7 +24,6 @@ std::string to_string(LeaseId lease);
 std::optional<LeaseId> parse_lease(const std::string& text);
 
 // --- Configuration
-// ----------------------------------------------------------------------------------------------
 
 struct KeyValue {
   std::string key;
@@ -96,7 +95,6 @@ struct HistoryOptions {
 };
 
 // --- Leases
-// -----------------------------------------------------------------------------------------------------
 
 struct LeaseInfo {
   LeaseId lease;
@@ -106,7 +104,6 @@ struct LeaseInfo {
 };
 
 // --- Registry
-// ---------------------------------------------------------------------------------------------------
 
 enum class Health { kPassing, kWarning, kCritical };
 
@@ -160,6 +157,7 @@ struct ResolveOptions {
   std::string version = {};         ///< the same
   std::string near = {};            ///< a zone: the nearest come first
   bool with_removed = false;        ///< of resolve(); a watch has only those that are listed
+  std::string id = {};              ///< looks up one instance without reading the others; empty: any
 };
 struct ServiceInfo {
   std::string name;
@@ -167,7 +165,6 @@ struct ServiceInfo {
 };
 
 // --- Locks
-// ------------------------------------------------------------------------------------------------------
 
 struct LockHolder {
   std::uint64_t token = 0;

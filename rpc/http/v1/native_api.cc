@@ -74,7 +74,7 @@ Result<DynamicStruct::Reader> ok_of(const Results& results) {
 /// Adds the request for what follows, if `ok` is not all that `body` asked for.
 void add_next(const NativeMethod& method, std::string_view body, DynamicStruct::Reader ok,
               std::string& text) {
-  if (!comes_in_pages(method.ok) || !ok.get("more").as<bool>()) return;
+  if (!has_next_page(ok)) return;
   capnp::MallocMessageBuilder message;
   const auto request = message.initRoot<DynamicStruct>(method.method.getParamType());
   if (!read_json(body, request) || !turn_page(ok, request)) return;

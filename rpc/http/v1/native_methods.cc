@@ -106,14 +106,30 @@ bool turn(Config::ChangeList::Reader page, Config::ChangesParams::Builder change
   return true;
 }
 
+/// True for the lists that use schema::Page, which are all except those of keys.
+bool has_page_field(capnp::StructSchema answer) { return answer.findFieldByName("page") != nullptr; }
+
+capnp::Text::Reader next_cursor(capnp::DynamicStruct::Reader answer) {
+  return answer.get("page").as<schema::PageEnd>().getNext();
+}
+
 }  // namespace
 
+bool has_next_page(capnp::DynamicStruct::Reader answer) {
+  if (has_page_field(answer.getSchema())) return next_cursor(answer).size() > 0;
+  return comes_in_pages(answer.getSchema()) && answer.get("more").as<bool>();
+}
+
 bool comes_in_pages(capnp::StructSchema answer) {
-  return answer == capnp::Schema::from<Config::Range>() ||
+  return has_page_field(answer) || answer == capnp::Schema::from<Config::Range>() ||
          answer == capnp::Schema::from<Config::ChangeList>();
 }
 
 bool turn_page(capnp::DynamicStruct::Reader answer, capnp::DynamicStruct::Builder request) {
+  if (has_page_field(answer.getSchema())) {
+    request.get("page").as<schema::Page>().setCursor(next_cursor(answer));
+    return true;
+  }
   if (answer.getSchema() == capnp::Schema::from<Config::Range>()) {
     return turn(answer.as<Config::Range>(), request.as<Config::GetParams>().getGet());
   }

@@ -32,9 +32,10 @@ const std::string& openapi_document();
 
 /// Lists that come in pages: one answer may not have all that was asked for.
 bool comes_in_pages(capnp::StructSchema answer);
+bool has_next_page(capnp::DynamicStruct::Reader answer);
 
 /// Makes the request that was answered the one for what follows. All pages of keys are of one revision.
-/// Returns: false if nothing follows. Requires: comes_in_pages().
+/// Returns: false if nothing follows. Requires: has_next_page().
 bool turn_page(capnp::DynamicStruct::Reader answer, capnp::DynamicStruct::Builder request);
 
 }  // namespace holdfast::rpc::http

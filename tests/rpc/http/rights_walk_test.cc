@@ -94,7 +94,8 @@ std::vector<std::pair<rpc::Request, const char*>> table_cases() {
       {DigestState{}, kAdministrator},
       {WriteCheckpoint{}, kAdministrator},
       {MakeBackup{}, kAdministrator},
-      {ShowCaller{}, kEverybody}};
+      {ShowCaller{}, kEverybody},
+      {ShowUsage{}, kAdministrator}};
 }
 
 // --- Cap'n Proto and /v1/
@@ -144,6 +145,7 @@ const std::vector<NativeCase> kNativeCases = {
     {"locks/unlock", "range-admin cluster-admin", R"({"lock":"shop/l"})"},
     {"cluster/self", kEverybody},
     {"cluster/status", "monitor"},
+    {"cluster/usage", kAdministrator},
     {"cluster/whoAmI", kEverybody},
     {"cluster/revision", kEverybody},
     {"cluster/members", kEverybody},

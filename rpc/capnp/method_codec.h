@@ -1,0 +1,125 @@
+#pragma once
+
+#include <type_traits>
+#include <utility>
+#include <variant>
+
+#include "rpc/capnp/api_method.h"
+#include "schema/fields.h"
+
+/// Builds an ApiMethod from the few functions that differ between methods.
+namespace holdfast::rpc {
+
+/// `M` has, for one method:
+///   Params, Results                          of the schema
+///   Request                                  of the call layer
+///   read(Params::Reader)                     -> Request, or Result<Request>
+///   write(Request, Params::Builder)
+///   fill(Answer, Builder), parse(Reader)     of the outcome's ok, or of results without an outcome
+///   words(Answer)                            what a large answer takes; optional
+/// The field `page` of a list's request and response is translated here.
+template <typename M>
+struct MethodCodec {
+  using Params = typename M::Params;
+  using Results = typename M::Results;
+  using Asked = typename M::Request;
+  using Answered = typename RowOf<Asked>::Answer;
+
+  static Asked&& with_page(Asked&& asked, [[maybe_unused]] typename Params::Reader params) {
+    if constexpr (requires { params.getPage(); }) {
+      if (params.hasPage())
+        asked.page = Page{string_of(params.getPage().getCursor()), params.getPage().getLimit()};
+    }
+    return std::move(asked);
+  }
+
+  static Result<Request> read(capnp::AnyPointer::Reader params) {
+    using Read = decltype(M::read(params.getAs<Params>()));
+    if constexpr (std::is_same_v<Read, Result<Asked>>) {
+      Read asked = M::read(params.getAs<Params>());
+      if (!asked) return fail(std::move(asked.error()));
+      return Request(std::in_place_type<Asked>, with_page(*std::move(asked), params.getAs<Params>()));
+    } else {
+      return Request(std::in_place_type<Asked>,
+                     with_page(M::read(params.getAs<Params>()), params.getAs<Params>()));
+    }
+  }
+
+  static schema::Call::Reader call(capnp::AnyPointer::Reader params) {
+    if constexpr (requires(typename Params::Reader typed) { typed.getCall(); }) {
+      return params.getAs<Params>().getCall();
+    }
+    return {};
+  }
+
+  static capnp::MessageSize size(const Answer& answer) {
+    if constexpr (requires(const Answered& typed) { M::words(typed); }) {
+      return {kShortAnswer.wordCount + M::words(std::get<Answered>(answer)), 0};
+    }
+    return kShortAnswer;
+  }
+
+  static void fill(const Result<Answer>& answer, capnp::AnyPointer::Builder raw) {
+    auto results = raw.initAs<Results>();
+    if constexpr (requires { results.initOutcome(); }) {
+      auto outcome = results.initOutcome();
+      if (!answer) return write_error(answer.error(), outcome.initError());
+      const auto& answered = std::get<Answered>(*answer);
+      auto ok = outcome.initOk();
+      M::fill(answered, ok);
+      if constexpr (requires { ok.initPage(); }) {
+        if (answered.page) ok.initPage().setNext(as_text(*answered.page));
+      }
+    } else {
+      if (!answer) kj::throwFatalException(exception_of(answer.error()));
+      M::fill(std::get<Answered>(*answer), results);
+    }
+  }
+
+  static void write(const Request& request, const CallOptions& options, capnp::AnyPointer::Builder raw) {
+    auto params = raw.initAs<Params>();
+    if constexpr (requires { params.initCall(); }) write_options(options, params.initCall());
+    const auto& asked = std::get<Asked>(request);
+    M::write(asked, params);
+    if constexpr (requires { params.initPage(); }) {
+      if (!asked.page) return;
+      params.initPage().setCursor(as_text(asked.page->cursor));
+      params.getPage().setLimit(asked.page->limit);
+    }
+  }
+
+  static Result<Answer> parse(capnp::AnyPointer::Reader raw) {
+    const auto results = raw.getAs<Results>();
+    if constexpr (requires { results.getOutcome(); }) {
+      const auto outcome = results.getOutcome();
+      if (outcome.isError()) return fail(read_error(outcome.getError()));
+      const auto ok = outcome.getOk();
+      Answered answered = M::parse(ok);
+      if constexpr (requires { ok.getPage(); }) {
+        if (ok.hasPage()) answered.page = string_of(ok.getPage().getNext());
+      }
+      return Answer(std::in_place_type<Answered>, std::move(answered));
+    } else {
+      return Answer(std::in_place_type<Answered>, M::parse(results));
+    }
+  }
+};
+
+/// `name`: of the method in the schema.
+template <typename Interface, typename M>
+ApiMethod api_method(kj::StringPtr name) {
+  using Codec = MethodCodec<M>;
+  ApiMethod method;
+  method.interface_id = capnp::typeId<Interface>();
+  method.number = schema::method_number<Interface>(name);
+  method.read = Codec::read;
+  method.read_call = Codec::call;
+  method.answer_size = Codec::size;
+  method.fill = Codec::fill;
+  method.request = Request(std::in_place_type<typename M::Request>).index();
+  method.write = Codec::write;
+  method.parse = Codec::parse;
+  return method;
+}
+
+}  // namespace holdfast::rpc

@@ -1,0 +1,139 @@
+#include "rpc/usage.h"
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "rpc/call.h"
+#include "rpc/page.h"
+#include "rpc/service_context.h"
+#include "state/memory_use.h"
+
+namespace holdfast::rpc {
+
+namespace {
+
+/// Scans the keys, instances, locks and leases, one slice in each turn of the connection. The call owns it.
+class UsageScan : public std::enable_shared_from_this<UsageScan> {
+ public:
+  UsageScan(ServiceContext& context, const ShowUsage& asked, const CallOptions& options, Pending pending)
+      : context_(context),
+        connection_(options.connection()),
+        prefix_(asked.prefix),
+        limit_(asked.limit == 0 ? ShowUsage::kDefaultLimit : asked.limit),
+        pending_(std::move(pending)) {}
+
+  void start() {
+    pending_.reached(Pending::Point::kQueued);
+    pending_.keep(shared_from_this());
+    schedule();
+  }
+
+ private:
+  void schedule() {
+    context_.answers.add(connection_, kCostOfPage, [weak = weak_from_this()] {
+      if (const auto self = weak.lock()) self->run_slice();
+    });
+  }
+
+  void run_slice() {
+    budget_ = limits::kMaxListPageItems;
+    const state::Machine& machine = context_.node.machine();
+    const auto has_prefix = [this](const std::string& name) { return name.starts_with(prefix_); };
+    scan(machine.config().all(), next_key_, has_prefix,
+         [this](const std::string& key, const config::Row& row) {
+           // A deleted key uses memory until its history is compacted.
+           keys_.add(key, row.now.is_put() ? 1 : 0, state::memory_bytes(key, row));
+         });
+    scan(
+        machine.registry().all(), next_instance_,
+        [&](const registry::InstanceKey& key) { return has_prefix(key.first); },
+        [this](const auto& key, const auto& instance) {
+          services_.add(key.first, 1, state::memory_bytes(key, instance));
+        });
+    scan(machine.locks().all(), next_lock_, has_prefix,
+         [this](const std::string& name, const lock::Lock& lock) { add_lock(name, lock); });
+    scan(
+        machine.leases().all(), next_lease_, [](LeaseId) { return true; },
+        [this](LeaseId, const lease::Lease& lease) { ++leases_[lease.owner]; });
+    if (next_key_ || next_instance_ || next_lock_ || next_lease_) return schedule();
+    pending_.end(Answer(Usage{std::move(keys_).finish(), std::move(services_).finish(),
+                              std::move(locks_).finish(), leases_by_user()}));
+  }
+
+  /// Continues at `next` while the budget lasts, and resets `next` at the end of the table or the prefix.
+  template <typename Table>
+  void scan(const Table& table, std::optional<typename Table::key_type>& next, const auto& is_included,
+            const auto& add) {
+    if (!next) return;
+    auto row = table.lower_bound(*next);
+    for (; row != table.end() && is_included(row->first); ++row) {
+      if (budget_ <= 0) {
+        next = row->first;
+        return;
+      }
+      --budget_;
+      add(row->first, row->second);
+    }
+    next.reset();
+  }
+
+  void add_lock(const std::string& name, const lock::Lock& lock) {
+    std::uint64_t bytes = 0;
+    for (const auto& [token, holder] : lock.holders) bytes += state::memory_bytes(name, holder);
+    for (const auto& [token, holder] : lock.lost) bytes += state::memory_bytes(name, holder);
+    for (const auto& [ticket, waiter] : lock.queue.waiters()) bytes += state::memory_bytes(name, waiter);
+    const std::size_t claims = lock.holders.size() + lock.queue.size();
+    budget_ -= static_cast<std::ptrdiff_t>(claims);
+    locks_.add(name, claims, bytes);
+  }
+
+  UsageList leases_by_user() const {
+    std::map<std::string, std::uint64_t> by_name;
+    for (const auto& [owner, count] : leases_) {
+      const auth::User* const user = context_.node.machine().auth().find(owner);
+      const char* const other = owner == lease::kOfLogin ? "(logins)" : owner ? "(removed users)" : "";
+      by_name[user != nullptr ? user->name : other] += count;
+    }
+    UsageList list;
+    for (const auto& [name, count] : by_name) {
+      list.count += count;
+      keep_largest(list.largest, {name, false, count, count * state::kLeaseMemoryBytes}, limit_);
+    }
+    list.bytes = list.count * state::kLeaseMemoryBytes;
+    return list;
+  }
+
+  ServiceContext& context_;
+  const node::FairTaskQueue::Owner connection_;
+  const std::string prefix_;
+  const std::size_t limit_;
+  Pending pending_;
+
+  std::ptrdiff_t budget_ = 0;  // items left in this slice
+  std::optional<std::string> next_key_{prefix_};
+  std::optional<registry::InstanceKey> next_instance_{{prefix_, ""}};
+  std::optional<std::string> next_lock_{prefix_};
+  std::optional<LeaseId> next_lease_{LeaseId()};
+
+  LargestPrefixes keys_{limit_, prefix_.size()};
+  LargestPrefixes services_{limit_, prefix_.size()};
+  LargestPrefixes locks_{limit_, prefix_.size()};
+  std::map<UserId, std::uint64_t> leases_;
+};
+
+}  // namespace
+
+Result<void> ShowUsage::validate() const {
+  return state::all_of(state::check_size("the prefix", prefix.size(), limits::kMaxNameBytes),
+                       state::check_count("the requested list", limit, "entries", kMaxLimit));
+}
+
+void ShowUsage::start(ServiceContext& context, const CallOptions& options, Duration /*within*/,
+                      Pending pending) const {
+  if (Result<void> valid = validate(); !valid) return pending.end(fail(std::move(valid).error()));
+  std::make_shared<UsageScan>(context, *this, options, std::move(pending))->start();
+}
+
+}  // namespace holdfast::rpc

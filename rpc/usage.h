@@ -1,0 +1,36 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "base/result.h"
+#include "base/time.h"
+#include "rpc/call_options.h"
+#include "rpc/reads/largest_prefixes.h"
+
+namespace holdfast::rpc {
+
+struct ServiceContext;
+class Pending;
+
+struct Usage {
+  UsageList keys;
+  UsageList services;  ///< counts instances
+  UsageList locks;     ///< counts holders and waiters
+  UsageList leases;    ///< by user; the prefix does not apply
+};
+
+/// Reports what uses the memory of the member that is called. The state is scanned in slices, so the result
+/// is not a snapshot of one revision.
+struct ShowUsage {
+  static constexpr std::uint32_t kDefaultLimit = 10;
+  static constexpr std::uint32_t kMaxLimit = 1000;
+
+  std::string prefix = {};
+  std::uint32_t limit = 0;  ///< the length of each list; zero: the default
+
+  Result<void> validate() const;
+  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+};
+
+}  // namespace holdfast::rpc
