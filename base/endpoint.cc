@@ -33,8 +33,8 @@ bool is_ipv6(std::string_view text) {
 Result<void> check_no_scheme(std::string_view text, std::string_view forms) {
   const std::size_t end = text.find("://");
   if (end == std::string_view::npos) return {};
-  return fail(Errc::kInvalidArgument, "endpoint \"" + std::string(text) + "\" has the unsupported scheme \"" +
-                                          std::string(text.substr(0, end)) + "\"; use " + std::string(forms) +
+  return fail(Errc::kInvalidArgument, "endpoint \"" + abbreviated(text) + "\" has the unsupported scheme \"" +
+                                          abbreviated(text.substr(0, end)) + "\"; use " + std::string(forms) +
                                           ", for example 127.0.0.1:2379");
 }
 
@@ -58,7 +58,7 @@ std::string Endpoint::to_string() const {
 
 Result<Endpoint> parse_endpoint(std::string_view text) {
   const auto wrong = [&](std::string_view why) {
-    return fail(Errc::kInvalidArgument, "endpoint \"" + std::string(text) + "\" " + std::string(why) +
+    return fail(Errc::kInvalidArgument, "endpoint \"" + abbreviated(text) + "\" " + std::string(why) +
                                             "; use HOST:PORT, for example 127.0.0.1:2379");
   };
   if (auto plain = check_no_scheme(text, "HOST:PORT"); !plain) return fail(plain.error());

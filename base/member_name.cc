@@ -4,6 +4,7 @@
 
 #include "base/digest.h"
 #include "base/limits.h"
+#include "base/text.h"
 
 namespace holdfast {
 
@@ -18,7 +19,7 @@ Result<void> check_member_name(const std::string& name) {
   });
   if (plain) return {};
   return fail(Errc::kInvalidArgument,
-              "member name \"" + name + "\" may contain only letters, digits, '-', '_' and '.'");
+              "member name \"" + abbreviated(name) + "\" may contain only letters, digits, '-', '_' and '.'");
 }
 
 MemberId member_id(ClusterId cluster, const std::string& name) {

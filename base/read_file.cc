@@ -1,9 +1,13 @@
 #include "base/read_file.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <cerrno>
+#include <cstdint>
 #include <cstring>
 
 #include "base/limits.h"
@@ -11,41 +15,81 @@
 
 namespace holdfast {
 
-tl::expected<std::string, int> read_to_end(int descriptor, std::size_t most_bytes) {
-  constexpr std::size_t kPieceBytes = std::size_t{64} << 10U;
-  std::string bytes;
-  while (bytes.size() <= most_bytes) {
-    const std::size_t before = bytes.size();
-    bytes.resize(before + kPieceBytes);
-    const ssize_t count = read(descriptor, bytes.data() + before, kPieceBytes);
-    const int error = errno;
-    bytes.resize(before + (count > 0 ? static_cast<std::size_t>(count) : 0));
-    if (count == 0) break;
-    if (count < 0 && error != EINTR) return tl::unexpected(error);
+namespace {
+
+constexpr std::size_t kReadBytes = 64 * limits::kKiB;
+
+/// Appends to `bytes` until the input ends or `max_bytes` are reached. Returns whether the input ended.
+tl::expected<bool, int> read_at_most(int descriptor, std::size_t max_bytes, std::string& bytes) {
+  std::array<char, kReadBytes> buffer;
+  while (true) {
+    const ssize_t count = read(descriptor, buffer.data(), buffer.size());
+    if (count == 0) return true;
+    if (count < 0 && errno == EINTR) continue;
+    if (count < 0) return tl::unexpected(errno);
+    const std::size_t room = max_bytes - bytes.size();
+    bytes.append(buffer.data(), std::min(static_cast<std::size_t>(count), room));
+    if (static_cast<std::size_t>(count) > room) return false;
   }
+}
+
+/// Ignores the rest of a longer file. The path "-" is standard input.
+tl::expected<std::string, int> read_start_of(const std::string& path, std::size_t max_bytes) {
+  const int descriptor = path == "-" ? STDIN_FILENO : open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (descriptor < 0) return tl::unexpected(errno);
+  std::string bytes;
+  const auto has_ended = read_at_most(descriptor, max_bytes, bytes);
+  if (path != "-") close(descriptor);
+  if (!has_ended) return tl::unexpected(has_ended.error());
   return bytes;
 }
 
-tl::expected<std::string, int> read_file(const std::string& path, std::size_t most_bytes) {
+}  // namespace
+
+tl::expected<std::string, int> read_to_end(int descriptor, std::size_t max_bytes) {
+  struct stat status {};
+  if (fstat(descriptor, &status) != 0) return tl::unexpected(errno);
+  // For a pipe, the capacity starts at a power of two, so that doubling it does not overshoot a round limit.
+  const std::uint64_t expected_bytes =
+      S_ISREG(status.st_mode) ? static_cast<std::uint64_t>(status.st_size) : std::min(kReadBytes, max_bytes);
+  if (expected_bytes > max_bytes) return tl::unexpected(EFBIG);
+  std::string bytes;
+  bytes.reserve(expected_bytes);
+  const auto has_ended = read_at_most(descriptor, max_bytes, bytes);
+  if (!has_ended || !*has_ended) return tl::unexpected(has_ended ? EFBIG : has_ended.error());
+  return bytes;
+}
+
+tl::expected<std::string, int> read_file(const std::string& path, std::size_t max_bytes) {
   const int descriptor = open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (descriptor < 0) return tl::unexpected(errno);
-  auto bytes = read_to_end(descriptor, most_bytes);
+  auto bytes = read_to_end(descriptor, max_bytes);
   close(descriptor);
   return bytes;
 }
 
+/// toml++ limits the nesting of values but not of tables. It recurses for each part of a dotted key, and
+/// searches lists of all tables for each new table. Every such table needs a dot or a bracket.
+Result<void> check_toml_nesting(std::string_view text) {
+  constexpr std::ptrdiff_t kMaxSeparators = 10'000;
+  if (std::ranges::count(text, '.') + std::ranges::count(text, '[') <= kMaxSeparators) return {};
+  return fail(Errc::kInvalidArgument, "contains more than " + std::to_string(kMaxSeparators) +
+                                          " dots and brackets; use one NAME = VALUE line for each option");
+}
+
 Result<std::string> read_secret_file(const std::string& path) {
-  const auto bytes = path == "-" ? read_to_end(STDIN_FILENO, limits::kMaxPasswordBytes)
-                                 : read_file(path, limits::kMaxPasswordBytes);
-  if (!bytes) return fail(Errc::kInvalidArgument, path + " cannot be read: " + std::strerror(bytes.error()));
+  const auto bytes = read_start_of(path, 2 * limits::kMaxPasswordBytes);
+  if (!bytes)
+    return fail(Errc::kInvalidArgument,
+                abbreviated(path) + " cannot be read: " + std::strerror(bytes.error()));
   std::string line = bytes->substr(0, bytes->find_first_of("\r\n"));
   if (line.starts_with("\xEF\xBB\xBF")) line.erase(0, 3);
-  if (!is_utf8(line) || line.find('\0') != std::string::npos)
-    return fail(Errc::kInvalidArgument, path + " is not UTF-8 text; save it as UTF-8");
   if (line.empty() || line.size() > limits::kMaxPasswordBytes) {
     return fail(Errc::kInvalidArgument, "the first line of " + path + " must be 1 to " +
                                             std::to_string(limits::kMaxPasswordBytes) + " bytes long");
   }
+  if (!is_utf8(line) || line.find('\0') != std::string::npos)
+    return fail(Errc::kInvalidArgument, path + " is not UTF-8 text; save it as UTF-8");
   return line;
 }
 

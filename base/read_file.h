@@ -3,16 +3,22 @@
 #include <tl/expected.hpp>
 
 #include <cstddef>
-#include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "base/result.h"
 
 namespace holdfast {
 
-/// All that there is to read, or, if that is more than `most_bytes`, a little more than these. Errors: errno.
-tl::expected<std::string, int> read_to_end(int descriptor, std::size_t most_bytes = SIZE_MAX);
-tl::expected<std::string, int> read_file(const std::string& path, std::size_t most_bytes = SIZE_MAX);
+/// Reads to the end of the input. Errors: errno, which is EFBIG if there is more than `max_bytes`.
+tl::expected<std::string, int> read_to_end(int descriptor, std::size_t max_bytes);
+tl::expected<std::string, int> read_file(const std::string& path,
+                                         std::size_t max_bytes = std::size_t{1} << 20U);
+
+/// The maximum size of the TOML file that --config names.
+constexpr std::size_t kMaxConfigFileBytes = std::size_t{1} << 20U;
+/// Call it before toml++ parses `text`. Errors: kInvalidArgument, a phrase that follows the file's name.
+Result<void> check_toml_nesting(std::string_view text);
 
 /// A password or a token as a file has it: the first line, without its end or a byte order mark.
 /// Errors: kInvalidArgument, which names the file and nothing of its content.

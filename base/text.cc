@@ -73,6 +73,16 @@ bool is_utf8(std::string_view bytes) {
   return true;
 }
 
+std::string abbreviated(std::string_view text, std::size_t max_bytes) {
+  if (text.size() <= max_bytes) return std::string(text);
+  std::size_t end = 0;
+  for (std::size_t next = 0; next <= max_bytes;
+       next += std::max<std::size_t>(character_length(text.substr(next)), 1)) {
+    end = next;
+  }
+  return std::string(text.substr(0, end)) + "...";
+}
+
 std::string joined(const std::vector<std::string>& parts, std::string_view separator) {
   std::string text;
   for (const std::string& part : parts) {
@@ -104,7 +114,9 @@ std::optional<std::string> closest(std::string_view typed, const std::vector<std
   std::size_t least = most + 1;
   for (const std::string& name : names) {
     const bool begins_so = typed.size() > 2 && (name.starts_with(typed) || typed.starts_with(name));
-    const std::size_t distance = std::min(edit_distance(typed, name), begins_so ? most : least);
+    std::size_t distance = begins_so ? most : least;
+    // The table of edit_distance() grows with the input, and a much longer word cannot be close.
+    if (typed.size() <= name.size() + most) distance = std::min(distance, edit_distance(typed, name));
     if (distance >= least) continue;
     least = distance;
     best = name;

@@ -17,6 +17,10 @@ namespace holdfast {
 std::size_t character_length(std::string_view bytes);
 bool is_utf8(std::string_view bytes);
 
+/// For quoting input in a message: at most `max_bytes` of `text`, followed by "..." if there is more. Never
+/// splits a UTF-8 character.
+std::string abbreviated(std::string_view text, std::size_t max_bytes = 128);
+
 std::string joined(const std::vector<std::string>& parts, std::string_view separator);
 /// Without blanks and line ends around it.
 std::string_view trimmed(std::string_view text);

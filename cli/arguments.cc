@@ -3,6 +3,8 @@
 #include <charconv>
 #include <utility>
 
+#include "base/text.h"
+
 namespace holdfast::cli {
 
 namespace {
@@ -43,7 +45,7 @@ CLI::Option* add_read(CLI::App& app, const std::string& name, Target& target, co
 }  // namespace
 
 void refuse_word(const std::string& name, const std::string& text, const std::string& expected) {
-  throw CLI::ValidationError(name, "'" + text + "' is not " + expected);
+  throw CLI::ValidationError(name, "'" + abbreviated(text) + "' is not " + expected);
 }
 
 std::uint64_t parse_number(const std::string& name, const std::string& text, std::uint64_t most) {

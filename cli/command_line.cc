@@ -12,6 +12,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/read_file.h"
+#include "base/text.h"
 #include "cli/arguments.h"
 #include "cli/check_commands.h"
 #include "cli/command.h"
@@ -55,18 +57,21 @@ CLI::Option* find_option(CLI::App& app, const toml::key& key, const std::string&
 /// Errors: a CLI::ValidationError that names the file and the key or line.
 void read_options_file(CLI::App& app, const std::string& option, const std::string& path) {
   const auto refuse = [&](const std::string& why) { throw CLI::ValidationError(option, path + why); };
-  const auto content = read_bytes(path);
+  const auto content =
+      read_bytes(path, {kMaxConfigFileBytes, "the limit for a configuration file; check the path"});
   if (!content) refuse(" " + content.error().message);
+  if (const auto checked = check_toml_nesting(*content); !checked) refuse(" " + checked.error().message);
   toml::table table;
   try {
     table = toml::parse(*content, path);
   } catch (const toml::parse_error& error) {
-    refuse(", line " + std::to_string(error.source().begin.line) + ": " + std::string(error.description()));
+    refuse(", line " + std::to_string(error.source().begin.line) + ": " +
+           abbreviated(error.description(), 256));
   }
   for (const auto& [key, value] : table) {
     const std::string name(key.str());
     CLI::Option* const target = find_option(app, key, option);
-    if (target == nullptr) refuse(": unknown option '" + name + "'; see holdfast --help");
+    if (target == nullptr) refuse(": unknown option '" + abbreviated(name) + "'; see holdfast --help");
     const auto text = to_text(value);
     if (!text) refuse(": " + name + " must be a quoted string, an integer, a boolean or an array of strings");
     if (target->count() > 0) continue;
@@ -74,7 +79,7 @@ void read_options_file(CLI::App& app, const std::string& option, const std::stri
       target->add_result(*text);
       target->run_callback();
     } catch (const CLI::ParseError& error) {
-      refuse(": " + std::string(error.what()));
+      refuse(": " + abbreviated(error.what(), 512));
     }
   }
 }

@@ -2,6 +2,8 @@
 
 #include <unistd.h>
 
+#include <algorithm>
+#include <cerrno>
 #include <cstdint>
 #include <cstring>
 #include <optional>
@@ -13,8 +15,6 @@
 #include "cli/quoted_text.h"
 
 namespace holdfast::cli {
-
-namespace {
 
 void append_utf8(std::string& text, std::uint32_t code) {
   const auto add = [&text](std::uint32_t byte) { text += static_cast<char>(byte); };
@@ -35,9 +35,12 @@ void append_utf8(std::string& text, std::uint32_t code) {
   }
 }
 
+namespace {
+
 /// As Windows saves "Unicode". Returns: nullopt if it is not that.
 std::optional<std::string> from_utf16(std::string_view bytes, bool is_big_endian) {
   std::string text;
+  text.reserve(bytes.size() / 2 * 3);
   std::uint32_t high = 0;  // the first half of a pair
   for (std::size_t at = 0; at + 1 < bytes.size(); at += 2) {
     const auto first = static_cast<unsigned char>(bytes[at]);
@@ -54,17 +57,17 @@ std::optional<std::string> from_utf16(std::string_view bytes, bool is_big_endian
       append_utf8(text, unit);
     }
   }
-  return high == 0 && bytes.size() % 2 == 0 ? std::optional(text) : std::nullopt;
+  return high == 0 && bytes.size() % 2 == 0 ? std::optional(std::move(text)) : std::nullopt;
 }
 
-std::string with_plain_line_ends(std::string_view text) {
-  std::string result;
-  result.reserve(text.size());
-  for (std::size_t at = 0; at < text.size(); ++at) {
+std::string with_plain_line_ends(std::string text) {
+  std::size_t kept = std::min(text.find('\r'), text.size());
+  for (std::size_t at = kept; at < text.size(); ++at) {
     const bool is_pair = text[at] == '\r' && at + 1 < text.size() && text[at + 1] == '\n';
-    if (!is_pair) result += text[at] == '\r' ? '\n' : text[at];
+    if (!is_pair) text[kept++] = text[at] == '\r' ? '\n' : text[at];
   }
-  return result;
+  text.resize(kept);
+  return text;
 }
 
 /// Requires: it is not UTF-8.
@@ -79,32 +82,35 @@ std::size_t first_wrong_line(std::string_view bytes) {
 
 }  // namespace
 
-client::Result<std::string> read_bytes(const std::string& path, std::size_t most_bytes) {
-  auto bytes = path == kStandardInput ? read_to_end(STDIN_FILENO, most_bytes) : read_file(path, most_bytes);
-  if (!bytes) return invalid("cannot be read: " + std::string(std::strerror(bytes.error())));
-  if (bytes->size() > most_bytes)
-    return invalid("is larger than " + size_text(most_bytes) + ", the most that a cluster can accept");
-  return *std::move(bytes);
+std::string too_large(const InputLimit& limit) {
+  return "is larger than " + size_text(limit.bytes) + ", " + limit.explanation;
 }
 
-client::Result<std::string> decode_text(std::string_view bytes) {
+client::Result<std::string> read_bytes(const std::string& path, const InputLimit& limit) {
+  auto bytes = path == kStandardInput ? read_to_end(STDIN_FILENO, limit.bytes) : read_file(path, limit.bytes);
+  if (bytes) return *std::move(bytes);
+  if (bytes.error() == EFBIG) return invalid(too_large(limit));
+  return invalid("cannot be read: " + std::string(std::strerror(bytes.error())));
+}
+
+client::Result<std::string> decode_text(std::string bytes) {
   if (bytes.starts_with("\xFF\xFE") || bytes.starts_with("\xFE\xFF")) {
-    const auto text = from_utf16(bytes.substr(2), bytes[0] == '\xFE');
+    auto text = from_utf16(std::string_view(bytes).substr(2), bytes[0] == '\xFE');
     if (!text)
       return invalid("starts with a UTF-16 byte order mark but is not valid UTF-16; save it as UTF-8");
-    return with_plain_line_ends(*text);
+    return with_plain_line_ends(*std::move(text));
   }
-  if (bytes.starts_with("\xEF\xBB\xBF")) bytes.remove_prefix(3);
+  if (bytes.starts_with("\xEF\xBB\xBF")) bytes.erase(0, 3);
   if (bytes.find('\0') != std::string_view::npos) return invalid("is not text; save it as UTF-8");
   if (!is_utf8(bytes)) {
     return invalid("contains invalid UTF-8 on line " + std::to_string(first_wrong_line(bytes)) +
                    "; save it as UTF-8");
   }
-  return with_plain_line_ends(bytes);
+  return with_plain_line_ends(std::move(bytes));
 }
 
-client::Result<std::string> read_text(const std::string& path) {
-  auto text = read_bytes(path).and_then([](const std::string& bytes) { return decode_text(bytes); });
+client::Result<std::string> read_text(const std::string& path, const InputLimit& limit) {
+  auto text = read_bytes(path, limit).and_then(decode_text);
   if (!text) {
     const std::string name = path == kStandardInput ? "standard input" : printable(path);
     text.error().message = name + " " + text.error().message;

@@ -1,10 +1,11 @@
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
 
-#include <cstdint>
 #include "holdfast/result.h"
 
 /// Files that users give to commands.
@@ -17,16 +18,27 @@ inline tl::unexpected<client::Error> invalid(std::string message) {
 
 constexpr const char* kStandardInput = "-";
 
+struct InputLimit {
+  std::size_t bytes = 0;
+  const char* explanation = "";  ///< follows "is larger than 1 MiB, " in the error message
+};
+
+/// The message for input above the limit. It follows the name of the input.
+std::string too_large(const InputLimit& limit);
+
 /// All bytes of a file; kStandardInput is one, too. Errors: kInvalidArgument, the end of a sentence that
 /// begins with the path.
-client::Result<std::string> read_bytes(const std::string& path, std::size_t most_bytes = SIZE_MAX);
+client::Result<std::string> read_bytes(const std::string& path, const InputLimit& limit);
 
 /// The text that an editor shows, however it was saved: UTF-8 without a byte order mark, lines that end with
 /// "\n". Errors: kInvalidArgument, as above; it is not UTF-8, or UTF-16 with a mark.
-client::Result<std::string> decode_text(std::string_view bytes);
+client::Result<std::string> decode_text(std::string bytes);
 
 /// Both. Errors: with the path.
-client::Result<std::string> read_text(const std::string& path);
+client::Result<std::string> read_text(const std::string& path, const InputLimit& limit);
+
+/// Appends the UTF-8 encoding of a Unicode code point.
+void append_utf8(std::string& text, std::uint32_t code);
 
 /// An error about a line of a text: "line 3: <what>".
 client::Error error_at(std::size_t line, const std::string& what);

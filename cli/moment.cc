@@ -9,6 +9,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/text.h"
 #include "cli/arguments.h"
 #include "cli/input_file.h"
 
@@ -233,7 +234,7 @@ namespace {
 Moment read_time(const std::string& name, const std::string& text) {
   const auto now = std::chrono::floor<milliseconds>(std::chrono::system_clock::now());
   const auto moment = parse_moment(text, now, local_offset);
-  if (!moment) throw CLI::ValidationError(name, "'" + text + "' " + moment.error().message);
+  if (!moment) throw CLI::ValidationError(name, "'" + abbreviated(text) + "' " + moment.error().message);
   return *moment;
 }
 

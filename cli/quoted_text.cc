@@ -127,6 +127,8 @@ std::string printable(std::string_view bytes) {
   return is_all_shown(without_tabs) ? std::string(bytes) : in_quotes(bytes);
 }
 
+std::string printable_excerpt(std::string_view bytes) { return printable(abbreviated(bytes)); }
+
 std::string key_text(std::string_view key) {
   const bool misleads = key.starts_with('"') || key.find(" =") != std::string_view::npos;
   return misleads ? in_quotes(key) : printable(key);

@@ -20,6 +20,8 @@ std::string printable(std::string_view bytes);
 /// The same, and in quotes also if it is empty, has tabs or blanks at its ends, or begins with a quote: what
 /// differs looks different.
 std::string exact(std::string_view bytes);
+/// For input that a message quotes: printable(), but only the start of a long text.
+std::string printable_excerpt(std::string_view bytes);
 /// The key and the value of a line "KEY = VALUE": as printable(), and in quotes also where the line could be
 /// taken for that of another entry.
 std::string key_text(std::string_view key);

@@ -4,6 +4,8 @@
 #include <filesystem>
 #include <iterator>
 
+#include "base/text.h"
+
 namespace holdfast::cli {
 
 namespace {
@@ -20,7 +22,8 @@ void add_use(CLI::App& app, Use& use) {
            const auto* const found = std::find_if(std::begin(kUses), std::end(kUses),
                                                   [&text](const auto& known) { return known.first == text; });
            if (found == std::end(kUses)) {
-             throw CLI::ValidationError("--tls", "'" + text + "' is not off, optional or required");
+             throw CLI::ValidationError("--tls",
+                                        "'" + abbreviated(text) + "' is not off, optional or required");
            }
            use = found->second;
          },

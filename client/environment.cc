@@ -26,7 +26,7 @@ std::string apply_endpoints(const std::string& text, Options& options) {
 std::string apply_timeout(const std::string& text, Options& options) {
   const auto timeout = parse_duration_or_seconds(text);
   if (!timeout || *timeout == milliseconds(0)) {
-    return "'" + text + "' is not a duration greater than zero, such as 1500ms, 10s or 1m30s";
+    return "'" + abbreviated(text) + "' is not a duration greater than zero, such as 1500ms, 10s or 1m30s";
   }
   options.call_timeout = *timeout;
   options.connect_timeout = std::min(options.connect_timeout, options.call_timeout);
@@ -42,7 +42,7 @@ std::string apply_tls(const std::string& text, Options& options) {
     options.tls.use = use;
     return "";
   }
-  return "'" + text + "' is not off, optional or required";
+  return "'" + abbreviated(text) + "' is not off, optional or required";
 }
 
 std::string apply_auto_tls(const std::string& text, Options& options) {
@@ -50,7 +50,8 @@ std::string apply_auto_tls(const std::string& text, Options& options) {
     return std::find(words.begin(), words.end(), text) != words.end();
   };
   const bool is_on = is_one_of({"true", "1", "yes", "on"});
-  if (!is_on && !is_one_of({"false", "0", "no", "off"})) return "'" + text + "' is not true or false";
+  if (!is_on && !is_one_of({"false", "0", "no", "off"}))
+    return "'" + abbreviated(text) + "' is not true or false";
   options.tls.auto_tls = is_on;
   return "";
 }

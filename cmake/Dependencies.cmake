@@ -5,7 +5,6 @@ find_package(nlohmann_json CONFIG REQUIRED)
 find_package(CLI11 CONFIG REQUIRED)
 find_package(tomlplusplus CONFIG REQUIRED)
 find_package(SQLite3 REQUIRED)
-find_path(HOLDFAST_MUSTACHE_INCLUDE kainjow/mustache.hpp REQUIRED)
 
 # What hashes passwords, what clients of etcd speak, what is measured, and the messages of DNS.
 find_program(HOLDFAST_PROTOC protoc REQUIRED)

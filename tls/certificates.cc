@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/text.h"
 #include "tls/hosts.h"
 #include "tls/pem.h"
 
@@ -47,7 +48,7 @@ Result<std::pair<Certificate, Key>> begin(const std::string& name, Validity vali
   if (name.empty() || !set_name(certificate.get(), name)) {
     refused("");
     return fail(Errc::kInvalidArgument,
-                "\"" + name + "\" is not a valid certificate name; use 1 to 64 characters");
+                "\"" + abbreviated(name) + "\" is not a valid certificate name; use 1 to 64 characters");
   }
   return std::pair(std::move(certificate), std::move(key));
 }

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/text.h"
 #include "tls/certificates.h"
 
 namespace holdfast::tls {
@@ -101,7 +102,7 @@ Result<AlternativeNames> to_alternative_names(const std::vector<std::string>& ho
   for (const std::string& host : hosts) {
     const std::string address = address_bytes(host);
     if (address.empty() && !is_host_name(host)) {
-      return fail(Errc::kInvalidArgument, "\"" + host +
+      return fail(Errc::kInvalidArgument, "\"" + abbreviated(host) +
                                               "\" is neither a host name nor an IP address; give it without "
                                               "a port or brackets");
     }

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/read_file.h"
+#include "base/text.h"
 #include "tls/pem.h"
 
 namespace holdfast::tls {
@@ -88,7 +89,7 @@ Result<std::vector<PemBlock>> find_pem_blocks(std::string text) {
     const std::size_t label = at + kBegin.size();
     const std::size_t label_end = std::min(whole.find(kDashes, label), whole.size());
     block.label = whole.substr(label, label_end - label);
-    const std::string name = block.label.substr(0, 40) + " in line " + std::to_string(block.line);
+    const std::string name = abbreviated(block.label) + " in line " + std::to_string(block.line);
     const std::size_t body = std::min(label_end + kDashes.size(), whole.size());
     const std::size_t body_end = whole.find(kDashes, body);
     if (body_end == std::string_view::npos || whole.substr(body_end, kEnd.size()) != kEnd) {
@@ -129,8 +130,8 @@ tl::unexpected<Error> unreadable(int error) {
 /// Errors, as of all these: the end of a sentence about the file.
 Result<std::string> read_bytes(const std::string& path) {
   auto bytes = read_file(path, kMaxBytes);
-  if (!bytes) return unreadable(bytes.error());
-  if (bytes->size() <= kMaxBytes) return *std::move(bytes);
+  if (bytes) return *std::move(bytes);
+  if (bytes.error() != EFBIG) return unreadable(bytes.error());
   return fail(Errc::kInvalidArgument,
               "is larger than 1 MiB; use a file that contains only certificates or keys");
 }
@@ -216,8 +217,8 @@ Result<std::string> blocks_to_pem(const std::vector<PemBlock>& blocks) {
     }
     const auto one = der_to_pem(der);
     if (!one) {
-      return fail(Errc::kInvalidArgument, one.error().message + ": see the " + block.label + " in line " +
-                                              std::to_string(block.line));
+      return fail(Errc::kInvalidArgument, one.error().message + ": see the " + abbreviated(block.label) +
+                                              " in line " + std::to_string(block.line));
     }
     text += *one;
   }
@@ -238,8 +239,8 @@ Result<std::string> read(const std::string& path) {
   auto text = blocks_to_pem(*blocks);
   if (!text || !text->empty()) return text;
   if (!blocks->empty()) {
-    return fail(Errc::kInvalidArgument,
-                "has no certificate, private key or revocation list, only " + blocks->front().label);
+    return fail(Errc::kInvalidArgument, "has no certificate, private key or revocation list, only " +
+                                            abbreviated(blocks->front().label));
   }
   return fail(Errc::kInvalidArgument, "is neither PEM (it has no -----BEGIN line) nor DER; export it as PEM");
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <utility>
 
 #include "base/read_file.h"
@@ -45,7 +46,13 @@ std::string lines_of(const std::vector<IssuedCertificate>& certificates) {
 }
 
 Result<std::vector<IssuedCertificate>> read_issued(const fs::path& path) {
-  const std::string text = read_file(path).value_or("");  // not as a PEM file, which has a largest size
+  // Unlike the other PEM files, this one grows with every certificate that has not expired.
+  constexpr InputLimit kIssuedLimit{std::size_t{256} << 20U,
+                                    "the limit for a CA's record; restore it from a backup"};
+  auto bytes = read_file(path, kIssuedLimit.bytes);
+  if (!bytes && bytes.error() == EFBIG)
+    return invalid(printable(path.string()) + " " + too_large(kIssuedLimit));
+  const std::string text = std::move(bytes).value_or("");
   const auto facts = tls::read_certificates(text);
   const std::vector<std::string> texts = split(text);
   if (!facts || texts.size() != facts->size()) {

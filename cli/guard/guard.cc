@@ -41,8 +41,9 @@ milliseconds kill_lead(milliseconds ttl) { return std::min<milliseconds>(ttl / 2
 /// Gives this process a name of its own in ps, and for pkill: what kills the wrapper by its name or arguments
 /// must spare the guard.
 void rename_process() {
+  constexpr std::size_t kMaxArgumentBytes = std::size_t{8} << 20U;  // more than Linux allows
   prctl(PR_SET_NAME, kGuardName);
-  const std::string arguments = read_file("/proc/self/cmdline").value_or("");
+  const std::string arguments = read_file("/proc/self/cmdline", kMaxArgumentBytes).value_or("");
   if (arguments.empty()) return;
   // The arguments lie in one piece, and the first of them is the program's name.
   char* const place = program_invocation_name;

@@ -1,5 +1,5 @@
 #include <algorithm>
-#include <cstdint>
+#include <cstddef>
 #include <filesystem>
 #include <string>
 #include <system_error>
@@ -18,8 +18,9 @@ namespace {
 
 namespace fs = std::filesystem;
 
-/// No member takes more, whatever its options say.
-constexpr std::uintmax_t kLargestFile = 12 << 20;
+constexpr std::size_t kMaxDirectoryDepth = 256;
+/// With two links to the next level in each directory, the number of paths doubles at every level.
+constexpr std::size_t kMaxDirectoryLinks = 10'000;
 
 bool is_inside(const fs::path& path, const fs::path& directory) {
   const fs::path relative = path.lexically_relative(directory);
@@ -41,7 +42,15 @@ class DirectoryReader {
   /// `directory`: canonical. `begin`: what keys of there begin with.
   client::Result<void> read(const fs::path& directory, const std::string& begin) {
     if (std::find(open_.begin(), open_.end(), directory) != open_.end()) {
-      return invalid("contains " + printable(begin) + ", a symbolic link that forms a loop");
+      return invalid("contains " + printable_excerpt(begin) + ", a symbolic link that forms a loop");
+    }
+    if (open_.size() > kMaxDirectoryDepth) {
+      return invalid("is nested more than " + std::to_string(kMaxDirectoryDepth) +
+                     " levels deep; use --format json for such keys");
+    }
+    if (++directories_ > kMaxImportKeys) {
+      return invalid("contains more than " + std::to_string(kMaxImportKeys) + " directories, " +
+                     kImportLimit.explanation);
     }
     open_.push_back(directory);
     std::error_code error;
@@ -56,13 +65,14 @@ class DirectoryReader {
     }
     open_.pop_back();
     if (error)
-      return invalid("cannot be read: " + (begin.empty() ? "" : printable(begin) + ": ") + error.message());
+      return invalid("cannot be read: " + (begin.empty() ? "" : printable_excerpt(begin) + ": ") +
+                     error.message());
     return done;
   }
 
   client::Result<void> add(const fs::directory_entry& entry, const std::string& key) {
     const auto wrong = [&key](const std::string& what) {
-      return invalid("contains " + printable(key) + ", " + what);
+      return invalid("contains " + printable_excerpt(key) + ", " + what);
     };
     std::error_code error;
     fs::path path = entry.path();
@@ -71,15 +81,22 @@ class DirectoryReader {
       if (error) return wrong("a broken symbolic link");
       if (!is_inside(path, root_))
         return wrong("a symbolic link that points outside the directory; replace the link with the file");
+      if (fs::is_directory(path, error) && ++directory_links_ > kMaxDirectoryLinks) {
+        return invalid("contains more than " + std::to_string(kMaxDirectoryLinks) +
+                       " symbolic links to directories; remove the links");
+      }
     }
     if (fs::is_directory(path, error)) return read(path, key + "/");
     if (!fs::is_regular_file(path, error)) return wrong("which is not a regular file");
-    if (const auto size = fs::file_size(path, error); !error && size > kLargestFile) {
+    if (const auto size = fs::file_size(path, error); !error && size > kValueLimit.bytes) {
       return wrong("whose size is " + size_text(size) + "; the limit for a value is " +
-                   size_text(kLargestFile));
+                   size_text(kValueLimit.bytes));
     }
-    auto content = read_bytes(path.string());
+    auto content = read_bytes(path.string(), kValueLimit);
     if (!content) return wrong("which " + content.error().message);
+    bytes_ += key.size() + content->size();
+    if (bytes_ > kImportLimit.bytes) return invalid(too_large(kImportLimit));
+    if (auto fits = check_import_entry(keys_, key, *content); !fits) return fits;
     keys_.values.emplace(key, std::move(*content));
     return {};
   }
@@ -88,6 +105,9 @@ class DirectoryReader {
   const bool is_mounted_;
   std::vector<fs::path> open_;  // the directory that is being read, and those around it
   KeySet keys_;
+  std::size_t bytes_ = 0;
+  std::size_t directories_ = 0;
+  std::size_t directory_links_ = 0;
 };
 
 }  // namespace

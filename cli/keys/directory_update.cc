@@ -89,7 +89,8 @@ class DirectoryUpdate {
     const fs::path path = root_ / name;
     std::error_code error;
     if (fs::is_regular_file(path, error)) {
-      const auto present = read_bytes(path.string());
+      // UTF-16 with CRLF line endings takes up to four bytes for each byte of the value.
+      const auto present = read_bytes(path.string(), {4 * value.size() + 8});
       if (present && value_of_file(*present, value) == value) return {};
     }
     fs::create_directories(path.parent_path(), error);

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <map>
 #include <utility>
+#include <vector>
 
 #include "base/text.h"
 #include "cli/input_file.h"
@@ -33,41 +33,60 @@ std::string quoted_value(const std::string& value) {
   return text + "\"";
 }
 
+tl::unexpected<client::Error> wrong(std::size_t line, const std::string& what) {
+  return invalid("has an error on " + error_at(line, what).message);
+}
+
+/// Collects the variables of a file, and rejects a duplicate with the line of the first definition.
+class Definitions {
+ public:
+  client::Result<void> add(std::size_t line, std::string_view name, std::string_view value) {
+    if (auto fits = check_import_entry(keys_, name, value); !fits) return fits;
+    const auto [entry, is_new] = keys_.values.emplace(name, value);
+    if (is_new) {
+      lines_.push_back({&entry->first, line});
+      return {};
+    }
+    const std::size_t first = std::ranges::find(lines_, &entry->first, &Definition::name)->line;
+    return wrong(line, abbreviated(name) + " is already defined on line " + std::to_string(first));
+  }
+  KeySet take() { return std::move(keys_); }
+
+ private:
+  struct Definition {
+    const std::string* name;  // in keys_
+    std::size_t line;
+  };
+
+  KeySet keys_;
+  std::vector<Definition> lines_;
+};
+
 class Reader {
  public:
   explicit Reader(std::string_view text) : rest_(text) {}
 
   client::Result<KeySet> read() {
-    KeySet keys;
-    std::map<std::string, std::size_t> lines;
+    Definitions definitions;
     while (skip_to_name()) {
       const std::size_t line = line_;
-      std::string name(take_until("=\n"));
-      name.erase(name.find_last_not_of(kBlanks) + 1);
-      if (name.starts_with("export ")) name.erase(0, name.find_first_not_of(kBlanks, 6));
+      std::string_view name = take_until("=\n");
+      name = name.substr(0, name.find_last_not_of(kBlanks) + 1);
+      if (name.starts_with("export ")) name.remove_prefix(name.find_first_not_of(kBlanks, 6));
       if (!is_variable_name(name) || !rest_.starts_with('=')) {
         return wrong(line,
-                     "\"" + printable(name) +
+                     "\"" + printable_excerpt(name) +
                          "\" is not followed by =, or is not a valid name (letters, digits, _, . and -)");
       }
       take(1);
-      auto value = read_value();
+      const auto value = read_value();
       if (!value) return tl::unexpected(value.error());
-      const auto [first, is_first] = lines.emplace(name, line);
-      if (!is_first)
-        return wrong(line, name + " is already defined on line " + std::to_string(first->second));
-      keys.values.emplace(std::move(name), std::move(*value));
+      if (auto added = definitions.add(line, name, *value); !added) return tl::unexpected(added.error());
     }
-    return keys;
+    return definitions.take();
   }
 
  private:
-  static tl::unexpected<client::Error> wrong(std::size_t line, const std::string& what) {
-    client::Error error = error_at(line, what);
-    error.message = "has an error on " + error.message;
-    return tl::unexpected(std::move(error));
-  }
-
   std::string_view take(std::size_t count) {
     const std::string_view taken = rest_.substr(0, count);
     rest_.remove_prefix(taken.size());
@@ -106,6 +125,7 @@ class Reader {
     while (true) {
       value += take_until(quote == '"' ? "\"\\" : "'");
       if (rest_.empty()) return wrong(line, std::string("the closing ") + quote + " is missing");
+      if (value.size() > kValueLimit.bytes) return wrong(line, "the value " + too_large(kValueLimit));
       if (take(1).front() == quote) break;
       value += escaped();
     }
@@ -188,26 +208,20 @@ client::Result<std::string> to_env_file(const KeySet& keys) {
 }
 
 client::Result<KeySet> parse_env_file(std::string_view text) {
-  KeySet keys;
-  std::map<std::string, std::size_t, std::less<>> lines;
-  const auto wrong = [](std::size_t line, const std::string& what) {
-    return invalid("has an error on " + error_at(line, what).message);
-  };
+  Definitions definitions;
   for (std::size_t number = 1; !text.empty(); ++number) {
     std::string_view line = text.substr(0, text.find('\n'));
     text.remove_prefix(std::min(line.size() + 1, text.size()));
     line.remove_prefix(std::min(line.find_first_not_of(" \t"), line.size()));
     if (line.empty() || line.starts_with('#')) continue;
-    const std::string name(line.substr(0, line.find('=')));
+    const std::string_view name = line.substr(0, line.find('='));
     if (name.size() == line.size() || !is_variable_name(name)) {
       return wrong(number, "expected NAME=VALUE, where NAME consists of letters, digits, _, . and -");
     }
-    const auto [first, is_first] = lines.emplace(name, number);
-    if (!is_first)
-      return wrong(number, name + " is already defined on line " + std::to_string(first->second));
-    keys.values.emplace(name, line.substr(name.size() + 1));
+    if (auto added = definitions.add(number, name, line.substr(name.size() + 1)); !added)
+      return tl::unexpected(added.error());
   }
-  return keys;
+  return definitions.take();
 }
 
 }  // namespace holdfast::cli

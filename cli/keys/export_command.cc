@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -35,8 +36,20 @@ client::Result<std::string> file_text(const KeySet& keys, FileFormat format) {
   return to_json_file(keys);
 }
 
+/// `file_bytes` is 0 for a directory.
+void warn_if_too_large_to_import(const KeySet& keys, std::size_t file_bytes) {
+  std::size_t entry_bytes = 0;
+  for (const auto& [key, value] : keys.values) entry_bytes += key.size() + value.size() + 1;
+  if (keys.values.size() <= kMaxImportKeys && std::max(file_bytes, entry_bytes) <= kImportLimit.bytes) return;
+  complain("warning: holdfast import accepts at most " + size_text(kImportLimit.bytes) + " and " +
+           std::to_string(kMaxImportKeys) +
+           " keys, and this export is larger; export smaller prefixes, or use holdfast snapshot save for a "
+           "backup");
+}
+
 client::Result<void> write_keys(Context& context, client::Client& client, const ExportArguments& arguments,
                                 const KeySet& keys) {
+  if (arguments.format == FileFormat::kDirectory) warn_if_too_large_to_import(keys, 0);
   if (arguments.update) {
     return update_directory(arguments.path, keys, [&](const std::string& name) -> client::Result<bool> {
       client::HistoryOptions newest;
@@ -49,6 +62,7 @@ client::Result<void> write_keys(Context& context, client::Client& client, const 
   if (arguments.format == FileFormat::kDirectory) return write_directory(arguments.path, keys);
   const auto text = file_text(keys, arguments.format);
   if (!text) return tl::unexpected(text.error());
+  warn_if_too_large_to_import(keys, text->size());
   if (arguments.is_to_file()) return replace_file(arguments.path, *text);
   context.output.write(*text);
   return {};

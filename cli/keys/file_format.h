@@ -1,15 +1,27 @@
 #pragma once
 
 #include <CLI/CLI.hpp>
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
+
+#include "base/limits.h"
+#include "cli/input_file.h"
+#include "holdfast/result.h"
 
 /// In which form export writes keys, and import reads them.
 namespace holdfast::cli {
 
 enum class FileFormat { kJson, kDotenv, kEnvFile, kDirectory };
+
+constexpr InputLimit kValueLimit{limits::kMostRequestBytes, "the most that a cluster can accept"};
+/// Of a file, or of all names and files in a directory.
+constexpr InputLimit kImportLimit{256 * limits::kMiB,
+                                  "the limit for an import; import one smaller prefix at a time"};
+constexpr std::size_t kMaxImportKeys = 2'000'000;
 
 /// --format
 void add_format(CLI::App& command, FileFormat& target);
@@ -23,5 +35,9 @@ struct KeySet {
   std::uint64_t revision = 0;
   std::uint64_t cluster_id = 0;
 };
+
+/// Checks the limits of an import before an entry is added to `keys`.
+/// Errors: kInvalidArgument, a phrase that follows the name of the file.
+client::Result<void> check_import_entry(const KeySet& keys, std::string_view key, std::string_view value);
 
 }  // namespace holdfast::cli

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/limits.h"
 #include "cli/command.h"
 #include "cli/progress.h"
 #include "cli/quoted_text.h"
@@ -47,7 +48,8 @@ client::Error changed_meanwhile(Changes changes, const client::TransactionResult
     const std::uint64_t revision = entries.empty() ? 0 : entries.front().mod_revision;
     if (revision == changes[index].revision) continue;
     return {client::Errc::kRevisionMismatch,
-            printable(changes[index].key) + " was changed while this command ran; run it again", revision};
+            printable_excerpt(changes[index].key) + " was changed while this command ran; run it again",
+            revision};
   }
   return {client::Errc::kRevisionMismatch, "a key was changed while this command ran; run it again"};
 }
@@ -61,7 +63,8 @@ client::Result<void> check(client::Client& client, const KeyChange& change) {
   const auto result = client.transact(transaction);
   if (result) return {};
   client::Error error = result.error();
-  error.message = printable(change.key) + " cannot be written, so no keys were changed: " + error.message;
+  error.message =
+      printable_excerpt(change.key) + " cannot be written, so no keys were changed: " + error.message;
   return tl::unexpected(std::move(error));
 }
 
@@ -114,11 +117,13 @@ Written write_in_parts(client::Client& client, Changes changes) {
 
 Written write(const Context& context, client::Client& client, Changes changes) {
   if (changes.empty()) return {};
-  const auto result = client.transact(guarded(changes));
-  if (result && result->succeeded) return {result->revision, changes.size()};
-  if (result) return {0, 0, changed_meanwhile(changes, *result)};
-  if (result.error().code != client::Errc::kLimitExceeded || changes.size() == 1)
-    return {0, 0, result.error()};
+  if (changes.size() <= limits::kMostTransactionOperations) {
+    const auto result = client.transact(guarded(changes));
+    if (result && result->succeeded) return {result->revision, changes.size()};
+    if (result) return {0, 0, changed_meanwhile(changes, *result)};
+    if (result.error().code != client::Errc::kLimitExceeded || changes.size() == 1)
+      return {0, 0, result.error()};
+  }
   complain("one transaction cannot hold " + std::to_string(changes.size()) +
            " keys: writing them in several transactions, each of which is atomic");
   client::Client writer = context.connect_for_many();

@@ -59,6 +59,12 @@ client::Result<void> check_prefix(const std::string& prefix, const KeySet& keys)
                  "; use --prefix " + printable(prefix + "/"));
 }
 
+/// The prefix is copied into every key, so a long prefix multiplies the size of a small file.
+client::Result<void> check_prefixed_size(const KeySet& keys) {
+  if (!keys.prefix || keys.prefix->size() <= kImportLimit.bytes / keys.values.size()) return {};
+  return invalid("with the prefix in every key " + too_large(kImportLimit));
+}
+
 /// True if the character separates the parts of a key, as '/', '_', '.' and '-' do.
 bool is_key_separator(char character) { return std::ispunct(static_cast<unsigned char>(character)) != 0; }
 
@@ -84,8 +90,8 @@ void warn_about_prefix(const std::string& prefix, const std::string& recorded,
     if (change.before) continue;
     const std::string name = change.key.substr(prefix.size());
     if (const auto suggested = suggest_prefix(prefix, recorded, name)) {
-      return complain("warning: with --prefix " + printable(prefix) + ", " + printable(name) +
-                      " becomes the key " + printable(change.key) + "; did you mean --prefix " +
+      return complain("warning: with --prefix " + printable(prefix) + ", " + printable_excerpt(name) +
+                      " becomes the key " + printable_excerpt(change.key) + "; did you mean --prefix " +
                       printable(*suggested) + "?");
     }
   }
@@ -97,9 +103,9 @@ client::Result<KeySet> read_keys(const ImportArguments& arguments, std::string& 
   const std::string name = arguments.name();
   auto keys = [&]() -> client::Result<KeySet> {
     if (arguments.format == FileFormat::kDirectory) return read_directory(arguments.path);
-    return read_bytes(arguments.path).and_then(decode_text).and_then([&](const std::string& text) {
-      return parse(text, arguments.format);
-    });
+    const auto text = read_bytes(arguments.path, kImportLimit).and_then(decode_text);
+    if (!text) return tl::unexpected(text.error());
+    return parse(*text, arguments.format);
   }();
   if (!keys) return invalid(name + " " + keys.error().message);
   if (keys->values.empty()) return invalid(name + " contains no keys");
@@ -109,6 +115,8 @@ client::Result<KeySet> read_keys(const ImportArguments& arguments, std::string& 
   }
   recorded_prefix = keys->prefix.value_or("");
   if (arguments.prefix) keys->prefix = arguments.prefix;
+  if (auto checked = check_prefixed_size(*keys); !checked)
+    return invalid(name + " " + checked.error().message);
   if (!keys->prefix && (arguments.format != FileFormat::kJson || arguments.rules.remove)) {
     return invalid("--prefix is required: " + name + " does not record the prefix of its keys");
   }
@@ -224,9 +232,9 @@ int import_keys(Context& context, const ImportArguments& arguments) {
   if (!states) return fail(states.error());
   const KeySet& file = states->file;
   const client::GetResult& present = states->present;
-  const ImportPlan plan = plan_import({file, arguments.format == FileFormat::kDirectory, present.entries,
-                                       states->exported ? &states->exported->entries : nullptr},
-                                      arguments.rules);
+  ImportPlan plan = plan_import({file, arguments.format == FileFormat::kDirectory, present.entries,
+                                 states->exported ? &states->exported->entries : nullptr},
+                                arguments.rules);
   if (arguments.rules.merge && !plan.both.empty()) {
     complain(arguments.name() + " changes " + count_text(plan.both.size()) +
              " that other clients have also changed since revision " + std::to_string(file.revision) +
@@ -237,7 +245,8 @@ int import_keys(Context& context, const ImportArguments& arguments) {
   }
   const std::string name = file.prefix->empty() ? "keys" : printable(*file.prefix);
   const Difference difference{name + " at revision " + std::to_string(present.revision), arguments.path,
-                              present.revision, 0, changes_between(present.entries, plan.result)};
+                              present.revision, 0,
+                              changes_between(present.entries, std::exchange(plan.result, {}))};
   const int status = write_or_show(context, client, difference, arguments.dry_run);
   if (status != kDone) return status;
   tell_of_plan(plan, arguments, *states);

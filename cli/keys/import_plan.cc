@@ -1,7 +1,7 @@
 #include "cli/keys/import_plan.h"
 
 #include <algorithm>
-#include <map>
+#include <cstddef>
 #include <utility>
 
 #include "cli/keys/key_directory.h"
@@ -27,12 +27,14 @@ class Planner {
   Planner(const ImportStates& states, ImportRules rules) : states_(states), rules_(rules) {}
 
   ImportPlan plan() {
+    Entries& result = plan_.result;
     for (const client::KeyValue& entry : states_.present) {
       const bool is_in_file = states_.file.values.count(entry.key.substr(states_.file.prefix->size())) != 0;
-      if (is_in_file || stays(entry)) result_.emplace(entry.key, entry);
+      if (is_in_file || stays(entry)) result.push_back(entry);
     }
+    kept_ = static_cast<std::ptrdiff_t>(result.size());
     for (const auto& [name, content] : states_.file.values) set(*states_.file.prefix + name, content);
-    for (auto& [key, entry] : result_) plan_.result.push_back(std::move(entry));
+    std::ranges::inplace_merge(result, result.begin() + kept_, {}, &client::KeyValue::key);
     return std::move(plan_);
   }
 
@@ -67,15 +69,19 @@ class Planner {
     std::string value = value_in_file(content, value_of(present));
     if (present != nullptr && present->value == value) return;
     if (is_changed_by_others(key, present)) plan_.both.push_back({key, before, value, value_of(present)});
-    client::KeyValue& entry = result_[key];
+    Entries& result = plan_.result;
+    client::KeyValue& entry = present == nullptr
+                                  ? result.emplace_back()
+                                  : *std::ranges::lower_bound(result.begin(), result.begin() + kept_, key, {},
+                                                              &client::KeyValue::key);
     entry.key = key;
     entry.value = std::move(value);
   }
 
   const ImportStates& states_;
   const ImportRules rules_;
-  std::map<std::string, client::KeyValue> result_;
   ImportPlan plan_;
+  std::ptrdiff_t kept_ = 0;  // existing keys in plan_.result, which the new keys follow until both are merged
 };
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "cli/keys/json_file.h"
 
+#include <charconv>
 #include <cstdint>
 #include <cstdlib>
 #include <optional>
@@ -7,6 +8,7 @@
 
 #include "base/text.h"
 #include "cli/input_file.h"
+#include "cli/keys/json_cursor.h"
 #include "cli/keys/key_output.h"
 #include "cli/quoted_text.h"
 
@@ -14,36 +16,104 @@ namespace holdfast::cli {
 
 namespace {
 
-/// Not `Json`, which keeps the order of an object's fields in a list and so parses them in quadratic time.
-using ParsedJson = nlohmann::json;
+class JsonFileReader {
+ public:
+  explicit JsonFileReader(std::string_view text) : json_(text) {}
 
-/// Reads what set_bytes() has written. Returns: nullopt if there is no such field.
-client::Result<std::optional<std::string>> read_bytes_field(const ParsedJson& object,
-                                                            const std::string& name) {
-  for (const std::string& field : {name, name + "_base64"}) {
-    const auto found = object.find(field);
-    if (found == object.end()) continue;
-    // dump() is recursive, so a deeply nested value would overflow the stack.
-    if (found->is_structured())
-      return invalid("the field \"" + field + "\" is an " + found->type_name() + ", but must be a string");
-    if (!found->is_string())
-      return invalid("the field \"" + field + "\" is " + found->dump() + ", but must be a quoted string");
-    if (field == name) return found->get<std::string>();
-    std::string bytes;
-    if (read_base64(found->get<std::string>(), bytes)) return bytes;
-    return invalid("the field \"" + field + "\" is not valid base64");
+  client::Result<KeySet> read() {
+    auto done = json_.peek() == Type::kObject
+                    ? json_.read_object([this](const std::string& name) { return read_field(name); })
+                    : skip();
+    if (done) done = json_.finish();
+    if (!done) return tl::unexpected(done.error());
+    if (!has_entries_) {
+      return invalid(R"(has no list of keys; expected {"entries": [{"key": "color", "value": "blue"}]})");
+    }
+    return std::move(keys_);
   }
-  return std::nullopt;
-}
 
-client::Result<ParsedJson> parse(std::string_view text) {
-  try {
-    return ParsedJson::parse(text, nullptr, /*allow_exceptions=*/true, /*ignore_comments=*/true);
-  } catch (const ParsedJson::exception& error) {
-    const std::string message = error.what();
-    return invalid("is not valid JSON: " + message.substr(message.find("] ") + 2));
+ private:
+  using Type = JsonCursor::Type;
+
+  client::Result<void> read_field(const std::string& name) {
+    if (name == "prefix" || name == "prefix_base64") return read_bytes_field(name, keys_.prefix);
+    if (name == "entries" && json_.peek() == Type::kArray) {
+      if (std::exchange(has_entries_, true)) return wrong("the field \"entries\" appears twice");
+      return json_.read_array([this] { return read_entry(); });
+    }
+    if (name == "cluster_id" && json_.peek() == Type::kString) {
+      return json_.read_string().map(
+          [this](const std::string& id) { keys_.cluster_id = std::strtoull(id.c_str(), nullptr, 16); });
+    }
+    if (name != "revision") return skip();
+    return json_.skip().map([this](std::string_view text) {
+      const char* const end = text.data() + text.size();
+      if (std::from_chars(text.data(), end, keys_.revision).ptr != end) keys_.revision = 0;
+    });
   }
-}
+
+  client::Result<void> read_entry() {
+    is_in_entry_ = true;
+    if (json_.peek() != Type::kObject) {
+      if (auto skipped = skip(); !skipped) return skipped;
+      return wrong(R"(expected an object such as {"key": "color", "value": "blue"})");
+    }
+    std::optional<std::string> key;
+    std::optional<std::string> value;
+    auto done = json_.read_object([&](const std::string& name) {
+      if (name == "key" || name == "key_base64") return read_bytes_field(name, key);
+      if (name == "value" || name == "value_base64") return read_bytes_field(name, value);
+      return skip();
+    });
+    if (!done) return done;
+    if (!key || !value) return wrong(std::string("missing field \"") + (key ? "value" : "key") + "\"");
+    if (auto fits = check_import_entry(keys_, *key, *value); !fits) return fits;
+    const std::size_t count = keys_.values.size();
+    const auto entry = keys_.values.try_emplace(keys_.values.end(), *std::move(key), *std::move(value));
+    if (keys_.values.size() == count) return wrong(printable_excerpt(entry->first) + " appears twice");
+    is_in_entry_ = false;
+    return {};
+  }
+
+  /// Reads a field that set_bytes() wrote. If both forms of the field exist, the plain form is used.
+  client::Result<void> read_bytes_field(const std::string& name, std::optional<std::string>& bytes) {
+    const bool is_base64 = name.ends_with("_base64");
+    if (is_base64 && bytes) return skip();
+    const auto wrong_field = [&](const std::string& what) {
+      return wrong("the field \"" + name + "\" is " + what);
+    };
+    const Type type = json_.peek();
+    if (type == Type::kObject) return wrong_field("an object, but must be a string");
+    if (type == Type::kArray) return wrong_field("an array, but must be a string");
+    if (type == Type::kOther) {
+      const auto text = json_.skip();
+      if (!text) return tl::unexpected(text.error());
+      return wrong_field(abbreviated(*text) + ", but must be a quoted string");
+    }
+    auto text = json_.read_string();
+    if (!text) return tl::unexpected(text.error());
+    if (!is_base64) {
+      bytes = *std::move(text);
+    } else if (!read_base64(*text, bytes.emplace())) {
+      return wrong_field("not valid base64");
+    }
+    return {};
+  }
+
+  client::Result<void> skip() {
+    return json_.skip().map([](std::string_view) {});
+  }
+
+  tl::unexpected<client::Error> wrong(const std::string& what) const {
+    if (!is_in_entry_) return invalid("cannot be used: " + what);
+    return invalid("has an error in entry " + std::to_string(keys_.values.size() + 1) + ": " + what);
+  }
+
+  JsonCursor json_;
+  KeySet keys_;
+  bool has_entries_ = false;
+  bool is_in_entry_ = false;
+};
 
 }  // namespace
 
@@ -66,36 +136,6 @@ std::string to_json_file(const KeySet& keys) {
   return text + "\n]}\n";
 }
 
-client::Result<KeySet> parse_json_file(std::string_view text) {
-  const auto json = parse(text);
-  if (!json) return tl::unexpected(json.error());
-  const auto entries = json->is_object() ? json->find("entries") : json->end();
-  if (entries == json->end() || !entries->is_array()) {
-    return invalid(R"(has no list of keys; expected {"entries": [{"key": "color", "value": "blue"}]})");
-  }
-  KeySet keys;
-  auto prefix = read_bytes_field(*json, "prefix");
-  if (!prefix) return invalid("cannot be used: " + prefix.error().message);
-  keys.prefix = std::move(*prefix);
-  if (const auto revision = json->find("revision"); revision != json->end() && revision->is_number_unsigned())
-    keys.revision = revision->get<std::uint64_t>();
-  if (const auto cluster = json->find("cluster_id"); cluster != json->end() && cluster->is_string())
-    keys.cluster_id = std::strtoull(cluster->get_ref<const std::string&>().c_str(), nullptr, 16);
-  std::size_t number = 0;
-  for (const ParsedJson& entry : *entries) {
-    const std::string name = "has an error in entry " + std::to_string(++number) + ": ";
-    if (!entry.is_object())
-      return invalid(name + R"(expected an object such as {"key": "color", "value": "blue"})");
-    auto key = read_bytes_field(entry, "key");
-    if (!key) return invalid(name + key.error().message);
-    auto value = read_bytes_field(entry, "value");
-    if (!value) return invalid(name + value.error().message);
-    if (!*key || !*value) return invalid(name + "missing field \"" + (*key ? "value" : "key") + "\"");
-    const std::string shown = printable(**key);
-    if (!keys.values.emplace(std::move(**key), std::move(**value)).second)
-      return invalid(name + shown + " appears twice");
-  }
-  return keys;
-}
+client::Result<KeySet> parse_json_file(std::string_view text) { return JsonFileReader(text).read(); }
 
 }  // namespace holdfast::cli

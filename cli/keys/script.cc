@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/limits.h"
 #include "cli/input_file.h"
 #include "cli/quoted_text.h"
 #include "holdfast/result.h"
@@ -39,22 +40,25 @@ class Lexer {
  public:
   explicit Lexer(std::string_view text) : rest_(text) {}
 
-  client::Result<std::vector<ScriptLine>> lines() {
-    while (true) {
+  /// Returns the next line that has words, or a line without words at the end of the text.
+  client::Result<ScriptLine> next_line() {
+    ScriptLine line;
+    // No valid line is this long, so the reader rejects the line by its first words.
+    constexpr std::size_t kMaxWords = 64;
+    while (line.words.size() < kMaxWords) {
       skip_blanks();
       if (rest_.empty()) break;
       if (rest_.front() == '\n') {
         take(1);
-        end_line();
+        if (!line.words.empty()) break;
         continue;
       }
-      if (current_.words.empty()) current_.number = line_;
+      if (line.words.empty()) line.number = line_;
       auto word = next_word();
       if (!word) return tl::unexpected(word.error());
-      current_.words.push_back(std::move(*word));
+      line.words.push_back(std::move(*word));
     }
-    end_line();
-    return std::move(lines_);
+    return line;
   }
 
  private:
@@ -76,10 +80,6 @@ class Lexer {
   void skip_blanks() {
     while (const std::size_t length = blank_length()) take(length);
     if (rest_.starts_with('#')) take(std::min(rest_.find('\n'), rest_.size()));
-  }
-
-  void end_line() {
-    if (!current_.words.empty()) lines_.push_back(std::exchange(current_, {}));
   }
 
   client::Result<Word> next_word() {
@@ -111,8 +111,6 @@ class Lexer {
 
   std::string_view rest_;
   std::size_t line_ = 1;
-  ScriptLine current_;
-  std::vector<ScriptLine> lines_;
 };
 
 bool Word::is(std::string_view keyword) const {
@@ -122,9 +120,6 @@ bool Word::is(std::string_view keyword) const {
   return !quoted && std::equal(text.begin(), text.end(), keyword.begin(), keyword.end(),
                                [&](char ours, char theirs) { return lower(ours) == theirs; });
 }
-
-/// Returns: the lines that have words. Errors: kInvalidArgument, with the line.
-client::Result<std::vector<ScriptLine>> read_words(std::string_view text) { return Lexer(text).lines(); }
 
 using client::Compare;
 using client::Result;
@@ -159,7 +154,7 @@ class Line {
     return index < line_.words.size() && line_.words[index].is(keyword);
   }
   const std::string& text(std::size_t index) const { return line_.words[index].text; }
-  std::string shown(std::size_t index) const { return "\"" + printable(text(index)) + "\""; }
+  std::string shown(std::size_t index) const { return "\"" + printable_excerpt(text(index)) + "\""; }
 
   bool take_flag(std::string_view name) {
     const auto found = find_option(name);
@@ -184,7 +179,7 @@ class Line {
         std::find_if(words.begin(), words.end(), [](const Word& word) { return word.is_option(); });
     const std::string usage(form.usage);
     if (option != words.end())
-      return wrong(printable(option->text) + " is not a valid option here; expected " + usage);
+      return wrong(printable_excerpt(option->text) + " is not a valid option here; expected " + usage);
     if (words.size() < form.words) {
       return wrong("missing argument; expected " + usage +
                    ". An argument that starts with # is a comment unless it is quoted");
@@ -200,13 +195,13 @@ class Line {
     std::uint64_t value = 0;
     const auto [rest, error] = std::from_chars(text.data(), text.data() + text.size(), value);
     if (error == std::errc() && rest == text.data() + text.size()) return value;
-    return wrong("\"" + printable(text) + "\" is not a whole number");
+    return wrong("\"" + printable_excerpt(text) + "\" is not a whole number");
   }
 
   Result<client::LeaseId> lease(const std::string& text) const {
     const auto value = client::parse_lease(text);
     if (value) return *value;
-    return wrong("\"" + printable(text) + "\" is not a lease ID (16 hexadecimal digits)");
+    return wrong("\"" + printable_excerpt(text) + "\" is not a lease ID (16 hexadecimal digits)");
   }
 
  private:
@@ -348,6 +343,8 @@ class ScriptReader {
     if (part_ != Part::kIf || !transaction_.then.empty()) {
       return line.wrong("comparisons must come before \"then\" and before all operations");
     }
+    if (transaction_.compares.size() == limits::kMostTransactionOperations)
+      return too_many(line, "comparisons");
     return read_compare(line).map(
         [this](Compare compare) { transaction_.compares.push_back(std::move(compare)); });
   }
@@ -368,8 +365,15 @@ class ScriptReader {
     if (part_ == Part::kIf && !transaction_.compares.empty()) {
       return line.wrong("missing \"then\" line between the comparisons and the operations");
     }
-    (part_ == Part::kElse ? transaction_.otherwise : transaction_.then).push_back(std::move(*step));
+    auto& branch = part_ == Part::kElse ? transaction_.otherwise : transaction_.then;
+    if (branch.size() == limits::kMostTransactionOperations) return too_many(line, "operations in a branch");
+    branch.push_back(std::move(*step));
     return {};
+  }
+
+  static Result<void> too_many(const Line& line, const std::string& items) {
+    return line.wrong("no cluster accepts more than " + std::to_string(limits::kMostTransactionOperations) +
+                      " " + items + "; split the transaction");
   }
 
   Part part_ = Part::kIf;
@@ -379,15 +383,16 @@ class ScriptReader {
 }  // namespace
 
 Result<client::Transaction> parse_script(std::string_view text) {
-  auto lines = read_words(text);
-  if (!lines) return tl::unexpected(lines.error());
-  if (lines->empty())
-    return tl::unexpected(error_at(1, "the transaction is empty; add an operation such as: put KEY VALUE"));
+  Lexer lexer(text);
   ScriptReader reader;
-  for (ScriptLine& line : *lines) {
-    if (auto read = reader.read(Line(std::move(line))); !read) return tl::unexpected(read.error());
+  for (bool is_first = true;; is_first = false) {
+    auto line = lexer.next_line();
+    if (!line) return tl::unexpected(line.error());
+    if (line->words.empty() && is_first)
+      return tl::unexpected(error_at(1, "the transaction is empty; add an operation such as: put KEY VALUE"));
+    if (line->words.empty()) return reader.take();
+    if (auto read = reader.read(Line(*std::move(line))); !read) return tl::unexpected(read.error());
   }
-  return reader.take();
 }
 
 }  // namespace holdfast::cli

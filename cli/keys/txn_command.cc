@@ -26,6 +26,10 @@ The then branch runs if all comparisons are true. Otherwise the else branch runs
 The operations of a branch are applied atomically, at one revision.
 The exit status is 0 if the comparisons are true, and 1 if they are not.)";
 
+// The largest request fits even if every byte is written as \xNN.
+constexpr InputLimit kScriptLimit{std::size_t{64} << 20U,
+                                  "the limit for a transaction; split it into several"};
+
 struct TransactionArguments {
   std::string file = kStandardInput;
 };
@@ -33,7 +37,7 @@ struct TransactionArguments {
 int transact(Context& context, const TransactionArguments& arguments) {
   const bool is_typed = arguments.file == kStandardInput && isatty(STDIN_FILENO) == 1;
   if (is_typed) complain("type the transaction, then press Ctrl-D");
-  const auto text = read_text(arguments.file);
+  const auto text = read_text(arguments.file, kScriptLimit);
   if (!text) {
     complain(text.error().message);
     return kUsage;

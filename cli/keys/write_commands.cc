@@ -9,10 +9,10 @@
 #include <unistd.h>
 #include <iostream>
 #include <vector>
-#include "base/limits.h"
 #include "cli/arguments.h"
 #include "cli/input_file.h"
 #include "cli/keys/commands.h"
+#include "cli/keys/file_format.h"
 #include "cli/keys/key_output.h"
 #include "cli/quoted_text.h"
 
@@ -117,7 +117,7 @@ bool is_piped_in() {
 int put(Context& context, const PutArguments& arguments) {
   const std::vector<std::string>& words = arguments.words;
   if (arguments.file) {
-    const auto value = read_bytes(*arguments.file, limits::kMostRequestBytes);
+    const auto value = read_bytes(*arguments.file, kValueLimit);
     if (value) return put_one(context, arguments, *value);
     return wrong_usage("--file " + *arguments.file + " " + value.error().message);
   }

@@ -35,6 +35,8 @@ struct RenderArguments {
 };
 
 constexpr const char* kStandardOutput = "-";
+constexpr InputLimit kTemplateLimit{std::size_t{16} << 20U,
+                                    "the limit for a template; split it into several"};
 
 /// One TEMPLATE:FILE.
 struct RenderTarget {
@@ -50,7 +52,7 @@ client::Result<RenderTarget> read_target(const std::string& pair, const RenderAr
   if (colon == std::string::npos || colon == 0 || colon + 1 == pair.size())
     return invalid(pair + " is not TEMPLATE:FILE");
   RenderTarget target{pair.substr(0, colon), pair.substr(colon + 1)};
-  const auto text = read_text(target.template_path);
+  const auto text = read_text(target.template_path, kTemplateLimit);
   if (!text) return tl::unexpected(text.error());
   // What a failed copy leaves must not take the place of a proxy's configuration.
   if (trimmed(*text).empty()) return invalid("the template " + target.template_path + " is empty");
@@ -126,7 +128,7 @@ class Renderer {
     const bool wrote = write_files(*answers);
     if (wrote && !reload()) return kUnavailable;
     const bool is_complete = std::ranges::all_of(targets_, &std::string::empty, &RenderTarget::said);
-    return is_complete ? kDone : wrote ? kUnavailable : kRefused;
+    return is_complete ? kDone : wrote ? kUnavailable : exceeded_limit_ ? kUsage : kRefused;
   }
 
   int run() {
@@ -178,12 +180,17 @@ class Renderer {
 
   static client::Result<std::string> content_of(const RenderTarget& target, const Answers& answers) {
     auto content = target.parsed.render(answers, target.syntax);
-    if (!content) return invalid(target.template_path + ", " + content.error().message);
+    if (!content) content.error().message.insert(0, target.template_path + ", ");
     return content;
+  }
+
+  static bool is_too_large(const client::Result<std::string>& content) {
+    return !content && content.error().code == client::Errc::kLimitExceeded;
   }
 
   int print(const RenderTarget& target, const Answers& answers) {
     const auto content = content_of(target, answers);
+    if (is_too_large(content)) return wrong_usage(content.error().message);
     if (!content) return fail(content.error());
     const bool is_safe = !context_.output.is_terminal() || is_plain_text(*content);
     context_.output.write(is_safe ? *content : in_quotes(*content) + "\n");
@@ -196,6 +203,7 @@ class Renderer {
     bool is_worth_retry = false;  // a full disk or a failed check may pass; a value stays what it is
     for (RenderTarget& target : targets_) {
       const auto content = content_of(target, answers);
+      exceeded_limit_ = exceeded_limit_ || is_too_large(content);
       const auto replaced = content.and_then([&](const std::string& text) {
         return update_file(target.file, text, [&](const std::string& candidate) {
           return run_shell("--check", arguments_.check,
@@ -280,6 +288,7 @@ class Renderer {
   FollowedSources sources_{client_, all_sources()};
   Retry write_retry_;
   Retry reload_retry_;
+  bool exceeded_limit_ = false;  // in any template
   bool is_answered_ = true;
   bool is_told_to_end_ = false;
 };

@@ -205,11 +205,12 @@ std::optional<Syntax> syntax_of_path(std::string_view path) {
 client::Result<std::string> join_escaped(const std::vector<Piece>& pieces, Syntax syntax) {
   std::string file;
   Place place;
+  auto next = pieces.begin();  // the first piece after the current one that is not empty
   for (auto piece = pieces.begin(); piece != pieces.end(); ++piece) {
     Escaped text = piece->text;
     if (piece->kind != Piece::Kind::kVerbatim) {
-      const auto next =
-          std::find_if(piece + 1, pieces.end(), [](const Piece& one) { return !one.text.empty(); });
+      next = std::find_if(std::max(next, piece + 1), pieces.end(),
+                          [](const Piece& one) { return !one.text.empty(); });
       // What a value begins with is not known before it is escaped, but it does not end the word.
       const char byte = next == pieces.end()                   ? '\n'
                         : next->kind == Piece::Kind::kVerbatim ? next->text[0]

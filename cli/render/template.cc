@@ -1,80 +1,57 @@
 #include "cli/render/template.h"
 
 #include <algorithm>
-#include <kainjow/mustache.hpp>
+#include <map>
+#include <string_view>
 #include <utility>
 
+#include "base/limits.h"
 #include "base/text.h"
 #include "cli/input_file.h"
+#include "cli/output.h"
 #include "cli/quoted_text.h"
+#include "cli/render/mustache.h"
 
 namespace holdfast::cli {
 
 namespace {
 
-namespace mustache = kainjow::mustache;
 using Node = Template::Node;
+using Scopes = std::vector<const Scope*>;
 
-/// Counts the lines of a text up to places that are asked for in rising order.
-class LineCounter {
- public:
-  explicit LineCounter(std::string_view text) : text_(text) {}
-  std::size_t line_of(std::size_t place) {
-    for (; counted_ < std::min(place, text_.size()); ++counted_) line_ += text_[counted_] == '\n' ? 1 : 0;
-    return line_;
-  }
-
- private:
-  std::string_view text_;
-  std::size_t counted_ = 0;
-  std::size_t line_ = 1;
-};
-
-client::Result<std::vector<Node>> nodes_of(const mustache::component<std::string>& parent,
-                                           LineCounter& lines) {
-  using Type = mustache::tag_type;
-  std::vector<Node> nodes;
-  for (const auto& part : parent.children) {
-    const Type type = part.tag.type;
-    const std::size_t line = lines.line_of(part.position);
-    if (type == Type::partial)
-      return tl::unexpected(
-          error_at(line, "a template cannot include another template (partials are not supported)"));
-    auto children = nodes_of(part, lines);
-    if (!children) return children;
-    const Node::Kind kind = type == Type::text                     ? Node::Kind::kText
-                            : type == Type::variable               ? Node::Kind::kEscaped
-                            : type == Type::unescaped_variable     ? Node::Kind::kUnescaped
-                            : type == Type::section_begin          ? Node::Kind::kSection
-                            : type == Type::section_begin_inverted ? Node::Kind::kInverted
-                                                                   : Node::Kind::kComment;
-    nodes.push_back({kind, part.is_text() ? part.text : part.tag.name, line, {}, *std::move(children)});
-  }
-  return nodes;
-}
+// Nested sections multiply the work and the output, however short the template is. A step is one visit of a
+// node, or kBytesPerStep of memory that the expansion allocates.
+constexpr std::size_t kMaxRenderedBytes = 64 * limits::kMiB;
+constexpr std::size_t kMaxRenderSteps = 10'000'000;
+constexpr std::size_t kBytesPerStep = 64;
 
 std::string tag_text(const Node& node) { return "{{" + excerpt(node.text, 0, 80) + "}}"; }
 
-/// The innermost scope that has the name counts.
-std::optional<Field> look_up(const std::vector<Scope>& scopes, std::string_view name) {
+/// The innermost scope that has the name counts. Returns null if no scope has it.
+const Field* look_up(const Scopes& scopes, std::string_view name) {
   for (auto scope = scopes.rbegin(); scope != scopes.rend(); ++scope) {
-    if (auto field = find_field(*scope, name)) return field;
+    if (const Field* const field = find_field(**scope, name)) return field;
   }
-  return std::nullopt;
+  return nullptr;
 }
 
-/// The turns of its section; what is no list has one, as {{.}}.
-std::vector<Scope> turns_of(Field field) {
-  if (field.kind == Field::Kind::kList) return std::move(field.items);
-  field.name = ".";
-  return {Scope{std::move(field)}};
+/// The scope in the section of a value that is not a list. The value is available as {{.}}.
+Scope scope_of_value(const Field& value) { return {Field{".", value.kind, value.text}}; }
+
+std::size_t memory_of(const Field& field) {
+  std::size_t bytes = field.text.size();
+  for (const Scope& item : field.items) {
+    bytes += sizeof(Scope) + item.capacity() * sizeof(Field);
+    for (const Field& child : item) bytes += memory_of(child);
+  }
+  return bytes;
 }
 
-std::string advice_on(const std::string& name, const std::vector<Scope>& scopes) {
+std::string advice_on(const std::string& name, const Scopes& scopes) {
   if (name.starts_with('#') || name.starts_with('^')) return "put a space between { and the section tag";
   std::vector<std::string> names;
-  for (const Scope& scope : scopes) {
-    for (const Field& field : scope) {
+  for (const Scope* const scope : scopes) {
+    for (const Field& field : *scope) {
       if (std::ranges::count(names, field.name) == 0) names.push_back(field.name);
     }
   }
@@ -89,7 +66,9 @@ class Expansion {
   explicit Expansion(const Answers& answers) : answers_(answers) {}
 
   client::Result<void> add(const std::vector<Node>& nodes) {
+    ++steps_;
     for (const Node& node : nodes) {
+      steps_ += 1 + node.text.size() / kBytesPerStep;
       if (node.kind == Node::Kind::kText) {
         add_text(node.text);
       } else if (node.kind == Node::Kind::kComment) {
@@ -97,8 +76,9 @@ class Expansion {
       } else if (auto added = add_tag(node); !added) {
         return added;
       }
+      if (auto within = check_limits(); !within) return within;
     }
-    return {};
+    return check_limits();
   }
 
   std::vector<Piece> finish() && {
@@ -107,10 +87,39 @@ class Expansion {
   }
 
  private:
-  void add_text(const std::string& text) {
-    pieces_.push_back({Piece::Kind::kVerbatim, text});
+  client::Result<void> check_limits() const {
+    if (steps_ <= kMaxRenderSteps && output_bytes_ <= kMaxRenderedBytes) return {};
+    const std::string what = steps_ > kMaxRenderSteps
+                                 ? "rendering takes more than " + std::to_string(kMaxRenderSteps) + " steps"
+                                 : "the output is larger than " + size_text(kMaxRenderedBytes);
+    return tl::unexpected(
+        client::Error{client::Errc::kLimitExceeded,
+                      error_at(tag_line_, what).message +
+                          "; nest fewer lists in each other, or select fewer keys or instances"});
+  }
+
+  void add_piece(Piece piece) {
+    steps_ += 1 + (sizeof(Piece) + piece.text.size() + piece.origin.size()) / kBytesPerStep;
+    output_bytes_ += piece.text.size();
+    pieces_.push_back(std::move(piece));
+  }
+
+  /// Only the first and the last line of the text can share a line with a tag.
+  void add_text(std::string_view text) {
+    const std::size_t first_end = text.find('\n');
+    if (first_end == std::string_view::npos) return add_to_line(text);
+    const std::size_t last_end = text.rfind('\n');
+    add_to_line(text.substr(0, first_end + 1));
+    end_line();
+    add_to_line(text.substr(first_end + 1, last_end - first_end));
+    end_line();
+    add_to_line(text.substr(last_end + 1));
+  }
+
+  void add_to_line(std::string_view text) {
+    if (text.empty()) return;
+    add_piece({Piece::Kind::kVerbatim, std::string(text)});
     line_has_content_ = line_has_content_ || !trimmed(text).empty();
-    if (text == "\n") end_line();
   }
 
   void end_line() {
@@ -119,27 +128,52 @@ class Expansion {
     line_has_tag_ = line_has_content_ = false;
   }
 
+  const Field& field_of(const Node& node) {
+    if (!node.source) {
+      const Field* const field = look_up(scopes_, node.text);
+      return field != nullptr ? *field : missing_field();
+    }
+    const auto [cached, is_new] = sources_.try_emplace(node.text);
+    if (is_new) {
+      cached->second = value_of(*node.source, answers_);
+      steps_ += memory_of(cached->second) / kBytesPerStep;
+    }
+    return cached->second;
+  }
+
   client::Result<void> add_tag(const Node& node) {
-    Field field =
-        node.source ? value_of(*node.source, answers_) : look_up(scopes_, node.text).value_or(Field{});
+    tag_line_ = node.line;
+    const Field& field = field_of(node);
     if (node.kind == Node::Kind::kEscaped || node.kind == Node::Kind::kUnescaped)
       return add_value(node, field);
     line_has_tag_ = true;
     if (field.is_set() != (node.kind == Node::Kind::kSection)) return {};
-    for (Scope& turn : field.is_set() ? turns_of(std::move(field)) : std::vector<Scope>(1)) {
-      scopes_.push_back(std::move(turn));
-      if (auto added = add(node.children); !added) return added;
-      scopes_.pop_back();
-      line_has_tag_ = true;
+    if (!field.is_set()) return add_section(node, {});
+    if (field.kind != Field::Kind::kList) {
+      steps_ += field.text.size() / kBytesPerStep;
+      return add_section(node, scope_of_value(field));
+    }
+    for (const Scope& item : field.items) {
+      if (auto added = add_section(node, item); !added) return added;
     }
     return {};
+  }
+
+  client::Result<void> add_section(const Node& node, const Scope& scope) {
+    scopes_.push_back(&scope);
+    auto added = add(node.children);
+    scopes_.pop_back();
+    line_has_tag_ = true;
+    return added;
   }
 
   client::Result<void> add_value(const Node& node, const Field& field) {
     std::string origin = tag_text(node);
     if (!node.source) {
-      if (const auto key = look_up(scopes_, "key")) origin += " of the key " + exact(key->text);
-      if (const auto id = look_up(scopes_, "id")) origin += " of the instance " + exact(id->text);
+      if (const Field* const key = look_up(scopes_, "key"))
+        origin += " of the key " + exact(abbreviated(key->text));
+      if (const Field* const id = look_up(scopes_, "id"))
+        origin += " of the instance " + exact(abbreviated(id->text));
     }
     origin = error_at(node.line, origin).message;
     if (field.kind == Field::Kind::kMissing)
@@ -147,14 +181,18 @@ class Expansion {
     const Piece::Kind kind = node.kind == Node::Kind::kUnescaped  ? Piece::Kind::kVerbatim
                              : field.kind == Field::Kind::kNumber ? Piece::Kind::kNumber
                                                                   : Piece::Kind::kText;
-    pieces_.push_back({kind, field.text, std::move(origin)});
+    add_piece({kind, field.text, std::move(origin)});
     line_has_content_ = true;
     return {};
   }
 
   const Answers& answers_;
-  std::vector<Scope> scopes_;
+  std::map<std::string_view, Field> sources_;  // by the text of the tag
+  Scopes scopes_;
   std::vector<Piece> pieces_;
+  std::size_t steps_ = 0;
+  std::size_t output_bytes_ = 0;
+  std::size_t tag_line_ = 1;
   std::size_t line_begin_ = 0;  ///< in pieces_
   bool line_has_tag_ = false;
   bool line_has_content_ = false;
@@ -163,30 +201,17 @@ class Expansion {
 }  // namespace
 
 client::Result<Template> Template::parse(const std::string& text) {
-  mustache::context<std::string> no_data;
-  mustache::context_internal<std::string> delimiters(no_data);
-  mustache::component<std::string> root;
-  std::string mistake;
-  const mustache::parser<std::string> parser(text, delimiters, root, mistake);
-  LineCounter lines(text);
-  if (!mistake.empty()) {
-    // "Unclosed tag at 17", in bytes.
-    const std::size_t at = mistake.rfind(" at ");
-    const bool is_section = mistake.starts_with("Unclosed section");
-    return tl::unexpected(
-        error_at(lines.line_of(std::stoul(mistake.substr(at + 4))),
-                 mistake.substr(0, at) +
-                     (is_section ? ": the closing tag must repeat every word of the opening tag" : "")));
-  }
-  auto nodes = nodes_of(root, lines);
+  auto nodes = parse_mustache(text);
   if (!nodes) return tl::unexpected(nodes.error());
   Template parsed;
   parsed.nodes_ = *std::move(nodes);
-  if (const auto checked = parsed.check(parsed.nodes_, {}); !checked) return tl::unexpected(checked.error());
+  Scopes scopes;
+  if (const auto checked = parsed.check(parsed.nodes_, scopes); !checked)
+    return tl::unexpected(checked.error());
   return parsed;
 }
 
-client::Result<void> Template::check(std::vector<Node>& nodes, std::vector<Scope> scopes) {
+client::Result<void> Template::check(std::vector<Node>& nodes, Scopes& scopes) {
   for (Node& node : nodes) {
     if (node.kind == Node::Kind::kText || node.kind == Node::Kind::kComment) continue;
     const auto refuse = [&node](const std::string& why) {
@@ -196,14 +221,18 @@ client::Result<void> Template::check(std::vector<Node>& nodes, std::vector<Scope
     if (!source) return refuse(source.error().message);
     node.source = *source;
     if (node.source) sources_.push_back(*node.source);
-    const std::optional<Field> field = node.source ? sample_of(*node.source) : look_up(scopes, node.text);
-    if (!field) return refuse("is unknown: " + advice_on(node.text, scopes));
+    const Field sample = node.source ? sample_of(*node.source) : Field{};
+    const Field* const field = node.source ? &sample : look_up(scopes, node.text);
+    if (field == nullptr) return refuse("is unknown: " + advice_on(node.text, scopes));
     if (node.kind == Node::Kind::kEscaped || node.kind == Node::Kind::kUnescaped) {
       if (field->kind == Field::Kind::kList) return refuse("is a list: use it as a section, with # and /");
       needs_syntax_ = needs_syntax_ || node.kind == Node::Kind::kEscaped;
       continue;
     }
-    scopes.push_back(node.kind == Node::Kind::kSection ? turns_of(*field).front() : Scope{});
+    const Scope scope = node.kind == Node::Kind::kInverted  ? Scope{}
+                        : field->kind == Field::Kind::kList ? field->items.front()
+                                                            : scope_of_value(*field);
+    scopes.push_back(&scope);
     if (auto checked = check(node.children, scopes); !checked) return checked;
     scopes.pop_back();
   }

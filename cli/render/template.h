@@ -10,8 +10,7 @@
 
 namespace holdfast::cli {
 
-/// A mustache template in which every name is known. kainjow's library parses it. Its renderer is not used:
-/// it takes an unknown name for an empty one, and tells its escape function nothing of a value's place.
+/// A Mustache template in which every name is known.
 class Template {
  public:
   struct Node {
@@ -31,10 +30,11 @@ class Template {
   bool needs_syntax() const { return needs_syntax_; }
   /// Requires: `answers` has the services of sources().
   /// Errors: kInvalidArgument, as above: a value is missing, or the syntax cannot hold it.
+  /// kLimitExceeded: the output or the work to produce it is too large.
   client::Result<std::string> render(const Answers& answers, Syntax syntax) const;
 
  private:
-  client::Result<void> check(std::vector<Node>& nodes, std::vector<Scope> scopes);
+  client::Result<void> check(std::vector<Node>& nodes, std::vector<const Scope*>& scopes);
 
   std::vector<Node> nodes_;
   std::vector<Source> sources_;

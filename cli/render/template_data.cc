@@ -122,7 +122,7 @@ client::Result<std::optional<Source>> parse_source(std::string_view tag) {
     if (source.kind != Source::Kind::kService)
       return invalid("has two names: quote a name that contains spaces");
     if (!add_selection(source.filter, *word)) {
-      return invalid("cannot filter by " + *word +
+      return invalid("cannot filter by " + abbreviated(*word) +
                      ": use tag=T (repeatable), or a single zone=Z, version=V or meta.NAME=V");
     }
   }
@@ -132,6 +132,11 @@ client::Result<std::optional<Source>> parse_source(std::string_view tag) {
 bool Field::is_set() const {
   if (kind == Kind::kNumber) return text != "0" && text != "false";
   return !text.empty() || !items.empty();
+}
+
+const Field& missing_field() {
+  static const Field missing;
+  return missing;
 }
 
 Field value_of(const Source& source, const Answers& answers) {
@@ -168,16 +173,19 @@ Field sample_of(const Source& source) {
   return value_of({source.kind, source.name}, answers);
 }
 
-std::optional<Field> find_field(const Scope& scope, std::string_view name) {
+const Field* find_field(const Scope& scope, std::string_view name) {
+  const std::size_t dot = name.find('.');
   for (const Field& field : scope) {
-    if (field.name == name) return field;
-    if (field.kind != Field::Kind::kList || !name.starts_with(field.name + ".")) continue;
+    if (field.name == name) return &field;
+    if (field.kind != Field::Kind::kList || dot == std::string_view::npos ||
+        field.name != name.substr(0, dot))
+      continue;
     for (const Scope& item : field.items) {
-      if (item[0].text == name.substr(field.name.size() + 1)) return item[1];
+      if (item[0].text == name.substr(dot + 1)) return &item[1];
     }
-    return Field{};
+    return &missing_field();
   }
-  return std::nullopt;
+  return nullptr;
 }
 
 }  // namespace holdfast::cli

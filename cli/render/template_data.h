@@ -44,10 +44,13 @@ struct Field {
   bool is_set() const;
 };
 
+/// Stands for a key, tag, port or metadata entry that does not exist.
+const Field& missing_field();
+
 Field value_of(const Source& source, const Answers& answers);
 /// With one item in each list, and so with every name that can stand in its section.
 Field sample_of(const Source& source);
-/// Also "meta.NAME", "ports.NAME" and "tags.NAME". Returns: nullopt if the scope has no such name.
-std::optional<Field> find_field(const Scope& scope, std::string_view name);
+/// Also "meta.NAME", "ports.NAME" and "tags.NAME". Returns: null if the scope has no such name.
+const Field* find_field(const Scope& scope, std::string_view name);
 
 }  // namespace holdfast::cli

@@ -102,9 +102,9 @@ class Sorter {
     const CLI::Option* const option = find_option(name);
     if (option == nullptr) {
       if (is_at_value && !is_long) return take_positional(word);
-      return refuse(
-          "unknown option " + name + (is_at_value ? " (to use it as a value, put -- before it)" : ""),
-          closest(is_long ? name : "-" + name, option_names(*sorted_.command)));
+      return refuse("unknown option " + abbreviated(name) +
+                        (is_at_value ? " (to use it as a value, put -- before it)" : ""),
+                    closest(is_long ? name : "-" + name, option_names(*sorted_.command)));
     }
     if (option->get_expected_min() == 0) return sorted_.named.push_back(word);
     if (name == word && rest_.empty()) {
@@ -124,7 +124,7 @@ class Sorter {
     } else if (wraps_command(*sorted_.command) && std::count(rest_.begin(), rest_.end(), "--") == 0) {
       refuse("missing -- before the command " + word);
     } else {
-      refuse("unexpected argument " + word);
+      refuse("unexpected argument " + abbreviated(word));
     }
   }
 

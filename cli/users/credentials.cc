@@ -39,6 +39,7 @@ std::string find_saved_login(const Options& options) {
   std::error_code error;
   std::pair<fs::file_time_type, std::string> newest(fs::file_time_type::min(), "");
   for (const auto& entry : fs::directory_iterator(directory_of_logins(), error)) {
+    if (!entry.is_regular_file(error)) continue;
     const std::vector<std::string> lines = CLI::detail::split(read_file(entry.path()).value_or(""), '\n');
     if (lines.size() < 3 || (!options.user.empty() && options.user != lines[1])) continue;
     const std::vector<std::string> known = split_list(lines[2]);

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/text.h"
 #include "client/calls/wire.h"
 #include "client/clock.h"
 
@@ -12,7 +13,7 @@ namespace holdfast::sdk {
 using session::Repeat;
 
 RangeCursor::RangeCursor(std::string_view prefix, client::GetOptions options, std::string_view from)
-    : what_("get \"" + std::string(prefix) + "\""), options_(options), rest_(KeyRange::of_prefix(prefix)) {
+    : what_("get \"" + abbreviated(prefix) + "\""), options_(options), rest_(KeyRange::of_prefix(prefix)) {
   if (from.empty()) return;
   const KeyRange first = KeyRange::of_key(from);
   if (options.sort_by == client::SortBy::kKey && options.descending) {
@@ -120,7 +121,7 @@ class Removal {
  public:
   Removal(Engine& engine, std::string key, client::DeleteOptions options)
       : engine_(engine),
-        what_("delete \"" + key + "\""),
+        what_("delete \"" + abbreviated(key) + "\""),
         options_(options),
         range_(KeyRange::of(key, options.prefix)),
         deadline_(engine.call_deadline()) {}
@@ -232,7 +233,8 @@ client::WatchEvent read_event(schema::Config::Change::Reader change) {
 
 kj::Promise<Result<std::uint64_t>> put(Engine& engine, std::string key, std::string value,
                                        client::PutOptions options) {
-  Request about{"put \"" + key + "\"", Repeat::kNever, engine.call_deadline(), bool(options.lease)};
+  Request about{"put \"" + abbreviated(key) + "\"", Repeat::kNever, engine.call_deadline(),
+                bool(options.lease)};
   return engine.caller().call<std::uint64_t>(
       std::move(about), [key = std::move(key), value = std::move(value), options](const Attempt& attempt) {
         auto request = attempt.link.config().putRequest();
@@ -250,7 +252,7 @@ kj::Promise<Result<std::uint64_t>> put(Engine& engine, std::string key, std::str
 
 kj::Promise<Result<client::GetResult>> get(Engine& engine, std::string key, client::GetOptions options) {
   if (!options.prefix) {
-    Request about{"get \"" + key + "\"", Repeat::kRead, engine.call_deadline()};
+    Request about{"get \"" + abbreviated(key) + "\"", Repeat::kRead, engine.call_deadline()};
     return engine.caller().call<client::GetResult>(
         std::move(about), [range = KeyRange::of_key(key), options](const Attempt& attempt) {
           auto request = attempt.link.config().getRequest();
@@ -294,7 +296,7 @@ class PagedHistory {
  public:
   PagedHistory(Engine& engine, std::string key, client::HistoryOptions options)
       : engine_(engine),
-        what_("history of \"" + key + "\""),
+        what_("history of \"" + abbreviated(key) + "\""),
         options_(options),
         range_(KeyRange::of(key, options.prefix)),
         deadline_(engine.call_deadline()) {}

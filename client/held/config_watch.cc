@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
 #include "client/calls/config_requests.h"
 #include "client/calls/errors.h"
 #include "net/capnp/direct_host.h"
@@ -56,7 +57,7 @@ class ConfigWatch::Receiver final : public schema::Config::Watcher::Server {
 
 ConfigWatch::ConfigWatch(Engine& engine, std::uint64_t number, std::string key, client::WatchOptions options,
                          std::shared_ptr<WatchQueue> queue)
-    : Subscription(engine, number, "watch \"" + key + "\""),
+    : Subscription(engine, number, "watch \"" + abbreviated(key) + "\""),
       options_(options),
       range_(KeyRange::of(key, options.prefix)),
       queue_(std::move(queue)),

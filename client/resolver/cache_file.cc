@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <array>
+#include <cerrno>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
@@ -87,6 +88,8 @@ Result<CachedService> read_cache_file(const std::string& path, const std::string
   };
   if (is_special_file(path)) return unusable("is not a regular file");
   const auto bytes = read_file(path, kMostCacheBytes);
+  if (!bytes && bytes.error() == EFBIG)
+    return unusable("is larger than " + std::to_string(kMostCacheBytes >> 20U) + " MiB");
   if (!bytes) return unusable("cannot be read: " + std::generic_category().message(bytes.error()));
   CacheHead head;
   if (bytes->size() < sizeof head) return unusable("is corrupt");

@@ -2,6 +2,7 @@
 #include <string>
 #include <unordered_map>
 
+#include "base/text.h"
 #include "rpc/etcd/method.h"
 
 namespace holdfast::rpc::etcd {
@@ -57,13 +58,13 @@ const Method* find_method(std::string_view path) {
 Status unknown_method(std::string_view path) {
   const std::size_t slash = path.rfind('/');
   const bool is_path = path.starts_with('/') && slash > 0 && slash != std::string_view::npos;
-  if (!is_path) return {Code::kUnimplemented, "malformed method name: \"" + std::string(path) + "\""};
+  if (!is_path) return {Code::kUnimplemented, "malformed method name: \"" + abbreviated(path) + "\""};
   const std::string service(path.substr(1, slash - 1));
   const bool is_known = std::any_of(all_methods().begin(), all_methods().end(),
                                     [&](const Method* method) { return method->service == service; });
-  if (!is_known) return {Code::kUnimplemented, "unknown service " + service};
+  if (!is_known) return {Code::kUnimplemented, "unknown service " + abbreviated(service)};
   return {Code::kUnimplemented,
-          "unknown method " + std::string(path.substr(slash + 1)) + " for service " + service};
+          "unknown method " + abbreviated(path.substr(slash + 1)) + " for service " + service};
 }
 
 }  // namespace holdfast::rpc::etcd

@@ -3,6 +3,8 @@
 #include <cstddef>
 #include <string>
 
+#include "base/text.h"
+
 namespace holdfast::rpc::http {
 namespace {
 
@@ -54,7 +56,7 @@ Result<Json> parse_json(std::string_view text) {
     what = what.substr(0, what.find("; last read"));  // which may be a password
     const std::size_t id = what.find("] ");
     return fail(Errc::kInvalidArgument,
-                std::string(id == std::string_view::npos ? what : what.substr(id + 2)));
+                abbreviated(id == std::string_view::npos ? what : what.substr(id + 2), 256));
   }
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "base/text.h"
 #include "rpc/http/answer.h"
 #include "rpc/http/gateway/etcd_paths.h"
 #include "rpc/http/origin.h"
@@ -111,7 +112,7 @@ kj::Promise<void> Routes::answer(kj::HttpMethod verb, kj::StringPtr url, const k
     return service->request(verb, url, headers, body, response);
   }
   if (path != "/" && path != "*") {
-    return refuse(response, 404, "unknown path " + std::string(path) + "; available: " + std::string(kPages));
+    return refuse(response, 404, "unknown path " + abbreviated(path) + "; available: " + std::string(kPages));
   }
   return send_answer(response, client_.headers, 200, "text/plain; charset=utf-8",
                      "Holdfast\n" + std::string(kPages) + "\n");

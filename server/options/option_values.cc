@@ -1,5 +1,6 @@
 #include "server/options/option_values.h"
 
+#include <cerrno>
 #include <charconv>
 #include <cstring>
 #include <set>
@@ -83,7 +84,7 @@ Applied apply_count(const std::string& text, std::size_t& out) {
   std::size_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (error != std::errc() || end != text.data() + text.size() || number == 0) {
-    return fail(Errc::kInvalidArgument, "\"" + text + "\" must be a positive integer");
+    return fail(Errc::kInvalidArgument, "\"" + abbreviated(text) + "\" must be a positive integer");
   }
   out = number;
   return {};
@@ -105,6 +106,17 @@ Applied apply_history_size(const std::string& text, Options& options) {
   return {};
 }
 
+Applied apply_max_memory(const std::string& text, Options& options) {
+  constexpr std::uint64_t kMinBytes = 16 * limits::kMiB;
+  const auto size = parse_size(text);
+  if (!size) return fail(size.error());
+  if (*size != 0 && *size < kMinBytes)
+    return fail(Errc::kInvalidArgument,
+                "\"" + abbreviated(text) + "\" must be at least 16MiB, or 0 to disable the limit");
+  options.max_memory = *size;
+  return {};
+}
+
 Applied apply_restore(const std::string& text, Options& options) {
   if (text.empty()) return fail(Errc::kInvalidArgument, "the path of the backup file is empty");
   options.restore = text;
@@ -115,7 +127,7 @@ Applied apply_request_bytes(const std::string& text, Options& options) {
   const auto size = parse_size(text);
   if (!size) return fail(size.error());
   if (*size == 0 || *size > limits::kMostRequestBytes) {
-    return fail(Errc::kInvalidArgument, "\"" + text + "\" must be between 1B and " +
+    return fail(Errc::kInvalidArgument, "\"" + abbreviated(text) + "\" must be between 1B and " +
                                             std::to_string(limits::kMostRequestBytes / limits::kMiB) + "MiB");
   }
   options.requests.bytes = *size;
@@ -125,8 +137,8 @@ Applied apply_request_bytes(const std::string& text, Options& options) {
 Applied apply_transaction_operations(const std::string& text, Options& options) {
   if (auto counted = apply_count(text, options.requests.operations); !counted) return counted;
   if (options.requests.operations <= limits::kMostTransactionOperations) return {};
-  return fail(Errc::kInvalidArgument,
-              "\"" + text + "\" must be at most " + std::to_string(limits::kMostTransactionOperations));
+  return fail(Errc::kInvalidArgument, "\"" + abbreviated(text) + "\" must be at most " +
+                                          std::to_string(limits::kMostTransactionOperations));
 }
 
 Applied apply_level(const std::string& text, LogLevel& out) {
@@ -134,13 +146,14 @@ Applied apply_level(const std::string& text, LogLevel& out) {
   if (text == "info") return out = LogLevel::kInfo, Applied();
   if (text == "warn") return out = LogLevel::kWarn, Applied();
   if (text == "error") return out = LogLevel::kError, Applied();
-  return fail(Errc::kInvalidArgument, "\"" + text + "\" is not a log level; use debug, info, warn or error");
+  return fail(Errc::kInvalidArgument,
+              "\"" + abbreviated(text) + "\" is not a log level; use debug, info, warn or error");
 }
 
 Applied apply_format(const std::string& text, LogFormat& out) {
   if (text == "text") return out = LogFormat::kText, Applied();
   if (text == "json") return out = LogFormat::kJson, Applied();
-  return fail(Errc::kInvalidArgument, "\"" + text + "\" is not a log format; use text or json");
+  return fail(Errc::kInvalidArgument, "\"" + abbreviated(text) + "\" is not a log format; use text or json");
 }
 
 Applied apply_name(const std::string& text, Options& options) {
@@ -166,7 +179,7 @@ Applied apply_allowed_hosts(const std::string& text, Options& options) {
   options.allow_host = split_list(text);
   for (const std::string& name : options.allow_host) {
     if (name.empty() || name.find_first_of("*/: ") != std::string::npos) {
-      return fail(Errc::kInvalidArgument, "\"" + name +
+      return fail(Errc::kInvalidArgument, "\"" + abbreviated(name) +
                                               "\" is not a host name; use names without a scheme or port, "
                                               "for example holdfast.example,n1.example");
     }
@@ -176,16 +189,18 @@ Applied apply_allowed_hosts(const std::string& text, Options& options) {
 
 Applied apply_peer_secret_file(const std::string& path, Options& options) {
   constexpr std::size_t kLeastBytes = 32;
-  const auto bytes = read_file(path, limits::kKiB);
+  const auto wrong_size = [&path] {
+    return fail(
+        Errc::kInvalidArgument,
+        path + " must contain 32 to 1024 random bytes; create it with: head -c 32 /dev/urandom >" + path);
+  };
+  const auto bytes = read_file(path, 2 * limits::kKiB);
+  if (!bytes && bytes.error() == EFBIG) return wrong_size();
   if (!bytes) return fail(Errc::kInvalidArgument, path + " cannot be read: " + std::strerror(bytes.error()));
   // A text means the same with a line end or a byte order mark.
   std::string_view secret = *bytes;
   if (is_utf8(secret)) secret = trimmed(secret.substr(secret.starts_with("\xEF\xBB\xBF") ? 3 : 0));
-  if (secret.size() < kLeastBytes || secret.size() > limits::kKiB) {
-    return fail(
-        Errc::kInvalidArgument,
-        path + " must contain 32 to 1024 random bytes; create it with: head -c 32 /dev/urandom >" + path);
-  }
+  if (secret.size() < kLeastBytes || secret.size() > limits::kKiB) return wrong_size();
   options.peer_secret = secret;
   return {};
 }
@@ -204,7 +219,7 @@ Applied apply_peer_secret(const std::string& text, Options& options) {
 Applied apply_dns_domain(const std::string& text, Options& options) {
   constexpr std::size_t kLongest = rpc::dns::Zone::kMaxDomainBytes;
   if (text.size() > kLongest || !rpc::dns::parse_host_name(text)) {
-    return fail(Errc::kInvalidArgument, "\"" + text + "\" is not a valid domain; use at most " +
+    return fail(Errc::kInvalidArgument, "\"" + abbreviated(text) + "\" is not a valid domain; use at most " +
                                             std::to_string(kLongest) +
                                             " letters, digits, hyphens and dots, with at most 63 per label, "
                                             "for example consul or sd.example.com");
@@ -218,8 +233,8 @@ Applied apply_dns_rate(const std::string& text, Options& options) {
   constexpr std::size_t kMost = rpc::dns::RateLimit::kMaxRate;
   if (text == "0") return options.dns.rate = 0, Applied();
   if (apply_count(text, options.dns.rate) && options.dns.rate <= kMost) return {};
-  return fail(Errc::kInvalidArgument,
-              "\"" + text + "\" must be between 1 and " + std::to_string(kMost) + ", or 0 for no limit");
+  return fail(Errc::kInvalidArgument, "\"" + abbreviated(text) + "\" must be between 1 and " +
+                                          std::to_string(kMost) + ", or 0 for no limit");
 }
 
 std::vector<OptionValue> options_of_member() {
@@ -323,6 +338,11 @@ std::vector<OptionValue> options_of_dns() {
 
 std::vector<OptionValue> options_of_data() {
   return {
+      {"max-memory", "SIZE",
+       "Memory that this member may use, for example 2GiB. New data is rejected before the member reaches "
+       "the limit. 0 disables the limit [the smallest of the cgroup limit, the resource limits and physical "
+       "memory]",
+       apply_max_memory},
       {"history-age", "DURATION", "How long to keep key history. 0 disables the limit [7d]",
        apply_history_age},
       {"history-size", "SIZE",
@@ -420,20 +440,20 @@ std::string unknown_option(const std::string& typed, const std::string& dashes) 
   std::vector<std::string> names;
   for (const OptionValue& option : option_values()) names.push_back(dashes + option.name);
   const auto meant = closest(typed, names);
-  return "unknown option \"" + typed + "\"" +
+  return "unknown option \"" + abbreviated(typed) + "\"" +
          (meant ? ": did you mean " + *meant + "?" : "; see holdfastd --help");
 }
 
 Result<void> apply_switch(const std::string& text, bool& out) {
   if (text == "true" || text == "1") return out = true, Applied();
   if (text == "false" || text == "0") return out = false, Applied();
-  return fail(Errc::kInvalidArgument, "\"" + text + "\" must be true or false");
+  return fail(Errc::kInvalidArgument, "\"" + abbreviated(text) + "\" must be true or false");
 }
 
 Result<milliseconds> parse_duration(const std::string& text) {
   if (const auto duration = holdfast::parse_duration(text)) return *duration;
   return fail(Errc::kInvalidArgument,
-              "\"" + text + "\" is an invalid duration (use 500ms, 10s, 2m, 1h or 7d)");
+              "\"" + abbreviated(text) + "\" is an invalid duration (use 500ms, 10s, 2m, 1h or 7d)");
 }
 
 Result<std::uint64_t> parse_size(const std::string& text) {
@@ -447,8 +467,8 @@ Result<std::uint64_t> parse_size(const std::string& text) {
   for (const auto& [name, bytes] : kUnits) {
     if (error == std::errc() && unit == name && number <= kMostBytes / bytes) return number * bytes;
   }
-  return fail(Errc::kInvalidArgument,
-              "invalid size \"" + text + "\"; use a number and a unit, for example 512MiB, 1GiB or 10GB");
+  return fail(Errc::kInvalidArgument, "invalid size \"" + abbreviated(text) +
+                                          "\"; use a number and a unit, for example 512MiB, 1GiB or 10GB");
 }
 
 Result<std::vector<ClusterMember>> parse_cluster(const std::string& text) {
@@ -458,9 +478,9 @@ Result<std::vector<ClusterMember>> parse_cluster(const std::string& text) {
   for (const std::string& entry : split_list(text)) {
     const std::size_t equals = entry.find('=');
     if (equals == std::string::npos) {
-      return fail(
-          Errc::kInvalidArgument,
-          "\"" + entry + "\" is not a valid member; use NAME=HOST:PORT, and separate members with commas");
+      return fail(Errc::kInvalidArgument,
+                  "\"" + abbreviated(entry) +
+                      "\" is not a valid member; use NAME=HOST:PORT, and separate members with commas");
     }
     ClusterMember member{entry.substr(0, equals), {}};
     if (auto good = check_member_name(member.name); !good) return fail(good.error());

@@ -6,6 +6,7 @@
 #include <array>
 #include <cerrno>
 #include <cstdio>
+#include <filesystem>
 #include <memory>
 #include <system_error>
 
@@ -39,15 +40,22 @@ std::optional<std::string> to_text(const toml::node& node) {
   return std::nullopt;
 }
 
-/// Errors: kInvalidArgument, with the system's reason.
+/// Errors: kInvalidArgument.
 Result<std::string> read(const std::string& path) {
-  auto content = read_file(path);
-  if (content) return *std::move(content);
-  if (content.error() == ENOENT) {
-    return fail(Errc::kInvalidArgument, "options file " + path + " does not exist");
+  const auto unusable = [&path](const std::string& why) {
+    return fail(Errc::kInvalidArgument, "options file " + path + " " + why);
+  };
+  auto content = read_file(path, kMaxConfigFileBytes);
+  if (content) {
+    if (const auto checked = check_toml_nesting(*content); !checked) return unusable(checked.error().message);
+    return *std::move(content);
   }
-  return fail(Errc::kInvalidArgument,
-              "options file " + path + " cannot be read: " + std::system_category().message(content.error()));
+  if (content.error() == ENOENT) return unusable("does not exist");
+  if (content.error() == EFBIG) {
+    return unusable("is larger than " + std::to_string(kMaxConfigFileBytes >> 20U) +
+                    " MiB, the limit for a configuration file; check the path");
+  }
+  return unusable("cannot be read: " + std::system_category().message(content.error()));
 }
 
 std::string option_of(const toml::key& key) {
@@ -90,12 +98,15 @@ Result<std::map<std::string, std::string>> read_options_file(const std::string& 
   } catch (const toml::parse_error& error) {
     return fail(Errc::kInvalidArgument, "options file " + path + ", line " +
                                             std::to_string(error.source().begin.line) + ": " +
-                                            std::string(error.description()));
+                                            abbreviated(error.description(), 256));
   }
   return options;
 }
 
 std::optional<std::string> find_in_options_file(const std::string& path, const std::string& option) {
+  // The file has been read once already. Opening a FIFO again would wait for another writer.
+  std::error_code ignored;
+  if (!std::filesystem::is_regular_file(path, ignored)) return std::nullopt;
   const auto content = read(path);
   if (!content) return std::nullopt;
   try {

@@ -5,6 +5,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/text.h"
 #include "server/start/identity.h"
 
 namespace holdfast::server {
@@ -30,7 +31,7 @@ Applied apply_use(const std::string& text, PortTls& port) {
   if (text == "off") return port.use = Use::kOff, Applied();
   if (text == "optional") return port.use = Use::kOptional, Applied();
   if (text == "required") return port.use = Use::kRequired, Applied();
-  return refuse("\"" + text + "\" must be off, optional or required");
+  return refuse("\"" + abbreviated(text) + "\" must be off, optional or required");
 }
 
 Applied apply_file(const std::string& text, std::string& out) {
@@ -49,13 +50,13 @@ Applied apply_certs(const std::string& text, Options& options) {
     return std::filesystem::exists(std::filesystem::path(text) / names.certificate_in_directory, error);
   };
   const bool has_any = has(kClientNames) || (!error && has(kPeerNames));
-  if (error) return refuse("directory \"" + text + "\" cannot be read: " + error.message());
+  if (error) return refuse("directory \"" + abbreviated(text) + "\" cannot be read: " + error.message());
   if (!has_any && !std::filesystem::is_directory(text, error)) {
-    return refuse("directory \"" + text + "\" does not exist" + way_out);
+    return refuse("directory \"" + abbreviated(text) + "\" does not exist" + way_out);
   }
   if (!has_any) {
     return refuse(
-        "directory \"" + text +
+        "directory \"" + abbreviated(text) +
         "\" contains neither cert.pem nor peer-cert.pem, so it is not a member's certificate directory" +
         way_out);
   }

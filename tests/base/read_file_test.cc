@@ -1,6 +1,7 @@
 #include "base/read_file.h"
 
 #include <catch2/catch.hpp>
+#include <cerrno>
 #include <fstream>
 #include <string>
 
@@ -17,6 +18,15 @@ Result<std::string> secret_in(const std::string& content) {
 }
 
 }  // namespace
+
+TEST_CASE("a file is read up to its limit and no further") {
+  const TemporaryDirectory directory;
+  std::ofstream(directory.file("file")) << "12345";
+  CHECK(read_file(directory.file("file"), 5).value() == "12345");
+  CHECK(read_file(directory.file("file"), 5).value().capacity() < 100);
+  CHECK(read_file(directory.file("file"), 4).error() == EFBIG);
+  CHECK(read_file("/dev/zero").error() == EFBIG);
+}
 
 TEST_CASE("a secret is the first line of its file, with its spaces") {
   for (const char* content : {" a b ", " a b \n", " a b \r\nmore\n", "\xEF\xBB\xBF a b \r\n"})

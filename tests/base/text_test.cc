@@ -16,6 +16,15 @@ TEST_CASE("only whole characters in their shortest form are UTF-8") {
   }
 }
 
+TEST_CASE("an abbreviated text ends at a character boundary") {
+  CHECK(abbreviated("abcd", 4) == "abcd");
+  CHECK(abbreviated("abcde", 4) == "abcd...");
+  CHECK(abbreviated("a\U0001F600z", 4) == "a...");
+  CHECK(abbreviated("a\U0001F600z", 5) == "a\U0001F600...");
+  CHECK(abbreviated("\x80\x80\x80", 2) == "\x80\x80...");
+  CHECK(abbreviated(std::string(1'000'000, 'x')).size() == 131);
+}
+
 TEST_CASE("hexadecimal digits are as many as are asked for, or more") {
   CHECK(hex(0) == "0");
   CHECK(hex(0x1a) == "1a");

@@ -70,6 +70,46 @@ TEST_CASE("a JSON file with a deeply nested value or a huge number is rejected")
   CHECK_THAT(message(read_json(R"({"entries": [], "revision": 1e999})")), Contains("not valid JSON"));
 }
 
+TEST_CASE("a JSON file may use every escape, comments and fields of any type") {
+  const KeySet keys = value(read_json(R"(// a comment
+      {"other": [1, -2.5e3, true, false, null, {"entries": {}}, []], /* another */ "revision": 7, "entries": [
+        {"value": "\"\\\/\b\f\n\r\t\u0000\u00e9\uD83D\ude00", "key": "a"},
+        {"key_base64": "Yg==", "value_base64": "eA==", "value": "plain"}]} // the end)"));
+  CHECK(keys.revision == 7);
+  CHECK(keys.values.at("a") == std::string("\"\\/\b\f\n\r\t") + '\0' + "\u00e9\U0001F600");
+  CHECK(keys.values.at("b") == "plain");
+}
+
+TEST_CASE("malformed JSON is rejected") {
+  for (const std::string wrong :
+       {"", "[1,]", "[,1]", "[1 2]", "{\"a\" 1}", "{\"a\":1,}", "{a:1}", "tru", "-", "'a'", "\"\n\"",
+        R"("\x")", R"("\u12")", R"("\ud83d")", R"("\ude00\ude00")", "/* 1", "1} 2"}) {
+    CAPTURE(wrong);
+    CHECK_THAT(message(read_json(R"({"entries": [], "other": )" + wrong + "}")),
+               Contains("not valid JSON: line 1"));
+  }
+  const std::string whole = R"({"entries": [{"key": "a\u00e9\\", "value": "1"}], "other": [null, 1.5]})";
+  for (std::size_t size = 0; size < whole.size(); ++size) CHECK_FALSE(parse_json_file(whole.substr(0, size)));
+  CHECK_THAT(message(read_json(std::string(65, '[') + std::string(65, ']'))),
+             Contains("more than 64 levels"));
+}
+
+TEST_CASE("entries are parsed in linear time in every format") {
+  const auto growth_of = [](const auto& write, const auto& parse) {
+    return test::growth(
+        [&](std::size_t count) {
+          KeySet keys{""};
+          for (std::size_t i = 0; i < count; ++i)
+            keys.values.emplace("K" + std::to_string(i), "it's a \"value\"");
+          return [&parse, text = value(client::Result<std::string>(write(keys)))] { REQUIRE(parse(text)); };
+        },
+        3000);
+  };
+  CHECK(growth_of(to_json_file, parse_json_file) < test::kLinearGrowth);
+  CHECK(growth_of(to_dotenv, parse_dotenv) < test::kLinearGrowth);
+  CHECK(growth_of(to_env_file, parse_env_file) < test::kLinearGrowth);
+}
+
 TEST_CASE("dotenv keeps every text") {
   const KeySet keys{"app/",
                     {{"COLOR", "blue"},

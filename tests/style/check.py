@@ -57,7 +57,6 @@ THIRD_PARTY = {
     "toml++/": {"server", "cli"},
     "CLI/": {"server", "cli", "examples", "bench"},
     "nlohmann/": {"rpc/http", "cli", "examples", "bench"},
-    "kainjow/": {"cli/render"},
     "nghttp2/": {"net/http2", "bench"},
     "google/": {"rpc/etcd", "rpc/http"},
     "prometheus/": {"rpc/http"},

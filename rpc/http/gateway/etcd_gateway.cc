@@ -2,6 +2,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/text.h"
 #include "rpc/http/answer.h"
 #include "rpc/http/client.h"
 #include "rpc/http/gateway/etcd_exchange.h"
@@ -22,7 +23,7 @@ class EtcdGateway final : public kj::HttpService {
     const std::string path(path_of(url));
     const std::string_view grpc = grpc_path(path);
     if (grpc.empty()) {
-      return refuse(response, 404, {etcd::Code::kNotFound, "Not Found: " + path});
+      return refuse(response, 404, {etcd::Code::kNotFound, "Not Found: " + abbreviated(path)});
     }
     if (verb != kj::HttpMethod::POST) {
       return refuse(response, 405,

@@ -55,9 +55,7 @@ class Place {
 
 /// What a message shows of a value: its beginning, on one line.
 std::string shown(const Json& value) {
-  std::string text = value.is_structured() ? value.type_name() : value.dump();
-  if (text.size() > 40) text.replace(40, std::string::npos, "..");
-  return text;
+  return value.is_structured() ? value.type_name() : abbreviated(value.dump(), 40);
 }
 
 struct Bounds {
@@ -269,7 +267,8 @@ void read_struct(const Json& value, DynamicStruct::Builder out, const Place& pla
         continue;
       }
     }
-    place.refuse("has an unknown field \"" + name + "\"; valid fields: " + names_of(type.getFields()));
+    place.refuse("has an unknown field \"" + abbreviated(name) +
+                 "\"; valid fields: " + names_of(type.getFields()));
   }
   if (type.getUnionFields().size() > 0 && chosen != 1) {
     place.refuse("needs exactly one of " + names_of(type.getUnionFields()));
