@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/limits.h"
+#include "net/buffer_budget.h"
 #include "net/end_of_turn.h"
 #include "net/graceful_close.h"
 
@@ -18,6 +19,8 @@ constexpr std::size_t kSmallestRead = 4 * limits::kKiB;
 constexpr std::size_t kLargestRead = 64 * limits::kKiB;
 // Written at once; then others have their turn.
 constexpr std::size_t kMaxBytesPerTurn = 512 * limits::kKiB;
+// A larger write buffer is freed when it is empty, so an idle connection does not keep its largest response.
+constexpr std::size_t kMaxKeptWriteBytes = 256 * limits::kKiB;
 
 }  // namespace
 
@@ -60,6 +63,7 @@ class ByteStream::State : public std::enable_shared_from_this<State> {
   bool is_lost_ = false;
 
   std::string outgoing_;
+  BufferCharge outgoing_charge_{socket_.accounts().responses};
   std::size_t sent_ = 0;       // of outgoing_
   bool is_writing_ = false;    // an operation is in flight
   bool is_write_due_ = false;  // at the end of a turn
@@ -112,6 +116,8 @@ void ByteStream::State::write() {
   while (handler_ && !is_writing_ && !is_lost_) {
     if (sent_ == outgoing_.size()) {
       outgoing_.clear();
+      if (outgoing_.capacity() > kMaxKeptWriteBytes) outgoing_.shrink_to_fit();
+      outgoing_charge_.set(0);
       sent_ = 0;
       if (written >= kMaxBytesPerTurn) return write_soon();
       handler_->fill(outgoing_);
@@ -124,6 +130,7 @@ void ByteStream::State::write() {
     written += bytes;
     if (error == asio::error::would_block || error == asio::error::try_again) {
       is_writing_ = true;
+      outgoing_charge_.set(outgoing_.size());
       socket_.async_write_some(asio::const_buffer(asio::buffer(outgoing_) + sent_),
                                [self = shared_from_this()](asio::error_code failure, std::size_t count) {
                                  self->on_written(failure, count);
@@ -178,6 +185,7 @@ void ByteStream::set_reading(bool reads) { state_->set_reading(reads); }
 std::size_t ByteStream::unsent() const { return state_->unsent(); }
 void ByteStream::end() { state_->end(); }
 bool ByteStream::was_refused() const { return state_->socket_.was_refused(); }
+const BufferAccounts& ByteStream::accounts() const { return state_->socket_.accounts(); }
 const Endpoint& ByteStream::local() const { return state_->socket_.local(); }
 const Endpoint& ByteStream::remote() const { return state_->socket_.remote(); }
 

@@ -50,6 +50,7 @@ class ByteStream {
 
   /// Socket::was_refused()
   bool was_refused() const;
+  const BufferAccounts& accounts() const;
   const Endpoint& local() const;
   const Endpoint& remote() const;
 

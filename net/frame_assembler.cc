@@ -66,19 +66,27 @@ static_assert(kSmallestBuffer >= 1024, "the longest header and its frame's first
 
 }  // namespace
 
-FrameAssembler::FrameAssembler(std::size_t max_frame_bytes)
-    : max_frame_bytes_(max_frame_bytes), wanted_capacity_(kSmallestBuffer) {}
+FrameAssembler::FrameAssembler(std::size_t max_frame_bytes, Allocation allocation)
+    : max_frame_bytes_(max_frame_bytes), allocation_(allocation), wanted_capacity_(kSmallestBuffer) {}
 
 void FrameAssembler::begin_large_frame() {
   const auto header = read_frame_header(unread(), max_frame_bytes_);
   if (!header || !*header || (*header)->frame_bytes <= kSmallestBuffer) {
     return;
   }
-  // Not touched before its bytes arrive: a header alone costs address space, not memory.
-  large_ = kj::heapArray<capnp::word>((*header)->frame_bytes / sizeof(capnp::word));
+  large_size_ = (*header)->frame_bytes;
+  const bool is_gradual = allocation_ == Allocation::kGradual;
+  large_ =
+      kj::heapArray<capnp::word>((is_gradual ? std::min(large_size_, kLargestBuffer) : large_size_) / kWord);
   large_filled_ = end_ - begin_;
   std::memcpy(large_.begin(), buffer_.begin() + begin_, large_filled_);
   begin_ = end_ = 0;
+}
+
+void FrameAssembler::grow_large_frame() {
+  Frame larger = kj::heapArray<capnp::word>(std::min(large_size_, 2 * large_filled_) / kWord);
+  std::memcpy(larger.begin(), large_.begin(), large_filled_);
+  large_ = std::move(larger);
 }
 
 std::span<std::byte> FrameAssembler::space() {
@@ -86,6 +94,7 @@ std::span<std::byte> FrameAssembler::space() {
     begin_large_frame();
   }
   if (large_.size() > 0) {
+    if (large_filled_ == large_.asBytes().size()) grow_large_frame();
     auto bytes = large_.asBytes();
     return std::as_writable_bytes(std::span(bytes.begin(), bytes.size())).subspan(large_filled_);
   }
@@ -123,7 +132,7 @@ std::span<const std::byte> FrameAssembler::unread() const {
 
 bool FrameAssembler::ready() const {
   if (large_.size() > 0) {
-    return large_filled_ == large_.asBytes().size();
+    return large_filled_ == large_size_;
   }
   const auto header = read_frame_header(unread(), max_frame_bytes_);
   return !header || (*header && (*header)->frame_bytes <= end_ - begin_);
@@ -144,7 +153,7 @@ kj::ArrayPtr<const capnp::word> FrameAssembler::look() const {
 
 Result<std::optional<FrameAssembler::Frame>> FrameAssembler::next() {
   if (large_.size() > 0) {
-    if (large_filled_ < large_.asBytes().size()) {
+    if (large_filled_ < large_size_) {
       return std::nullopt;
     }
     large_filled_ = 0;

@@ -35,7 +35,13 @@ class FrameAssembler {
  public:
   using Frame = kj::Array<capnp::word>;
 
-  explicit FrameAssembler(std::size_t max_frame_bytes);
+  /// How the memory for a large frame is allocated.
+  enum class Allocation {
+    kAnnounced,  ///< all at once, which avoids copies
+    kGradual,    ///< as the bytes arrive, so that a header alone cannot reserve much address space
+  };
+
+  explicit FrameAssembler(std::size_t max_frame_bytes, Allocation allocation = Allocation::kAnnounced);
 
   /// Where the next bytes go; never empty, and it stays until the next call of space(). Requires: not
   /// ready().
@@ -54,14 +60,18 @@ class FrameAssembler {
   bool ready() const;
   /// Some of a frame was added that next() has not given out.
   bool inside_frame() const { return large_.size() > 0 || begin_ < end_; }
+  /// The bytes received of a frame that is too large for the connection's own buffer.
+  std::size_t large_frame_bytes() const { return large_filled_; }
   /// Of the frames that have not begun to arrive.
   void set_max_frame_bytes(std::size_t bytes) { max_frame_bytes_ = bytes; }
 
  private:
   std::span<const std::byte> unread() const;
   void begin_large_frame();
+  void grow_large_frame();
 
   std::size_t max_frame_bytes_;
+  Allocation allocation_;
 
   // Small frames: what was read and not yet given out is [begin_, end_).
   kj::Array<kj::byte> buffer_;
@@ -69,8 +79,9 @@ class FrameAssembler {
   std::size_t end_ = 0;
   std::size_t wanted_capacity_;
 
-  // A large frame under way, of which large_filled_ bytes are there.
+  // A frame of large_size_ bytes, of which large_filled_ have arrived.
   Frame large_;
+  std::size_t large_size_ = 0;
   std::size_t large_filled_ = 0;
 };
 

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "net/buffer_budget.h"
 #include "net/end_of_turn.h"
 #include "net/frame_assembler.h"
 #include "net/graceful_close.h"
@@ -17,7 +18,9 @@ class FramedStream::State : public std::enable_shared_from_this<State> {
  public:
   State(Socket socket, const FramedStreamOptions& options)
       : socket_(std::move(socket)),
-        assembler_(options.max_frame_bytes),
+        assembler_(options.max_frame_bytes, socket_.accounts().requests
+                                                ? FrameAssembler::Allocation::kGradual
+                                                : FrameAssembler::Allocation::kAnnounced),
         max_sent_frame_bytes_(options.max_sent_frame_bytes ? options.max_sent_frame_bytes
                                                            : options.max_frame_bytes),
         coalesce_writes_(options.coalesce_writes),
@@ -64,6 +67,8 @@ class FramedStream::State : public std::enable_shared_from_this<State> {
   StreamCounters own_counters_;
   StreamCounters& counters_;
   EndOfTurn& end_of_turn_;
+  BufferCharge frame_charge_{socket_.accounts().requests};
+  BufferCharge queue_charge_{socket_.accounts().responses};
 
   Callback<void()> ready_;
   bool reading_ = false;          // an async read is in flight
@@ -86,6 +91,7 @@ Result<std::optional<FramedStream::Frame>> FramedStream::State::take() {
   }
   if (*frame) {
     ++counters_.frames_read;
+    frame_charge_.set(0);
     return frame;
   }
   if (peer_ended_ && assembler_.inside_frame()) {
@@ -135,6 +141,7 @@ void FramedStream::State::on_read(asio::error_code error, std::size_t bytes) {
   if (assembler_.ready() || peer_ended_ || refusal_) {
     tell_reader();
   } else {
+    frame_charge_.set(assembler_.large_frame_bytes());
     read();
   }
 }
@@ -155,6 +162,7 @@ Result<void> FramedStream::State::send(Whole frame, std::size_t size) {
   if (!failure_ && !end_wanted_) {
     ++counters_.frames_written;
     queue_.add(std::move(frame));
+    queue_charge_.set(queue_.bytes());
     schedule_flush();
   }
   return {};
@@ -202,6 +210,7 @@ void FramedStream::State::flush() {
     }
     queue_.consumed(bytes);
   }
+  queue_charge_.set(queue_.bytes());
   if (end_wanted_ && queue_.empty() && !end_sent_) {
     socket_.shutdown_send();
     end_sent_ = true;

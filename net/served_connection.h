@@ -35,6 +35,9 @@ class ServedConnection {
   virtual bool owes_answers() const = 0;
   /// The member is stopping: the client is told to go elsewhere, and what lasts ends.
   virtual void stop() {}
+  /// Frees about `bytes` by rejecting partly received requests with an error that the client can retry.
+  /// Returns false if no request could be rejected. The owner then closes the connection.
+  virtual bool reject_partial_requests(std::size_t /*bytes*/) { return false; }
 };
 
 }  // namespace holdfast::net

@@ -13,6 +13,14 @@
 
 namespace holdfast::net {
 
+class BufferAccount;
+
+/// Where a connection's buffers are charged (net/buffer_budget.h). Null if they have no budget.
+struct BufferAccounts {
+  std::shared_ptr<BufferAccount> requests;   ///< partly received requests
+  std::shared_ptr<BufferAccount> responses;  ///< responses that the kernel has not accepted yet
+};
+
 /// A connected byte stream, encrypted or not: what lies above reads and writes through these few calls only,
 /// and need not know.
 class Socket {
@@ -71,6 +79,10 @@ class Socket {
   /// cancel(), and the connection is over.
   void close();
 
+  /// Requires: no stream has been created for this socket yet.
+  void set_accounts(BufferAccounts accounts) { accounts_ = std::move(accounts); }
+  const BufferAccounts& accounts() const { return accounts_; }
+
   Traffic traffic() const { return traffic_of(socket_->native_handle()); }
   asio::any_io_executor get_executor() { return socket_->get_executor(); }
   /// As they were when the socket was made; an empty host if it was already gone by then.
@@ -90,6 +102,7 @@ class Socket {
   std::shared_ptr<asio::ip::tcp::socket> socket_;  // that of tls_, if there is one
   Endpoint local_;
   Endpoint remote_;
+  BufferAccounts accounts_;
   // Owners: this socket alone; the listener only counts them.
   std::shared_ptr<void> slot_;
 };

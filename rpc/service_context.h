@@ -23,6 +23,7 @@
 #include "rpc/auth/gate.h"
 #include "rpc/call_options.h"
 #include "rpc/cluster.h"
+#include "rpc/events/event_cache.h"
 #include "rpc/loop.h"
 #include "rpc/other_members.h"
 #include "rpc/slow_calls.h"
@@ -84,6 +85,14 @@ struct DataDirectory {
   const node::WriteCounters* checkpoint = nullptr;
 };
 
+/// The state of one budget for the buffers of all client connections.
+struct BufferUse {
+  std::string kind;
+  std::size_t used_bytes = 0;
+  std::size_t limit_bytes = 0;
+  std::uint64_t evictions = 0;
+};
+
 /// What clients may ask of this member, as its options say.
 struct RequestLimits {
   std::size_t bytes = limits::kMaxRequestBytes;  ///< of keys and values in one write
@@ -133,10 +142,16 @@ struct ServiceContext {
     node::WatchPlace place = 0;  ///< of those of keys; zero: none was given yet
   };
   std::unordered_map<node::FairTaskQueue::Owner, Watches> watches;
+  EventCache<KeyEvents> key_events;
+  EventCache<InstanceEvents> instance_events;
   Counters counters;
   SlowCalls slow_calls;
-  const node::MemberTraffic* traffic = nullptr;  ///< with the other members; null: not counted
+  const node::MemberTraffic* traffic = nullptr;        ///< with the other members; null: not counted
+  std::function<std::vector<BufferUse>()> buffer_use;  ///< empty: there are no budgets
   Gate gate;
+
+  /// Charges the running task of `answers` for the bytes that it has encoded or copied.
+  void charge_bytes(std::size_t bytes) { answers.charge(1 + bytes / limits::kKiB); }
 
   /// For a new connection, whatever it speaks.
   std::shared_ptr<const Caller> admit(Caller caller) {

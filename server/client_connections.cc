@@ -49,8 +49,20 @@ void ClientConnections::spoken(Number number, asio::error_code error, const std:
   Visit& visit = found->second;
   net::Socket socket = std::move(*visit.socket);
   visit.socket.reset();
+  if (budgets_ != nullptr) visit.accounts = open_accounts(number, visit.address);
+  socket.set_accounts(visit.accounts);
   visit.connection =
       serve(net::protocol_of(first), std::move(socket), [this, number] { close_later(number); });
+}
+
+/// The visit closes its accounts when it is destroyed, so it exists whenever they are evicted.
+net::BufferAccounts ClientConnections::open_accounts(Number number, const std::string& address) {
+  const auto evict_requests = [this, number](std::size_t excess_bytes) {
+    if (!visits_.at(number).connection->reject_partial_requests(excess_bytes)) visits_.erase(number);
+  };
+  const auto evict_responses = [this, number](std::size_t /*excess_bytes*/) { visits_.erase(number); };
+  return {std::make_shared<net::BufferAccount>(budgets_->requests, address, evict_requests),
+          std::make_shared<net::BufferAccount>(budgets_->responses, address, evict_responses)};
 }
 
 void ClientConnections::refuse(Number number) {

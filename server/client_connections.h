@@ -16,6 +16,7 @@
 #include "net/served_connection.h"
 #include "net/socket.h"
 #include "node/lifetime.h"
+#include "server/buffer_budgets.h"
 
 namespace holdfast::server {
 
@@ -28,8 +29,10 @@ class ClientConnections final : private kj::TaskSet::ErrorHandler {
   using Serve = std::function<std::unique_ptr<net::ServedConnection>(net::Protocol spoken, net::Socket socket,
                                                                      Callback<void()> closed)>;
 
-  ClientConnections(net::EventLoop& loop, milliseconds first_message_within, LogSink& logging)
-      : loop_(loop), patience_(first_message_within), logging_(logging), tasks_(*this) {}
+  /// `budgets` must outlive this object. If it is null, buffers are limited only per connection.
+  ClientConnections(net::EventLoop& loop, milliseconds first_message_within, LogSink& logging,
+                    BufferBudgets* budgets = nullptr)
+      : loop_(loop), patience_(first_message_within), logging_(logging), budgets_(budgets), tasks_(*this) {}
 
   void take(net::Socket socket, Serve serve);
   /// The member is stopping: see net::ServedConnection.
@@ -43,9 +46,12 @@ class ClientConnections final : private kj::TaskSet::ErrorHandler {
   struct Visit {
     ~Visit() {
       if (socket) socket->close();
+      if (accounts.requests) accounts.requests->close();
+      if (accounts.responses) accounts.responses->close();
     }
     std::optional<net::Socket> socket;  // until the other side has spoken
     std::string address;
+    net::BufferAccounts accounts;
     std::unique_ptr<net::ServedConnection> connection;
     kj::Promise<void> deadline = nullptr;
   };
@@ -53,6 +59,7 @@ class ClientConnections final : private kj::TaskSet::ErrorHandler {
 
   void opened(Number number, asio::error_code error, Serve serve);
   void spoken(Number number, asio::error_code error, const std::string& first, const Serve& serve);
+  net::BufferAccounts open_accounts(Number number, const std::string& address);
   void refuse(Number number);
   void close_if_silent(Number number);
   /// Later, and not inside a promise of the connection's own.
@@ -62,6 +69,7 @@ class ClientConnections final : private kj::TaskSet::ErrorHandler {
   net::EventLoop& loop_;
   const milliseconds patience_;
   LogSink& logging_;
+  BufferBudgets* const budgets_;
   Number last_ = 0;
   std::map<Number, Visit> visits_;
   std::uint64_t messages_seen_ = 0;  // when their quiet was last looked for

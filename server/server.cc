@@ -16,6 +16,7 @@
 #include "server/start/open_ports.h"
 #include "server/start/set_aside.h"
 #include "server/start/write_backup.h"
+#include "storage/sqlite/sqlite.h"
 
 namespace holdfast::server {
 
@@ -85,6 +86,7 @@ Result<std::unique_ptr<Server>> Server::open(const Options& options, const PortE
                                              net::EventLoop& loop, LogSink& logging,
                                              Callback<void(int status)> ended) {
   std::unique_ptr<Server> server(new Server(options, encryption, loop, logging, std::move(ended)));
+  storage::limit_page_caches(page_cache_bytes(server->memory_));
   const AskCluster ask = [&](Duration within) {
     return ask_cluster(loop, options.join, within, encryption.clients, newcomer(options));
   };
@@ -111,13 +113,16 @@ Result<std::unique_ptr<Server>> Server::open(const Options& options, const PortE
 Server::Server(const Options& options, const PortEncryption& encryption, net::EventLoop& loop,
                LogSink& logging, Callback<void(int)> ended)
     : options_(options),
+      memory_(choose_memory_budget(options.max_memory, read_system_memory())),
       encryption_(encryption),
       loop_(loop),
       logging_(logging),
       ended_(std::move(ended)),
       node_loop_(loop),
-      connections_(loop, options.handshake_timeout, logging),
-      page_readers_(loop, options.handshake_timeout, logging),
+      buffer_budgets_(loop, logging,
+                      buffer_limits(memory_.limit.process_bytes, options.requests.frame_bytes())),
+      connections_(loop, options.handshake_timeout, logging, &buffer_budgets_),
+      page_readers_(loop, options.handshake_timeout, logging, &buffer_budgets_),
       tasks_(*this) {}
 
 Server::~Server() noexcept(false) {
@@ -163,6 +168,7 @@ Result<void> Server::take_ports() {
   peer_options.self = {disk_.identity.cluster, disk_.identity.member, disk_.identity.name, client_endpoint_};
   peer_options.self.peer_address = peer_address();
   peer_options.self.is_founder = is_founder(disk_.identity);
+  peer_options.self.memory = memory_.limit;
   peer_options.listen = options_.peer_listen;
   for (const ClusterMember& member : options_.cluster) {
     if (!member.peer.is_wildcard()) peer_options.hints.emplace(member.name, member.peer);
@@ -207,6 +213,7 @@ Result<void> Server::make_node() {
   node_options.client_endpoint = client_endpoint_;
   node_options.hold_feature_level = options_.hold_feature_level;
   node_options.history = options_.history;
+  apply_memory_budget(memory_, node_options);
   node_options.wall_clock = unix_time;
   node_options.outdated = [](const Error&) { _exit(kCannotRun); };
   node_options.diverged = [](const Error&) { _exit(kCannotRun); };
@@ -242,6 +249,7 @@ void Server::make_api_server() {
   api_server_->context().slow_calls.tell(logging_, options_.slow);
   api_server_->context().gate.open(secrets_, logging_);
   api_server_->context().traffic = &transport_->traffic();
+  api_server_->context().buffer_use = [this] { return buffer_budgets_.use(); };
   std::vector<std::string> host_names = options_.allow_host;
   if (options_.advertise) host_names.push_back(options_.advertise->host);
   protocols_ = std::make_unique<Protocols>(loop_, *api_server_, std::move(host_names));
@@ -288,6 +296,10 @@ void Server::start() {
                   {"listen", to_text(addresses_of(listeners_))},
                   {"peer_listen", transport_->endpoint().to_string()},
                   {"members", node_->membership().voters.size()}});
+  logging_.write(LogLevel::kInfo, "memory_limit",
+                 {{"limit_bytes", memory_.limit.process_bytes},
+                  {"source", memory_.source},
+                  {"quota_bytes", memory_.limit.quota_bytes}});
   if (!page_listeners_.empty()) {
     logging_.write(LogLevel::kInfo, "serving_pages",
                    {{"name", name()}, {"listen", to_text(addresses_of(page_listeners_))}});

@@ -16,11 +16,13 @@
 #include "peer/transport.h"
 #include "rpc/capnp/api_server.h"
 #include "server/backups.h"
+#include "server/buffer_budgets.h"
 #include "server/client_connections.h"
 #include "server/dns_ports.h"
 #include "server/encryption.h"
 #include "server/listening.h"
 #include "server/loop.h"
+#include "server/memory_budget.h"
 #include "server/options/options.h"
 #include "server/options/refusals.h"
 #include "server/protocols.h"
@@ -93,6 +95,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
 
   // Constant after construction.
   const Options options_;
+  const MemoryBudget memory_;
   const PortEncryption encryption_;
   net::EventLoop& loop_;
   LogSink& logging_;
@@ -120,6 +123,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   Listeners listeners_;
   Listeners page_listeners_;
   std::unique_ptr<DnsPorts> dns_;  // null without --dns-listen
+  BufferBudgets buffer_budgets_;
   ClientConnections connections_;
   ClientConnections page_readers_;
   kj::TaskSet tasks_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <utility>
 
 #include "base/check.h"
@@ -16,6 +17,8 @@ constexpr std::size_t kMaxHeadBytes = 64 * limits::kKiB;
 constexpr std::size_t kMaxHeldBytes = limits::kMaxConnectionCallBytes;
 // With those that are not whole yet: some forty of the largest, if a client sends a part of each in turn.
 constexpr std::size_t kMostHeldBytes = 64 * limits::kMiB;
+// The approximate memory of an open stream, without its headers and its body.
+constexpr std::size_t kStreamOverheadBytes = 2 * limits::kKiB;
 // Frames that wait to be written, the body of answers apart. What the client sends makes more of them.
 constexpr std::size_t kMaxWaitingFrames = kMaxStreams;
 // Streams that a client resets: all it has at once, as when calls time out together, then so many a second.
@@ -205,6 +208,7 @@ Http2Connection::Http2Connection(Socket socket, Http2Service& service, std::size
     : service_(service),
       closed_(std::move(closed)),
       session_(Callbacks::new_session(this), nghttp2_session_del),
+      partial_charge_(socket.accounts().requests),
       bytes_(std::move(socket), *this) {
   // One request fits the window of its stream, so that only streams of requests need it to be granted again.
   const std::array<nghttp2_settings_entry, 2> settings{
@@ -235,9 +239,30 @@ void Http2Connection::stop() {
   bytes_.write_soon();
 }
 
+bool Http2Connection::reject_partial_requests(std::size_t bytes) {
+  std::vector<Request*> partial;
+  for (auto& [number, request] : requests_) {
+    if (!request.is_whole && request.held + request.overhead > 0) partial.push_back(&request);
+  }
+  std::ranges::sort(partial, std::greater(), [](const Request* one) { return one->held + one->overhead; });
+  const std::size_t before = partial_charge_.account_bytes();
+  for (Request* const request : partial) {
+    if (partial_charge_.account_bytes() + bytes <= before) break;
+    reject(*request);
+  }
+  return partial_charge_.account_bytes() < before;
+}
+
+void Http2Connection::reject(Request& request) {
+  request.exchange->refuse();
+  overhead_ -= std::exchange(request.overhead, 0);
+  update_charge();
+}
+
 void Http2Connection::received(std::string_view bytes) {
   const ssize_t taken = nghttp2_session_mem_recv(
       session_.get(), reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
+  update_charge();
   // Most errors of the protocol have been answered. Not so what never was HTTP/2, and pings in a flood.
   if (taken < 0) {
     nghttp2_session_terminate_session(
@@ -288,6 +313,9 @@ void Http2Connection::open(std::int32_t number) {
   }
   Request& request = requests_.try_emplace(number, *this, number).first->second;
   request.exchange = service_.open(request.stream, head_);
+  // A watch is never a complete request, and a healthy client may have thousands of watches.
+  if (!request.exchange->lasts()) request.overhead = kStreamOverheadBytes + head_.bytes();
+  overhead_ += request.overhead;
 }
 
 void Http2Connection::take_piece(std::int32_t number, std::string_view bytes) {
@@ -296,7 +324,7 @@ void Http2Connection::take_piece(std::int32_t number, std::string_view bytes) {
     request->held += bytes.size();
     held_ += bytes.size();
     request->exchange->received(bytes);
-    if (held_ > kMostHeldBytes) request->exchange->refuse();
+    if (held_ > kMostHeldBytes) reject(*request);
   }
   grant_window();
 }
@@ -305,12 +333,14 @@ void Http2Connection::end_request(std::int32_t number) {
   Request* const request = find(number);
   if (!request || std::exchange(request->is_whole, true)) return;
   answering_ += request->held;
+  overhead_ -= std::exchange(request->overhead, 0);
   request->exchange->request_ended();
 }
 
 void Http2Connection::close(std::int32_t number) {
   const auto found = requests_.find(number);
   if (found == requests_.end()) return;
+  overhead_ -= found->second.overhead;
   release(found->second, found->second.held);
   // It is not found any more while it goes.
   const auto gone = requests_.extract(found);
@@ -321,6 +351,7 @@ void Http2Connection::release(Request& request, std::size_t bytes) {
   request.held -= bytes;
   held_ -= bytes;
   if (request.is_whole) answering_ -= bytes;
+  update_charge();
   const std::size_t widened = std::min(bytes, request.widened);
   request.widened -= widened;
   nghttp2_session_consume_stream(session_.get(), request.stream.number(), bytes - widened);

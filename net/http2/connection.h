@@ -15,6 +15,7 @@
 
 #include "base/callback.h"
 #include "base/limits.h"
+#include "net/buffer_budget.h"
 #include "net/byte_stream.h"
 #include "net/served_connection.h"
 
@@ -89,7 +90,7 @@ class Http2Exchange {
   virtual std::size_t fill(std::span<char> room, bool& ended) = 0;
   /// What follows the body. Valid as long as this is.
   virtual std::vector<HttpField> trailers() { return {}; }
-  /// The connection's requests hold more than they may. This one is refused, and what it holds released.
+  /// Partly received requests use too much memory. Rejects this request and releases its memory.
   virtual void refuse() {}
   /// It lasts until its client ends it: nobody waits for an answer.
   virtual bool lasts() const { return false; }
@@ -118,6 +119,8 @@ class Http2Connection final : public ServedConnection, private ByteStream::Handl
   std::uint64_t received() const override { return received_; }
   bool owes_answers() const override;
   void stop() override;
+  /// Rejects the largest requests first. The other streams continue.
+  bool reject_partial_requests(std::size_t bytes) override;
 
  private:
   friend Http2Stream;
@@ -126,8 +129,9 @@ class Http2Connection final : public ServedConnection, private ByteStream::Handl
     Request(Http2Connection& connection, std::int32_t number) : stream(connection, number) {}
     Http2Stream stream;
     std::unique_ptr<Http2Exchange> exchange;
-    std::size_t held = 0;     // bytes of the body
-    std::size_t widened = 0;  // of these, the bytes in whose place others may come
+    std::size_t held = 0;      // bytes of the body
+    std::size_t widened = 0;   // of these, the bytes in whose place others may come
+    std::size_t overhead = 0;  // estimated memory of the stream itself, until the request is complete
     bool is_whole = false;
   };
 
@@ -142,6 +146,8 @@ class Http2Connection final : public ServedConnection, private ByteStream::Handl
   void close(std::int32_t number);
   void release(Request& request, std::size_t bytes);
   void grant_window();
+  void reject(Request& request);
+  void update_charge() { partial_charge_.set(held_ - answering_ + overhead_); }
 
   Http2Service& service_;
   Callback<void()> closed_;
@@ -153,6 +159,8 @@ class Http2Connection final : public ServedConnection, private ByteStream::Handl
   std::size_t held_ = 0;       // bytes of all requests' bodies
   std::size_t answering_ = 0;  // of these, the bytes of requests that are whole
   std::size_t ungranted_ = 0;  // bytes that came, and that the client may not send again yet
+  std::size_t overhead_ = 0;   // of all requests
+  BufferCharge partial_charge_;
   std::int32_t last_taken_ = std::numeric_limits<std::int32_t>::max();  // request, if no more are taken
   bool is_held_back_ = false;  // nothing is read until the client takes what is to be said
   bool is_over_ = false;

@@ -66,7 +66,8 @@ GrpcCall::GrpcCall(GrpcService& service, net::Http2Stream& stream, const Method&
 GrpcCall::~GrpcCall() {
   work_.reset();
   service_.waiting().erase(this);
-  service_.queued(-static_cast<std::ptrdiff_t>(queued()));
+  service_.queued(-static_cast<std::ptrdiff_t>(queued() + backlog_bytes_),
+                  -static_cast<std::ptrdiff_t>(backlog_bytes_));
 }
 
 void GrpcCall::received(std::string_view bytes) {
@@ -149,6 +150,7 @@ void GrpcCall::begin_message(std::size_t bytes) {
 
 void GrpcCall::send(const google::protobuf::Message& message) {
   if (ended_) return;
+  if (has_backlog()) return add_to_backlog(message, 0);
   const std::size_t bytes = message.ByteSizeLong();
   begin_message(bytes);
   const std::size_t begin = outgoing_.size();
@@ -166,6 +168,33 @@ void GrpcCall::send(const pb::RangeResponse& rest, std::vector<config::KeyValue>
   }
   begin_message(range.bytes());
   range_.emplace(std::move(range));
+}
+
+void GrpcCall::send(const google::protobuf::Message& rest, std::shared_ptr<WatchEvents> events) {
+  if (ended_) return;
+  if (!backlog_) {
+    backlog_ = std::make_unique<SlicedOutput>(invocation_.context, invocation_.options().connection(),
+                                              [this](std::string_view piece) {
+                                                outgoing_ += piece;
+                                                backlog_bytes_ -= piece.size();
+                                                service_.queued(0, -std::ssize(piece));
+                                                answer();
+                                              });
+  }
+  add_to_backlog(rest, events->protobuf_bytes);
+  backlog_->add(std::shared_ptr<SharedText>(events, &events->protobuf));
+  backlog_->start();
+}
+
+void GrpcCall::add_to_backlog(const google::protobuf::Message& message, std::size_t events_bytes) {
+  std::string text;
+  append_prefix(text, message.ByteSizeLong() + events_bytes);
+  message.AppendToString(&text);
+  backlog_->add(text);
+  const std::size_t bytes = text.size() + events_bytes;
+  backlog_bytes_ += bytes;
+  counted_.sent(bytes);
+  service_.queued(static_cast<std::ptrdiff_t>(bytes), static_cast<std::ptrdiff_t>(bytes));
 }
 
 void GrpcCall::end(const Status& status) {
@@ -202,7 +231,8 @@ std::size_t GrpcCall::fill(std::span<char> room, bool& ended) {
     sent_ += bytes;
   }
   drop_front(outgoing_, sent_);
-  ended = ended_ && queued() == 0 && (!range_ || range_->is_done());
+  if (has_backlog() && queued() == 0) backlog_->resume();
+  ended = ended_ && queued() == 0 && !has_backlog() && (!range_ || range_->is_done());
   if (ended && ended_->is_ok() && work_) work_->delivered();
   service_.queued(-static_cast<std::ptrdiff_t>(filled));
   return filled;
@@ -218,7 +248,9 @@ void GrpcCall::stop() {
   if (lasts()) end(refusals::kStopped.status());
 }
 
-bool GrpcCall::has_room() const { return queued() < kMaxQueuedBytes && service_.has_room(); }
+bool GrpcCall::has_room() const {
+  return queued() < kMaxQueuedBytes && !has_backlog() && service_.has_room();
+}
 
 void GrpcCall::when_room(Callback<void()> then) {
   when_room_ = std::move(then);

@@ -82,8 +82,10 @@ const google::protobuf::Message* GrpcService::read(const Method& method, std::st
 
 bool GrpcService::has_room() const { return queued_bytes_ < kMaxQueuedOfAll; }
 
-void GrpcService::queued(std::ptrdiff_t bytes) {
+void GrpcService::queued(std::ptrdiff_t bytes, std::ptrdiff_t shared_bytes) {
   queued_bytes_ += bytes;
+  shared_bytes_ += shared_bytes;
+  queued_charge_.set(static_cast<std::size_t>(queued_bytes_ - shared_bytes_));
   if (bytes > 0 || waiting_.empty() || !has_room() || std::exchange(is_waking_, true)) return;
   // Not inside this: they may send.
   context_.loop.post(lifetime_.guard([this] {

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/time.h"
+#include "net/buffer_budget.h"
 #include "net/http2/connection.h"
 #include "node/lifetime.h"
 #include "rpc/etcd/method.h"
@@ -24,8 +25,12 @@ class GrpcService final : public net::Http2Service {
  public:
   /// `is_encrypted`: the connection. `other`: answers requests that are not gRPC's; outlives this, if any.
   GrpcService(ServiceContext& context, std::shared_ptr<const Caller> caller, bool is_encrypted,
-              net::Http2Service* other)
-      : context_(context), caller_(std::move(caller)), is_encrypted_(is_encrypted), other_(other) {}
+              net::Http2Service* other, const net::BufferAccounts& accounts = {})
+      : context_(context),
+        caller_(std::move(caller)),
+        is_encrypted_(is_encrypted),
+        other_(other),
+        queued_charge_(accounts.responses) {}
 
   std::unique_ptr<net::Http2Exchange> open(net::Http2Stream& stream, const net::HttpHead& head) override;
 
@@ -33,7 +38,8 @@ class GrpcService final : public net::Http2Service {
   const google::protobuf::Message* read(const Method& method, std::string_view bytes);
 
   /// So many bytes of answers wait for the client to take them, or as many less if negative.
-  void queued(std::ptrdiff_t bytes);
+  /// `shared_bytes` is the change in the part that all watchers share, which is not charged to the budget.
+  void queued(std::ptrdiff_t bytes, std::ptrdiff_t shared_bytes = 0);
   bool has_room() const;
   /// Those that wait for room.
   std::set<GrpcCall*>& waiting() { return waiting_; }
@@ -44,6 +50,8 @@ class GrpcService final : public net::Http2Service {
   const bool is_encrypted_;
   net::Http2Service* const other_;
   std::ptrdiff_t queued_bytes_ = 0;
+  std::ptrdiff_t shared_bytes_ = 0;
+  net::BufferCharge queued_charge_;
   std::set<GrpcCall*> waiting_;
   bool is_waking_ = false;
   // A client is told that its request cannot be read; protobuf would write it to this process's stderr as

@@ -8,6 +8,13 @@
 
 namespace holdfast::rpc::http {
 
+namespace {
+
+// An empty buffer keeps this much capacity for the next bytes.
+constexpr std::size_t kMaxKeptCapacity = std::size_t{128} << 10U;
+
+}  // namespace
+
 /// One that waits. The promise may be dropped at any time.
 class ArrivedBytes::Read {
  public:
@@ -48,6 +55,11 @@ void ArrivedBytes::end() {
   if (read_) read_->go_on();
 }
 
+void ArrivedBytes::discard() {
+  std::string().swap(bytes_);
+  taken_ = 0;
+}
+
 kj::Promise<std::size_t> ArrivedBytes::read(void* buffer, std::size_t least, std::size_t most) {
   KJ_REQUIRE(read_ == nullptr, "one read at a time");
   const std::size_t done = take(static_cast<char*>(buffer), most);
@@ -61,6 +73,7 @@ std::size_t ArrivedBytes::take(char* buffer, std::size_t most) {
   taken_ += bytes;
   if (taken_ == bytes_.size()) {
     bytes_.clear();
+    if (bytes_.capacity() > kMaxKeptCapacity) bytes_.shrink_to_fit();
     taken_ = 0;
   }
   if (bytes > 0) taken_callback_(bytes);

@@ -21,6 +21,8 @@ class ArrivedBytes {
   void add(std::string_view bytes);
   /// Nothing more arrives.
   void end();
+  /// Frees the bytes that have not been read. The `taken` callback is not called.
+  void discard();
   bool has_ended() const { return has_ended_; }
   std::size_t size() const { return bytes_.size() - taken_; }
 

@@ -6,6 +6,7 @@
 
 #include <memory>
 
+#include "net/socket.h"
 #include "rpc/call_options.h"
 #include "rpc/http/origin.h"
 #include "rpc/service_context.h"
@@ -24,7 +25,8 @@ struct Client {
   schema::Holdfast::Client api;          ///< Holdfast's own, as a Cap'n Proto client would have it
   kj::ForkedPromise<void> gone;  ///< done when the caller has gone, or this member stops: streams end then
   Access access = {};
-  bool is_stopping = false;  ///< this member
+  net::BufferAccounts accounts = {};  ///< of its connection
+  bool is_stopping = false;           ///< this member
 
   /// Of calls that are made for it.
   CallOptions options() const {

@@ -28,7 +28,7 @@ class Http2Requests::Exchange final : public net::Http2Exchange {
 std::unique_ptr<net::Http2Exchange> Http2Requests::open(net::Http2Stream& stream, const net::HttpHead& head) {
   if (!client_) {
     client_.emplace(Client{context_, timer_, Routes::headers(), caller_, api_(),
-                           kj::Promise<void>(kj::NEVER_DONE).fork(), access_});
+                           kj::Promise<void>(kj::NEVER_DONE).fork(), access_, accounts_});
   }
   return std::make_unique<Exchange>(*this, kj::heap<Http2Request>(*client_, turns_, stream, head));
 }
@@ -46,8 +46,8 @@ Http2Connection::Http2Connection(net::EventLoop& loop, ServiceContext& context,
                                  Callback<void()> closed)
     : loop_(loop),
       closed_(std::move(closed)),
-      requests_(context, loop.timer(), caller, access, std::move(api)),
-      grpc_(context, caller, access.is_encrypted, &requests_) {
+      requests_(context, loop.timer(), caller, access, socket.accounts(), std::move(api)),
+      grpc_(context, caller, access.is_encrypted, &requests_, socket.accounts()) {
   connection_.emplace(std::move(socket), grpc_, etcd::max_message_bytes(context.limits),
                       [this] { loop_.post(lifetime_.guard([this] { ended(); })); });
 }

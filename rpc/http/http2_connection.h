@@ -27,11 +27,12 @@ class Http2Requests final : public net::Http2Service, private kj::TaskSet::Error
  public:
   /// `api`: asked for Holdfast's own, once there is a request.
   Http2Requests(ServiceContext& context, kj::Timer& timer, std::shared_ptr<const Caller> caller,
-                const Access& access, Callback<schema::Holdfast::Client()> api)
+                const Access& access, net::BufferAccounts accounts, Callback<schema::Holdfast::Client()> api)
       : context_(context),
         timer_(timer),
         caller_(std::move(caller)),
         access_(access),
+        accounts_(std::move(accounts)),
         api_(std::move(api)),
         left_(*this) {}
 
@@ -49,6 +50,7 @@ class Http2Requests final : public net::Http2Service, private kj::TaskSet::Error
   kj::Timer& timer_;
   const std::shared_ptr<const Caller> caller_;  // owners: its connection and its calls
   const Access access_;
+  const net::BufferAccounts accounts_;
   Callback<schema::Holdfast::Client()> api_;
   std::optional<Client> client_;  // once there was a request
   AnswerTurns turns_;
@@ -68,6 +70,9 @@ class Http2Connection final : public net::ServedConnection {
   std::uint64_t received() const override { return connection_ ? connection_->received() : received_; }
   bool owes_answers() const override { return connection_ && connection_->owes_answers(); }
   void stop() override;
+  bool reject_partial_requests(std::size_t bytes) override {
+    return connection_ && connection_->reject_partial_requests(bytes);
+  }
 
  private:
   void ended();

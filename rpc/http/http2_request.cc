@@ -60,7 +60,7 @@ kj::String copy(std::string_view text) { return kj::heapString(text.data(), text
 Http2Request::Http2Request(Client& connection, AnswerTurns& turns, net::Http2Stream& stream,
                            const net::HttpHead& head)
     : client_{connection.context, connection.timer,     connection.headers, connection.caller,
-              connection.api,     gone_.promise.fork(), connection.access},
+              connection.api,     gone_.promise.fork(), connection.access,  connection.accounts},
       routes_(client_),
       turns_(turns),
       stream_(&stream),
@@ -162,10 +162,10 @@ void Http2Request::refuse() {
   running_ = nullptr;
   turn_ = nullptr;
   stream_->release(std::exchange(held_, 0));
+  body_.discard();
   body_.end();
   if (has_answered_) return stream_->reset();
-  running_ = send_refusal(*this, client_.headers, 503,
-                          "the total size of the pending requests on this connection is too large")
+  running_ = send_refusal(*this, client_.headers, 503, kTooManyPartialRequests)
                  .then([this] { end(); })
                  .eagerlyEvaluate([](kj::Exception&&) {});
 }
@@ -195,7 +195,10 @@ kj::Own<kj::AsyncOutputStream> Http2Request::send(unsigned status, kj::StringPtr
   for (const auto& [name, value] : texts) fields.push_back({name, value});
   if (stream_) {
     stream_->answer(fields, !is_head_ && left_ != 0);
-    if (has_end_) stream_->release(std::exchange(held_, 0));
+    if (has_end_) {
+      body_.discard();
+      stream_->release(std::exchange(held_, 0));
+    }
   }
   return {static_cast<kj::AsyncOutputStream*>(this), kj::NullDisposer::instance};
 }
@@ -207,6 +210,7 @@ kj::Own<kj::WebSocket> Http2Request::acceptWebSocket(const kj::HttpHeaders& /*he
 kj::Promise<void> Http2Request::write(const void* buffer, std::size_t size) {
   if (!stream_ || is_head_) return kj::READY_NOW;
   outgoing_.append(static_cast<const char*>(buffer), size);
+  outgoing_charge_.set(outgoing_.size());
   if (left_) *left_ -= std::min<std::uint64_t>(*left_, size);
   stream_->write_soon();
   return when_room();
@@ -231,6 +235,8 @@ std::size_t Http2Request::fill(std::span<char> room, bool& ended) {
   sent_ += bytes;
   if (sent_ == outgoing_.size()) {
     outgoing_.clear();
+    if (outgoing_.capacity() > kWriteAhead) outgoing_.shrink_to_fit();
+    outgoing_charge_.set(0);
     sent_ = 0;
   }
   if (outgoing_.size() - sent_ <= kWriteAhead) {

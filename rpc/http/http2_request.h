@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "net/buffer_budget.h"
 #include "net/http2/connection.h"
 #include "rpc/http/arrived_bytes.h"
 #include "rpc/http/client.h"
@@ -109,6 +110,7 @@ class Http2Request final : public kj::AsyncInputStream,
   bool breaks_off_ = false;            // what they wrote is not all
   std::optional<std::uint64_t> left_;  // bytes of the answer that are still to be written
   std::string outgoing_;
+  net::BufferCharge outgoing_charge_{client_.accounts.responses};
   std::size_t sent_ = 0;                                 // bytes of it
   kj::Maybe<kj::Own<kj::PromiseFulfiller<void>>> room_;  // for the write that waits
 

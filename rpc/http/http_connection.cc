@@ -10,6 +10,7 @@
 #include "node/lifetime.h"
 #include "rpc/http/answer.h"
 #include "rpc/http/client.h"
+#include "rpc/http/gateway/etcd_paths.h"
 #include "rpc/http/io_stream.h"
 
 namespace holdfast::rpc::http {
@@ -17,30 +18,38 @@ namespace holdfast::rpc::http {
 /// A request and its answer, as the routes see them.
 class Http1Requests::UnderWay final : public kj::AsyncInputStream, public kj::HttpService::Response {
  public:
-  UnderWay(Http1Requests& requests, const kj::HttpHeaders& headers, kj::AsyncInputStream& body,
-           Response& response)
+  UnderWay(Http1Requests& requests, kj::StringPtr url, const kj::HttpHeaders& headers,
+           kj::AsyncInputStream& body, Response& response)
       : requests_(requests),
         body_(body),
         response_(response),
+        is_message_stream_(takes_stream(path_of(normal_address(url.cStr()).c_str()))),
         is_held_back_(Routes::asks_to_continue(headers)) {
+    requests_.stream_.release_request();
     requests_.is_answering_ = true;
   }
   ~UnderWay() noexcept(false) {
     requests_.is_answering_ = false;
     requests_.is_streaming_ = false;
+    end_of_body();
     if (requests_.is_closing_) requests_.stream_.end_reading();
   }
   KJ_DISALLOW_COPY(UnderWay);
 
   kj::Promise<std::size_t> tryRead(void* buffer, std::size_t least, std::size_t most) override {
     if (std::exchange(is_held_back_, false)) requests_.stream_.write_now("HTTP/1.1 100 Continue\r\n\r\n");
-    return body_.tryRead(buffer, least, most);
+    requests_.is_reading_body_ = !is_message_stream_;
+    return body_.tryRead(buffer, least, most).then([this, least](std::size_t bytes) {
+      if (bytes < least || is_message_stream_) end_of_body();
+      return bytes;
+    });
   }
   kj::Maybe<std::uint64_t> tryGetLength() override { return body_.tryGetLength(); }
 
   kj::Own<kj::AsyncOutputStream> send(unsigned status, kj::StringPtr text, const kj::HttpHeaders& headers,
                                       kj::Maybe<std::uint64_t> length) override {
     requests_.is_streaming_ = length == nullptr;
+    requests_.is_reading_body_ = false;
     // Of a body that was not asked for nobody knows whether it comes.
     if (is_held_back_ || status == 413) requests_.is_closing_ = true;
     return response_.send(status, text, headers, length);
@@ -50,10 +59,16 @@ class Http1Requests::UnderWay final : public kj::AsyncInputStream, public kj::Ht
   }
 
  private:
+  void end_of_body() {
+    requests_.is_reading_body_ = false;
+    requests_.stream_.release_request();
+  }
+
   Http1Requests& requests_;
   kj::AsyncInputStream& body_;
   Response& response_;
-  bool is_held_back_;  // the caller waits to be told that the body may come
+  const bool is_message_stream_;  // the service charges the incomplete message itself
+  bool is_held_back_;             // the caller waits to be told that the body may come
 };
 
 void Http1Requests::close() {
@@ -66,7 +81,7 @@ kj::Promise<void> Http1Requests::request(kj::HttpMethod verb, kj::StringPtr url,
                                          Response& response) {
   if (is_closing_) return KJ_EXCEPTION(DISCONNECTED, "a request after the last one");
   is_closing_ = says(headers, kj::HttpHeaderId::CONNECTION, "close") || stream_.is_http_1_0();
-  auto under_way = kj::heap<UnderWay>(*this, headers, body, response);
+  auto under_way = kj::heap<UnderWay>(*this, url, headers, body, response);
   // Two lengths: another server on the way may have gone by the other one.
   if (headers.get(kj::HttpHeaderId::TRANSFER_ENCODING) != nullptr &&
       headers.get(kj::HttpHeaderId::CONTENT_LENGTH) != nullptr) {
@@ -110,9 +125,14 @@ class HttpConnection::Impl final : private kj::HttpServerErrorHandler, private k
       : loop_(loop),
         closed_(std::move(closed)),
         stream_(std::move(socket), [this](const std::optional<Error>& why) { ended(why); }),
-        client_{
-            context, loop.timer(), Routes::headers(), std::move(caller), kj::mv(api), gone_.promise.fork(),
-            access},
+        client_{context,
+                loop.timer(),
+                Routes::headers(),
+                std::move(caller),
+                kj::mv(api),
+                gone_.promise.fork(),
+                access,
+                stream_.accounts()},
         requests_(client_, stream_, when_ended_),
         server_(loop.timer(), Routes::headers(), requests_, settings()) {
     serving_ = server_.listenHttpCleanDrain(stream_)
@@ -129,6 +149,11 @@ class HttpConnection::Impl final : private kj::HttpServerErrorHandler, private k
     gone_.fulfiller->fulfill();
     requests_.close();
   }
+  bool reject_partial_request() {
+    if (!requests_.is_reading_body()) return false;
+    abort_with(503, kTooManyPartialRequests);
+    return true;
+  }
 
  private:
   kj::HttpServerSettings settings() {
@@ -143,12 +168,16 @@ class HttpConnection::Impl final : private kj::HttpServerErrorHandler, private k
   void ended(const std::optional<Error>& why) {
     ended_.fulfiller->fulfill();
     gone_.fulfiller->fulfill();
-    if (why && stream_.was_refused()) {
-      serving_ = nullptr;
-      stream_.write_now(refusal(400, "this port requires TLS; use https://"));
-      return stream_.finish([this] { close_later(); });
-    }
+    if (why && stream_.was_refused()) return abort_with(400, "this port requires TLS; use https://");
     if (why) close_later();
+  }
+
+  /// Cancels the current request, sends an error response and closes the connection.
+  void abort_with(unsigned status, std::string_view why) {
+    serving_ = nullptr;
+    stream_.end_reading();
+    stream_.write_now(refusal(status, why));
+    stream_.finish([this] { close_later(); });
   }
 
   /// Not inside a call of the stream or a promise of the server.
@@ -201,5 +230,8 @@ HttpConnection::~HttpConnection() = default;
 std::uint64_t HttpConnection::received() const { return impl_->received(); }
 bool HttpConnection::owes_answers() const { return impl_->owes_answers(); }
 void HttpConnection::stop() { impl_->stop(); }
+bool HttpConnection::reject_partial_requests(std::size_t /*bytes*/) {
+  return impl_->reject_partial_request();
+}
 
 }  // namespace holdfast::rpc::http

@@ -34,6 +34,8 @@ class Http1Requests final : public kj::HttpService {
   bool is_closing() const { return is_closing_; }
   /// Of requests that have an end of their own.
   bool owes_answer() const { return is_answering_ && !is_streaming_; }
+  /// The current request has had no effect and no response, because its body is still arriving.
+  bool is_reading_body() const { return is_reading_body_; }
 
  private:
   class UnderWay;
@@ -47,6 +49,7 @@ class Http1Requests final : public kj::HttpService {
 
   bool is_closing_ = false;
   bool is_answering_ = false;
+  bool is_reading_body_ = false;
   bool is_streaming_ = false;  // the answer under way has no length
 };
 
@@ -65,6 +68,8 @@ class HttpConnection final : public net::ServedConnection {
   bool owes_answers() const override;
   /// Requests under way are answered, with `Connection: close`; streams end.
   void stop() override;
+  /// Responds with status 503 and closes the connection.
+  bool reject_partial_requests(std::size_t bytes) override;
 
  private:
   class Impl;

@@ -18,9 +18,12 @@ constexpr std::string_view kVersion = "HTTP/1.x\r";
 IoStream::IoStream(net::Socket socket, Callback<void(const std::optional<Error>&)> ended)
     : ended_(std::move(ended)),
       incoming_([this](std::size_t taken) {
+        request_bytes_ += taken;
         const std::size_t left = incoming_.size();
         if (left < kReadAhead && left + taken >= kReadAhead) stream_.set_reading(true);
       }),
+      request_charge_(socket.accounts().requests),
+      outgoing_charge_(socket.accounts().responses),
       stream_(std::move(socket), *this) {}
 
 void IoStream::end_reading() { incoming_.end(); }
@@ -32,7 +35,13 @@ void IoStream::finish(Callback<void()> done) {
 
 void IoStream::write_now(std::string_view text) {
   outgoing_ += text;
+  outgoing_charge_.set(outgoing_.size());
   stream_.write_soon();
+}
+
+void IoStream::release_request() {
+  request_bytes_ = 0;
+  update_request_charge();
 }
 
 kj::Promise<std::size_t> IoStream::tryRead(void* buffer, std::size_t least, std::size_t most) {
@@ -64,6 +73,7 @@ void IoStream::received(std::string_view bytes) {
   framing_.pass(bytes, framed);
   if (!has_first_line_) note_first_line(framed);
   incoming_.add(framed);
+  update_request_charge();
   if (incoming_.size() >= kReadAhead) stream_.set_reading(false);
 }
 
@@ -79,11 +89,13 @@ void IoStream::note_first_line(std::string_view bytes) {
 
 void IoStream::fill(std::string& out) {
   out.swap(outgoing_);
+  outgoing_charge_.set(0);
   KJ_IF_MAYBE (room, room_) {
     (*room)->fulfill();
     room_ = nullptr;
   }
-  if (finished_) std::exchange(finished_, {})();
+  // A large response keeps its connection until it is written, so that the response can still be evicted.
+  if (finished_ && out.size() <= kIoWriteAhead) std::exchange(finished_, {})();
 }
 
 void IoStream::ended(const std::optional<Error>& why) {

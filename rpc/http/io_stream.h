@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/callback.h"
+#include "net/buffer_budget.h"
 #include "net/byte_stream.h"
 #include "rpc/http/arrived_bytes.h"
 #include "rpc/http/request_framing.h"
@@ -32,6 +33,10 @@ class IoStream final : public kj::AsyncIoStream, private net::ByteStream::Handle
   /// Without waiting for room.
   void write_now(std::string_view text);
 
+  /// The bytes read so far are charged as a partly received request until this is called.
+  void release_request();
+
+  const net::BufferAccounts& accounts() const { return stream_.accounts(); }
   bool was_refused() const { return stream_.was_refused(); }
   const Endpoint& remote() const { return stream_.remote(); }
   std::uint64_t reads() const { return reads_; }  ///< that brought something
@@ -51,17 +56,21 @@ class IoStream final : public kj::AsyncIoStream, private net::ByteStream::Handle
   void ended(const std::optional<Error>& why) override;
 
   void note_first_line(std::string_view bytes);
+  void update_request_charge() { request_charge_.set(request_bytes_ + incoming_.size()); }
   kj::Promise<void> when_room();
 
   Callback<void(const std::optional<Error>&)> ended_;
   RequestFraming framing_;
   ArrivedBytes incoming_;
+  std::size_t request_bytes_ = 0;  // read since release_request()
+  net::BufferCharge request_charge_;
   bool is_lost_ = false;
   std::uint64_t reads_ = 0;
   std::string first_line_end_;  // the last bytes of it
   bool has_first_line_ = false;
 
   std::string outgoing_;
+  net::BufferCharge outgoing_charge_;
   kj::Maybe<kj::Own<kj::PromiseFulfiller<void>>> room_;  // for the write that waits
   Callback<void()> finished_;
   kj::PromiseFulfillerPair<void> lost_ = kj::newPromiseAndFulfiller<void>();

@@ -11,6 +11,10 @@ namespace holdfast::rpc::http {
 
 /// What status_of() says when a request was not read because of its headers.
 constexpr unsigned kLargeHeaders = 431;
+/// Sent with status 503 when a partly received request is rejected to free memory.
+constexpr std::string_view kTooManyPartialRequests =
+    "partly received requests use too much of this member's memory; this request had no effect, so retry it "
+    "later, or send fewer large requests at a time";
 /// What a caller that has gone asked for is still done if it takes no longer. One that has only closed its
 /// side reads the answer: `nc -N` does.
 constexpr kj::Duration kAfterEnd = 5 * kj::SECONDS;

@@ -7,6 +7,7 @@ import unittest
 import urllib.request
 
 from cluster import PATIENCE, Cluster, eventually
+from stalled_clients import MIB, PARTIAL_REQUESTS, over_budget, stalled, unread_http2
 
 
 def http(cluster, member, path, body=None):
@@ -27,6 +28,24 @@ class Sanitized(unittest.TestCase):
 
     def test_over_tls(self):
         self.exercise(tls=True)
+
+    def test_eviction_in_plaintext(self):
+        self.evict(tls=False)
+
+    def test_eviction_over_tls(self):
+        self.evict(tls=True)
+
+    def evict(self, tls):
+        with Cluster(members=1, tls=tls, options=("--max-memory", "256MiB", "--handshake-timeout", "10m")) as cluster:
+            http(cluster, "n1", "/v1/config/put", {"put": {"key": "large", "value": "x" * MIB}})
+            for send in PARTIAL_REQUESTS.values():
+                with over_budget(cluster, "requests", send, 6):
+                    pass
+            with over_budget(cluster, "responses", unread_http2, 2):
+                pass
+            with stalled(cluster, PARTIAL_REQUESTS["Cap'n Proto"], 1), stalled(cluster, PARTIAL_REQUESTS["HTTP/2 stream"], 1):
+                self.assertEqual(cluster.kill("n1", signal.SIGTERM), 0)
+            self.assert_no_report(cluster, "n1")
 
     def exercise(self, tls):
         with Cluster(tls=tls) as cluster:

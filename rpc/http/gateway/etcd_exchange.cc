@@ -11,9 +11,23 @@ namespace holdfast::rpc::http {
 namespace {
 
 constexpr std::size_t kPiece = 64 * limits::kKiB;  // that is read, or written, at once
+// One HTTP/2 connection can have thousands of requests that wait for their first bytes.
+constexpr std::size_t kFirstPiece = 4 * limits::kKiB;
 
 /// Base64 has four bytes for three, and may be written with escapes.
 std::size_t most_bytes(const ServiceContext& context) { return 2 * context.limits.frame_bytes(); }
+
+/// The elements of the list, without its brackets.
+SharedText& json_of(etcd::WatchEvents& events) {
+  if (events.json) return *events.json;
+  return events.json.emplace([left = events.changes](std::string& out, std::size_t bytes) mutable {
+    for (; !left.empty() && out.size() < bytes; left = left.subspan(1)) {
+      write_json_event(left.front(), out);
+      if (left.size() > 1) out += ',';
+    }
+    return left.empty();
+  });
+}
 
 }  // namespace
 
@@ -113,7 +127,8 @@ bool EtcdExchange::is_too_large(std::size_t bytes) {
 
 kj::Promise<void> EtcdExchange::read_request(kj::AsyncInputStream& body) {
   const std::size_t before = request_.size();
-  const std::size_t piece = std::min<std::uint64_t>(kPiece, body.tryGetLength().orDefault(kPiece) + 1);
+  const std::size_t piece = std::min<std::uint64_t>(std::clamp(before, kFirstPiece, kPiece),
+                                                    body.tryGetLength().orDefault(kPiece) + 1);
   request_.resize(before + piece);
   return body.tryRead(request_.data() + before, 1, piece)
       .then([this, &body, before](std::size_t bytes) -> kj::Promise<void> {
@@ -129,18 +144,20 @@ kj::Promise<void> EtcdExchange::read_request(kj::AsyncInputStream& body) {
 }
 
 kj::Promise<void> EtcdExchange::read_requests(kj::AsyncInputStream& body) {
-  request_.resize(kPiece);
-  return body.tryRead(request_.data(), 1, kPiece).then([this, &body](std::size_t bytes) -> kj::Promise<void> {
-    if (bytes == 0) return requests_ended(), kj::READY_NOW;
-    requests_.add(std::string_view(request_).substr(0, bytes));
-    take_requests();
-    if (status_ || is_too_large(requests_.pending())) return kj::READY_NOW;
-    if (has_room()) return read_requests(body);
-    // One who asks and does not read the answers is not read either.
-    auto room = kj::newPromiseAndFulfiller<void>();
-    when_room([fulfiller = kj::mv(room.fulfiller)]() mutable { fulfiller->fulfill(); });
-    return room.promise.then([this, &body] { return read_requests(body); });
-  });
+  request_.resize(kFirstPiece);
+  return body.tryRead(request_.data(), 1, kFirstPiece)
+      .then([this, &body](std::size_t bytes) -> kj::Promise<void> {
+        if (bytes == 0) return requests_ended(), kj::READY_NOW;
+        requests_.add(std::string_view(request_).substr(0, bytes));
+        take_requests();
+        requests_charge_.set(requests_.pending());
+        if (status_ || is_too_large(requests_.pending())) return kj::READY_NOW;
+        if (has_room()) return read_requests(body);
+        // One who asks and does not read the answers is not read either.
+        auto room = kj::newPromiseAndFulfiller<void>();
+        when_room([fulfiller = kj::mv(room.fulfiller)]() mutable { fulfiller->fulfill(); });
+        return room.promise.then([this, &body] { return read_requests(body); });
+      });
 }
 
 void EtcdExchange::take_requests() {
@@ -166,12 +183,36 @@ void EtcdExchange::requests_ended() {
 void EtcdExchange::send(const google::protobuf::Message& message) {
   if (status_) return;
   has_answered_ = true;
-  const std::size_t before = answer_.size();
-  if (method_.streams_answers) answer_ += R"({"result":)";
-  write_json(message, answer_);
-  if (method_.streams_answers) answer_ += "}\n";
-  counted_.sent(answer_.size() - before);
+  std::string text = method_.streams_answers ? R"({"result":)" : "";
+  write_json(message, text);
+  if (method_.streams_answers) text += "}\n";
+  counted_.sent(text.size());
+  append(std::move(text));
   if (method_.streams_answers) wake();
+}
+
+void EtcdExchange::send(const google::protobuf::Message& rest, std::shared_ptr<etcd::WatchEvents> events) {
+  if (status_) return;
+  has_answered_ = true;
+  if (!backlog_) {
+    backlog_.emplace(client_.context, client_.options().connection(), [this](std::string_view piece) {
+      answer_ += piece;
+      wake();
+    });
+  }
+  std::string head = R"({"result":)";
+  write_json(rest, head);
+  head.back() = ',';  // `rest` has at least its header
+  backlog_->add(head + R"("events":[)");
+  backlog_->add(std::shared_ptr<SharedText>(events, &json_of(*events)));
+  backlog_->add("]}}\n");
+  counted_.sent(rest.ByteSizeLong() + events->protobuf_bytes);  // the JSON is not encoded yet
+  backlog_->start();
+}
+
+void EtcdExchange::append(std::string text) {
+  if (has_backlog()) return backlog_->add(text);
+  answer_ = answer_.empty() ? std::move(text) : std::move(answer_) + text;
 }
 
 void EtcdExchange::send(const etcd::pb::RangeResponse& rest, std::vector<config::KeyValue> keys,
@@ -226,15 +267,15 @@ void EtcdExchange::end(const etcd::Status& status) {
     return;
   }
   if (!has_answered_) http_status_ = as_http;
-  answer_ += R"({"error":{"grpc_code":)" + std::to_string(static_cast<int>(status.code)) +
-             R"(,"http_code":)" + std::to_string(as_http) + R"(,"message":)";
-  write_json_text(status.message, answer_);
-  answer_ += R"(,"http_status":)";
-  write_json_text(reason_phrase(as_http).cStr(), answer_);
-  answer_ += "}}\n";
+  std::string text = R"({"error":{"grpc_code":)" + std::to_string(static_cast<int>(status.code)) +
+                     R"(,"http_code":)" + std::to_string(as_http) + R"(,"message":)";
+  write_json_text(status.message, text);
+  text += R"(,"http_status":)";
+  write_json_text(reason_phrase(as_http).cStr(), text);
+  append(text + "}}\n");
 }
 
-bool EtcdExchange::has_room() const { return answer_.size() < kPiece; }
+bool EtcdExchange::has_room() const { return answer_.size() < kPiece && !has_backlog(); }
 
 void EtcdExchange::when_room(Callback<void()> then) {
   waiting_for_room_.push_back(std::move(then));
@@ -253,7 +294,8 @@ kj::Promise<void> EtcdExchange::write() {
     for (auto& then : std::exchange(waiting_for_room_, {})) then();
   }
   const bool has_some = method_.streams_answers && !answer_.empty();
-  if (!status_ && !has_some) {
+  if (has_backlog() && !has_some) backlog_->resume();
+  if ((!status_ || has_backlog()) && !has_some) {
     auto waiting = kj::newPromiseAndFulfiller<void>();
     wake_ = kj::mv(waiting.fulfiller);
     return waiting.promise.then([this] { return write(); });

@@ -7,8 +7,10 @@
 #include <string>
 #include <vector>
 
+#include "net/buffer_budget.h"
 #include "rpc/etcd/counted_call.h"
 #include "rpc/etcd/method.h"
+#include "rpc/events/sliced_output.h"
 #include "rpc/http/client.h"
 #include "rpc/http/gateway/etcd_json.h"
 
@@ -38,6 +40,7 @@ class EtcdExchange final : private etcd::Responder {
 
   void send(const google::protobuf::Message& message) override;
   void send(const etcd::pb::RangeResponse& rest, std::vector<config::KeyValue> keys, bool keys_only) override;
+  void send(const google::protobuf::Message& rest, std::shared_ptr<etcd::WatchEvents> events) override;
   void joined_queue() override { counted_.joined_queue(); }
   void end(const etcd::Status& status) override;
   bool has_room() const override;
@@ -55,6 +58,9 @@ class EtcdExchange final : private etcd::Responder {
   /// Writes what there is, until the call is over and all has left.
   kj::Promise<void> write();
   void write_keys();
+  bool has_backlog() const { return backlog_ && !backlog_->empty(); }
+  /// Appends to the answer, after any backlog.
+  void append(std::string text);
   void wake();
 
   Client& client_;
@@ -65,9 +71,11 @@ class EtcdExchange final : private etcd::Responder {
 
   std::string request_;   // as it comes
   JsonObjects requests_;  // if they are streamed
+  net::BufferCharge requests_charge_{client_.accounts.requests};
 
   std::string answer_;  // that waits
   std::optional<Keys> keys_;
+  std::optional<SlicedOutput> backlog_;  // of a watch stream; follows answer_
   bool has_answered_ = false;
   std::optional<etcd::Status> status_;  // the call is over
   unsigned http_status_ = 200;

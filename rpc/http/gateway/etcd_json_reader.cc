@@ -187,11 +187,7 @@ etcd::Outcome<void> read_json(std::string_view text, Message& out) {
   return {};
 }
 
-void JsonObjects::add(std::string_view piece) {
-  text_.erase(0, taken_);
-  seen_ -= std::exchange(taken_, 0);
-  text_ += piece;
-}
+void JsonObjects::add(std::string_view piece) { text_ += piece; }
 
 bool JsonObjects::next(std::string& object) {
   for (; seen_ < text_.size(); ++seen_) {
@@ -209,6 +205,11 @@ bool JsonObjects::next(std::string& object) {
     object.assign(text_, taken_, seen_ - taken_);
     taken_ = seen_;
     return true;
+  }
+  if (taken_ > 0) {
+    text_.erase(0, taken_);
+    text_.shrink_to_fit();  // an idle stream must not keep the memory of its largest object
+    seen_ -= std::exchange(taken_, 0);
   }
   return false;
 }

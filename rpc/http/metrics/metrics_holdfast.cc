@@ -61,6 +61,39 @@ void add_calls(const Counters& counters, Metrics& out) {
               number(counters.calls_of_members));
 }
 
+void add_memory(const node::MemoryStatus& memory, Metrics& out) {
+  out.gauge("holdfast_memory_limit_bytes", "The memory limit of this member. 0 means no limit.",
+            static_cast<double>(memory.limit_bytes));
+  out.gauge("holdfast_memory_quota_bytes",
+            "The size of the state at which new data is rejected. 0 means no limit.",
+            static_cast<double>(memory.quota_bytes));
+  const auto kind = [&out](const char* name, std::uint64_t bytes) {
+    out.gauge("holdfast_memory_state_bytes", "The estimated memory of the state, by kind.",
+              static_cast<double>(bytes), {{"kind", name}});
+  };
+  kind("keys", memory.use.keys);
+  kind("history", memory.use.history);
+  kind("services", memory.use.services);
+  kind("locks", memory.use.locks);
+  kind("lock_records", memory.use.lock_records);
+  kind("leases", memory.use.leases);
+  kind("sessions", memory.use.sessions);
+  kind("auth", memory.use.auth);
+}
+
+void add_buffers(const std::vector<BufferUse>& budgets, Metrics& out) {
+  for (const BufferUse& use : budgets) {
+    const Labels labels = {{"kind", use.kind}};
+    out.gauge("holdfast_client_buffer_bytes", "Memory in partly received requests and in unread responses.",
+              static_cast<double>(use.used_bytes), labels);
+    out.gauge("holdfast_client_buffer_limit_bytes", "The size above which the member evicts clients.",
+              static_cast<double>(use.limit_bytes), labels);
+    out.counter("holdfast_client_evictions_total",
+                "Times that a connection was closed, or its partial requests were rejected, to free buffers.",
+                static_cast<double>(use.evictions), labels);
+  }
+}
+
 void add_disk(const DataDirectory& directory, Metrics& out) {
   if (directory.storage_use) {
     const node::StorageUse use = directory.storage_use();
@@ -95,6 +128,8 @@ void add_holdfast_metrics(const ServiceContext& context, Metrics& out) {
   add_state(context, out);
   add_applied(context.node.counters(), out);
   add_calls(context.counters, out);
+  if (context.buffer_use) add_buffers(context.buffer_use(), out);
+  add_memory(context.node.memory(), out);
   add_disk(context.data_directory, out);
 }
 
