@@ -23,6 +23,8 @@ constexpr unsigned kEventsBetweenPolls = 64;
 constexpr auto kMaxDeferral = 10 * kj::MILLISECONDS;
 // Asio handlers in a row before KJ's events get their turn.
 constexpr int kHandlersPerTurn = 64;
+// The same in time. Sliced work posts its next slice as a handler, so the count alone would allow 64 slices.
+constexpr milliseconds kMaxHandlerTime{2};
 
 // Static objects are destroyed in reverse order of construction. asio's error categories must outlive a
 // global Client, whose event loop runs until its destructor ends, so they are constructed before all globals.
@@ -124,7 +126,9 @@ class AsioPort final : public kj::EventPort {
   bool look_around() {
     run_handlers([this] {
       int handlers = 0;
-      while (handlers < kHandlersPerTurn && !end_of_turn_.ends() && io_.poll_one() > 0) {
+      // Sliced work reads the clock, so recent() is current when it matters.
+      const Instant end = now() + kMaxHandlerTime;
+      while (handlers < kHandlersPerTurn && recent() < end && !end_of_turn_.ends() && io_.poll_one() > 0) {
         ++handlers;
       }
     });

@@ -4,6 +4,13 @@
 
 namespace holdfast::node {
 
+namespace {
+
+constexpr int kMaxTasksPerTurn = 64;
+constexpr milliseconds kMaxTaskTimePerTurn{2};  // then no further task begins
+
+}  // namespace
+
 void FairTaskQueue::add(Owner owner, std::size_t cost, Callback<void()> task) {
   cost = std::max<std::size_t>(cost, 1);
   Share& share = shares_[owner];
@@ -20,7 +27,7 @@ void FairTaskQueue::resume() {
 }
 
 void FairTaskQueue::run() {
-  const Instant end = executor_.now() + kMaxTurn;
+  const Instant end = executor_.now() + kMaxTaskTimePerTurn;
   int done = 0;
   while (!turns_.empty() && may_begin() && done < kMaxTasksPerTurn && (done == 0 || executor_.now() < end)) {
     done += serve_next(kMaxTasksPerTurn - done);
@@ -33,22 +40,34 @@ void FairTaskQueue::run() {
 int FairTaskQueue::serve_next(int most) {
   const auto [end, owner] = *turns_.begin();
   turns_.erase(turns_.begin());
-  work_time_ = end;
   Share& share = shares_.at(owner);
-  share.end = end - share.tasks.front().cost;
+  const std::size_t estimate = share.tasks.front().cost;
+  share.end = end - estimate;
+  work_time_ = std::max(work_time_, share.end);
   share.is_served = true;  // the tasks may add to any share, this one too
   int done = 0;
-  for (std::size_t cost = 0; done < most && cost < at_a_time_ && !share.tasks.empty() && may_begin();
-       ++done) {
+  std::size_t cost = 0;
+  for (; done < most && cost < at_a_time_ && !share.tasks.empty() && may_begin(); ++done) {
     Task task = std::move(share.tasks.front());
     share.tasks.pop_front();
-    cost += task.cost;
-    share.end += task.cost;
+    charged_ = 0;
     task.run();
+    cost += charged_ > 0 ? charged_ : task.cost;
   }
   share.is_served = false;
+  share.end += cost;
   if (!share.tasks.empty()) turns_.emplace(share.end + share.tasks.front().cost, owner);
+  // With more than the estimate, the clock would pass the waiting tasks, and new tasks would wait for them
+  // all.
+  advance_clock(std::min(cost, estimate));
   return done;
+}
+
+/// Without this, a steady supply of new owners with cheap tasks would starve an expensive task.
+void FairTaskQueue::advance_clock(std::uint64_t cost) {
+  undivided_ += cost;
+  work_time_ += undivided_ / shares_.size();
+  undivided_ %= shares_.size();
 }
 
 /// Owners come and go. One that has had its share already must not come back as a new one at once.

@@ -19,7 +19,10 @@ namespace holdfast::node {
 /// done, so that heartbeats do not wait; and each owner gets its share, by the cost of what it asks for, so
 /// that nobody waits for all that another one asked for. Tasks of one owner keep their order. Who has much to
 /// do cuts it into slices, each of which adds the next.
-/// Ref: Golestani: A Self-Clocked Fair Queueing Scheme (INFOCOM 1994)
+///
+/// Tasks run in the order of their virtual finish times. The virtual clock advances by an equal share of the
+/// work done, so a cheap task passes any number of expensive tasks of other owners.
+/// Ref: Bennett, Zhang: Hierarchical Packet Fair Queueing Algorithms (SIGCOMM 1996), the clock of WF2Q+
 class FairTaskQueue {
  public:
   /// A connection, a watcher. Numbers are the caller's.
@@ -35,15 +38,15 @@ class FairTaskQueue {
 
   /// `cost`: in any unit that is the same for all tasks here; bytes, say. At least one.
   void add(Owner owner, std::size_t cost, Callback<void()> task);
+  /// For a running task whose size was not known in advance. The sum of its charges replaces the cost that it
+  /// was added with. That cost should be a high estimate, because it still decides when the task starts.
+  void charge(std::size_t cost) { charged_ += cost; }
   void resume();
   bool empty() const { return turns_.empty(); }
   /// That have tasks, or had their share lately.
   std::size_t owners() const { return shares_.size(); }
 
  private:
-  static constexpr int kMaxTasksPerTurn = 64;
-  static constexpr milliseconds kMaxTurn{5};  // then no further task begins
-
   struct Task {
     std::size_t cost;
     Callback<void()> run;
@@ -58,6 +61,7 @@ class FairTaskQueue {
   bool may_begin() const { return !has_room_ || has_room_(); }
   /// Returns: how many tasks it did.
   int serve_next(int most);
+  void advance_clock(std::uint64_t cost);
   void forget_idle();
 
   Executor& executor_;
@@ -65,7 +69,9 @@ class FairTaskQueue {
   const std::function<bool()> has_room_;
   std::unordered_map<Owner, Share> shares_;
   std::set<std::pair<std::uint64_t, Owner>> turns_;  // of those that have tasks, by the next one's end
-  std::uint64_t work_time_ = 0;
+  std::uint64_t work_time_ = 0;                      // the virtual clock
+  std::uint64_t undivided_ = 0;                      // work that has not advanced the clock yet
+  std::size_t charged_ = 0;                          // by the running task
   bool posted_ = false;
   Lifetime lifetime_;
 };

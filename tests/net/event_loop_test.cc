@@ -2,6 +2,7 @@
 
 #include <asio/steady_timer.hpp>
 #include <chrono>
+#include <functional>
 #include <thread>
 
 #include "net/alarm.h"
@@ -47,6 +48,21 @@ TEST_CASE("a delay that an asio handler asks for after a long sleep counts from 
   });
   loop.run_until(kj::mv(woken.promise));
   CHECK(loop.now() - asked_at >= milliseconds(20));
+}
+
+// A request used to wait for 64 slices of other work at each of its steps.
+TEST_CASE("KJ's events run between the slices of work that keeps posting itself") {
+  EventLoop loop;
+  int slices = 0;
+  auto first_slice = kj::newPromiseAndFulfiller<void>();
+  std::function<void()> slice = [&] {
+    first_slice.fulfiller->fulfill();
+    for (const Instant end = loop.now() + milliseconds(5); loop.now() < end;) continue;
+    if (++slices < 100) loop.post(slice);
+  };
+  loop.post(slice);
+  loop.run_until(kj::mv(first_slice.promise));
+  CHECK(slices <= 3);
 }
 
 TEST_CASE("a task posted from another thread runs on the loop's thread") {

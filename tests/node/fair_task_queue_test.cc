@@ -113,3 +113,54 @@ TEST_CASE("an owner's small tasks are done together, up to their cost") {
   while (!queue.empty()) loop.turn();
   CHECK(order == "aaabbbaab");
 }
+
+// The clock used to jump to the finish time of the running task, which put a new task behind all of these.
+TEST_CASE("a cheap task passes the expensive tasks of many owners") {
+  Turns loop;
+  node::FairTaskQueue queue(loop);
+  const std::size_t actual_cost = GENERATE(1U, 64U, 5000U);
+  int done = 0;
+  for (std::uint64_t owner = 1; owner <= 200; ++owner) {
+    queue.add(owner, 64, [&] {
+      ++done;
+      queue.charge(actual_cost);
+      loop.time += milliseconds(6);
+    });
+  }
+  for (int get = 0; get < 10; ++get) {
+    for (int turn = 0; turn < 5; ++turn) loop.turn();
+    int done_before_it = -1;
+    const int done_so_far = done;
+    queue.add(0, 1, [&] { done_before_it = done; });
+    loop.turn();
+    CHECK(done_before_it == done_so_far);
+  }
+}
+
+TEST_CASE("owners share the work by what their tasks are charged") {
+  Turns loop;
+  node::FairTaskQueue queue(loop);
+  std::string order;
+  const auto add = [&](char name, std::size_t cost) {
+    queue.add(static_cast<std::uint64_t>(name), 10, [&order, &queue, name, cost] {
+      order += name;
+      queue.charge(cost);
+    });
+  };
+  for (int i = 0; i < 3; ++i) add('L', 30);
+  for (int i = 0; i < 7; ++i) add('s', 10);
+  while (!queue.empty()) loop.turn();
+  CHECK(order == "LsssLsssLs");
+}
+
+TEST_CASE("cheap tasks of ever new owners do not starve an expensive task") {
+  Turns loop;
+  node::FairTaskQueue queue(loop);
+  bool is_done = false;
+  queue.add(0, 64, [&] { is_done = true; });
+  for (std::uint64_t owner = 1; owner < 10'000 && !is_done; ++owner) {
+    queue.add(owner, 1, [&] { loop.time += milliseconds(6); });
+    loop.turn();
+  }
+  CHECK(is_done);
+}
