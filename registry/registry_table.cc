@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/seeded_bug.h"
+#include "registry/instance_memory.h"
 
 namespace holdfast::registry {
 
@@ -159,8 +160,13 @@ std::vector<const Instance*> RegistryTable::resolve(std::string_view service, co
 
 RegistryTable::Snapshot RegistryTable::listed(const std::string& service) const {
   if (const auto kept = snapshots_.find(service); kept != snapshots_.end()) return kept->second;
-  auto instances = std::make_shared<std::vector<Instance>>();
-  for (const Instance* const instance : resolve(service, {})) instances->push_back(*instance);
+  auto instances = std::make_shared<std::vector<std::shared_ptr<const Instance>>>();
+  auto copy = copies_.lower_bound(InstanceKey(service, ""));
+  for (const Instance* const instance : resolve(service, {})) {
+    copy = copies_.try_emplace(copy, InstanceKey(service, instance->id));
+    if (!copy->second) copy->second = std::make_shared<const Instance>(*instance);
+    instances->push_back((copy++)->second);
+  }
   if (!instances->empty()) snapshots_.emplace(service, instances);
   return instances;
 }
@@ -221,26 +227,35 @@ void RegistryTable::replace(Table::iterator row, Instance next, const Moment& at
   changes_.touch(row->first, &present);
   if (is_news) {
     next.mod_revision = at.revision;
-    snapshots_.erase(row->first.first);
+    invalidate_snapshot(row->first);
     changes.push_back(next.removed ? removal_of(row->first, at.revision)
                                    : Change{false, row->first.first, next});
   }
+  instance_bytes_ += registry::memory_bytes(row->first.first, next);
+  instance_bytes_ -= registry::memory_bytes(row->first.first, present);
   index_.remove(row->first.first, present);
   row->second = std::move(next);
   index_.add(row->first.first, row->second);
 }
 
+void RegistryTable::invalidate_snapshot(const InstanceKey& key) {
+  snapshots_.erase(key.first);
+  copies_.erase(key);
+}
+
 void RegistryTable::index(const Table::value_type& row) {
   const auto& [key, instance] = row;
-  snapshots_.erase(key.first);
+  invalidate_snapshot(key);
   index_.add(key.first, instance);
+  instance_bytes_ += registry::memory_bytes(key.first, instance);
   if (instance.lease) by_lease_[instance.lease].insert(key);
 }
 
 void RegistryTable::unindex(const Table::value_type& row) {
   const auto& [key, instance] = row;
-  snapshots_.erase(key.first);
+  invalidate_snapshot(key);
   index_.remove(key.first, instance);
+  instance_bytes_ -= registry::memory_bytes(key.first, instance);
   if (!instance.lease) return;
   const auto keys = by_lease_.find(instance.lease);
   INVARIANT(keys != by_lease_.end(), "an instance outlived the list of its lease");

@@ -54,7 +54,8 @@ struct Moment {
 class RegistryTable {
  public:
   using Table = std::map<InstanceKey, Instance, std::less<>>;
-  using Snapshot = std::shared_ptr<const std::vector<Instance>>;  // owners: the table, and answers
+  /// Owners: the table, and answers. Successive snapshots share the instances that did not change.
+  using Snapshot = std::shared_ptr<const std::vector<std::shared_ptr<const Instance>>>;
 
   /// Registers, or replaces the instance of that id, also from another lease (a restarted process takes its
   /// place). Tags are sorted, and said once. An operator's maintenance flag stays. So does the health of an
@@ -99,6 +100,8 @@ class RegistryTable {
   const std::set<InstanceKey>* attached_to(LeaseId lease) const;
   const std::map<LeaseId, std::set<InstanceKey>>& by_lease() const { return by_lease_; }
   const OperatorMarks& marks() const { return marks_; }
+  /// The estimated memory of the instances and the marks.
+  std::size_t memory_bytes() const { return instance_bytes_ + marks_.memory_bytes(); }
 
   // The checkpoint: see base/changed_rows.h.
   void load(std::string service, Instance instance);
@@ -117,13 +120,16 @@ class RegistryTable {
   void replace(Table::iterator row, Instance next, const Moment& at, std::vector<Change>& changes);
   void index(const Table::value_type& row);
   void unindex(const Table::value_type& row);
+  void invalidate_snapshot(const InstanceKey& key);
 
   Table instances_;
   ServiceIndex index_;
   mutable std::map<std::string, Snapshot, std::less<>> snapshots_;
+  mutable std::map<InstanceKey, std::shared_ptr<const Instance>> copies_;  // made for snapshots
   std::map<LeaseId, std::set<InstanceKey>> by_lease_;
   ChangedRows<InstanceKey, Instance> changes_;
   OperatorMarks marks_;
+  std::size_t instance_bytes_ = 0;
 };
 
 }  // namespace holdfast::registry

@@ -56,6 +56,7 @@ struct ListInstances {
   bool any_case = false;
   bool serializable = false;
 
+  std::size_t cost() const { return kCostOfPage; }
   Result<ListedInstances> look(ServiceContext& context) const;
 };
 

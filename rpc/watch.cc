@@ -4,6 +4,7 @@
 
 #include "base/limits.h"
 #include "rpc/call.h"
+#include "rpc/page.h"
 #include "rpc/service_context.h"
 
 namespace holdfast::rpc {
@@ -53,7 +54,8 @@ void Watch::tell(Listener& listener) {
 
 /// A change may be news to thousands: in slices, so that nobody waits until all of them were told.
 void Watch::tell_again() {
-  context_.answers.add(connection_, 1, lifetime_.guard([this] {
+  context_.answers.add(connection_, kCostOfPage, lifetime_.guard([this] {
+    context_.answers.charge(1);
     is_told_early_ = listener_ == nullptr;
     if (listener_) listener_->ready();
   }));
@@ -75,9 +77,9 @@ node::ConfigBatch Watch::take_keys(std::size_t most_bytes) {
   return context_.node.watches().take_config(in_hub_, most_bytes);
 }
 
-node::RegistryBatch Watch::take_instances(std::size_t most) {
+node::RegistryBatch Watch::take_instances(std::size_t most_bytes) {
   if (auto lost = lost_right()) return {{}, {}, false, std::move(lost)};
-  return context_.node.watches().take_registry(in_hub_, most);
+  return context_.node.watches().take_registry(in_hub_, most_bytes);
 }
 
 Revision Watch::position() const { return context_.node.watches().position(in_hub_); }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/limits.h"
 #include "base/time.h"
 #include "node/lifetime.h"
 #include "node/watch/watch_hub.h"
@@ -19,6 +20,9 @@ namespace holdfast::rpc {
 struct ServiceContext;
 class Pending;
 
+/// The size at which a batch of a watch ends. A batch of keys always contains complete revisions.
+constexpr std::size_t kWatchBatchBytes = 128 * limits::kKiB;
+
 /// A client's watch, whatever its protocol: it is the turn of its connection before the client is told.
 /// Destroying it closes it. Thread: the loop's.
 ///
@@ -28,7 +32,8 @@ class Watch final : private node::WatchSink {
  public:
   class Listener {
    public:
-    /// There is something to take; not told again until it was taken. May destroy the watch.
+    /// There is something to take; not told again until it was taken. May destroy the watch. Runs as a task
+    /// of the fair queue, and reports what it sends with ServiceContext::charge_bytes().
     virtual void ready() = 0;
 
    protected:
@@ -47,7 +52,7 @@ class Watch final : private node::WatchSink {
   void tell_again();
   /// Both end the watch once its client may not read what it watches.
   node::ConfigBatch take_keys(std::size_t most_bytes);
-  node::RegistryBatch take_instances(std::size_t most);
+  node::RegistryBatch take_instances(std::size_t most_bytes);
   /// Of a watch of keys: WatchHub::position().
   Revision position() const;
 

@@ -18,6 +18,11 @@ namespace {
 
 constexpr Revision kNoRevision(UINT64_MAX);
 
+// How often on_events() may examine watchers again for the same command. Further watchers fall behind and
+// read the history in their own turns, so applying a command never costs changes times watchers.
+constexpr std::size_t kMatchesPerCommand = 32'768;
+constexpr std::size_t kMatchesPerChange = 4;
+
 /// It replaced something that is not known: older versions did not keep it, or it was too much.
 bool lacks_previous(const ConfigWatchOptions& wanted, const config::Change& change) {
   return wanted.previous && !change.before && (!change.is_put() || change.version() > 1);
@@ -131,18 +136,25 @@ ConfigBatch ConfigWatchers::take(WatchId id, std::size_t most_bytes, Instant now
 
 void ConfigWatchers::on_events(const std::vector<state::Event>& events) {
   std::vector<WatchId> overfull;
+  std::size_t matches_left = kMatchesPerCommand;
   for (const state::Event& event : events) {
     const auto* change = std::get_if<config::Change>(&event);
     if (!change) continue;
+    matches_left += kMatchesPerChange;
     following_.for_each(change->key(), [&](WatchId id) {
       Watcher& watcher = watchers_.at(id);
+      if (std::exchange(watcher.matched_at, change->revision()) == change->revision()) {
+        if (matches_left == 0) return overfull.push_back(id);
+        --matches_left;
+      }
       if (change->revision() < watcher.next || !watcher.wanted.wants(*change)) return;
       if (watcher.queue.empty()) notify_(id);
       watcher.queue.add(*change, watcher.wanted.previous);
       if (must_fall_behind(watcher, *change)) overfull.push_back(id);
     });
     // At once: a command may change a million keys, and thousands may watch them all.
-    for (const WatchId id : std::exchange(overfull, {})) fall_behind(id, watchers_.at(id));
+    for (const WatchId id : std::exchange(overfull, {}))
+      fall_behind(id, watchers_.at(id), change->revision());
   }
 }
 
@@ -158,9 +170,9 @@ void ConfigWatchers::replaced(Revision before) {
   }
 }
 
-void ConfigWatchers::fall_behind(WatchId id, Watcher& watcher) {
-  // It was told that there is something; when it takes, it reads from its place.
-  watcher.next = watcher.queue.first();
+void ConfigWatchers::fall_behind(WatchId id, Watcher& watcher, Revision current) {
+  notify_(id);  // when it takes, it reads from its place
+  watcher.next = watcher.queue.empty() ? std::max(watcher.next, current) : watcher.queue.first();
   if (HOLDFAST_SEEDED_BUG(slow_watcher_loses_its_queue)) watcher.next = machine_.revision();
   watcher.queue = {};
   watcher.following = false;
@@ -258,14 +270,17 @@ void ConfigWatchers::scan_memory(Watcher& watcher, std::size_t most_bytes) {
   if (watcher.next > machine_.revision() || watcher.next < machine_.history().first_in_memory()) return;
   auto [i, end] = machine_.history().since(watcher.next);
   i += static_cast<std::ptrdiff_t>(watcher.looked_at);
-  for (std::size_t looks = kScanSlice; i != end; ++i, ++watcher.looked_at, --looks) {
+  for (std::size_t looks = kScanSlice; i != end; ++i, ++watcher.looked_at) {
     if (i->revision() != watcher.next) {
       watcher.next = i->revision();
       watcher.looked_at = 0;
       if (watcher.queue.bytes() >= most_bytes) return;
     }
-    if (looks == 0) return;
-    if (!watcher.wanted.wants(*i)) continue;
+    // Wanted changes do not count, or all watchers would hold their parts of a large revision at once.
+    if (!watcher.wanted.wants(*i)) {
+      if (looks-- == 0) return;
+      continue;
+    }
     if (lacks_previous(watcher.wanted, *i)) return end_without_previous(watcher, watcher.next);
     watcher.queue.add(*i, watcher.wanted.previous);
   }

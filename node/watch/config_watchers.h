@@ -32,7 +32,7 @@ class ConfigWatchers {
  public:
   /// Tells the hub that this watch has something to take.
   using Notify = std::function<void(WatchId)>;
-  /// Changes looked at in one take(), so that a watcher of one key in a long history stalls nobody.
+  /// Unwanted changes that one take() skips, so that a watcher of one key in a long history stalls nobody.
   static constexpr std::size_t kScanSlice = 2048;
   static constexpr std::size_t kCheckpointReadBytes = 256 << 10;
 
@@ -64,6 +64,7 @@ class ConfigWatchers {
     Revision next = {};
     /// Of the changes at `next`: a large revision is read in several steps, and taken when it is whole.
     std::size_t looked_at = 0;
+    Revision matched_at = {};  // the latest revision for which on_events() examined it
     bool following = false;
     bool reading_checkpoint = false;
     WatchQueue queue = {};
@@ -84,7 +85,7 @@ class ConfigWatchers {
   void read_checkpoint(WatchId id, Watcher& watcher);
   void checkpoint_read(WatchId id, Reading& reading);
   void follow(WatchId id, Watcher& watcher);
-  void fall_behind(WatchId id, Watcher& watcher);
+  void fall_behind(WatchId id, Watcher& watcher, Revision current);
   bool must_fall_behind(const Watcher& watcher, const config::Change& last) const;
   Revision position(const Watcher& watcher) const;
   static Revision whole_below(const Watcher& watcher);

@@ -22,7 +22,7 @@ void RangeIndex::add(const config::KeyRange& range, Id id) {
   } else if (is_prefix(range)) {
     prefixes_[range.begin.size()][range.begin].insert(id);
   } else {
-    ranges_.emplace(id, range);
+    ranges_.insert(id);
   }
 }
 

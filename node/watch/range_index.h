@@ -12,8 +12,8 @@
 
 namespace holdfast::node {
 
-/// Which watchers want a key. Cost of a key: one look-up for exact keys, one for each length that a watched
-/// prefix has, and one comparison for each range that is neither.
+/// Which watchers may want a key. Cost of a key: one look-up for exact keys, and one for each length that a
+/// watched prefix has. A range that is neither is a candidate for every key.
 class RangeIndex {
  public:
   using Id = std::uint64_t;
@@ -32,9 +32,7 @@ class RangeIndex {
       if (found == prefixes.end()) continue;
       for (Id id : found->second) wanted(id);
     }
-    for (const auto& [id, range] : ranges_) {
-      if (range.contains(key)) wanted(id);
-    }
+    for (Id id : ranges_) wanted(id);
   }
 
  private:
@@ -46,7 +44,7 @@ class RangeIndex {
 
   Ids keys_;
   std::map<std::size_t, Ids> prefixes_;  // by length
-  std::map<Id, config::KeyRange> ranges_;
+  std::set<Id> ranges_;
 };
 
 }  // namespace holdfast::node

@@ -1,5 +1,6 @@
 #include "node/watch/registry_watchers.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -10,15 +11,19 @@ namespace holdfast::node {
 
 namespace {
 
-/// Until a watcher is `complete`, its last dirty key is a cursor: every listed instance after it is untold
-/// too. So watchers that begin together do not each hold all keys. Requires: the old cursor is erased.
-void set_cursor(auto& watcher, const std::set<registry::InstanceKey>& present,
-                std::set<registry::InstanceKey>::const_iterator next) {
-  if (next == present.end()) {
-    watcher.complete = true;
-  } else {
-    watcher.dirty[*next].untold = true;
-  }
+/// Approximately what the change takes in a message.
+std::size_t message_bytes(const InstanceChange& change) {
+  constexpr std::size_t kBytesPerChange = 256;
+  constexpr std::size_t kBytesPerItem = 32;
+  std::size_t bytes = kBytesPerChange + change.key.first.size() + change.key.second.size();
+  if (change.instance == nullptr) return bytes;
+  const registry::Instance& instance = *change.instance;
+  bytes += instance.address.size() + instance.zone.size() + instance.version.size() + instance.note.size() +
+           instance.check.path.size();
+  for (const auto& tag : instance.tags) bytes += kBytesPerItem + tag.size();
+  for (const auto& [name, port] : instance.ports) bytes += kBytesPerItem + name.size();
+  for (const auto& [key, value] : instance.metadata) bytes += kBytesPerItem + key.size() + value.size();
+  return bytes;
 }
 
 /// As many as fit one message beside its changes.
@@ -35,22 +40,41 @@ std::vector<std::string> ids_that_fit(std::vector<std::string> ids) {
 
 }  // namespace
 
+/// Collects changes up to a size, and bounds the number of instances that are examined.
+class RegistryWatchers::BatchBuilder {
+ public:
+  explicit BatchBuilder(std::size_t most_bytes) : most_bytes_(most_bytes) {}
+
+  /// Returns false if no further instance may be examined.
+  bool step() { return bytes_ < most_bytes_ && ++examined_ <= kMaxExamined; }
+  void add(InstanceChange change) {
+    bytes_ += message_bytes(change);
+    changes_.push_back(std::move(change));
+  }
+  std::vector<InstanceChange> finish() {
+    if (!std::ranges::is_sorted(changes_, {}, &InstanceChange::key)) {
+      std::ranges::sort(changes_, {}, &InstanceChange::key);
+    }
+    return std::move(changes_);
+  }
+
+ private:
+  static constexpr std::size_t kMaxExamined = 2048;
+
+  const std::size_t most_bytes_;
+  std::size_t bytes_ = 0;
+  std::size_t examined_ = 0;
+  std::vector<InstanceChange> changes_;
+};
+
 RegistryWatchers::RegistryWatchers(const state::Machine& machine, Notify notify)
     : machine_(machine), notify_(std::move(notify)) {}
 
 void RegistryWatchers::open(WatchId id, std::string service) {
   Watched& watched = by_service_[service];
-  const auto& all = machine_.registry().all();
-  if (watched.watchers.empty()) {
-    auto i = all.lower_bound(registry::InstanceKey(service, ""));
-    for (; i != all.end() && (service.empty() || i->first.first == service); ++i) {
-      if (!i->second.removed) watched.present.emplace_hint(watched.present.end(), i->first);
-    }
-  }
   watched.watchers.insert(id);
-  Watcher& watcher = watchers_[id];
-  set_cursor(watcher, watched.present, watched.present.begin());
-  watcher.service = std::move(service);
+  registry::InstanceKey first(service, "");
+  watchers_[id] = {std::move(service), watched.log.open(), std::move(first)};
   notify_(id);  // also if there are none: to say so
 }
 
@@ -59,37 +83,58 @@ bool RegistryWatchers::close(WatchId id) {
   if (found == watchers_.end()) return false;
   auto same_service = by_service_.find(found->second.service);
   same_service->second.watchers.erase(id);
+  same_service->second.log.close(found->second.reader);
   if (same_service->second.watchers.empty()) by_service_.erase(same_service);
   watchers_.erase(found);
   return true;
 }
 
-RegistryBatch RegistryWatchers::take(WatchId id, std::size_t most_changes) {
+RegistryBatch RegistryWatchers::take(WatchId id, std::size_t most_bytes) {
   Watcher& watcher = watchers_.at(id);
-  const auto& present = by_service_.at(watcher.service).present;
-  RegistryBatch batch;
-  while (!watcher.dirty.empty() && batch.changes.size() < most_changes) {
-    auto node = watcher.dirty.extract(watcher.dirty.begin());
-    if (!watcher.complete && watcher.dirty.empty()) {
-      set_cursor(watcher, present, present.upper_bound(node.key()));
-    }
-    registry::Change change;
-    change.service = node.key().first;
-    const registry::Instance* instance = machine_.registry().find(change.service, node.key().second);
-    if (instance && (!instance->removed || HOLDFAST_SEEDED_BUG(watcher_keeps_a_removed_instance))) {
-      change.instance = *instance;
-    } else {
-      change.removed = true;
-      change.instance.id = node.key().second;
-      change.instance.mod_revision = node.mapped().revision;
-    }
-    batch.changes.push_back(std::move(change));
+  Watched& watched = by_service_.at(watcher.service);
+  watched.all_notified = false;
+  BatchBuilder changes(most_bytes);
+  read_log(watcher, watched.log, changes);
+  const bool has_unread = watched.log.has_unread(watcher.reader);
+  // Otherwise the log would repeat instances whose latest state was in the list.
+  if (!has_unread && watcher.list_from) read_list(watcher, watched.log, changes);
+
+  RegistryBatch batch{changes.finish(), machine_.revision(), !has_unread && !watcher.list_from};
+  if (batch.complete) {
+    batch.lost = ids_that_fit(machine_.registry().lost(watcher.service));
+  } else {
+    notify_(id);
   }
-  batch.revision = machine_.revision();
-  batch.complete = watcher.dirty.empty();
-  if (watcher.dirty.empty()) batch.lost = ids_that_fit(machine_.registry().lost(watcher.service));
-  if (!watcher.dirty.empty()) notify_(id);
   return batch;
+}
+
+void RegistryWatchers::read_log(Watcher& watcher, InstanceLog& log, BatchBuilder& batch) const {
+  const auto& all = machine_.registry().all();
+  while (log.has_unread(watcher.reader) && batch.step()) {
+    InstanceLog::Change change = log.read(watcher.reader);
+    if (watcher.list_from && change.key >= *watcher.list_from) continue;
+    const auto row = all.find(change.key);
+    if (row != all.end() && (!row->second.removed || HOLDFAST_SEEDED_BUG(watcher_keeps_a_removed_instance))) {
+      log.learn(watcher.reader, change.key);
+      batch.add({std::move(change.key), row->second.mod_revision, &row->second});
+    } else if (log.forget(watcher.reader, change.key)) {
+      batch.add({std::move(change.key), change.revision});
+    }
+  }
+}
+
+void RegistryWatchers::read_list(Watcher& watcher, InstanceLog& log, BatchBuilder& batch) const {
+  const auto& all = machine_.registry().all();
+  auto row = all.lower_bound(*std::exchange(watcher.list_from, std::nullopt));
+  for (; row != all.end() && (watcher.service.empty() || row->first.first == watcher.service); ++row) {
+    if (!batch.step()) {
+      watcher.list_from = row->first;
+      return;
+    }
+    if (row->second.removed) continue;
+    log.learn(watcher.reader, row->first);
+    batch.add({row->first, row->second.mod_revision, &row->second});
+  }
 }
 
 void RegistryWatchers::on_change(const registry::Change& change) {
@@ -114,22 +159,11 @@ void RegistryWatchers::replacing(const state::Machine& next) {
 
 void RegistryWatchers::mark(const registry::InstanceKey& instance, Revision revision, bool removed) {
   auto mark_for = [&](std::string_view service) {
-    const auto watched = by_service_.find(service);
-    if (watched == by_service_.end()) return;
-    auto& present = watched->second.present;
-    const bool added = !removed && present.insert(instance).second;
-    if (removed && present.erase(instance) == 0) return;  // it was not listed
-    for (const WatchId id : watched->second.watchers) {
-      Watcher& watcher = watchers_.at(id);
-      auto& all_dirty = watcher.dirty;
-      if (!watcher.complete && instance > all_dirty.rbegin()->first) continue;
-      const bool is_cursor = !watcher.complete && instance == all_dirty.rbegin()->first;
-      const auto dirty = all_dirty.try_emplace(instance, Dirty{{}, added}).first;
-      dirty->second.revision = revision;
-      if (removed && dirty->second.untold) all_dirty.erase(dirty);
-      if (removed && is_cursor) set_cursor(watcher, present, present.upper_bound(instance));
-      notify_(id);
-    }
+    const auto found = by_service_.find(service);
+    if (found == by_service_.end()) return;
+    Watched& watched = found->second;
+    if (!watched.log.record(instance, revision, removed) || std::exchange(watched.all_notified, true)) return;
+    for (const WatchId id : watched.watchers) notify_(id);
   };
   mark_for(instance.first);
   mark_for("");

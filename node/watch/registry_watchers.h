@@ -1,21 +1,23 @@
 #pragma once
 
+#include <cstddef>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <unordered_map>
 
 #include "base/ids.h"
+#include "node/watch/instance_log.h"
 #include "node/watch/watch_hub.h"
 #include "registry/registry_table.h"
 #include "state/machine.h"
 
 namespace holdfast::node {
 
-/// Watchers of services. A watcher is told states, not steps: this remembers only which instances changed
-/// since it last took, and forgets those that came and went meanwhile. So a slow one costs at most one key
-/// for each instance that there is or that it was told of.
+/// Watchers of services. A watcher reads its first list from the registry, and then the latest state of each
+/// instance that the service's InstanceLog names. A slow watcher costs one bit per instance.
 class RegistryWatchers {
  public:
   using Notify = std::function<void(WatchId)>;
@@ -25,30 +27,30 @@ class RegistryWatchers {
   void open(WatchId id, std::string service);
   bool close(WatchId id);
   /// Requires: `id` is open.
-  RegistryBatch take(WatchId id, std::size_t most_changes);
+  RegistryBatch take(WatchId id, std::size_t most_bytes);
   void on_change(const registry::Change& change);
   /// As WatchHub::replacing: marks what differs.
   void replacing(const state::Machine& next);
-  /// What the watcher has still to take. Requires: `id` is open.
-  std::size_t waiting(WatchId id) const { return watchers_.at(id).dirty.size(); }
+  /// The entries in the log of the watcher's service. Requires: `id` is open.
+  std::size_t log_size(WatchId id) const { return by_service_.at(watchers_.at(id).service).log.size(); }
   void count(Held& held) const { held.watches += watchers_.size(); }
 
  private:
-  struct Dirty {
-    Revision revision;
-    bool untold = false;  ///< the watcher has not heard of it: it need not hear of its end either
-  };
   struct Watcher {
     std::string service;  ///< empty: all
-    std::map<registry::InstanceKey, Dirty> dirty;
-    bool complete = false;  ///< the first list has no instance left that is not in `dirty`
+    InstanceLog::Reader reader;
+    std::optional<registry::InstanceKey> list_from;  ///< where the first list continues; none: it is complete
   };
-
-  /// The watchers of a service (of all, under the empty name) and the instances there are.
+  /// A service, or all services under the empty name.
   struct Watched {
     std::set<WatchId> watchers;
-    std::set<registry::InstanceKey> present;
+    InstanceLog log;
+    bool all_notified = false;  ///< no watcher has taken a batch since all were notified
   };
+  class BatchBuilder;
+
+  void read_log(Watcher& watcher, InstanceLog& log, BatchBuilder& batch) const;
+  void read_list(Watcher& watcher, InstanceLog& log, BatchBuilder& batch) const;
   void mark(const registry::InstanceKey& instance, Revision revision, bool removed);
 
   const state::Machine& machine_;

@@ -115,9 +115,9 @@ WatchId WatchHub::open_registry(std::string service, WatchSink& sink) {
   return id;
 }
 
-RegistryBatch WatchHub::take_registry(WatchId watch, std::size_t most_changes) {
+RegistryBatch WatchHub::take_registry(WatchId watch, std::size_t most_bytes) {
   impl_->taking(watch);
-  return impl_->registry().take(watch, most_changes);
+  return impl_->registry().take(watch, most_bytes);
 }
 
 void WatchHub::close(WatchId watch) { impl_->close(watch); }

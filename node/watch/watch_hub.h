@@ -60,8 +60,15 @@ struct ConfigBatch {
   std::optional<Error> ended;           ///< the watch is over: kCompacted, kCorrupt
 };
 
+struct InstanceChange {
+  registry::InstanceKey key;
+  Revision revision;
+  const registry::Instance* instance = nullptr;  ///< null: removed; valid until the next command is applied
+  friend bool operator==(const InstanceChange&, const InstanceChange&) = default;
+};
+
 struct RegistryBatch {
-  std::vector<registry::Change> changes;  ///< the newest state of each instance that changed
+  std::vector<InstanceChange> changes;  ///< the newest state of each instance that changed, sorted by key
   Revision revision;
   bool complete = false;               ///< with this batch, every instance was told at least once
   std::optional<Error> ended = {};     ///< the watch is over: its client may not read on
@@ -90,7 +97,8 @@ class WatchHub {
 
   /// The instances of a service (empty: of all) as they are, then as they change.
   WatchId open_registry(std::string service, WatchSink& sink);
-  RegistryBatch take_registry(WatchId watch, std::size_t most_changes);
+  /// Ends with the change that reaches `most_bytes`. May be empty: work is done in bounded steps.
+  RegistryBatch take_registry(WatchId watch, std::size_t most_bytes);
 
   void close(WatchId watch);
   /// Tells every sink, whether or not there is something to take: rights have changed.

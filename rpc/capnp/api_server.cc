@@ -17,7 +17,7 @@ ApiServer::ApiServer(net::EventLoop& loop, node::Node& node, Identity identity, 
 }
 
 net::Offer ApiServer::offer(std::shared_ptr<const Caller> caller) {
-  return offer_api(kj::refcounted<ClientConnection>(context_, last_event_, std::move(caller)));
+  return offer_api(kj::refcounted<ClientConnection>(context_, std::move(caller)));
 }
 
 void ApiServer::stop() {

@@ -10,7 +10,6 @@
 #include "net/encryption.h"
 #include "net/event_loop.h"
 #include "node/ports/member_calls.h"
-#include "rpc/capnp/encoded_event.h"
 #include "rpc/capnp/member_call_server.h"
 #include "rpc/capnp/member_clients.h"
 #include "rpc/loop.h"
@@ -63,7 +62,6 @@ class ApiServer {
   CallLoop loop_;
   MemberClients others_;
   ServiceContext context_;
-  EncodedEvent last_event_;
   std::optional<MemberCallServer> member_call_server_;
 };
 

@@ -6,7 +6,6 @@
 #include <memory>
 #include <utility>
 
-#include "rpc/capnp/encoded_event.h"
 #include "rpc/service_context.h"
 #include "rpc/write_order.h"
 
@@ -14,15 +13,10 @@ namespace holdfast::rpc {
 
 /// One connection, as its calls see it.
 struct ClientConnection final : public kj::Refcounted {
-  ClientConnection(ServiceContext& context_in, EncodedEvent& last_event_in,
-                   std::shared_ptr<const Caller> caller_in)
-      : context(context_in),
-        last_event(last_event_in),
-        caller(std::move(caller_in)),
-        writes(context_in.loop) {}
+  ClientConnection(ServiceContext& context_in, std::shared_ptr<const Caller> caller_in)
+      : context(context_in), caller(std::move(caller_in)), writes(context_in.loop) {}
 
   ServiceContext& context;
-  EncodedEvent& last_event;  ///< to watchers of keys; of all connections
   const std::shared_ptr<const Caller> caller;
   WriteOrder writes;
   std::size_t indirect_watches = 0;  ///< open ones that go through the RPC system

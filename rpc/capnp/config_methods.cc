@@ -129,7 +129,7 @@ struct ChangesMethod {
     ok.setMore(page.more);
     ok.setRevision(page.revision.value());
     auto changes = ok.initChanges(static_cast<unsigned>(page.changes.size()));
-    for (unsigned i = 0; i < changes.size(); ++i) write_change(page.changes[i], changes[i], true);
+    for (unsigned i = 0; i < changes.size(); ++i) write_change(page.changes[i], changes[i]);
   }
   static node::ChangesPage parse(Config::ChangeList::Reader ok) {
     node::ChangesPage page{{}, ok.getMore(), Revision(ok.getRevision())};

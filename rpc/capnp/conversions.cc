@@ -44,16 +44,10 @@ config::Change read_change(schema::Config::Change::Reader change) {
   return {std::move(after), change.hasPrevious() ? read_entry(change.getPrevious()) : config::KeyValue()};
 }
 
-void write_change(const config::Change& change, schema::Config::Change::Builder out, bool previous) {
+void write_change(const config::Change& change, schema::Config::Change::Builder out) {
   out.setDeleted(!change.is_put());
   write_entry(change, false, out.initEntry());
-  if (previous && change.before) write_entry(change.before, false, out.initPrevious());
-}
-
-void write_change(const registry::Change& change, schema::Registry::Change::Builder out) {
-  out.setRemoved(change.removed);
-  out.setService(as_text(change.service));
-  write_instance(change.instance, out.initInstance());
+  if (change.before) write_entry(change.before, false, out.initPrevious());
 }
 
 }  // namespace holdfast::rpc

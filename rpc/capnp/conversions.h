@@ -26,9 +26,7 @@ config::KeyValue read_entry(schema::Config::KeyValue::Reader row);
 /// With `keys_only`, the value is left out.
 void write_entry(const config::KeyValue& row, bool keys_only, schema::Config::KeyValue::Builder out);
 config::Change read_change(schema::Config::Change::Reader change);
-/// `previous`: with what it replaced.
-void write_change(const config::Change& change, schema::Config::Change::Builder out, bool previous = false);
-
-void write_change(const registry::Change& change, schema::Registry::Change::Builder out);
+/// With the value that it replaced, if the change contains that.
+void write_change(const config::Change& change, schema::Config::Change::Builder out);
 
 }  // namespace holdfast::rpc

@@ -1,32 +1,87 @@
 #include "rpc/capnp/encoded_event.h"
 
-#include <algorithm>
+#include <kj/debug.h>
 
+#include "base/limits.h"
 #include "rpc/capnp/conversions.h"
+#include "rpc/wire_size.h"
 #include "schema/api.capnp.h"
-#include "schema/method.h"
+#include "schema/fields.h"
+#include "schema/instance.h"
 
 namespace holdfast::rpc {
 
-net::SharedCall& EncodedEvent::of(const Change* first, const Change* last, std::size_t bytes,
-                                  Position position, bool previous) {
-  Written& written = written_[previous ? 1 : 0];
-  const auto& told = written.changes;
-  if (written.call && position == written.position && std::equal(first, last, told.begin(), told.end())) {
-    return *written.call;
+namespace {
+
+constexpr char kLocalWatcherBrand = 0;
+
+template <typename Watcher>
+std::shared_ptr<EncodedEvent> changes_event(std::size_t bytes) {
+  static const auto kChanges = capnp::Schema::from<Watcher>().getMethodByName("changes");
+  return std::make_shared<EncodedEvent>(kChanges, bytes);
+}
+
+void write_instance_change(const node::InstanceChange& change, schema::Registry::Change::Builder out) {
+  out.setRemoved(change.instance == nullptr);
+  out.setService(as_text(change.key.first));
+  if (change.instance) return write_instance(*change.instance, out.initInstance());
+  registry::Instance removed;
+  removed.id = change.key.second;
+  removed.mod_revision = change.revision;
+  write_instance(removed, out.initInstance());
+}
+
+}  // namespace
+
+EncodedEvent::EncodedEvent(capnp::InterfaceSchema::Method method_in, std::size_t bytes_in)
+    : method(method_in),
+      bytes(bytes_in),
+      call(method.getContainingInterface().getProto().getId(), method.getOrdinal(),
+           capnp::MessageSize{bytes / sizeof(capnp::word) + 64, 0}) {}
+
+std::shared_ptr<EncodedEvent> encode_event(KeyEvents& events, std::size_t first) {
+  if (const auto found = events.calls.find(first); found != events.calls.end()) return found->second;
+  std::size_t last = first;
+  std::size_t bytes = 0;
+  for (; last < events.changes.size(); ++last) {
+    const std::size_t more = wire_bytes(events.changes[last]);
+    if (last != first && bytes + more > limits::kMaxReadPageBytes) break;
+    bytes += more;
   }
-  written.call.reset();
-  written.changes.assign(first, last);
-  written.position = position;
-  static const std::uint16_t kChanges = schema::method_number<schema::Config::Watcher>("changes");
-  written.call.emplace(capnp::typeId<schema::Config::Watcher>(), kChanges,
-                       capnp::MessageSize{bytes / sizeof(capnp::word) + 64, 0});
-  auto params = written.call->params().initAs<schema::Config::Watcher::ChangesParams>();
-  auto changes = params.initChanges(static_cast<unsigned>(told.size()));
-  for (unsigned i = 0; i < changes.size(); ++i) write_change(told[i], changes[i], previous);
-  params.setNextRevision(position.next.value());
-  params.setEpoch(position.epoch);
-  return *written.call;
+  auto event = changes_event<schema::Config::Watcher>(bytes);
+  auto params = event->call.params().initAs<schema::Config::Watcher::ChangesParams>();
+  auto changes = params.initChanges(static_cast<unsigned>(last - first));
+  // A change contains its previous value only if the watcher asked for it.
+  for (unsigned i = 0; i < changes.size(); ++i) write_change(events.changes[first + i], changes[i]);
+  return events.calls[first] = std::move(event);
+}
+
+std::shared_ptr<EncodedEvent> encode_event(InstanceEvents& events) {
+  if (events.call) return events.call;
+  auto event = changes_event<schema::Registry::Watcher>(events.bytes());
+  auto params = event->call.params().initAs<schema::Registry::Watcher::ChangesParams>();
+  auto changes = params.initChanges(static_cast<unsigned>(events.changes.size()));
+  for (unsigned i = 0; i < changes.size(); ++i) write_instance_change(events.changes[i], changes[i]);
+  write_texts(events.lost, params.initLost(static_cast<unsigned>(events.lost.size())));
+  return events.call = std::move(event);
+}
+
+LocalWatcher* LocalWatcher::of(capnp::Capability::Client capability) {
+  auto hook = capnp::ClientHook::from(kj::mv(capability));
+  return hook->getBrand() == &kLocalWatcherBrand ? static_cast<LocalWatcher*>(hook.get()) : nullptr;
+}
+
+const void* LocalWatcher::getBrand() { return &kLocalWatcherBrand; }
+
+capnp::Request<capnp::AnyPointer, capnp::AnyPointer> LocalWatcher::newCall(
+    std::uint64_t /*interface_id*/, std::uint16_t /*method*/, kj::Maybe<capnp::MessageSize> /*size*/) {
+  KJ_UNIMPLEMENTED("a local watcher receives events only through send()");
+}
+
+capnp::ClientHook::VoidPromiseAndPipeline LocalWatcher::call(std::uint64_t /*interface_id*/,
+                                                             std::uint16_t /*method*/,
+                                                             kj::Own<capnp::CallContextHook>&& /*context*/) {
+  KJ_UNIMPLEMENTED("a local watcher receives events only through send()");
 }
 
 }  // namespace holdfast::rpc

@@ -1,42 +1,57 @@
 #pragma once
 
-#include <array>
-#include <cstdint>
-#include <optional>
-#include <vector>
+#include <capnp/capability.h>
+#include <capnp/schema.h>
+#include <kj/refcount.h>
 
-#include "base/ids.h"
-#include "config/key_value.h"
+#include <cstddef>
+#include <map>
+#include <memory>
+
 #include "net/capnp/call_pipeline.h"
+#include "rpc/events/event_cache.h"
+#include "rpc/events/sliced_output.h"
 
 namespace holdfast::rpc {
 
-/// What watchers of the configuration are told, written once for all that are told the same in a row.
-class EncodedEvent {
+/// A call of a Watcher interface, encoded once for all watchers that receive it. The lists in its parameters
+/// never change. Each watcher sets the other parameters, such as its position, just before it sends the call.
+/// Owners: its batch in the EventCache, and the watchers that are sending it.
+struct EncodedEvent {
+  EncodedEvent(capnp::InterfaceSchema::Method method_in, std::size_t bytes_in);
+
+  const capnp::InterfaceSchema::Method method;
+  const std::size_t bytes;  ///< an estimate
+  net::SharedCall call;
+  std::map<unsigned, SharedText> json_lists;  ///< for watchers over HTTP, by the index of the parameter
+};
+
+/// Config.Watcher.changes, with as many changes from index `first` on as fit in one message.
+std::shared_ptr<EncodedEvent> encode_event(KeyEvents& events, std::size_t first);
+/// Registry.Watcher.changes.
+std::shared_ptr<EncodedEvent> encode_event(InstanceEvents& events);
+
+/// A watcher capability inside this process. It receives the shared event instead of a call with a copy.
+class LocalWatcher : public capnp::ClientHook, public kj::Refcounted {
  public:
-  using Change = config::Change;
+  /// Returns: null if the capability is not a LocalWatcher.
+  static LocalWatcher* of(capnp::Capability::Client capability);
 
-  /// Where a watcher stands with what it is told.
-  struct Position {
-    Revision next;            ///< where to resume
-    std::uint64_t epoch = 0;  ///< of the newest revision that it has seen by then
-    friend bool operator==(const Position&, const Position&) = default;
-  };
-
-  /// The call that tells of the changes in [first, last), of `bytes` about. Valid until the next.
-  /// `previous`: the watcher wants to know what they replaced, and they have it. Those who do and those who
-  /// do not are told in turns, so the last call of either kind is kept.
-  net::SharedCall& of(const Change* first, const Change* last, std::size_t bytes, Position position,
-                      bool previous);
+  /// Resolves when the watcher is ready for the next event. Reads the parameters that are not lists before it
+  /// returns.
+  virtual kj::Promise<void> send(const std::shared_ptr<EncodedEvent>& event) = 0;
 
  private:
-  struct Written {
-    std::vector<Change> changes;
-    Position position;
-    std::optional<net::SharedCall> call;
-  };
-
-  std::array<Written, 2> written_;  // without and with what was replaced
+  capnp::Request<capnp::AnyPointer, capnp::AnyPointer> newCall(std::uint64_t interface_id,
+                                                               std::uint16_t method,
+                                                               kj::Maybe<capnp::MessageSize> size) override;
+  VoidPromiseAndPipeline call(std::uint64_t interface_id, std::uint16_t method,
+                              kj::Own<capnp::CallContextHook>&& context) override;
+  kj::Maybe<capnp::ClientHook&> getResolved() override { return nullptr; }
+  kj::Maybe<kj::Promise<kj::Own<capnp::ClientHook>>> whenMoreResolved() override { return nullptr; }
+  kj::Own<capnp::ClientHook> addRef() override { return kj::addRef(*this); }
+  const void* getBrand() override;
+  kj::Maybe<int> getFd() override { return nullptr; }
 };
 
 }  // namespace holdfast::rpc

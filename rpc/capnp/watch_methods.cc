@@ -5,28 +5,27 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <iterator>
 #include <memory>
+#include <optional>
 #include <utility>
 
-#include "base/limits.h"
 #include "net/capnp/call_pipeline.h"
 #include "rpc/capnp/api_call.h"
 #include "rpc/capnp/api_method.h"
 #include "rpc/capnp/client_connection.h"
 #include "rpc/capnp/conversions.h"
+#include "rpc/capnp/encoded_event.h"
 #include "rpc/watch.h"
-#include "rpc/wire_size.h"
 #include "schema/api.capnp.h"
 #include "schema/error.h"
 #include "schema/fields.h"
-#include "schema/method.h"
 
 namespace holdfast::rpc {
 
 namespace {
 
-/// The way to a client's watcher: past the RPC system if the watcher came so, else by it. One call at a time.
+/// The way to a client's watcher: past the RPC system if the watcher came so or is a LocalWatcher, else by
+/// it. One call at a time.
 class WatcherCalls final : private kj::TaskSet::ErrorHandler {
  public:
   using Listener = net::CallPipeline::Listener;
@@ -34,13 +33,14 @@ class WatcherCalls final : private kj::TaskSet::ErrorHandler {
   WatcherCalls(capnp::Capability::Client watcher, Listener& listener);
 
   /// The listener hears of the answer, later. Throws if it is not sent.
-  void call(net::SharedCall& call);
+  void call(const std::shared_ptr<EncodedEvent>& event);
   /// What was called leaves soon.
   void flush_soon() {
     if (line_) line_->flush_soon();
   }
   /// By the RPC system, which does not say how much waits: it has always room.
   bool is_direct() const { return line_ != nullptr; }
+  bool is_local() const { return local_ != nullptr; }
   bool has_room() const { return !line_ || line_->has_room(); }
   /// Requires: there is no room. The listener hears when there is.
   void when_room() { line_->when_room(); }
@@ -51,12 +51,14 @@ class WatcherCalls final : private kj::TaskSet::ErrorHandler {
   Listener& listener_;
   capnp::Capability::Client watcher_;
   const std::unique_ptr<net::CallPipeline> line_;
-  kj::TaskSet calls_;  // through the RPC system
+  LocalWatcher* const local_;  // owned by watcher_
+  kj::TaskSet calls_;          // those that do not use line_
 };
 
 /// A watch on its way to its client: it takes a batch when the client has answered the last one and there is
 /// room on the connection. One call is in flight at a time, so a slow client slows only itself. The watch
-/// ends when the client drops the handle, its connection, or a call; or when the hub ends it.
+/// ends when the client drops the handle, its connection, or a call; or when the hub ends it. Every call
+/// is encoded and sent in the connection's turn in the fair queue.
 ///
 ///     idle --there is something--> busy --answered, room again; more to take--> busy --nothing to take-->
 ///     idle
@@ -69,8 +71,9 @@ class WatchStream : public schema::Handle::Server,
   template <typename Watcher>
   void end(const Error& why) {
     close();
-    net::SharedCall ended(capnp::typeId<Watcher>(), schema::method_number<Watcher>("ended"), kShortAnswer);
-    write_error(why, ended.params().initAs<typename Watcher::EndedParams>().initError());
+    const auto ended = std::make_shared<EncodedEvent>(capnp::Schema::from<Watcher>().getMethodByName("ended"),
+                                                      why.message.size());
+    write_error(why, ended->call.params().template initAs<typename Watcher::EndedParams>().initError());
     call(ended);
   }
   WatchStream(kj::Own<ClientConnection> connection, std::shared_ptr<Watch> watch,
@@ -81,11 +84,8 @@ class WatchStream : public schema::Handle::Server,
   /// now.
   virtual bool next() = 0;
   /// Of what was taken something was not sent yet.
-  virtual bool has_left() const = 0;
-  /// The client can take more, and there may be some.
-  virtual void go_on() { pump(); }
-  void wait_for_turn() { watch_->tell_again(); }
-  void call(net::SharedCall& call) { calls_.call(call); }
+  virtual bool has_left() const { return false; }
+  void call(const std::shared_ptr<EncodedEvent>& event);
   /// For take_keys() and take_instances(): from here on the listener hears of what comes later.
   Watch& taking() {
     has_news_ = false;
@@ -93,7 +93,7 @@ class WatchStream : public schema::Handle::Server,
   }
   /// No further batch.
   void close() { watch_.reset(); }
-  ClientConnection& connection() { return *connection_; }
+  ServiceContext& context() { return connection_->context; }
 
  private:
   void ready() override;
@@ -109,27 +109,29 @@ class WatchStream : public schema::Handle::Server,
   kj::Promise<void> started_ = nullptr;
 };
 
-constexpr std::size_t kMaxInstancesPerBatch = 1'000;
 // Each may have some MiB on its way to a client that does not read.
 constexpr std::size_t kMaxIndirectWatches = 16;
 
 class KeysStream final : public WatchStream {
  public:
-  KeysStream(kj::Own<ClientConnection> connection, const OpenedWatch& opened, bool previous,
+  KeysStream(kj::Own<ClientConnection> connection, const OpenedWatch& opened,
              schema::Config::Watcher::Client watcher)
       : WatchStream(kj::mv(connection), opened.watch, kj::mv(watcher)),
-        previous_(previous),
         told_(opened.before.revision.next()) {}
 
  private:
   bool next() override;
-  bool has_left() const override { return !batch_.changes.empty() || batch_.ended; }
+  bool has_left() const override { return events_ || ended_; }
+  void take_batch();
   bool has_caught_up();
   void send_slice();
 
-  const bool previous_;
-  node::ConfigBatch batch_;
+  // The latest batch.
+  std::shared_ptr<KeyEvents> events_;  // null: all were sent; owners: see EventCache
   std::size_t sent_of_batch_ = 0;
+  Revision after_batch_;
+  std::optional<Error> ended_;
+
   Revision told_;           // where the client would resume
   bool caught_up_ = false;  // with all that there was when it began
 };
@@ -142,109 +144,82 @@ class InstancesStream final : public WatchStream {
 
  private:
   bool next() override;
-  bool has_left() const override { return sent_of_batch_ < batch_.changes.size(); }
-  /// Thousands of watchers may each have a whole list to send: heartbeats must not wait for all of them.
-  void go_on() override { wait_for_turn(); }
-  void send_slice();
 
-  node::RegistryBatch batch_;
-  std::size_t sent_of_batch_ = 0;
   bool told_complete_ = false;  // by the last call
 };
 
 bool KeysStream::next() {
-  if (sent_of_batch_ == batch_.changes.size()) {
-    if (!batch_.ended) {
-      batch_ = taking().take_keys(limits::kMaxReadPageBytes);
-      sent_of_batch_ = 0;
-    }
-    if (batch_.changes.empty() && !batch_.ended && !has_caught_up() && !batch_.progress) return false;
-  }
-  if (sent_of_batch_ < batch_.changes.size() || !batch_.ended) {
+  if (!has_left()) take_batch();
+  if (!has_left()) return false;
+  if (events_) {
     send_slice();
-  } else {
-    end<schema::Config::Watcher>(*batch_.ended);
+  } else if (ended_) {
+    end<schema::Config::Watcher>(*ended_);
   }
   return true;
+}
+
+void KeysStream::take_batch() {
+  node::ConfigBatch batch = taking().take_keys(kWatchBatchBytes);
+  after_batch_ = batch.next;
+  ended_ = std::move(batch.ended);
+  if (batch.changes.empty() && (ended_ || (!has_caught_up() && !batch.progress))) return;
+  events_ = context().key_events.share({std::move(batch.changes)});
+  sent_of_batch_ = 0;
 }
 
 /// A watch that found nothing on a long way is told where it stands, once: at the next member it would have
 /// to look through all that again, and what it has seen would be of an epoch that is long past.
 bool KeysStream::has_caught_up() {
-  return !std::exchange(caught_up_, batch_.next > connection().context.revision()) && caught_up_ &&
-         told_ < batch_.next;
+  return !std::exchange(caught_up_, after_batch_ > context().revision()) && caught_up_ &&
+         told_ < after_batch_;
 }
 
 /// As many of the batch's changes as a frame takes well, or one that is larger. The last slice says where the
 /// batch ends; one before it, that the revision it breaks off in is still to be resumed from.
 void KeysStream::send_slice() {
-  const config::Change* const first = batch_.changes.data() + sent_of_batch_;
-  const config::Change* const end = batch_.changes.data() + batch_.changes.size();
-  const config::Change* last = first;
-  std::size_t bytes = 0;
-  for (; last != end; ++last) {
-    const std::size_t more = wire_bytes(*last);
-    if (last != first && bytes + more > limits::kMaxReadPageBytes) break;
-    bytes += more;
-  }
-  const Revision next = last == end ? batch_.next : last->revision();
-  const Revision seen = last == end ? next.previous() : std::prev(last)->revision();
-  call(connection().last_event.of(first, last, bytes, {next, position_at(connection().context, seen).epoch},
-                                  previous_));
-  told_ = next;
-  sent_of_batch_ += static_cast<std::size_t>(last - first);
-  if (last == end) {
-    batch_.changes.clear();
-    sent_of_batch_ = 0;
-  }
+  const auto event = encode_event(*events_, sent_of_batch_);
+  auto params = event->call.params().getAs<schema::Config::Watcher::ChangesParams>();
+  sent_of_batch_ += params.getChanges().size();
+  const auto& changes = events_->changes;
+  const bool is_last = sent_of_batch_ == changes.size();
+  told_ = is_last ? after_batch_ : changes[sent_of_batch_].revision();
+  const Revision seen = is_last ? told_.previous() : changes[sent_of_batch_ - 1].revision();
+  params.setNextRevision(told_.value());
+  params.setEpoch(position_at(context(), seen).epoch);
+  if (is_last) events_.reset();
+  call(event);
 }
 
 bool InstancesStream::next() {
-  if (sent_of_batch_ == batch_.changes.size()) {
-    batch_ = taking().take_instances(kMaxInstancesPerBatch);
-    sent_of_batch_ = 0;
-    // A service without instances is told once, too.
-    if (batch_.ended) {
-      end<schema::Registry::Watcher>(*batch_.ended);
-      return true;
-    }
-    if (batch_.changes.empty() && (told_complete_ || !batch_.complete)) return false;
+  node::RegistryBatch batch = taking().take_instances(kWatchBatchBytes);
+  if (batch.ended) {
+    end<schema::Registry::Watcher>(*batch.ended);
+    return true;
   }
-  send_slice();
+  // A service without instances is told once, too.
+  if (batch.changes.empty() && (told_complete_ || !batch.complete)) return false;
+  const auto event =
+      encode_event(*context().instance_events.share({std::move(batch.changes), std::move(batch.lost)}));
+  auto params = event->call.params().getAs<schema::Registry::Watcher::ChangesParams>();
+  params.setRevision(batch.revision.value());
+  params.setComplete(batch.complete);
+  told_complete_ = batch.complete;
+  call(event);
   return true;
-}
-
-void InstancesStream::send_slice() {
-  const std::size_t first = sent_of_batch_;
-  std::size_t bytes = 0;
-  while (sent_of_batch_ < batch_.changes.size() && bytes < limits::kMaxReadPageBytes) {
-    bytes += wire_bytes(batch_.changes[sent_of_batch_++].instance);
-  }
-  static const std::uint16_t kChanges = schema::method_number<schema::Registry::Watcher>("changes");
-  net::SharedCall told(capnp::typeId<schema::Registry::Watcher>(), kChanges,
-                       capnp::MessageSize{bytes / sizeof(capnp::word) + 64, 0});
-  auto params = told.params().initAs<schema::Registry::Watcher::ChangesParams>();
-  auto changes = params.initChanges(static_cast<unsigned>(sent_of_batch_ - first));
-  for (unsigned i = 0; i < changes.size(); ++i) write_change(batch_.changes[first + i], changes[i]);
-  const bool complete = batch_.complete && !has_left();
-  told_complete_ = complete;
-  params.setRevision(batch_.revision.value());
-  params.setComplete(complete);
-  if (complete) write_texts(batch_.lost, params.initLost(static_cast<unsigned>(batch_.lost.size())));
-  call(told);
-  if (has_left()) return;
-  batch_ = {};  // a quiet watcher would keep its copy of the whole list
-  sent_of_batch_ = 0;
 }
 
 WatcherCalls::WatcherCalls(capnp::Capability::Client watcher, Listener& listener)
     : listener_(listener),
       watcher_(kj::mv(watcher)),
       line_(net::CallPipeline::to(watcher_, listener)),
+      local_(LocalWatcher::of(watcher_)),
       calls_(*this) {}
 
-void WatcherCalls::call(net::SharedCall& call) {
+void WatcherCalls::call(const std::shared_ptr<EncodedEvent>& event) {
+  net::SharedCall& call = event->call;
   if (line_) return line_->call(call);
+  if (local_) return calls_.add(local_->send(event).then([this] { listener_.answered(nullptr, {}); }));
   const auto params = call.params().asReader();
   auto request = watcher_.typelessRequest(call.interface_id(), call.method(), params.targetSize());
   request.set(params);
@@ -266,6 +241,11 @@ WatchStream::WatchStream(kj::Own<ClientConnection> connection, std::shared_ptr<W
 }
 
 WatchStream::~WatchStream() noexcept(false) { connection_->indirect_watches -= !calls_.is_direct(); }
+
+void WatchStream::call(const std::shared_ptr<EncodedEvent>& event) {
+  if (!calls_.is_local()) context().charge_bytes(event->bytes);  // a LocalWatcher is charged piece by piece
+  calls_.call(event);
+}
 
 void WatchStream::ready() {
   has_news_ = true;
@@ -290,18 +270,18 @@ void WatchStream::pump() {
 void WatchStream::answered(kj::Maybe<kj::Exception> failure, capnp::AnyPointer::Reader) {
   if (failure != nullptr) return close();
   is_busy_ = false;
-  if (watch_ && (has_news_ || has_left())) go_on();
+  if (watch_ && (has_news_ || has_left())) watch_->tell_again();
 }
 
 void WatchStream::room() {
   is_busy_ = false;
-  if (watch_) go_on();
+  if (watch_) watch_->tell_again();
 }
 
 /// A stream for a watch of keys, or of a service's instances.
 schema::Handle::Client stream_keys(kj::Own<ClientConnection> connection, const OpenedWatch& opened,
-                                   bool previous, schema::Config::Watcher::Client watcher) {
-  return kj::heap<KeysStream>(kj::mv(connection), opened, previous, kj::mv(watcher));
+                                   schema::Config::Watcher::Client watcher) {
+  return kj::heap<KeysStream>(kj::mv(connection), opened, kj::mv(watcher));
 }
 
 schema::Handle::Client stream_instances(kj::Own<ClientConnection> connection, const OpenedWatch& opened,
@@ -342,16 +322,15 @@ node::ConfigWatchOptions read_watch(ConfigParams::Reader params, Revision from) 
 kj::Promise<void> open_watch(ClientConnection& connection, RawContext context, WatchKeys asked,
                              const Position& newest = {}) {
   const auto params = context.getParams().getAs<ConfigParams>();
-  const bool previous = asked.options.previous;
   return ask(connection.context, std::move(asked), options_of(connection, params.getCall()))
-      .then([connection = kj::addRef(connection), context, previous, newest](Result<Answer> opened) mutable {
+      .then([connection = kj::addRef(connection), context, newest](Result<Answer> opened) mutable {
         if (!opened) return refuse<ConfigResults>(context, opened.error());
         const auto& watch = std::get<OpenedWatch>(*opened);
         Position before = watch.before;
         if (newest.epoch != 0) before.epoch = newest.epoch;
         auto watcher = context.getParams().getAs<ConfigParams>().getWatcher();
         auto ok = context.getResults(kShortAnswer).initAs<ConfigResults>().initOutcome().initOk();
-        ok.setHandle(stream_keys(kj::mv(connection), watch, previous, kj::mv(watcher)));
+        ok.setHandle(stream_keys(kj::mv(connection), watch, kj::mv(watcher)));
         ok.setStartRevision(before.revision.next().value());
         write_position(before, ok.initSeen());
       });

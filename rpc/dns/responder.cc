@@ -88,7 +88,9 @@ void Responder::answer(Query query, std::shared_ptr<const Caller> caller, const 
                                   : Reply(query, Code::kServerFailure).bytes());
                 }
                 add_services(std::get<ListedInstances>(*listed), services);
-                send(zone_.answer(query, subject, services, to));
+                std::string reply = zone_.answer(query, subject, services, to);
+                context_.charge_bytes(reply.size());
+                send(std::move(reply));
               });
 }
 

@@ -50,9 +50,11 @@ void drop_duplicates(std::vector<Target>& targets) {
 ServiceRecords::ServiceRecords(const std::vector<Instances>& spellings) {
   std::vector<std::pair<Host, const registry::Instance*>> in_use;
   for (const Instances& instances : spellings) {
-    const HealthCount health(*instances);
+    HealthCount health;
+    for (const auto& instance : *instances) health.add(*instance);
     ignores_health_ = ignores_health_ || health.ignores_health();
-    for (const registry::Instance& instance : *instances) {
+    for (const auto& listed : *instances) {
+      const registry::Instance& instance = *listed;
       std::optional<Host> host = health.is_in_use(instance) ? parse_host(instance.address) : std::nullopt;
       if (host) {
         in_use.emplace_back(*std::move(host), &instance);

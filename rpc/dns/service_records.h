@@ -10,13 +10,13 @@
 #include <vector>
 
 #include "base/time.h"
-#include "registry/instance.h"
+#include "registry/registry_table.h"
 #include "rpc/dns/message.h"
 
 namespace holdfast::rpc::dns {
 
 /// The listed instances of one service. Owners: the registry until the service changes, and answers.
-using Instances = std::shared_ptr<const std::vector<registry::Instance>>;
+using Instances = registry::RegistryTable::Snapshot;
 
 /// Where an instance is: one of the two.
 struct Host {

@@ -2,7 +2,6 @@
 #include <string>
 #include <utility>
 
-#include "base/limits.h"
 #include "rpc/call_sequence.h"
 #include "rpc/etcd/api/elections.pb.h"
 #include "rpc/etcd/header.h"
@@ -86,12 +85,14 @@ void LeaderObserver::found(const RangePage& page) {
 
 void LeaderObserver::ready() {
   if (responder_.has_room()) return take();
-  responder_.when_room(lifetime_.guard([this] { take(); }));
+  responder_.when_room(lifetime_.guard([this] {
+    if (watch_) watch_->tell_again();
+  }));
 }
 
 void LeaderObserver::take() {
   if (is_over_ || !watch_) return;
-  const node::ConfigBatch batch = watch_->take_keys(limits::kMaxReadPageBytes);
+  const node::ConfigBatch batch = watch_->take_keys(kWatchBatchBytes);
   bool is_gone = batch.ended.has_value();
   for (const config::Change& change : batch.changes) {
     is_gone = is_gone || !has_leader_ || !change.is_put();
@@ -107,6 +108,7 @@ void LeaderObserver::tell(const config::KeyValue& leader, Revision revision) {
   ::v3electionpb::LeaderResponse out;
   write_header(context_, revision, *out.mutable_header());
   write_key(leader, false, *out.mutable_kv());
+  context_.charge_bytes(leader.text_bytes());
   responder_.send(out);
 }
 

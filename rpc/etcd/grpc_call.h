@@ -14,6 +14,7 @@
 #include "rpc/etcd/grpc_service.h"
 #include "rpc/etcd/method.h"
 #include "rpc/etcd/range_body.h"
+#include "rpc/events/sliced_output.h"
 #include "rpc/leader_guard.h"
 
 namespace holdfast::rpc::etcd {
@@ -40,6 +41,7 @@ class GrpcCall final : public net::Http2Exchange, private Responder {
  private:
   void send(const google::protobuf::Message& message) override;
   void send(const pb::RangeResponse& rest, std::vector<config::KeyValue> keys, bool keys_only) override;
+  void send(const google::protobuf::Message& rest, std::shared_ptr<WatchEvents> events) override;
   void joined_queue() override { counted_.joined_queue(); }
   void end(const Status& status) override;
   bool has_room() const override;
@@ -53,6 +55,9 @@ class GrpcCall final : public net::Http2Exchange, private Responder {
   void answer();
   std::size_t queued() const { return outgoing_.size() - sent_; }
   void begin_message(std::size_t bytes);
+  bool has_backlog() const { return backlog_bytes_ > 0; }
+  /// `events_bytes`: of the rest of the message, which the caller adds.
+  void add_to_backlog(const google::protobuf::Message& message, std::size_t events_bytes);
 
   GrpcService& service_;
   net::Http2Stream& stream_;
@@ -67,8 +72,10 @@ class GrpcCall final : public net::Http2Exchange, private Responder {
 
   bool answers_ = false;  // the answer has begun
   std::string outgoing_;
-  std::size_t sent_ = 0;            // bytes of outgoing_
-  std::optional<RangeBody> range_;  // follows outgoing_; nothing is sent after it
+  std::size_t sent_ = 0;                   // bytes of outgoing_
+  std::optional<RangeBody> range_;         // follows outgoing_; nothing is sent after it
+  std::unique_ptr<SlicedOutput> backlog_;  // of a watch stream; follows outgoing_
+  std::size_t backlog_bytes_ = 0;
   Callback<void()> when_room_;
   std::optional<Status> ended_;
   std::string code_, message_;  // of it, as trailers

@@ -15,6 +15,7 @@
 #include "rpc/call_options.h"
 #include "rpc/etcd/api/keys.pb.h"
 #include "rpc/etcd/status.h"
+#include "rpc/etcd/watch_events.h"
 #include "rpc/service_context.h"
 
 /// etcd's API v3, one row a method. What carries a call (gRPC, the JSON gateway) reads its messages, and is
@@ -42,6 +43,8 @@ class Responder {
   /// `rest`, with these as its kvs. They are written as the caller takes them: an answer of any size costs
   /// this member little more than the keys themselves.
   virtual void send(const pb::RangeResponse& rest, std::vector<config::KeyValue> keys, bool keys_only) = 0;
+  /// `rest`, a WatchResponse, with these events. They are also written as the caller takes them.
+  virtual void send(const google::protobuf::Message& rest, std::shared_ptr<WatchEvents> events) = 0;
   /// The call has taken its place in a queue, and waits for other callers as long as they like: that is no
   /// time that the member takes.
   virtual void joined_queue() {}

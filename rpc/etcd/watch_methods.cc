@@ -12,6 +12,7 @@
 #include "rpc/etcd/api/watch.pb.h"
 #include "rpc/etcd/header.h"
 #include "rpc/etcd/method.h"
+#include "rpc/page.h"
 #include "rpc/watch.h"
 
 namespace holdfast::rpc::etcd {
@@ -43,8 +44,9 @@ class WatchStream final : public Work {
   void cancel(std::int64_t id);
 
   void take_turn(Watched& watched);
-  void tell(Watched& watched);
-  void send_changes(const Watched& watched, const std::vector<config::Change>& changes);
+  void tell_held_back();
+  void tell(Watched& watched, std::size_t most_bytes);
+  void send_changes(const Watched& watched, const std::shared_ptr<KeyEvents>& batch);
   void watch_ended(std::int64_t id, const Error& why);
   void tell_progress();
 
@@ -74,7 +76,7 @@ class WatchStream final : public Work {
   std::int64_t next_id_ = 0;
   std::int64_t told_last_ = -1;  // by tell_progress()
   bool waits_for_room_ = false;
-  std::vector<std::int64_t> held_back_;  // watches that have something to take, and wait for room
+  std::deque<std::int64_t> held_back_;  // watches that have something to take, and wait for room
 
   CallSequence calls_;
   node::Lifetime lifetime_;
@@ -107,26 +109,26 @@ std::string why_not_opened(const Error& error) {
 /// What it takes while it waits.
 std::size_t cost_of(const pb::WatchRequest& request) { return sizeof(request) + request.ByteSizeLong(); }
 
-void write_event(const config::Change& change, bool previous, ::mvccpb::Event& out) {
-  out.set_type(change.is_put() ? ::mvccpb::Event::PUT : ::mvccpb::Event::DELETE);
-  write_key(change, false, *out.mutable_kv());
-  if (previous && change.before) write_key(change.before, false, *out.mutable_prev_kv());
-}
-
 /// At most what it takes in a message.
 std::size_t event_bytes(const config::KeyValue& key) {
   constexpr std::size_t kNumbers = 64;
   return key ? key.key().size() + key.value().size() + kNumbers : 0;
 }
 
+/// The index after the last change of the fragment that starts at `first`.
+std::size_t end_of_fragment(const std::vector<config::Change>& changes, std::size_t first) {
+  std::size_t bytes = 0;
+  for (std::size_t last = first; last < changes.size(); ++last) {
+    bytes += event_bytes(changes[last]) + event_bytes(changes[last].before);
+    if (last > first && bytes >= kMaxFragmentBytes) return last;
+  }
+  return changes.size();
+}
+
 struct WatchStream::Watched final : private Watch::Listener {
   Watched(WatchStream& stream_in, std::int64_t id_in, const pb::WatchCreateRequest& asked,
           std::shared_ptr<Watch> watch_in)
-      : stream(stream_in),
-        id(id_in),
-        previous(asked.prev_kv()),
-        fragment(asked.fragment()),
-        watch(std::move(watch_in)) {
+      : stream(stream_in), id(id_in), fragment(asked.fragment()), watch(std::move(watch_in)) {
     watch->tell(*this);
   }
 
@@ -134,7 +136,6 @@ struct WatchStream::Watched final : private Watch::Listener {
 
   WatchStream& stream;
   const std::int64_t id;
-  const bool previous;
   const bool fragment;
   const std::shared_ptr<Watch> watch;  // owner: this
 };
@@ -279,37 +280,43 @@ void WatchStream::cancel(std::int64_t id) {
 // --- What the watches are told ---
 
 void WatchStream::take_turn(Watched& watched) {
-  if (responder_.has_room()) return tell(watched);
+  if (held_back_.empty() && responder_.has_room()) return tell(watched, kWatchBatchBytes);
+  if (held_back_.empty()) wait_for_room();
   held_back_.push_back(watched.id);
-  wait_for_room();
 }
 
-void WatchStream::tell(Watched& watched) {
-  const node::ConfigBatch batch = watched.watch->take_keys(limits::kMaxReadPageBytes);
+/// Serves the watches that waited for room, one per turn, as long as there is room.
+void WatchStream::tell_held_back() {
+  if (held_back_.empty()) return;
+  context_.answers.add(options().connection(), kCostOfPage, lifetime_.guard([this] {
+    context_.answers.charge(1);
+    if (held_back_.empty()) return;
+    if (!responder_.has_room()) return wait_for_room();
+    const auto found = watches_.find(held_back_.front());
+    held_back_.pop_front();
+    if (found != watches_.end()) tell(*found->second, kWatchBatchBytes);
+    tell_held_back();
+  }));
+}
+
+void WatchStream::tell(Watched& watched, std::size_t most_bytes) {
+  node::ConfigBatch batch = watched.watch->take_keys(most_bytes);
   if (!batch.changes.empty()) {
-    send_changes(watched, batch.changes);
+    send_changes(watched, context_.key_events.share({std::move(batch.changes)}));
   } else if (batch.progress && batch.next > Revision(1)) {
     responder_.send(response(watched.id, batch.next.previous()));
   }
   if (batch.ended) watch_ended(watched.id, *batch.ended);
 }
 
-void WatchStream::send_changes(const Watched& watched, const std::vector<config::Change>& changes) {
-  pb::WatchResponse told = response(watched.id, changes.back().revision());
-  std::size_t bytes = 0;
-  for (const config::Change& change : changes) {
-    const std::size_t more = event_bytes(change) + (watched.previous ? event_bytes(change.before) : 0);
-    if (watched.fragment && bytes > 0 && bytes + more >= kMaxFragmentBytes) {
-      told.set_fragment(true);
-      responder_.send(told);
-      told.set_fragment(false);
-      told.clear_events();
-      bytes = 0;
-    }
-    bytes += more;
-    write_event(change, watched.previous, *told.add_events());
+void WatchStream::send_changes(const Watched& watched, const std::shared_ptr<KeyEvents>& batch) {
+  const std::vector<config::Change>& changes = batch->changes;
+  pb::WatchResponse rest = response(watched.id, changes.back().revision());
+  for (std::size_t first = 0, last = 0; first < changes.size(); first = last) {
+    last = watched.fragment ? end_of_fragment(changes, first) : changes.size();
+    rest.set_fragment(last < changes.size());
+    responder_.send(rest, WatchEvents::of(batch, first, last));
   }
-  responder_.send(told);
 }
 
 void WatchStream::watch_ended(std::int64_t id, const Error& why) {
@@ -336,7 +343,7 @@ void WatchStream::tell_progress() {
     if (!responder_.has_room() || context_.loop.now() >= end) return;
     told_last_ = next->first;
     Watched& watched = *next->second;
-    if (watched.watch->position() <= newest()) tell(watched);
+    if (watched.watch->position() <= newest()) tell(watched, limits::kMaxReadPageBytes);
   }
   const bool all_told = std::all_of(watches_.begin(), watches_.end(), [this](const auto& watched) {
     return watched.second->watch->position() == newest().next();
@@ -354,10 +361,7 @@ void WatchStream::wait_for_room() {
 void WatchStream::room() {
   waits_for_room_ = false;
   serve();
-  for (const std::int64_t id : std::exchange(held_back_, {})) {
-    const auto found = watches_.find(id);
-    if (found != watches_.end()) found->second->watch->tell_again();
-  }
+  tell_held_back();
 }
 
 void WatchStream::forget(std::int64_t id) {

@@ -15,6 +15,7 @@
 #include "rpc/capnp/api_call.h"
 #include "rpc/http/answer.h"
 #include "rpc/http/client.h"
+#include "rpc/http/fair_encoding.h"
 #include "rpc/http/login.h"
 #include "rpc/http/v1/native_events.h"
 #include "rpc/http/v1/native_json.h"
@@ -24,7 +25,8 @@ namespace holdfast::rpc::http {
 namespace {
 
 constexpr milliseconds kTargetsTime{3000};
-constexpr std::size_t kTargetsPieceBytes = std::size_t{64} << 10U;
+// Bounds a piece if few instances match.
+constexpr std::size_t kInstancesExaminedPerTurn = 2048;
 constexpr std::string_view kMetricsPort = "metrics";
 
 struct TargetQuery {
@@ -104,22 +106,27 @@ class TargetsText {
   TargetsText(TargetQuery query, ListedInstances listed)
       : query_(std::move(query)), listed_(std::move(listed)) {}
 
-  kj::Promise<void> write_to(kj::AsyncOutputStream& out, kj::Timer& timer) {
-    const bool is_last = make_piece();
-    return out.write(piece_.data(), piece_.size()).then([this, &out, &timer, is_last]() -> kj::Promise<void> {
-      if (is_last) return kj::READY_NOW;
-      piece_.clear();
-      return timer.afterDelay(kj::MICROSECONDS).then([this, &out, &timer] { return write_to(out, timer); });
+  kj::Promise<void> write_to(kj::AsyncOutputStream& out, Client& client) {
+    auto made = encode_in_turn(client, piece_, [this] { return make_piece(); });
+    return made.then([this, &out, &client](bool is_last) {
+      auto written = out.write(piece_.data(), piece_.size());
+      if (is_last) return written;
+      return written.then([this, &out, &client] {
+        piece_.clear();
+        return write_to(out, client);
+      });
     });
   }
 
  private:
+  /// Returns true if the piece is the last one.
   bool make_piece() {
+    std::size_t examined = 0;
     for (; service_ < listed_.services.size(); ++service_, instance_ = 0) {
       const auto& [name, instances] = listed_.services[service_];
       for (; instance_ < instances->size(); ++instance_) {
-        if (piece_.size() >= kTargetsPieceBytes) return false;
-        add(name, (*instances)[instance_]);
+        if (piece_.size() >= kBytesEncodedPerTurn || ++examined > kInstancesExaminedPerTurn) return false;
+        add(name, *(*instances)[instance_]);
       }
     }
     piece_ += "]\n";
@@ -189,7 +196,7 @@ class TargetsPage final : public kj::HttpService {
     kj::HttpHeaders headers(client_.headers);
     headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
     auto out = response.send(200, "OK", headers);
-    auto written = text->write_to(*out, client_.timer);
+    auto written = text->write_to(*out, client_);
     return written.attach(kj::mv(out), kj::mv(text));
   }
 

@@ -25,8 +25,9 @@ std::shared_ptr<const dns::ServiceRecords> service_at(const std::vector<std::str
     instances[at].ports = {{"http", 8080}};
     instances[at].health = health;
   }
-  return std::make_shared<const dns::ServiceRecords>(
-      std::vector{std::make_shared<const std::vector<registry::Instance>>(std::move(instances))});
+  const auto listed = std::make_shared<std::vector<std::shared_ptr<const registry::Instance>>>();
+  for (const auto& instance : instances) listed->push_back(std::make_shared<registry::Instance>(instance));
+  return std::make_shared<const dns::ServiceRecords>(std::vector<dns::Instances>{listed});
 }
 
 dns::Services fixed_services() {

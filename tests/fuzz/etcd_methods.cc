@@ -43,6 +43,13 @@ class Caller final : public rpc::etcd::Responder {
     INVARIANT(bytes.size() == body.bytes(), "an answer has the length that it began with");
     INVARIANT(whole.ParseFromString(bytes) && whole.kvs_size() == count, "an answer can be read");
   }
+  void send(const Message& rest, std::shared_ptr<rpc::etcd::WatchEvents> events) override {
+    answered();
+    std::string bytes;
+    for (std::size_t piece = 0; !events->protobuf.append_piece(piece, bytes); ++piece) continue;
+    INVARIANT(bytes.size() == events->protobuf_bytes, "events have the length that was announced");
+    INVARIANT(std::unique_ptr<Message>(rest.New())->ParseFromString(bytes), "events can be read");
+  }
   void end(const rpc::etcd::Status& status) override {
     INVARIANT(!std::exchange(ended_, true), "a call ends once");
     INVARIANT(method_.streams_answers || answers_ == (status.is_ok() ? 1 : 0), "one answer, or an error");

@@ -169,18 +169,18 @@ TEST_CASE_METHOD(Fixture,
   both(instance("moves", 1));
   both(instance("goes", 1));
   WatchId watch = hub.open_registry("web", sink);
-  CHECK(hub.take_registry(watch, 99).changes.size() == 3);
+  CHECK(hub.take_registry(watch, 9999).changes.size() == 3);
   only_leader(instance("moves", 2));
   only_leader(state::DeregisterInstance{"web", "goes", {}});
   only_leader(instance("comes", 1));
   install();
   loop.run();
-  RegistryBatch batch = hub.take_registry(watch, 99);
+  RegistryBatch batch = hub.take_registry(watch, 9999);
   REQUIRE(batch.changes.size() == 3);
-  CHECK(batch.changes[0].instance.id == "comes");
-  CHECK(batch.changes[1].instance.id == "goes");
-  CHECK(batch.changes[1].removed);
-  CHECK(batch.changes[2].instance.port == 2);
+  CHECK(batch.changes[0].key.second == "comes");
+  CHECK(batch.changes[1].key.second == "goes");
+  CHECK(batch.changes[1].instance == nullptr);
+  CHECK(batch.changes[2].instance->port == 2);
   CHECK(batch.revision == leader.revision());
 }
 
@@ -200,7 +200,7 @@ TEST_CASE_METHOD(Fixture, "a registry watcher is told who was removed, listed ag
   now = ClusterTime(100);
   both(state::ExpireChecks{});
   const WatchId watch = hub.open_registry("web", sink);
-  CHECK(hub.take_registry(watch, 99).changes.size() == 2);
+  CHECK(hub.take_registry(watch, 9999).changes.size() == 2);
 
   only_leader(state::MarkInstance{"web", "back"});
   only_leader(state::MarkInstance{"web", "out", Health::kCritical});
@@ -210,9 +210,9 @@ TEST_CASE_METHOD(Fixture, "a registry watcher is told who was removed, listed ag
   const bool is_lost = GENERATE(false, true);
   if (is_lost) only_leader(state::EndLeases{{lease}});
   install();
-  const RegistryBatch batch = hub.take_registry(watch, 99);
+  const RegistryBatch batch = hub.take_registry(watch, 9999);
   Keys told;
-  for (const auto& change : batch.changes) told.push_back((change.removed ? "-" : "+") + change.instance.id);
+  for (const auto& change : batch.changes) told.push_back((change.instance ? "+" : "-") + change.key.second);
   CHECK(told == (is_lost ? Keys{"-out", "-well"} : Keys{"+back", "-out"}));
   CHECK(batch.lost.size() == (is_lost ? 4 : 0));
 }

@@ -297,20 +297,20 @@ TEST_CASE_METHOD(Fixture, "a registry watcher gets every instance, then the newe
   CHECK_FALSE(first.complete);
   RegistryBatch second = hub.take_registry(web, 1);
   CHECK(second.complete);
-  CHECK(hub.take_registry(all, 99).changes.size() == 3);
+  CHECK(hub.take_registry(all, 9999).changes.size() == 3);
   loop.run();
   CHECK(empty_sink.told == 1);
-  CHECK(hub.take_registry(none, 99).complete);
+  CHECK(hub.take_registry(none, 9999).complete);
 
   place("web", "w1", 2);
   place("web", "w1", 3);
   apply(state::DeregisterInstance{"web", "w2", {}});
-  RegistryBatch news = hub.take_registry(web, 99);
+  RegistryBatch news = hub.take_registry(web, 9999);
   REQUIRE(news.changes.size() == 2);
-  CHECK(news.changes[0].instance.port == 3);
-  CHECK(news.changes[1].removed);
-  CHECK(news.changes[1].instance.id == "w2");
-  CHECK(news.changes[1].instance.mod_revision == machine.revision());
+  CHECK(news.changes[0].instance->port == 3);
+  CHECK(news.changes[1].instance == nullptr);
+  CHECK(news.changes[1].key.second == "w2");
+  CHECK(news.changes[1].revision == machine.revision());
   CHECK(news.revision == machine.revision());
 }
 
@@ -326,8 +326,7 @@ TEST_CASE_METHOD(Fixture, "a registry watcher that takes nothing remembers no in
   };
   watchers.open(1, "web");
   watchers.open(2, "");
-  CHECK(watchers.waiting(2) == 1);
-  CHECK(watchers.take(1, 99).changes.size() == 1);
+  CHECK(watchers.take(1, 9999).changes.size() == 1);
 
   for (int i = 0; i < 100; ++i) {
     instance.id = std::to_string(i);
@@ -335,20 +334,21 @@ TEST_CASE_METHOD(Fixture, "a registry watcher that takes nothing remembers no in
     hear(apply(state::RegisterInstance{"web", instance}).events);
     hear(apply(state::DeregisterInstance{"web", instance.id, {}}).events);
   }
-  CHECK(watchers.waiting(1) == 0);
-  CHECK(watchers.waiting(2) == 1);  // the one that it has not been told of yet
+  CHECK(watchers.log_size(1) == 1);
+  CHECK(watchers.log_size(2) == 0);
 
   // Gone, back, and gone again: it was told of it, so it must hear that it is gone.
   instance.id = "told";
   hear(apply(state::DeregisterInstance{"web", "told", {}}).events);
   hear(apply(state::RegisterInstance{"web", instance}).events);
   hear(apply(state::DeregisterInstance{"web", "told", {}}).events);
-  CHECK(watchers.waiting(2) == 0);  // nobody ever told this one of it
-  RegistryBatch news = watchers.take(1, 99);
+  CHECK(watchers.take(2, 9999).changes.empty());  // nobody ever told this one of it
+  RegistryBatch news = watchers.take(1, 9999);
   REQUIRE(news.changes.size() == 1);
-  CHECK(news.changes[0].removed);
-  CHECK(news.changes[0].instance.id == "told");
-  CHECK(news.changes[0].instance.mod_revision == machine.revision());
+  CHECK(news.changes[0].instance == nullptr);
+  CHECK(news.changes[0].key.second == "told");
+  CHECK(news.changes[0].revision == machine.revision());
+  CHECK(watchers.log_size(1) == 0);
 }
 
 TEST_CASE_METHOD(Fixture, "a registry watcher hears of a removed instance once, and again when it is back") {
@@ -363,8 +363,8 @@ TEST_CASE_METHOD(Fixture, "a registry watcher hears of a removed instance once, 
   }
   const auto news = [this](WatchId watch) {
     std::string told;
-    for (const registry::Change& change : hub.take_registry(watch, 99).changes)
-      told += (change.removed ? "-" : "+") + change.instance.id;
+    for (const InstanceChange& change : hub.take_registry(watch, 9999).changes)
+      told += (change.instance ? "+" : "-") + change.key.second;
     return told;
   };
   const WatchId early = hub.open_registry("web", sink);
@@ -397,10 +397,10 @@ TEST_CASE_METHOD(Fixture, "the watcher of an empty service is told who was lost,
     apply(wish);
   }
   const WatchId watch = hub.open_registry("web", sink);
-  CHECK(hub.take_registry(watch, kInstances).lost.empty());
+  CHECK(hub.take_registry(watch, SIZE_MAX).lost.empty());
   apply(state::EndLeases{{wish.instance.lease}});
-  CHECK(hub.take_registry(watch, kInstances - 1).lost.empty());
-  const Keys lost = hub.take_registry(watch, 1).lost;
+  CHECK(hub.take_registry(watch, 1).lost.empty());
+  const Keys lost = hub.take_registry(watch, SIZE_MAX).lost;
   CHECK(lost.size() >= (id_bytes == 8 ? kInstances : 1000));
   CHECK(lost.size() * id_bytes <= limits::kMaxReadPageBytes);
   CHECK(hub.take_registry(hub.open_registry("web", sink), 1).lost == lost);

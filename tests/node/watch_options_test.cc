@@ -112,10 +112,10 @@ TEST_CASE_METHOD(WatchedMachine, "a revision with very many changes is read in s
   const bool memory_lets_go = GENERATE(false, true);  // of the revision that is being read
   for (std::size_t i = 0; i < kKeys; ++i) put("/k/" + std::to_string(i));
   const Revision last = machine.revision();
-  put("/z");
+  put("/a");
   remove("/k/");
-  put("/z");
-  const WatchId watch = open(last.value() + 1);
+  put("/a");
+  const WatchId watch = open({{"/a", "/k/2"}, last.next()});  // wants 1,112 of the deletions
   loop.run();
   std::vector<std::size_t> sizes;
   while (hub.position(watch) <= machine.revision()) {
@@ -127,7 +127,7 @@ TEST_CASE_METHOD(WatchedMachine, "a revision with very many changes is read in s
   }
   CHECK(sizes.size() > 3);
   std::erase(sizes, 0);
-  CHECK(sizes == std::vector<std::size_t>{1, kKeys, 1});
+  CHECK(sizes == std::vector<std::size_t>{1, 1112, 1});
 }
 
 TEST_CASE_METHOD(WatchedMachine, "those who watch all fall behind within a revision of very many changes") {

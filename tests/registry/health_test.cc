@@ -58,7 +58,7 @@ struct CheckedService {
   Ids listed() const {
     Ids ids;
     const RegistryTable::Snapshot snapshot = table.listed("web");
-    for (const Instance& one : *snapshot) ids.push_back(one.id);
+    for (const auto& one : *snapshot) ids.push_back(one->id);
     return ids;
   }
 
@@ -307,10 +307,22 @@ TEST_CASE_METHOD(CheckedService, "all who ask share one list until the service c
   put(instance("a"), "mail");
   CHECK(table.listed("web") == first);
   mark("a", Health::kWarning);
-  CHECK(table.listed("web")->at(0).health == Health::kWarning);
-  CHECK(first->at(0).health == Health::kPassing);
+  CHECK(table.listed("web")->at(0)->health == Health::kWarning);
+  CHECK(first->at(0)->health == Health::kPassing);
   end_lease(kOwn);
   CHECK(listed().empty());
+}
+
+TEST_CASE_METHOD(CheckedService, "a new list copies only the instances that changed") {
+  put_all({"a", "b", "d"}, {});
+  const RegistryTable::Snapshot first = table.listed("web");
+  mark("b", Health::kWarning);
+  put(instance("c"));
+  const RegistryTable::Snapshot second = table.listed("web");
+  CHECK(listed() == Ids{"a", "b", "c", "d"});
+  CHECK(second->at(0) == first->at(0));
+  CHECK(second->at(1)->health == Health::kWarning);
+  CHECK(second->at(3) == first->at(2));
 }
 
 }  // namespace holdfast::registry

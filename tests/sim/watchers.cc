@@ -247,13 +247,13 @@ void RegistryWatcher::ready() {
 }
 
 void RegistryWatcher::take() {
-  node::RegistryBatch batch = member_->node()->watches().take_registry(watch_, random_.between(1, 3));
-  for (registry::Change& change : batch.changes) {
-    registry::InstanceKey key(change.service, change.instance.id);
-    if (change.removed) {
-      picture_.erase(key);
-    } else {
-      picture_[key] = change.instance;
+  node::RegistryBatch batch = member_->node()->watches().take_registry(watch_, 256 * random_.between(1, 3));
+  for (const node::InstanceChange& change : batch.changes) {
+    if (change.instance) {
+      picture_[change.key] = *change.instance;
+    } else if (picture_.erase(change.key) == 0) {
+      world_.verdict.fail(Invariant::kWatch,
+                          "a registry watcher received the removal of an unknown instance");
     }
   }
   complete_ = batch.complete;

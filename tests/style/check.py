@@ -42,8 +42,8 @@ EDGES = {
 # What a folder may name of its own module, if not all of it.
 OWN_MODULE = {
     "client/session": r"client/session/",  # knows no network
-    "rpc": r"rpc/((reads|auth)/)?[^/]+$",  # knows no protocol
-    "rpc/etcd": r"rpc/((etcd|reads|auth)/)?[^/]+$|rpc/etcd/api/",
+    "rpc": r"rpc/((reads|events|auth)/)?[^/]+$",  # knows no protocol
+    "rpc/etcd": r"rpc/((etcd|reads|events|auth)/)?[^/]+$|rpc/etcd/api/",
     "rpc/dns": r"rpc/(dns/)?[^/]+$",
 }
 # Others' headers, and the folders that may include them.

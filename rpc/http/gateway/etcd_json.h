@@ -20,6 +20,8 @@ etcd::Outcome<void> read_json(std::string_view text, google::protobuf::Message& 
 void write_json(const google::protobuf::Message& message, std::string& out);
 /// A key of a range, as write_json() would write its mvccpb.KeyValue.
 void write_json(const config::KeyValue& key, bool keys_only, std::string& out);
+/// A change, as write_json() would write its mvccpb.Event.
+void write_json_event(const config::Change& change, std::string& out);
 
 /// Finds the objects in a text that has one after the other, and comes in pieces.
 class JsonObjects {

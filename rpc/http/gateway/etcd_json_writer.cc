@@ -121,4 +121,14 @@ void write_json(const config::KeyValue& key, bool keys_only, std::string& out) {
   out += '}';
 }
 
+void write_json_event(const config::Change& change, std::string& out) {
+  out += change.is_put() ? R"({"kv":)" : R"({"type":"DELETE","kv":)";
+  write_json(change, false, out);
+  if (change.before) {
+    out += R"(,"prev_kv":)";
+    write_json(change.before, false, out);
+  }
+  out += '}';
+}
+
 }  // namespace holdfast::rpc::http

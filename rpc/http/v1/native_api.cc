@@ -8,9 +8,11 @@
 #include <utility>
 
 #include "base/limits.h"
+#include "base/text.h"
 #include "rpc/capnp/api_call.h"
 #include "rpc/http/answer.h"
 #include "rpc/http/client.h"
+#include "rpc/http/fair_encoding.h"
 #include "rpc/http/login.h"
 #include "rpc/http/v1/native_events.h"
 #include "rpc/http/v1/native_json.h"
@@ -27,6 +29,8 @@ using Request = capnp::Request<DynamicStruct, DynamicStruct>;
 using Results = capnp::Response<DynamicStruct>;
 
 constexpr std::size_t kPieceBytes = std::size_t{16} << 10U;
+// A response up to this size is encoded immediately, without waiting for a turn in the fair queue.
+constexpr std::size_t kSmallResponseBytes = std::size_t{4} << 10U;
 
 /// Returns: false if there is more than `most`.
 kj::Promise<bool> read_all(kj::AsyncInputStream& in, std::string& out, std::size_t most) {
@@ -84,6 +88,21 @@ void add_next(const NativeMethod& method, std::string_view body, DynamicStruct::
   text += '}';
 }
 
+/// A response while it is being encoded.
+struct ResponseText {
+  JsonWriter writer;
+  std::string text = {};
+};
+
+kj::Promise<void> encode_rest(Client& client, ResponseText& json) {
+  return encode_in_turn(client, json.text,
+                        [&json] { return json.writer.write(json.text, kBytesEncodedPerTurn); })
+      .then([&client, &json](bool is_complete) -> kj::Promise<void> {
+        if (is_complete) return kj::READY_NOW;
+        return encode_rest(client, json);
+      });
+}
+
 /// /v1/SERVICE/METHOD, by the schema. One connection's.
 class NativeApi final : public kj::HttpService {
  public:
@@ -99,7 +118,7 @@ class NativeApi final : public kj::HttpService {
   /// `body` is there until it is answered.
   kj::Promise<void> call(const NativeMethod& method, std::string_view body, const std::string& token,
                          Response& response);
-  kj::Promise<void> answer(const NativeMethod& method, std::string_view body, const Results& results,
+  kj::Promise<void> answer(const NativeMethod& method, std::string_view body, Results results,
                            Response& response);
   kj::Promise<void> stream(Request request, const NativeMethod& method, Response& response);
   kj::Promise<void> download(const Results& results, Response& response);
@@ -134,7 +153,7 @@ kj::Promise<void> NativeApi::request(kj::HttpMethod verb, kj::StringPtr url, con
   if (found == native_methods().end()) {
     return send_error(
         response, client_.headers,
-        {Errc::kInvalidArgument, "there is no method at " + std::string(path) + "; GET /v1/ lists them"},
+        {Errc::kInvalidArgument, "there is no method at " + abbreviated(path) + "; GET /v1/ lists them"},
         404);
   }
   if (verb != kj::HttpMethod::POST) {
@@ -174,27 +193,32 @@ kj::Promise<void> NativeApi::call(const NativeMethod& method, std::string_view b
     case NativeMethod::Answer::kResults:
       break;
   }
-  return send(kj::mv(request), response, [this, &method, body, &response](const Results& results) {
-    return answer(method, body, results, response);
+  return send(kj::mv(request), response, [this, &method, body, &response](Results results) {
+    return answer(method, body, kj::mv(results), response);
   });
 }
 
-kj::Promise<void> NativeApi::answer(const NativeMethod& method, std::string_view body, const Results& results,
+kj::Promise<void> NativeApi::answer(const NativeMethod& method, std::string_view body, Results results,
                                     Response& response) {
   const auto ok = ok_of(results);
   if (!ok) return refuse(response, ok.error());
-  std::string text;
-  write_json(*ok, text);
-  add_next(method, body, *ok, text);
-  return send_answer(response, client_.headers, 200, "application/json", text + "\n");
+  auto json = kj::heap<ResponseText>(ResponseText{JsonWriter(*ok)});
+  const auto send_text = [this, &method, body, &response, ok = *ok, &text = json->text] {
+    add_next(method, body, ok, text);
+    return send_answer(response, client_.headers, 200, "application/json", std::move(text) + "\n");
+  };
+  if (json->writer.write(json->text, kSmallResponseBytes)) return send_text();
+  auto sent = encode_rest(client_, *json).then(send_text);
+  return sent.attach(kj::mv(json), kj::mv(results));
 }
 
 /// The first event has the results. The watch lasts as long as they do: they hold its handle.
 kj::Promise<void> NativeApi::stream(Request request, const NativeMethod& method, Response& response) {
-  auto events = kj::refcounted<EventQueue>();
+  auto events = kj::refcounted<EventStream>(client_);
   for (const auto field : method.method.getParamType().getFields()) {
     if (!field.getType().isInterface()) continue;
-    request.set(field, watcher_of(field.getType().asInterface(), kj::addRef(*events)));
+    capnp::Capability::Client watcher(kj::Own<capnp::ClientHook>(kj::addRef(*events)));
+    request.set(field, watcher.castAs<DynamicCapability>(field.getType().asInterface()));
   }
   return send(kj::mv(request), response, [this, &response, events = kj::mv(events)](Results results) mutable {
     const auto ok = ok_of(results);
@@ -205,8 +229,7 @@ kj::Promise<void> NativeApi::stream(Request request, const NativeMethod& method,
     auto out = response.send(200, "OK", headers);
     events->begin(*ok);
     auto written = events->write_to(*out, client_.timer).exclusiveJoin(client_.gone.addBranch());
-    auto end = kj::defer([events = kj::mv(events)]() mutable { events->close(); });
-    return written.attach(kj::mv(end), kj::mv(out), kj::mv(results));
+    return written.attach(kj::mv(events), kj::mv(out), kj::mv(results));
   });
 }
 

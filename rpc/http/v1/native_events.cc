@@ -1,5 +1,6 @@
 #include "rpc/http/v1/native_events.h"
 
+#include <string_view>
 #include <utility>
 
 #include "rpc/http/answer.h"
@@ -11,73 +12,74 @@ namespace holdfast::rpc::http {
 namespace {
 
 constexpr auto kLongestSilence = 15 * kj::SECONDS;
-constexpr kj::StringPtr kComment = ":\n\n"_kj;
 
-class Watcher final : public capnp::DynamicCapability::Server {
- public:
-  Watcher(capnp::InterfaceSchema type, kj::Own<EventQueue> events)
-      : capnp::DynamicCapability::Server(type), events_(kj::mv(events)) {}
-
-  kj::Promise<void> call(capnp::InterfaceSchema::Method method,
-                         capnp::CallContext<capnp::DynamicStruct, capnp::DynamicStruct> context) override {
-    const kj::StringPtr name = method.getProto().getName();
-    return events_->put(name.cStr(), context.getParams(), name == "ended");
-  }
-
- private:
-  kj::Own<EventQueue> events_;
-};
+/// The JSON of a list in the event's parameters, which all watchers share.
+std::shared_ptr<SharedText> json_of_list(const std::shared_ptr<EncodedEvent>& event, unsigned index,
+                                         const capnp::DynamicValue::Reader& list) {
+  auto encode = [writer = JsonWriter(list)](std::string& out, std::size_t bytes) mutable {
+    return writer.write(out, bytes);
+  };
+  return {event, &event->json_lists.try_emplace(index, std::move(encode)).first->second};
+}
 
 }  // namespace
 
-std::string EventQueue::text_of(std::string_view name, capnp::DynamicStruct::Reader data) {
-  std::string text = "event: " + std::string(name) + "\ndata: ";
-  write_json(data, text);
-  return text + "\n\n";
+EventStream::EventStream(const Client& client)
+    : backlog_(client.context, client.options().connection(), [this](std::string_view piece) {
+        text_ += piece;
+        if (awaited_) awaited_->fulfill();
+      }) {}
+
+void EventStream::begin(capnp::DynamicStruct::Reader results) {
+  std::string text = "event: started\ndata: ";
+  write_json(results, text);
+  text_ = text + "\n\n" + text_;
 }
 
-void EventQueue::begin(capnp::DynamicStruct::Reader data) {
-  events_.push_front(Event{text_of("started", data), false, {}});
-}
-
-kj::Promise<void> EventQueue::put(std::string_view name, capnp::DynamicStruct::Reader data, bool last) {
-  if (closed_) return KJ_EXCEPTION(DISCONNECTED, "the client disconnected");
+kj::Promise<void> EventStream::send(const std::shared_ptr<EncodedEvent>& event) {
+  const std::string name = event->method.getProto().getName().cStr();
+  const auto params =
+      event->call.params().asReader().getAs<capnp::DynamicStruct>(event->method.getParamType());
+  std::string text = "event: " + name + "\ndata: {";
+  for (const auto field : params.getSchema().getFields()) {
+    text.append(field.getIndex() == 0 ? "\"" : ",\"").append(field.getProto().getName().cStr()).append("\":");
+    if (field.getType().isList()) {
+      backlog_.add(std::exchange(text, {}));
+      backlog_.add(json_of_list(event, field.getIndex(), params.get(field)));
+    } else {
+      JsonWriter(params.get(field)).write(text);
+    }
+  }
+  backlog_.add(text + "}\n\n");
+  backlog_.start();
+  has_ended_ = name == "ended";
   auto written = kj::newPromiseAndFulfiller<void>();
-  events_.push_back(Event{text_of(name, data), last, kj::mv(written.fulfiller)});
-  if (awaited_) awaited_->fulfill();
+  written_ = kj::mv(written.fulfiller);
   return kj::mv(written.promise);
 }
 
-kj::Promise<void> EventQueue::write_to(kj::AsyncOutputStream& out, kj::Timer& timer) {
-  if (events_.empty()) {
-    auto awaited = kj::newPromiseAndFulfiller<void>();
-    awaited_ = kj::mv(awaited.fulfiller);
-    return awaited.promise.then([] { return true; })
-        .exclusiveJoin(timer.afterDelay(kLongestSilence).then([] { return false; }))
-        .then([this, &out, &timer](bool is_event) {
-          if (is_event) return write_to(out, timer);
-          return out.write(kComment.begin(), kComment.size()).then([this, &out, &timer] {
-            return write_to(out, timer);
-          });
-        });
+kj::Promise<void> EventStream::write_to(kj::AsyncOutputStream& out, kj::Timer& timer) {
+  const auto write_more = [this, &out, &timer] { return write_to(out, timer); };
+  if (!text_.empty()) {
+    auto text = kj::heap<std::string>(std::exchange(text_, {}));
+    auto written = out.write(text->data(), text->size());
+    return written.attach(kj::mv(text)).then(write_more);
   }
-  const std::string& text = events_.front().text;
-  return out.write(text.data(), text.size()).then([this, &out, &timer]() -> kj::Promise<void> {
-    Event event = std::move(events_.front());
-    events_.pop_front();
-    if (event.written) event.written->fulfill();
-    if (event.last) return kj::READY_NOW;
-    return write_to(out, timer);
-  });
+  if (!backlog_.empty()) {
+    backlog_.resume();
+  } else if (written_) {
+    std::exchange(written_, {})->fulfill();
+    if (has_ended_) return kj::READY_NOW;
+  }
+  return wait_for_text(timer).then(write_more);
 }
 
-void EventQueue::close() {
-  closed_ = true;
-  events_.clear();
-}
-
-capnp::DynamicCapability::Client watcher_of(capnp::InterfaceSchema type, kj::Own<EventQueue> events) {
-  return kj::heap<Watcher>(type, kj::mv(events));
+kj::Promise<void> EventStream::wait_for_text(kj::Timer& timer) {
+  auto awaited = kj::newPromiseAndFulfiller<void>();
+  awaited_ = kj::mv(awaited.fulfiller);
+  return awaited.promise.exclusiveJoin(timer.afterDelay(kLongestSilence).then([this] {
+    if (text_.empty() && backlog_.empty()) text_ = ":\n\n";
+  }));
 }
 
 unsigned status_of(Errc code) {

@@ -4,49 +4,43 @@
 #include <kj/async-io.h>
 #include <kj/async.h>
 #include <kj/compat/http.h>
-#include <kj/refcount.h>
 #include <kj/timer.h>
 
-#include <deque>
+#include <memory>
 #include <string>
-#include <string_view>
 
 #include "base/result.h"
+#include "rpc/capnp/encoded_event.h"
+#include "rpc/events/sliced_output.h"
+#include "rpc/http/client.h"
 
 namespace holdfast::rpc::http {
 
-/// Server-sent events on their way from a watcher to the response that they are written to. Each is
-/// acknowledged to who put it when the response has taken it, so a slow reader slows only its own watch.
-class EventQueue final : public kj::Refcounted {
+/// A watcher of any interface. Each call becomes a server-sent event with the name of the method, and `ended`
+/// is the last event. A call returns when the response has taken its event, so a slow reader slows only its
+/// own watch.
+class EventStream final : public LocalWatcher {
  public:
-  /// Puts the first one: what the watch began with.
-  void begin(capnp::DynamicStruct::Reader data);
-  /// `last`: the stream ends with it.
-  kj::Promise<void> put(std::string_view name, capnp::DynamicStruct::Reader data, bool last);
+  explicit EventStream(const Client& client);
 
-  /// Done when the last event is written. Dropped if the reader has gone: what is put then fails. An empty
-  /// comment is written now and then, so that nothing on the way takes the connection for dead.
+  kj::Promise<void> send(const std::shared_ptr<EncodedEvent>& event) override;
+  /// Inserts the first event, which contains the results of the watch request.
+  void begin(capnp::DynamicStruct::Reader results);
+
+  /// Done when the last event is written. Dropped if the reader has gone. An empty comment is written now and
+  /// then, so that nothing on the way takes the connection for dead.
   /// Requires: one at a time; `out`, `timer` and this outlive it.
   kj::Promise<void> write_to(kj::AsyncOutputStream& out, kj::Timer& timer);
-  void close();
 
  private:
-  struct Event {
-    std::string text;
-    bool last = false;
-    kj::Own<kj::PromiseFulfiller<void>> written;  ///< null: nobody waits for that
-  };
+  kj::Promise<void> wait_for_text(kj::Timer& timer);
 
-  static std::string text_of(std::string_view name, capnp::DynamicStruct::Reader data);
-
-  std::deque<Event> events_;
-  kj::Own<kj::PromiseFulfiller<void>> awaited_;  // by write_to(), if there is no event
-  bool closed_ = false;
+  SlicedOutput backlog_;
+  std::string text_;                             // precedes backlog_
+  kj::Own<kj::PromiseFulfiller<void>> awaited_;  // by write_to(), if there is no text
+  kj::Own<kj::PromiseFulfiller<void>> written_;  // of the event that is being written
+  bool has_ended_ = false;
 };
-
-/// What the API takes for a watcher, whatever its interface: each call becomes an event of the method's name.
-/// `ended` is the last.
-capnp::DynamicCapability::Client watcher_of(capnp::InterfaceSchema type, kj::Own<EventQueue> events);
 
 /// The status of an answer: 4xx changed nothing and needs another request, 503 and 507 changed nothing and
 /// may be repeated, 504 may have taken effect.

@@ -2,8 +2,12 @@
 
 #include <capnp/dynamic.h>
 
+#include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/result.h"
 
@@ -20,7 +24,36 @@ constexpr std::uint64_t kLeastNumberAsText = std::uint64_t{1} << 53U;
 /// Errors: kInvalidArgument, with the field.
 Result<void> read_json(std::string_view text, capnp::DynamicStruct::Builder out);
 
-/// Appends the value. Capabilities are left out.
+/// Writes a value in parts, so that a large value does not block the loop. Capabilities are left out.
+class JsonWriter {
+ public:
+  /// The value's message must outlive the writer.
+  explicit JsonWriter(const capnp::DynamicValue::Reader& value) : root_(value) {}
+
+  /// Appends until `out` has grown by at least `bytes`. Returns true if the value is complete.
+  bool write(std::string& out, std::size_t bytes = SIZE_MAX);
+
+ private:
+  /// A struct or a list that is being written.
+  struct Level {
+    std::optional<capnp::DynamicStruct::Reader> fields = {};
+    capnp::DynamicList::Reader elements = {};
+    unsigned next = 0;
+    bool has_written = false;
+  };
+
+  /// Writes a plain value, or opens a level.
+  void begin(const capnp::DynamicValue::Reader& value, std::string& out);
+  /// Both begin the next item of the innermost level, or close that level.
+  void next_field(capnp::DynamicStruct::Reader value, std::string& out);
+  void next_element(std::string& out);
+
+  capnp::DynamicValue::Reader root_;
+  bool has_begun_ = false;
+  std::vector<Level> levels_;
+};
+
+/// Appends the complete value.
 void write_json(capnp::DynamicStruct::Reader value, std::string& out);
 void write_json_text(std::string_view text, std::string& out);
 

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <cstdint>
 #include <nlohmann/json.hpp>
+#include <utility>
 
 #include "base/text.h"
 #include "rpc/http/v1/native_json.h"
@@ -58,19 +59,7 @@ void write_enum(capnp::DynamicEnum value, std::string& out) {
   }
 }
 
-void write_value(const DynamicValue::Reader& value, std::string& out);
-
-void write_list(const capnp::DynamicList::Reader& list, std::string& out) {
-  out += '[';
-  bool first = true;
-  for (const DynamicValue::Reader element : list) {
-    if (!std::exchange(first, false)) out += ',';
-    write_value(element, out);
-  }
-  out += ']';
-}
-
-void write_value(const DynamicValue::Reader& value, std::string& out) {
+void write_plain_value(const DynamicValue::Reader& value, std::string& out) {
   switch (value.getType()) {
     case DynamicValue::BOOL:
       return out.append(value.as<bool>() ? "true" : "false"), void();
@@ -84,12 +73,10 @@ void write_value(const DynamicValue::Reader& value, std::string& out) {
       return write_json_text({value.as<capnp::Text>().begin(), value.as<capnp::Text>().size()}, out);
     case DynamicValue::DATA:
       return write_data(value.as<capnp::Data>(), out);
-    case DynamicValue::LIST:
-      return write_list(value.as<capnp::DynamicList>(), out);
     case DynamicValue::ENUM:
       return write_enum(value.as<capnp::DynamicEnum>(), out);
+    case DynamicValue::LIST:
     case DynamicValue::STRUCT:
-      return write_json(value.as<capnp::DynamicStruct>(), out);
     case DynamicValue::VOID:
     case DynamicValue::CAPABILITY:
     case DynamicValue::ANY_POINTER:
@@ -128,7 +115,8 @@ void write_json_text(std::string_view text, std::string& out) {
     } else if (byte == '\n') {
       out += "\\n";
     } else {
-      out += "\\u" + hex(byte, 4);
+      constexpr std::string_view kDigits = "0123456789abcdef";
+      out += {'\\', 'u', '0', '0', kDigits[byte >> 4U], kDigits[byte & 0xfU]};
     }
   }
   out.append(text, written);
@@ -147,21 +135,58 @@ void write_json(const Error& error, std::string& out) {
   out += '}';
 }
 
-void write_json(capnp::DynamicStruct::Reader value, std::string& out) {
-  if (value.getSchema() == capnp::Schema::from<schema::Error>()) {
-    return write_json(read_error(value.as<schema::Error>()), out);
+void write_json(capnp::DynamicStruct::Reader value, std::string& out) { JsonWriter(value).write(out); }
+
+bool JsonWriter::write(std::string& out, std::size_t bytes) {
+  const std::size_t before = out.size();
+  if (!std::exchange(has_begun_, true)) begin(root_, out);
+  while (!levels_.empty() && out.size() - before < bytes) {
+    if (const auto& fields = levels_.back().fields) {
+      next_field(*fields, out);
+    } else {
+      next_element(out);
+    }
+  }
+  return levels_.empty();
+}
+
+void JsonWriter::begin(const DynamicValue::Reader& value, std::string& out) {
+  if (value.getType() == DynamicValue::LIST) {
+    out += '[';
+    return levels_.push_back({.elements = value.as<capnp::DynamicList>()});
+  }
+  if (value.getType() != DynamicValue::STRUCT) return write_plain_value(value, out);
+  const auto fields = value.as<capnp::DynamicStruct>();
+  if (fields.getSchema() == capnp::Schema::from<schema::Error>()) {
+    return write_json(read_error(fields.as<schema::Error>()), out);
   }
   out += '{';
-  bool first = true;
-  for (const auto field : value.getSchema().getFields()) {
+  levels_.push_back({.fields = fields});
+}
+
+void JsonWriter::next_field(capnp::DynamicStruct::Reader value, std::string& out) {
+  Level& level = levels_.back();
+  for (const auto fields = value.getSchema().getFields(); level.next < fields.size();) {
+    const auto field = fields[level.next++];
     if (!is_written(value, field)) continue;
-    if (!std::exchange(first, false)) out += ',';
+    if (std::exchange(level.has_written, true)) out += ',';
     out += '"';
     out += field.getProto().getName().cStr();
     out += "\":";
-    write_value(value.get(field), out);
+    return begin(value.get(field), out);
   }
   out += '}';
+  levels_.pop_back();
+}
+
+void JsonWriter::next_element(std::string& out) {
+  Level& level = levels_.back();
+  if (level.next == level.elements.size()) {
+    out += ']';
+    return levels_.pop_back();
+  }
+  if (level.next > 0) out += ',';
+  begin(level.elements[level.next++], out);
 }
 
 }  // namespace holdfast::rpc::http

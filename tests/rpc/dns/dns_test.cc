@@ -88,7 +88,9 @@ Instance at(std::string address, std::uint16_t port = 80, std::vector<std::strin
 }
 
 Instances listed(std::vector<Instance> instances) {
-  return std::make_shared<const std::vector<Instance>>(std::move(instances));
+  const auto snapshot = std::make_shared<std::vector<std::shared_ptr<const Instance>>>();
+  for (Instance& instance : instances) snapshot->push_back(std::make_shared<Instance>(std::move(instance)));
+  return snapshot;
 }
 
 std::vector<Instance> many(std::size_t count) {

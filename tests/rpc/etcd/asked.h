@@ -93,6 +93,12 @@ class Asked final : public etcd::Responder {
       FAIL("a range is no answer to this method");
     }
   }
+  void send(const google::protobuf::Message& rest, std::shared_ptr<etcd::WatchEvents> events) override {
+    std::string bytes;
+    for (std::size_t piece = 0; !events->protobuf.append_piece(piece, bytes); ++piece) continue;
+    REQUIRE(bytes.size() == events->protobuf_bytes);
+    REQUIRE(answers.emplace_back().ParseFromString(rest.SerializeAsString() + bytes));
+  }
   void joined_queue() override { is_queued = true; }
   void end(const etcd::Status& ended) override { status = ended; }
   bool has_room() const override { return room && answers.size() < most_answers; }

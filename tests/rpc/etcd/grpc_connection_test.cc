@@ -1,6 +1,7 @@
 #include <catch2/catch.hpp>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "rpc/etcd/api/keys.pb.h"
 #include "rpc/etcd/api/locks.pb.h"
@@ -64,6 +65,33 @@ TEST_CASE("over gRPC a call has as long as its caller waits") {
   }
   const Status status = cluster.wait(client->ask(kPut, put("k", "w"), done, milliseconds(300)));
   CHECK(status == rpc::etcd::refusals::kTimedOut.status());
+}
+
+TEST_CASE("an event that is sent in pieces is complete before its gRPC stream ends") {
+  Cluster cluster;
+  GrpcServer server(cluster);
+  const auto client = server.connect();
+  std::optional<Status> ended;
+  std::vector<pb::WatchResponse> received;
+  const auto watch = client->begin(
+      "/etcdserverpb.Watch/Watch",
+      {[&](std::string_view bytes) { REQUIRE(received.emplace_back().ParseFromString(std::string(bytes))); },
+       [&](const Status& status) { ended = status; }});
+  pb::WatchRequest create;
+  create.mutable_create_request()->set_key("large");
+  for (int i = 0; i < 3; ++i) client->send(watch, create);
+  REQUIRE(cluster.run_until([&] { return received.size() == 3; }));
+
+  const std::string value(1'000'000, 'v');
+  pb::PutResponse written;
+  REQUIRE(cluster.wait(client->ask(kPut, put("large", value), written)).is_ok());
+  const auto& sent = cluster.leader().server->context().counters.grpc_bytes_sent;
+  REQUIRE(cluster.run_until([&] { return sent.value() > 3 * value.size(); }));
+  server.stop();
+  REQUIRE(cluster.run_until([&] { return ended.has_value(); }));
+  CHECK(*ended == rpc::etcd::refusals::kStopped.status());
+  REQUIRE(received.size() == 6);
+  for (std::size_t i = 3; i < 6; ++i) CHECK((received[i].events(0).kv().value() == value));
 }
 
 // Else a client that goes to another member with it would write twice.

@@ -1,6 +1,8 @@
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
+#include <sstream>
 #include <string>
+#include <vector>
 
 #include "base/text.h"
 #include "rpc/etcd/method.h"
@@ -105,6 +107,32 @@ TEST_CASE("a watch tells each change on a line of its own, until its caller has 
                             .handled;
   CHECK(handled[static_cast<std::size_t>(rpc::etcd::Code::kCancelled)].value() == 1);
   CHECK(handled[static_cast<std::size_t>(rpc::etcd::Code::kUnavailable)].value() == 0);
+}
+
+TEST_CASE("large events arrive complete through the gateway, before the error that ends the stream") {
+  Cluster cluster;
+  HttpPort port(cluster, cluster.leader());
+  HttpClient watcher(cluster, port);
+  const Json create = {{"key", encoded("a")}, {"range_end", encoded("c")}, {"prev_kv", true}};
+  HttpClient client(cluster, port);
+  const std::string value(700'000, 'v');
+  for (const char* key : {"a", "b"}) ok(client, "kv/put", pair(key, value));
+  watcher.send(HttpClient::post_text("/v3/watch", Json{{"create_request", create}}.dump()));
+  REQUIRE(watcher.wait_for("\"created\":true}}\n"));
+  client.send(HttpClient::post_text("/v3/kv/deleterange", create.dump()));
+  REQUIRE(watcher.wait_for("\"events\""));
+  for (const auto& [number, connection] : port.connections) connection->stop();
+
+  std::istringstream body(chunked_body(watcher));
+  std::vector<Json> lines;
+  for (std::string line; std::getline(body, line);) lines.push_back(Json::parse(line));
+  REQUIRE(lines.size() == 3);
+  const Json& events = lines[1].at("result").at("events");
+  REQUIRE(events.size() == 2);
+  CHECK(events[1].at("type") == "DELETE");
+  CHECK(events[1].at("kv") == Json{{"key", encoded("b")}, {"mod_revision", "4"}});
+  CHECK((events[1].at("prev_kv").at("value") == encoded(value)));
+  CHECK(lines[2].contains("error"));
 }
 
 TEST_CASE("a lock, or an election, is won by who still waits, not by who has hung up") {

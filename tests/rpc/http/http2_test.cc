@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <array>
 #include <catch2/catch.hpp>
 #include <string>
 #include <vector>
@@ -74,6 +75,23 @@ TEST_CASE("a watch over HTTP/2 has its events at once, and ends with its stream"
     http.port.connections[1]->stop();
     CHECK(client.answer(watch).error == NGHTTP2_NO_ERROR);
     CHECK(http.cluster.run_until([&] { return http.port.connections.empty(); }));
+  }
+}
+
+TEST_CASE("watches of one HTTP/2 connection each receive all of a large event") {
+  Http2 http;
+  Http2Client client(http.cluster, http.port);
+  const auto watch = [&] { return client.request("POST", "/v1/config/watch", R"({"range":{"key":"a"}})"); };
+  const std::array watches{watch(), watch(), watch()};
+  for (const auto stream : watches) {
+    REQUIRE(http.cluster.run_until([&] { return client.answers[stream].body.ends_with("\n\n"); }));
+  }
+  const std::string value = R"("value":")" + std::string(500'000, 'v') + '"';
+  REQUIRE(client.ask("POST", "/v1/config/put", R"({"put":{"key":"a",)" + value + "}}").status == 200);
+  for (const auto stream : watches) {
+    const std::string& body = client.answers[stream].body;
+    REQUIRE(http.cluster.run_until([&] { return body.size() > value.size() && body.ends_with("}\n\n"); }));
+    CHECK(body.find(value) != std::string::npos);
   }
 }
 

@@ -1,0 +1,156 @@
+"""Many watchers and large responses neither block the event loop nor multiply the member's memory."""
+import base64
+import contextlib
+import http.client
+import json
+import pathlib
+import select
+import socket
+import threading
+import unittest
+
+import bulk
+from cluster import Cluster, eventually
+
+KEY_WATCHES = {"/v1/config/watch": ({"range": {"prefix": "k/"}}, b"event: started", b'"nextRevision"'),
+               "/v3/watch": ({"create_request": {"key": base64.b64encode(b"k/").decode(), "range_end": base64.b64encode(b"k0").decode()}},
+                             b'"created":true', b"]}}\n")}
+
+
+class Member:
+    """A cluster of one, and the connections that a test opens to it."""
+
+    def __init__(self, stack):
+        self.stack = stack
+        cluster = stack.enter_context(Cluster(members=1))
+        self.endpoint = cluster.endpoints
+        self.process = pathlib.Path(f"/proc/{cluster.servers['n1'].pid}")
+
+    def loop_ms(self):
+        """The CPU time of the event loop."""
+        return int((self.process / "task" / self.process.name / "schedstat").read_text().split()[0]) / 1e6
+
+    def memory_mib(self):
+        return int((self.process / "statm").read_text().split()[1]) / 256
+
+    def send(self, count, path, body=None):
+        """Opens connections that each send the request. Their small buffers leave unread responses in the member."""
+        text = json.dumps(body) if body else ""
+        host, port = self.endpoint.rsplit(":", 1)
+        links = [self.stack.enter_context(socket.socket()) for _ in range(count)]
+        for link in links:
+            link.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
+            link.connect((host, int(port)))
+            link.sendall(f"{'POST' if body else 'GET'} {path} HTTP/1.1\r\nHost: a\r\nContent-Length: {len(text)}\r\n\r\n{text}".encode())
+        return links
+
+    def wait_until_idle(self):
+        readings = [-1.0]
+
+        def is_idle():
+            readings.append(self.loop_ms())
+            return len(readings) > 4 and readings[-1] - readings[-4] < 3
+        eventually(is_idle, "the member is idle")
+
+    def longest_wait_ms(self, work):
+        """Returns the most CPU time that the loop spent during one get, and the CPU time of the work."""
+        waits, done = [0.0], threading.Event()
+
+        def get():
+            with contextlib.closing(http.client.HTTPConnection(self.endpoint, timeout=60)) as link:
+                while not done.wait(0.005):
+                    before = self.loop_ms()
+                    link.request("POST", "/v1/config/get", json.dumps({"get": {"range": {"key": "a"}}}).encode())
+                    link.getresponse().read()
+                    waits.append(self.loop_ms() - before)
+
+        getter, before = threading.Thread(target=get), self.loop_ms()
+        getter.start()
+        try:
+            work()
+        finally:
+            done.set()
+            getter.join()
+        return max(waits), self.loop_ms() - before
+
+
+def read_until(links, marker):
+    tails = dict.fromkeys(links, b"")
+    while tails:
+        ready = select.select(list(tails), [], [], 60)[0]
+        assert ready, f"{len(tails)} connections did not receive {marker}"
+        for link in ready:
+            received = link.recv(1 << 20)
+            assert received, "the member closed a connection"
+            text = tails.pop(link) + received
+            if marker not in text:
+                tails[link] = text[-len(marker):]
+
+
+class ManyWatchers(unittest.TestCase):
+    def setUp(self):
+        stack = contextlib.ExitStack()
+        self.addCleanup(stack.close)
+        self.member = Member(stack)
+
+    def assert_gets_are_served_during(self, work):
+        longest, total = self.member.longest_wait_ms(work)
+        self.assertLess(longest, max(total / 3, 80), f"the work took {total:.0f} ms")
+
+    def test_gets_are_served_while_watchers_receive_a_list_and_its_expiry(self):
+        bulk.grant_leases(self.member.endpoint, [1])
+        bulk.register(self.member.endpoint, "web", 1000, lease=1)
+
+        def watch():
+            links = self.member.send(150, "/v1/registry/watch", {"service": "web"})
+            read_until(links, b'"complete":true')
+            bulk.post(self.member.endpoint, "leases/revoke", {"lease": 1})
+            read_until(links, b'"complete":true')
+        self.assert_gets_are_served_during(watch)
+
+    def test_gets_are_served_while_large_lists_are_encoded(self):
+        bulk.register(self.member.endpoint, "web", 1000, pairs=16)
+        self.assert_gets_are_served_during(
+            lambda: read_until(self.member.send(30, "/v1/registry/resolve", {"service": "web"}), b"}\n"))
+        self.assert_gets_are_served_during(lambda: read_until(self.member.send(30, "/prometheus/sd"), b"]\n"))
+
+    def test_ten_times_the_watchers_share_the_encoding_of_a_large_deletion(self):
+        def cost_ms(watchers):
+            request, started, received = KEY_WATCHES["/v1/config/watch"]
+            for first in range(0, 5000, 100):
+                steps = [{"put": {"key": f"k/{key}", "value": ""}} for key in range(first, first + 100)]
+                self.assertEqual(bulk.post(self.member.endpoint, "config/transact", {"transaction": {"then": steps}})[0], 200)
+            links = self.member.send(watchers, "/v1/config/watch", request)
+            read_until(links, started)
+            before = self.member.loop_ms()
+            bulk.post(self.member.endpoint, "config/delete", {"delete": {"range": {"prefix": "k/"}}})
+            read_until(links, received)
+            for link in links:
+                link.close()
+            return self.member.loop_ms() - before
+
+        self.assertLess(min(cost_ms(20) for _ in range(3)), 5 * min(cost_ms(2) for _ in range(3)))
+
+    def test_service_watchers_that_do_not_read_hold_little_memory(self):
+        bulk.register(self.member.endpoint, "web", 3000, pairs=16)
+        before = self.member.memory_mib()
+        links = self.member.send(100, "/v1/registry/watch", {"service": "web"})
+        self.member.wait_until_idle()
+        self.assertLess(self.member.memory_mib() - before, 70)
+        read_until(links[:1], b'"complete":true')
+
+    def test_key_watchers_that_do_not_read_share_a_large_value(self):
+        for path, (request, started, received) in KEY_WATCHES.items():
+            with self.subTest(path):
+                links = self.member.send(50, path, request)
+                read_until(links, started)
+                before = self.member.memory_mib()
+                for _ in range(5):
+                    bulk.post(self.member.endpoint, "config/put", {"put": {"key": "k/large", "value": "v" * 1_400_000}})
+                self.member.wait_until_idle()
+                self.assertLess(self.member.memory_mib() - before, 90)
+                read_until(links[:1], received)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,74 @@
+#include <catch2/catch.hpp>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/limits.h"
+#include "rpc/capnp/encoded_event.h"
+#include "rpc/events/event_cache.h"
+#include "rpc/events/sliced_output.h"
+#include "tests/rpc/cluster.h"
+
+namespace holdfast::test {
+namespace {
+
+rpc::KeyEvents put_event(const std::string& key, std::size_t bytes = 1) {
+  return {{config::KeyValue::put(key, std::string(bytes, 'v'), {})}};
+}
+
+TEST_CASE("equal batches are encoded once, also if other batches are taken in between") {
+  rpc::EventCache<rpc::KeyEvents> cache;
+  const auto event = rpc::encode_event(*cache.share(put_event("a")), 0);
+  CHECK(rpc::encode_event(*cache.share(put_event("b")), 0) != event);
+  CHECK(rpc::encode_event(*cache.share(put_event("a")), 0) == event);
+}
+
+TEST_CASE("the event cache keeps a bounded amount, and finds a larger batch while it is in use") {
+  rpc::EventCache<rpc::KeyEvents> cache;
+  const std::weak_ptr<rpc::KeyEvents> old = cache.share(put_event("old"));
+  CHECK_FALSE(old.expired());
+  const bool by_count = GENERATE(true, false);
+  for (int i = 0; i < (by_count ? 100 : 5); ++i)
+    cache.share(put_event(std::to_string(i), by_count ? 1 : limits::kMiB));
+  CHECK(old.expired());
+
+  auto in_use = cache.share(put_event("large", 5 * limits::kMiB));
+  CHECK(cache.share(put_event("large", 5 * limits::kMiB)) == in_use);
+  CHECK(in_use.use_count() == 1);
+}
+
+TEST_CASE("streams receive a shared text in pieces at their own pace, and it is encoded once") {
+  Cluster cluster;
+  rpc::ServiceContext& context = cluster.leader().server->context();
+  std::string expected = "<";
+  int encoded = 0;
+  const auto text = std::make_shared<rpc::SharedText>([&](std::string& out, std::size_t) {
+    out.assign(100'000, static_cast<char>('a' + encoded));
+    expected += out;
+    return ++encoded == 3;
+  });
+  for (int stream = 0; stream < 2; ++stream) {
+    std::string received;
+    rpc::SlicedOutput output(context, 1, [&](std::string_view piece) {
+      CHECK(piece.size() <= 64 * limits::kKiB);
+      received += piece;
+    });
+    output.add("<");
+    output.add(text);
+    output.start();
+    const std::size_t first = received.size();
+    output.add(">");
+    output.start();
+    cluster.run_for(milliseconds(5));
+    CHECK(received.size() == first);
+    CHECK(encoded == (stream == 0 ? 1 : 3));
+    REQUIRE(cluster.run_until([&] {
+      output.resume();
+      return output.empty();
+    }));
+    CHECK((received == expected + ">"));
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::test
