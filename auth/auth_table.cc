@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "auth/auth_memory.h"
 #include "base/limits.h"
 #include "base/seeded_bug.h"
 
@@ -62,6 +63,10 @@ tl::unexpected<Error> no_user(const std::string& name) {
 
 tl::unexpected<Error> no_role(const std::string& name) {
   return fail(Errc::kRoleNotFound, "role " + name + " does not exist; create it with holdfast role add");
+}
+
+std::size_t AuthTable::memory_bytes() const {
+  return user_and_role_bytes_ + tokens_.size() * kTokenMemoryBytes;
 }
 
 const User* AuthTable::find(UserId id) const {
@@ -183,7 +188,9 @@ Result<void> AuthTable::change_role(const Change& change, UserId by) {
   for (const UserId id : std::vector(members.rbegin(), members.rend())) {
     User& user = users_.at(id);
     changes_.users.touch(id, &user);
+    user_and_role_bytes_ -= auth::memory_bytes(user);
     std::erase(user.roles, change.name);
+    user_and_role_bytes_ += auth::memory_bytes(user);
     permissions_.remove_user(id, {&change.name, 1});
   }
   return {};
@@ -222,6 +229,7 @@ void AuthTable::set_user(UserId id, std::optional<User> user) {
     by_name_.erase(before->name);
     for (const std::string& name : before->names) by_certificate_.erase(name);
     permissions_.remove_user(id, before->roles);
+    user_and_role_bytes_ -= auth::memory_bytes(*before);
     users_.erase(id);
   }
   if (user) load(id, *std::move(user));
@@ -229,6 +237,7 @@ void AuthTable::set_user(UserId id, std::optional<User> user) {
 
 void AuthTable::set_role(const std::string& name, std::optional<Rights> rights) {
   const auto found = roles_.find(name);
+  if (found != roles_.end()) user_and_role_bytes_ -= auth::memory_bytes(name, found->second);
   if (rights) {
     changes_.roles.touch(name, found == roles_.end() ? nullptr : &found->second);
     load(name, *std::move(rights));
@@ -275,11 +284,13 @@ void AuthTable::load(UserId id, User user) {
   for (const std::string& name : user.names) by_certificate_[name] = id;
   if (const User* const duplicate = find(id)) permissions_.remove_user(id, duplicate->roles);
   permissions_.add_user(id, user.roles);
+  user_and_role_bytes_ += auth::memory_bytes(user);
   users_[id] = std::move(user);
 }
 
 void AuthTable::load(std::string role, Rights rights) {
   const auto& [name, stored] = *roles_.insert_or_assign(std::move(role), std::move(rights)).first;
+  user_and_role_bytes_ += auth::memory_bytes(name, stored);
   permissions_.set_role(name, stored);
 }
 

@@ -97,6 +97,8 @@ class AuthTable {
   const PermissionIndex& permissions() const { return permissions_; }
   const Roles& roles() const { return roles_; }
   const Tokens& tokens() const { return tokens_; }
+  /// The estimated memory of the users, roles and tokens.
+  std::size_t memory_bytes() const;
   /// Null: there is none.
   const User* find(UserId id) const;
   /// Zero: there is none.
@@ -152,6 +154,7 @@ class AuthTable {
   std::set<std::pair<WallTime, std::string>> by_expiry_;  // tokens without a lease
   PermissionIndex permissions_;
   Changes changes_;
+  std::size_t user_and_role_bytes_ = 0;
 };
 
 bool has_role(const User& user, std::string_view role);

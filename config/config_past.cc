@@ -3,6 +3,7 @@
 
 #include "base/seeded_bug.h"
 #include "config/config_table.h"
+#include "config/key_memory.h"
 
 /// How the configuration leads to its past.
 namespace holdfast::config {
@@ -71,6 +72,14 @@ Then state_at(const Row& row, Revision at) {
 
 }  // namespace
 
+std::optional<std::string> ConfigTable::visit_rows(const KeyRange& range, std::size_t looks,
+                                                   const std::function<void(const Row&)>& visit) const {
+  return look(AllRows(rows_, deleted_, range), looks, [&](const Rows::value_type& row) {
+    visit(row.second);
+    return true;
+  });
+}
+
 std::optional<std::string> ConfigTable::find_at(const KeyRange& range, Revision at, std::size_t looks,
                                                 std::size_t most, std::vector<PastKey>& found) const {
   return look(AllRows(rows_, deleted_, range), looks, [&](const Rows::value_type& row) {
@@ -110,10 +119,12 @@ std::optional<std::string> ConfigTable::find_changes(const KeyRange& range, Revi
   });
 }
 
-void ConfigTable::remember(Row& row, const KeyValue& next) const {
+void ConfigTable::remember(Row& row, const KeyValue& next) {
   const KeyValue& now = row.now;
+  history_bytes_ -= memory_bytes(row.history);
   if (row.history.empty() && now.mod_revision() >= keep_from_) row.history.add(step_of(now), keep_from_);
   row.history.add({next.mod_revision(), now.is_put()}, keep_from_);
+  history_bytes_ += memory_bytes(row.history);
 }
 
 void ConfigTable::keep_history_from(Revision first) {
@@ -130,8 +141,15 @@ bool ConfigTable::trim_history(std::size_t looks) {
     if (!next) return;
     auto row = rows.lower_bound(*next);
     for (; row != rows.end() && looks > 0; --looks) {
-      row->second.history.forget_below(first);
-      row = has_to_go(row->second) ? rows.erase(row) : std::next(row);
+      history_bytes_ -= memory_bytes(row->second.history);
+      if (has_to_go(row->second)) {
+        history_bytes_ -= memory_bytes(row->second.now);
+        row = rows.erase(row);
+      } else {
+        row->second.history.forget_below(first);
+        history_bytes_ += memory_bytes(row->second.history);
+        ++row;
+      }
     }
     if (row == rows.end()) {
       next.reset();
@@ -147,18 +165,25 @@ bool ConfigTable::trim_history(std::size_t looks) {
 void ConfigTable::load_change(const PastChange& change) {
   const KeyHistory::Step step{change.at, change.existed};
   if (step.at < keep_from_) return;
+  const auto insert_step = [this](Row& row, KeyHistory::Step added) {
+    history_bytes_ -= memory_bytes(row.history);
+    row.history.insert(added);
+    history_bytes_ += memory_bytes(row.history);
+  };
   if (const auto live = row_of(change.key); live != rows_.end()) {
     Row& row = live->second;
     const KeyHistory::Step newest = step_of(row.now);
     // Most keys have one version, and need none of this.
     if (row.history.empty() && newest == step && !step.existed) return;
-    if (row.history.empty()) row.history.insert(newest);
-    return row.history.insert(step);
+    if (row.history.empty()) insert_step(row, newest);
+    return insert_step(row, step);
   }
   // The last one that comes is the deletion.
-  Row& row = deleted_.try_emplace(change.key).first->second;
-  if (!row.now || row.now.mod_revision() < step.at) row.now = KeyValue::deletion(change.key, step.at);
-  row.history.insert(step);
+  const auto [deleted, is_new] = deleted_.try_emplace(change.key);
+  Row& row = deleted->second;
+  if (is_new || row.now.mod_revision() < step.at) row.now = KeyValue::deletion(change.key, step.at);
+  if (is_new) history_bytes_ += memory_bytes(row.now);
+  insert_step(row, step);
 }
 
 }  // namespace holdfast::config

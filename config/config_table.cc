@@ -6,6 +6,7 @@
 
 #include "base/right.h"
 #include "base/seeded_bug.h"
+#include "config/key_memory.h"
 
 namespace holdfast::config {
 
@@ -61,7 +62,7 @@ Result<std::size_t> ConfigTable::put(const Put& put, const Moment& now, std::vec
   KeyValue next = KeyValue::put(put.key, put.value.view(), numbers);
   if (exists) {
     remember(row->second, next);
-    changes.emplace_back(next, std::exchange(row->second.now, next));
+    changes.emplace_back(next, replace(row->second, next));
   } else {
     insert(next);
     changes.emplace_back(std::move(next));
@@ -165,23 +166,33 @@ void ConfigTable::redo(const Change& change) {
   if (change.is_put()) {
     stale_rows_.changed(change.key().size() + change.value().size());
     if (exists) {
-      row->second.now = change;
+      replace(row->second, change);
     } else {
       insert(change);
     }
     attach(change.lease(), change.key());
   } else if (exists) {
     stale_rows_.erased(row->second.now);
+    key_bytes_ -= memory_bytes(row->second.now);
+    history_bytes_ -= memory_bytes(row->second.history);
     counts_.erasing(row);
     index_.erasing(row);
     rows_.erase(row);
   }
 }
 
+KeyValue ConfigTable::replace(Row& row, const KeyValue& next) {
+  key_bytes_ += memory_bytes(next);
+  key_bytes_ -= memory_bytes(row.now);
+  return std::exchange(row.now, next);
+}
+
 void ConfigTable::insert(KeyValue row) {
+  key_bytes_ += memory_bytes(row);
   // What is loaded comes in the order of its keys.
   Table::iterator at;
   if (auto deleted = deleted_.empty() ? Table::node_type() : deleted_.extract(std::string(row.key()))) {
+    history_bytes_ -= memory_bytes(deleted.mapped().now);
     remember(deleted.mapped(), row);
     deleted.mapped().now = std::move(row);
     at = rows_.insert(std::move(deleted)).position;
@@ -197,6 +208,8 @@ ConfigTable::Table::const_iterator ConfigTable::erase(Table::const_iterator row,
                                                       std::vector<Change>& changes) {
   KeyValue deletion = KeyValue::deletion(row->first, now.revision, now.time);
   stale_rows_.erased(row->second.now);
+  key_bytes_ -= memory_bytes(row->second.now);
+  history_bytes_ += memory_bytes(deletion);
   detach(row->second.now.lease(), row->first);
   counts_.erasing(row);
   index_.erasing(row);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -90,10 +91,17 @@ class ConfigTable {
   const std::set<std::string, std::less<>>* attached_to(LeaseId lease) const;
   const std::map<LeaseId, std::set<std::string, std::less<>>>& by_lease() const { return by_lease_; }
 
+  /// The estimated memory of the live keys.
+  std::size_t key_memory_bytes() const { return key_bytes_; }
+  /// The estimated memory that compaction can free: the rows of deleted keys and the index of past changes.
+  std::size_t history_memory_bytes() const { return history_bytes_; }
+
   // The past (config_past.cc): keys as they were at a revision, from keep_history_from() on. Each goes
   // through the keys of a range, deleted ones too, at most `looks` of them, and returns where to go on; none
   // at the range's end.
 
+  std::optional<std::string> visit_rows(const KeyRange& range, std::size_t looks,
+                                        const std::function<void(const Row&)>& visit) const;
   /// Adds the keys that existed at `at`, until there are `most` in `found`.
   std::optional<std::string> find_at(const KeyRange& range, Revision at, std::size_t looks, std::size_t most,
                                      std::vector<PastKey>& found) const;
@@ -130,8 +138,10 @@ class ConfigTable {
   void redo(const Change& change);
   /// Requires: there is no such key.
   void insert(KeyValue row);
+  /// Changes the value of a live key. Returns: the previous value.
+  KeyValue replace(Row& row, const KeyValue& next);
   /// `row` is about to become `next`.
-  void remember(Row& row, const KeyValue& next) const;
+  void remember(Row& row, const KeyValue& next);
   void attach(LeaseId lease, std::string_view key);
   void detach(LeaseId lease, std::string_view key);
 
@@ -146,6 +156,8 @@ class ConfigTable {
   std::map<LeaseId, std::set<std::string, std::less<>>> by_lease_;
   StaleRowTracker stale_rows_;
   std::size_t redone_ = 0;  // changes, when it was loaded
+  std::size_t key_bytes_ = 0;
+  std::size_t history_bytes_ = 0;
 };
 
 }  // namespace holdfast::config

@@ -20,6 +20,9 @@ namespace holdfast::lease {
 /// The owner of the lease of a login: no client may use it.
 constexpr UserId kOfLogin{UINT64_MAX};
 
+/// The estimated memory of a lease, including the leader's timer. See state/memory_use.h.
+constexpr std::size_t kLeaseMemoryBytes = 300;
+
 struct Lease {
   LeaseId id;
   milliseconds ttl{0};

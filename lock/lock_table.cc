@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/seeded_bug.h"
+#include "lock/claim_memory.h"
 
 namespace holdfast::lock {
 
@@ -152,7 +153,8 @@ Result<Acquired> LockTable::acquire_again(const Acquire& acquire, const Names& n
     if (!has_terms_of(holder, acquire)) return other_terms(acquire);
     if (acquire.attempt > holder.attempt) {
       // Nobody can see this change: it decides only which cancel will fit.
-      for (const std::string& name : names) touch_holder(name, holder.token).attempt = acquire.attempt;
+      for (const std::string& name : names)
+        update_holder(name, holder.token, [&](Holder& held) { held.attempt = acquire.attempt; });
     }
     return Acquired{holder.token, 0};
   }
@@ -314,6 +316,7 @@ LockTable::Names LockTable::end_hold(std::string_view of, Token token, Ending en
     auto row = lock.holders.extract(token);
     INVARIANT(!row.empty(), "a token was released that holds nothing");
     Holder& holder = row.mapped();
+    claim_bytes_ -= lock::memory_bytes(name, holder);
     if (lock.holders.empty()) --held_;
     forget_claim(name, holder.lease);
     changes.push_back(change_of(ChangeType::kReleased, name, holder, moment));
@@ -348,6 +351,7 @@ void LockTable::end_delay(const std::string& name, Token token, const Moment& mo
                           std::vector<Change>& changes) {
   const auto row = locks_.at(name).lost.extract(token);
   holder_changes_.touch_erased({name, token.value()}, row.mapped());
+  claim_bytes_ -= lock::memory_bytes(name, row.mapped());
   deadlines_.erase({row.mapped().free_at, name, Claim{true, token.value()}});
   changes.push_back(change_of(ChangeType::kDelayEnded, name, row.mapped(), moment));
 }

@@ -125,6 +125,8 @@ class LockTable {
   Token last_token() const { return last_token_; }
   const Runs& runs() const { return runs_; }
   const PastHolders& past() const { return past_; }
+  /// The estimated memory of the locks and their claims, without runs and past holders.
+  std::size_t memory_bytes() const;
 
   // One row for a claim at a lock; see base/changed_rows.h.
   void load_holder(const std::string& lock, Holder holder);
@@ -160,8 +162,9 @@ class LockTable {
   void end_delay(const std::string& lock, Token token, const Moment& moment, std::vector<Change>& changes);
   /// Returns: the waiter as it was.
   Waiter take_from_queue(const std::string& lock, Ticket ticket);
-  /// Returns: the holder, to be changed at once. Requires: it is there.
-  Holder& touch_holder(const std::string& lock, Token token);
+  /// Returns: the holder after `change` has modified it. Requires: the holder exists.
+  const Holder& update_holder(const std::string& lock, Token token,
+                              const std::function<void(Holder&)>& change);
   Result<void> check_leader(std::string_view lock, Token token) const;
   tl::unexpected<Error> not_holder(std::string_view lock, Token token) const;
   static Change change_of(ChangeType type, const std::string& lock, const Holder& holder,
@@ -188,6 +191,7 @@ class LockTable {
   std::set<std::pair<LeaseId, ClaimKey>> nested_waits_;
   std::size_t held_ = 0;
   std::size_t waiters_ = 0;
+  std::size_t claim_bytes_ = 0;
 };
 
 }  // namespace holdfast::lock

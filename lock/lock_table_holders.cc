@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "base/seeded_bug.h"
+#include "lock/claim_memory.h"
 #include "lock/lock_table.h"
 
 /// What is done to a claim while it holds: by a leader itself, and by operators.
@@ -26,8 +27,7 @@ Result<void> LockTable::proclaim(std::string_view lock, Token token, const std::
   if (Result<void> leads = check_leader(lock, token); !leads) return leads;
   if (find_holder(lock, token)->terms.value == value) return {};
   const std::string name(lock);
-  Holder& leader = touch_holder(name, token);
-  leader.terms.value = value;
+  const Holder& leader = update_holder(name, token, [&](Holder& held) { held.terms.value = value; });
   changes.push_back(change_of(ChangeType::kProclaimed, name, leader, moment));
   return {};
 }
@@ -43,9 +43,10 @@ Result<void> LockTable::ask_to_resign(std::string_view lock, Token token, const 
                                             "\" has the owner or value \"" + successor +
                                             "\"; run holdfast locks to list the candidates");
   }
-  Holder& leader = touch_holder(name, token);
-  leader.is_asked_to_resign = true;
-  leader.successor = successor;
+  const Holder& leader = update_holder(name, token, [&](Holder& held) {
+    held.is_asked_to_resign = true;
+    held.successor = successor;
+  });
   changes.push_back(change_of(ChangeType::kAskedToResign, name, leader, moment));
   if (HOLDFAST_SEEDED_BUG(handover_while_the_leader_works)) return release(name, token, moment, changes);
   return {};
@@ -61,8 +62,8 @@ Result<void> LockTable::unlock(const Unlock& unlock, const Moment& moment, std::
   Names freed{unlock.lock};
   for (const Token token : holders) {
     for (const std::string& name : locks_of(unlock.lock, {true, token.value()})) {
-      Holder& holder = touch_holder(name, token);
-      holder.eviction = unlock.eviction;
+      const Holder& holder =
+          update_holder(name, token, [&](Holder& held) { held.eviction = unlock.eviction; });
       Change& change = changes.emplace_back(change_of(ChangeType::kUnlocked, name, holder, moment));
       change.by = unlock.eviction.by;
       change.text = unlock.eviction.why;
@@ -76,9 +77,13 @@ Result<void> LockTable::unlock(const Unlock& unlock, const Moment& moment, std::
   return {};
 }
 
-Holder& LockTable::touch_holder(const std::string& lock, Token token) {
+const Holder& LockTable::update_holder(const std::string& lock, Token token,
+                                       const std::function<void(Holder&)>& change) {
   Holder& holder = locks_.at(lock).holders.at(token);
   holder_changes_.touch({lock, token.value()}, &holder);
+  claim_bytes_ -= lock::memory_bytes(lock, holder);
+  change(holder);
+  claim_bytes_ += lock::memory_bytes(lock, holder);
   return holder;
 }
 

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lock/claim_memory.h"
 #include "lock/lock_table.h"
 
 /// What is read from the table, the indexes that follow from its rows, and their way to the checkpoint.
@@ -22,6 +23,8 @@ const LockTable::Claims* LockTable::attached_to(LeaseId lease) const {
   const auto found = by_lease_.find(lease);
   return found == by_lease_.end() ? nullptr : &found->second;
 }
+
+std::size_t LockTable::memory_bytes() const { return locks_.size() * kLockMemoryBytes + claim_bytes_; }
 
 bool LockTable::is_evicted(LeaseId lease) const {
   const Claims* const claims = attached_to(lease);
@@ -80,6 +83,7 @@ void LockTable::forget_claim(const std::string& lock, LeaseId lease) {
 void LockTable::load_holder(const std::string& name, Holder holder) {
   const Token token = holder.token;
   Lock& lock = locks_[name];
+  claim_bytes_ += lock::memory_bytes(name, holder);
   if (!holder.lease) {
     deadlines_.emplace(holder.free_at, name, Claim{true, token.value()});
     lock.lost.insert_or_assign(token, std::move(holder));
@@ -98,11 +102,13 @@ void LockTable::load_waiter(const std::string& name, Waiter waiter) {
 }
 
 void LockTable::index_waiter(const std::string& lock, const Waiter& waiter) {
+  claim_bytes_ += lock::memory_bytes(lock, waiter);
   if (waiter.deadline) deadlines_.emplace(*waiter.deadline, lock, Claim{false, waiter.ticket});
   for (const LeaseId lease : waiter.terms.around) nested_waits_.insert({lease, {lock, waiter.ticket}});
 }
 
 void LockTable::unindex_waiter(const std::string& lock, const Waiter& waiter) {
+  claim_bytes_ -= lock::memory_bytes(lock, waiter);
   if (waiter.deadline) deadlines_.erase({*waiter.deadline, lock, Claim{false, waiter.ticket}});
   for (const LeaseId lease : waiter.terms.around) nested_waits_.erase({lease, {lock, waiter.ticket}});
 }

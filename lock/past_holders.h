@@ -44,6 +44,7 @@ class PastHolders {
   /// The newest first.
   std::vector<PastHolder> of(const std::string& lock) const;
   const Table& all() const { return holders_; }
+  std::size_t memory_bytes() const { return memory_bytes_; }
 
   // The checkpoint: see base/changed_rows.h.
   void load(std::uint64_t number, PastHolder holder);
@@ -57,6 +58,7 @@ class PastHolders {
   Table holders_;
   ByLock by_lock_;
   ChangedRows<std::uint64_t, PastHolder> changes_;
+  std::size_t memory_bytes_ = 0;
 };
 
 }  // namespace holdfast::lock

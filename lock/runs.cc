@@ -1,5 +1,7 @@
 #include "lock/runs.h"
 
+#include "lock/claim_memory.h"
+
 namespace holdfast::lock {
 
 namespace {
@@ -16,22 +18,22 @@ const Run* Runs::find(const std::string& lock, const std::string& name, ClusterT
 
 void Runs::add(const RunKey& key, const Run& run) {
   if (const auto earlier = runs_.find(key); earlier != runs_.end()) forget(earlier);
-  for (int i = 0; i < kForgottenAtOnce && !by_age_.empty(); ++i) {
-    const auto& [granted, oldest] = *by_age_.begin();
-    if (run.granted - granted < kKept) break;
-    forget(runs_.find(oldest));
-  }
+  for (int i = 0; i < kForgottenAtOnce && has_expired(run.granted); ++i)
+    forget(runs_.find(by_age_.begin()->second));
   changes_.touch(key, nullptr);
   load(key, run);
 }
 
 void Runs::load(const RunKey& key, const Run& run) {
-  if (runs_.emplace(key, run).second) by_age_.emplace(run.granted, key);
+  if (!runs_.emplace(key, run).second) return;
+  by_age_.emplace(run.granted, key);
+  memory_bytes_ += lock::memory_bytes(key, run);
 }
 
 void Runs::forget(Table::iterator run) {
   changes_.touch_erased(run->first, run->second);
   by_age_.erase({run->second.granted, run->first});
+  memory_bytes_ -= lock::memory_bytes(run->first, run->second);
   runs_.erase(run);
 }
 

@@ -32,6 +32,11 @@ class Runs {
   /// Also forgets a few that are too old: more than it adds.
   void add(const RunKey& key, const Run& run);
   const Table& all() const { return runs_; }
+  /// Whether the next add() forgets a run.
+  bool has_expired(ClusterTime now) const {
+    return !by_age_.empty() && now - by_age_.begin()->first >= kKept;
+  }
+  std::size_t memory_bytes() const { return memory_bytes_; }
 
   // The checkpoint: see base/changed_rows.h.
   void load(const RunKey& key, const Run& run);
@@ -44,6 +49,7 @@ class Runs {
   Table runs_;
   std::set<std::pair<ClusterTime, RunKey>> by_age_;
   ChangedRows<RunKey, Run> changes_;
+  std::size_t memory_bytes_ = 0;
 };
 
 /// The refusal of a claim whose run `owner` has made: kLockHeld.

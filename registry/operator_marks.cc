@@ -4,6 +4,8 @@
 #include <iterator>
 #include <string>
 
+#include "registry/instance_memory.h"
+
 namespace holdfast::registry {
 
 namespace {
@@ -91,12 +93,14 @@ std::vector<std::string> OperatorMarks::lost_together(const std::string& service
 }
 
 void OperatorMarks::load(InstanceKey instance, MaintenanceFlag flag) {
-  flags_.insert_or_assign(std::move(instance), flag);
+  const auto [row, is_new] = flags_.insert_or_assign(std::move(instance), flag);
+  if (is_new) memory_bytes_ += mark_memory_bytes(row->first);
 }
 
 void OperatorMarks::load(InstanceKey instance, Departure departure) {
   by_time_.emplace(departure.time, instance);
-  departures_.insert_or_assign(std::move(instance), departure);
+  const auto [row, is_new] = departures_.insert_or_assign(std::move(instance), departure);
+  if (is_new) memory_bytes_ += mark_memory_bytes(row->first);
 }
 
 void OperatorMarks::put_flag(const InstanceKey& instance, MaintenanceFlag flag) {
@@ -107,6 +111,7 @@ void OperatorMarks::put_flag(const InstanceKey& instance, MaintenanceFlag flag) 
 
 OperatorMarks::Flags::iterator OperatorMarks::erase_flag(Flags::iterator flag) {
   flag_changes_.touch_erased(flag->first, flag->second);
+  memory_bytes_ -= mark_memory_bytes(flag->first);
   return flags_.erase(flag);
 }
 
@@ -114,6 +119,7 @@ void OperatorMarks::forget_old_departures(ClusterTime now) {
   while (departures_.size() > kMostDepartures || is_over(by_time_.begin()->first, now)) {
     const auto oldest = departures_.find(by_time_.begin()->second);
     departure_changes_.touch_erased(oldest->first, oldest->second);
+    memory_bytes_ -= mark_memory_bytes(oldest->first);
     departures_.erase(oldest);
     by_time_.erase(by_time_.begin());
   }

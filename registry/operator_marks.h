@@ -62,6 +62,7 @@ class OperatorMarks {
 
   const Flags& flags() const { return flags_; }
   const Departures& departures() const { return departures_; }
+  std::size_t memory_bytes() const { return memory_bytes_; }
 
   // The checkpoint: see base/changed_rows.h.
   void load(InstanceKey instance, MaintenanceFlag flag);
@@ -80,6 +81,7 @@ class OperatorMarks {
   std::set<std::pair<ClusterTime, InstanceKey>> by_time_;  // the departures
   ChangedRows<InstanceKey, MaintenanceFlag> flag_changes_;
   ChangedRows<InstanceKey, Departure> departure_changes_;
+  std::size_t memory_bytes_ = 0;
 };
 
 }  // namespace holdfast::registry

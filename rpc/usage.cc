@@ -5,10 +5,12 @@
 #include <optional>
 #include <utility>
 
+#include "config/key_memory.h"
+#include "lock/claim_memory.h"
+#include "registry/instance_memory.h"
 #include "rpc/call.h"
 #include "rpc/page.h"
 #include "rpc/service_context.h"
-#include "state/memory_use.h"
 
 namespace holdfast::rpc {
 
@@ -41,16 +43,12 @@ class UsageScan : public std::enable_shared_from_this<UsageScan> {
     budget_ = limits::kMaxListPageItems;
     const state::Machine& machine = context_.node.machine();
     const auto has_prefix = [this](const std::string& name) { return name.starts_with(prefix_); };
-    scan(machine.config().all(), next_key_, has_prefix,
-         [this](const std::string& key, const config::Row& row) {
-           // A deleted key uses memory until its history is compacted.
-           keys_.add(key, row.now.is_put() ? 1 : 0, state::memory_bytes(key, row));
-         });
+    scan_keys(machine.config());
     scan(
         machine.registry().all(), next_instance_,
         [&](const registry::InstanceKey& key) { return has_prefix(key.first); },
         [this](const auto& key, const auto& instance) {
-          services_.add(key.first, 1, state::memory_bytes(key, instance));
+          services_.add(key.first, 1, registry::memory_bytes(key.first, instance));
         });
     scan(machine.locks().all(), next_lock_, has_prefix,
          [this](const std::string& name, const lock::Lock& lock) { add_lock(name, lock); });
@@ -60,6 +58,17 @@ class UsageScan : public std::enable_shared_from_this<UsageScan> {
     if (next_key_ || next_instance_ || next_lock_ || next_lease_) return schedule();
     pending_.end(Answer(Usage{std::move(keys_).finish(), std::move(services_).finish(),
                               std::move(locks_).finish(), leases_by_user()}));
+  }
+
+  /// Includes deleted keys, which use memory until their history is compacted.
+  void scan_keys(const config::ConfigTable& table) {
+    if (!next_key_) return;
+    const config::KeyRange rest{*next_key_, config::KeyRange::prefix(prefix_).end};
+    next_key_ = table.visit_rows(rest, limits::kMaxListPageItems, [this](const config::Row& row) {
+      --budget_;
+      keys_.add(row.now.key(), row.now.is_put() ? 1 : 0,
+                config::memory_bytes(row.now) + config::memory_bytes(row.history));
+    });
   }
 
   /// Continues at `next` while the budget lasts, and resets `next` at the end of the table or the prefix.
@@ -80,10 +89,10 @@ class UsageScan : public std::enable_shared_from_this<UsageScan> {
   }
 
   void add_lock(const std::string& name, const lock::Lock& lock) {
-    std::uint64_t bytes = 0;
-    for (const auto& [token, holder] : lock.holders) bytes += state::memory_bytes(name, holder);
-    for (const auto& [token, holder] : lock.lost) bytes += state::memory_bytes(name, holder);
-    for (const auto& [ticket, waiter] : lock.queue.waiters()) bytes += state::memory_bytes(name, waiter);
+    std::uint64_t bytes = lock::kLockMemoryBytes;
+    for (const auto& [token, holder] : lock.holders) bytes += lock::memory_bytes(name, holder);
+    for (const auto& [token, holder] : lock.lost) bytes += lock::memory_bytes(name, holder);
+    for (const auto& [ticket, waiter] : lock.queue.waiters()) bytes += lock::memory_bytes(name, waiter);
     const std::size_t claims = lock.holders.size() + lock.queue.size();
     budget_ -= static_cast<std::ptrdiff_t>(claims);
     locks_.add(name, claims, bytes);
@@ -99,9 +108,9 @@ class UsageScan : public std::enable_shared_from_this<UsageScan> {
     UsageList list;
     for (const auto& [name, count] : by_name) {
       list.count += count;
-      keep_largest(list.largest, {name, false, count, count * state::kLeaseMemoryBytes}, limit_);
+      keep_largest(list.largest, {name, false, count, count * lease::kLeaseMemoryBytes}, limit_);
     }
-    list.bytes = list.count * state::kLeaseMemoryBytes;
+    list.bytes = list.count * lease::kLeaseMemoryBytes;
     return list;
   }
 

@@ -1,20 +1,16 @@
 #include "state/memory_use.h"
 
-#include "schema/instance.h"
-
 namespace holdfast::state {
 
-std::size_t memory_bytes(const std::string& key, const config::Row& row) {
-  return 250 + key.size() + row.now.text_bytes();
-}
-std::size_t memory_bytes(const registry::InstanceKey& key, const registry::Instance& instance) {
-  return 700 + key.first.size() + instance_text_bytes(instance) + 100 * instance.metadata.size();
-}
-std::size_t memory_bytes(const std::string& lock, const lock::Holder& holder) {
-  return 600 + lock.size() + holder.owner.size() + holder.terms.value.size();
-}
-std::size_t memory_bytes(const std::string& lock, const lock::Waiter& waiter) {
-  return 500 + lock.size() + waiter.owner.size() + waiter.terms.value.size();
+MemoryUse memory_use(const Tables& tables) {
+  return {.keys = tables.config.key_memory_bytes(),
+          .history = tables.config.history_memory_bytes(),
+          .services = tables.registry.memory_bytes(),
+          .locks = tables.locks.memory_bytes(),
+          .lock_records = tables.locks.runs().memory_bytes() + tables.locks.past().memory_bytes(),
+          .leases = tables.leases.all().size() * lease::kLeaseMemoryBytes,
+          .sessions = tables.sessions.memory_bytes(),
+          .auth = tables.auth.memory_bytes()};
 }
 
 }  // namespace holdfast::state

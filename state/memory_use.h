@@ -1,19 +1,33 @@
 #pragma once
 
-#include <cstddef>
-#include <string>
+#include <cstdint>
 
-#include "config/rows.h"
-#include "lock/claim.h"
-#include "registry/instance.h"
+#include "state/tables.h"
 
-/// Estimates of the memory that the items of the state use, including their indexes.
 namespace holdfast::state {
 
-std::size_t memory_bytes(const std::string& key, const config::Row& row);
-std::size_t memory_bytes(const registry::InstanceKey& key, const registry::Instance& instance);
-std::size_t memory_bytes(const std::string& lock, const lock::Holder& holder);
-std::size_t memory_bytes(const std::string& lock, const lock::Waiter& waiter);
-constexpr std::size_t kLeaseMemoryBytes = 250;
+/// The estimated memory of the replicated state, in bytes. Each table keeps a running total, so this costs
+/// O(1). The estimates depend only on the contents of the tables, never on the allocator.
+///
+/// The estimate of an item covers its row and its index entries. It is also at least half of the memory that
+/// the item needs while it is being deleted, because the quota reserves twice the state's size.
+/// Ref: docs/decisions/0062-memory-quota.md
+struct MemoryUse {
+  std::uint64_t keys = 0;
+  std::uint64_t history = 0;  ///< freed by compaction: rows of deleted keys, and the index of past changes
+  std::uint64_t services = 0;
+  std::uint64_t locks = 0;
+  std::uint64_t lock_records = 0;  ///< runs and past holders, which no request can delete
+  std::uint64_t leases = 0;
+  std::uint64_t sessions = 0;
+  std::uint64_t auth = 0;
+
+  std::uint64_t total() const {
+    return keys + history + services + locks + lock_records + leases + sessions + auth;
+  }
+  friend bool operator==(const MemoryUse&, const MemoryUse&) = default;
+};
+
+MemoryUse memory_use(const Tables& tables);
 
 }  // namespace holdfast::state

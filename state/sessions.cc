@@ -9,6 +9,8 @@ namespace holdfast::state {
 
 namespace {
 
+constexpr std::size_t kOutcomeBytes = 192;
+
 Error forgotten(const Stamp& stamp) {
   return {Errc::kUnknown, "the outcome of request " + std::to_string(stamp.sequence) +
                               " of this session was acknowledged and is no longer stored; read the state to "
@@ -22,7 +24,21 @@ Error window_full(const Session& session) {
           " outcomes of this session are unacknowledged, which is the limit; acknowledge some and try again"};
 }
 
+std::size_t step_memory_bytes(const Transacted& transaction) {
+  std::size_t bytes = transaction.steps.size() * sizeof(StepDone);
+  for (const StepDone& step : transaction.steps) {
+    for (const Transacted& nested : step.transaction) bytes += sizeof(Transacted) + step_memory_bytes(nested);
+  }
+  return bytes;
+}
+
 }  // namespace
+
+std::size_t outcome_memory_bytes(const Reply& reply) {
+  if (!reply) return kOutcomeBytes + reply.error().message.size();
+  const auto* const transaction = std::get_if<Transacted>(&*reply);
+  return kOutcomeBytes + (transaction != nullptr ? step_memory_bytes(*transaction) : 0);
+}
 
 Sessions::Meeting Sessions::meet(const Stamp& stamp) {
   if (stamp.sequence == 0) {
@@ -65,6 +81,7 @@ void Sessions::remember(const Stamp& stamp, const Reply& reply) {
   const bool inserted = outcomes_.emplace(key, reply).second;
   INVARIANT(inserted, "a command ran twice");
   ++session->second.outcomes;
+  outcome_bytes_ += outcome_memory_bytes(reply);
 }
 
 std::size_t Sessions::end_lease(LeaseId session, std::size_t most) {
@@ -89,11 +106,15 @@ void Sessions::load(LeaseId session, std::uint64_t acknowledged_below) {
 }
 
 void Sessions::load(OutcomeKey key, Reply reply) {
-  if (outcomes_.insert_or_assign(key, std::move(reply)).second) ++sessions_[key.first].outcomes;
+  const auto [outcome, is_new] = outcomes_.try_emplace(key, std::move(reply));
+  if (!is_new) return;
+  ++sessions_[key.first].outcomes;
+  outcome_bytes_ += outcome_memory_bytes(outcome->second);
 }
 
 Sessions::Outcomes::iterator Sessions::forget(Outcomes::iterator outcome) {
   outcome_changes_.touch_erased(outcome->first, outcome->second);
+  outcome_bytes_ -= outcome_memory_bytes(outcome->second);
   return outcomes_.erase(outcome);
 }
 

@@ -26,6 +26,10 @@ struct Session {
   std::size_t outcomes = 0;              ///< kept; at most limits::kSessionWindow. Not stored: it is counted
 };
 
+/// Estimates of the memory that a session and a stored outcome use. See state/memory_use.h.
+constexpr std::size_t kSessionMemoryBytes = 128;
+std::size_t outcome_memory_bytes(const Reply& reply);
+
 class Sessions {
  public:
   using Table = std::map<LeaseId, Session, std::less<>>;
@@ -49,6 +53,8 @@ class Sessions {
 
   const Table& all() const { return sessions_; }
   const Outcomes& outcomes() const { return outcomes_; }
+  /// The estimated memory of the sessions and their outcomes.
+  std::size_t memory_bytes() const { return sessions_.size() * kSessionMemoryBytes + outcome_bytes_; }
 
   // The checkpoint: see base/changed_rows.h. Outcomes and sessions may be loaded in any order.
   void load(LeaseId session, std::uint64_t acknowledged_below);
@@ -64,6 +70,7 @@ class Sessions {
   Outcomes outcomes_;
   ChangedRows<LeaseId, Session> changes_;
   ChangedRows<OutcomeKey, Reply> outcome_changes_;
+  std::size_t outcome_bytes_ = 0;
 };
 
 }  // namespace holdfast::state

@@ -1,0 +1,24 @@
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+#include "lock/change.h"
+#include "lock/claim.h"
+#include "lock/past_holders.h"
+#include "lock/runs.h"
+
+/// Estimates of the memory that locks use, in bytes. See state/memory_use.h.
+namespace holdfast::lock {
+
+/// A lock without its claims. Most of this is the first block of its queue.
+constexpr std::size_t kLockMemoryBytes = 900;
+
+std::size_t memory_bytes(std::string_view lock, const Holder& holder);
+std::size_t memory_bytes(std::string_view lock, const Waiter& waiter);
+std::size_t memory_bytes(const RunKey& key, const Run& run);
+std::size_t memory_bytes(const PastHolder& holder);
+/// What a new claim adds if none of its locks exists.
+std::size_t memory_bytes(const Acquire& acquire);
+
+}  // namespace holdfast::lock

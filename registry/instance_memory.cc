@@ -1,0 +1,32 @@
+#include "registry/instance_memory.h"
+
+namespace holdfast::registry {
+
+namespace {
+
+// The row, its index entries, and the change and event that its removal needs.
+constexpr std::size_t kInstanceBytes = 1300;
+constexpr std::size_t kTagBytes = 48;
+constexpr std::size_t kMetadataPairBytes = 112;
+constexpr std::size_t kNamedPortBytes = 80;
+constexpr std::size_t kMarkBytes = 250;
+
+}  // namespace
+
+std::size_t memory_bytes(std::string_view service, const Instance& instance) {
+  // The indexes contain further copies of both names.
+  std::size_t text = 5 * service.size() + 4 * instance.id.size() + instance.address.size() +
+                     instance.zone.size() + instance.version.size() + instance.note.size() +
+                     instance.check.path.size() + instance.check.port.size();
+  for (const std::string& tag : instance.tags) text += tag.size();
+  for (const auto& [key, value] : instance.metadata) text += key.size() + value.size();
+  for (const auto& [name, port] : instance.ports) text += name.size();
+  return kInstanceBytes + text + text / 8 + kTagBytes * instance.tags.size() +
+         kMetadataPairBytes * instance.metadata.size() + kNamedPortBytes * instance.ports.size();
+}
+
+std::size_t mark_memory_bytes(const InstanceKey& instance) {
+  return kMarkBytes + 2 * (instance.first.size() + instance.second.size());
+}
+
+}  // namespace holdfast::registry
