@@ -45,7 +45,7 @@ enum class Errc : std::uint16_t {
   kOverloaded = 42,
   kNotCommitted = 43,
   kStopping = 44,
-  kDiskFull = 45,  ///< the member is short of space; reads go on
+  kDiskFull = 45,  ///< the member is short of disk space or memory; reads go on
   // It may have taken effect, now or later.
   kUnknown = 50,
   // A peer or a file is not what it should be.

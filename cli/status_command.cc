@@ -49,6 +49,17 @@ std::string storage_text(const client::ClusterStatus& status) {
   return table.text() + (member ? history_text(*member) : "");
 }
 
+std::string memory_text(const client::ClusterStatus& status) {
+  Table table({"MEMORY", "STATE", "QUOTA", "LIMIT"});
+  const auto limit_text = [](std::uint64_t bytes) { return bytes == 0 ? "none" : size_text(bytes); };
+  for (const client::MemberInfo& member : status.members) {
+    if (const auto& memory = member.memory)
+      table.add(
+          {member.name, size_text(memory->state), limit_text(memory->quota), limit_text(memory->limit)});
+  }
+  return table.text();
+}
+
 /// Members of older versions give no reasons.
 std::string condition_text(bool healthy, const std::vector<client::Condition>& conditions) {
   if (conditions.empty()) return healthy ? "ok" : "not healthy";
@@ -69,7 +80,7 @@ std::string to_text(const client::ClusterStatus& status) {
   }
   return "cluster " + id_text(status.cluster_id) + ", " +
          (status.leader.empty() ? "no leader" : "leader " + status.leader) + "\n" + table.text() +
-         storage_text(status);
+         memory_text(status) + storage_text(status);
 }
 
 Json conditions_json(const std::vector<client::Condition>& conditions) {
@@ -88,6 +99,14 @@ Json to_json(const client::StorageUse& use) {
   json["history"] = use.history;
   json["state"] = use.state;
   json["unused"] = use.unused;
+  return json;
+}
+
+Json to_json(const client::MemoryUse& use) {
+  Json json;
+  json["state"] = use.state;
+  json["quota"] = use.quota;
+  json["limit"] = use.limit;
   return json;
 }
 
@@ -135,6 +154,7 @@ Json to_json(const client::ClusterStatus& status) {
     one["healthy"] = member.healthy;
     one["conditions"] = conditions_json(member.conditions);
     one["storage"] = member.storage ? to_json(*member.storage) : Json();
+    one["memory"] = member.memory ? to_json(*member.memory) : Json();
     one["checks_members"] = member.checks_members;
     one["would_refuse"] = member.would_refuse;
   }

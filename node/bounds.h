@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "base/limits.h"
+#include "base/memory_limit.h"
 
 namespace holdfast::node {
 
@@ -14,6 +15,10 @@ struct Bounds {
   std::size_t proposal_bytes = limits::kMaxPendingProposalBytes;
   /// Queued for one watcher that follows, before it reads history instead.
   std::size_t watch_queue_bytes = limits::kMaxWatchQueueBytes;
+  MemoryLimit memory;
+  /// The log in memory plus the key history that no checkpoint contains yet. Above this, the leader delays
+  /// writes until a checkpoint has freed memory.
+  std::size_t checkpoint_backlog_bytes = SIZE_MAX;
 };
 
 /// What of that it holds. Never above the bounds when a turn of the loop is over.

@@ -108,6 +108,10 @@ class Driver {
   /// What a checkpoint at that index stands for; nothing if it lies below the log.
   std::optional<raft::Snapshot> snapshot_at(Index index) const;
   Index held_by_all() const { return core_.held_by_all(); }
+  std::size_t log_bytes() const { return core_.log_bytes(); }
+  Index compaction_point(std::size_t bytes, Index limit) const {
+    return core_.compaction_point(bytes, limit);
+  }
   raft::DiskSpace disk_space() const { return core_.disk_space(); }
   Instant deadline() const { return core_.deadline(); }
   /// Of the entry that is being applied.

@@ -72,6 +72,7 @@ std::uint16_t Node::announced_level() const { return impl_->announced_level(); }
 HistoryLimits Node::history_limits() const { return impl_->history_limits(); }
 bool Node::is_stopping() const { return impl_->is_stopping(); }
 Held Node::held() const { return impl_->held(); }
+MemoryStatus Node::memory() const { return impl_->memory(); }
 const Counters& Node::counters() const { return impl_->counters(); }
 LogTimes::Times Node::log_times() const { return impl_->log_times(); }
 

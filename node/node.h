@@ -19,6 +19,7 @@
 #include "node/history/past_reads.h"
 #include "node/leader/keep_alives.h"
 #include "node/leader/leader_waiters.h"
+#include "node/memory/memory_status.h"
 #include "node/ports/checkpoint_store.h"
 #include "node/ports/log_store.h"
 #include "node/ports/loop.h"
@@ -176,6 +177,7 @@ class Node {
   HistoryLimits history_limits() const;
   /// What callers and watchers make it hold. Costs a look at each watcher.
   Held held() const;
+  MemoryStatus memory() const;
   const Counters& counters() const;
   /// Of the entry whose command is being answered.
   LogTimes::Times log_times() const;

@@ -70,14 +70,19 @@ Result<void> Node::Impl::enqueue(state::Command&& unstamped, Instant deadline, b
   Result<Blob> command = state::encode(unstamped);
   if (!command) return fail(command.error());
   if (Result<void> fits = check_entry(command->size(), machine_->feature_level()); !fits) return fits;
+  std::size_t growth_bytes = 0;
   if (bounded) {
     if (Result<void> room = proposals_.has_room(command->size()); !room) return room;
+    const bool is_stalled = checkpointer_.backlog() == Checkpointer::Backlog::kStalled;
+    const Result<std::size_t> admitted = memory_.admit(unstamped, proposals_.growth_bytes(), is_stalled);
+    if (!admitted) return fail(admitted.error());
+    growth_bytes = *admitted;
   }
   // While not leading they are told when the clock starts.
   if (is_serving_leader_) {
     for (LeaseId lease : ends) lease_clock_.end_proposed(lease);
   }
-  proposals_.add(std::move(*command), deadline, std::move(ends), std::move(done), bounded);
+  proposals_.add(std::move(*command), deadline, std::move(ends), std::move(done), bounded, growth_bytes);
   post_flush();
   return {};
 }

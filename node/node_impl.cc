@@ -30,7 +30,7 @@ const char* text_of(raft::Role role) {
   return "unknown";
 }
 
-// Before first commands that were refused are proposed again.
+// Before commands that were refused or delayed are proposed again.
 constexpr milliseconds kAgain{10};
 
 // On a slow and busy machine.
@@ -79,6 +79,7 @@ Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
                                                    : options_.feature_level),
       machine_(std::move(machine)),
       proposals_([this](const std::vector<LeaseId>& leases) { ends_decided(leases); }, options_.bounds),
+      memory_(options_.name, options_.bounds.memory, *machine_, ports.logging),
       first_commands_(*machine_, proposals_, options_.raft.seed, options_.wall_clock),
       keep_alives_(lease_clock_, counters_.leases_renewed),
       duties_(
@@ -98,7 +99,8 @@ Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
            {options_.log_entries_kept, options_.log_bytes_kept},
            options_.checkpoint_config_rows,
            options_.checkpoint_config_bytes,
-           options_.history_memory_bytes},
+           options_.history_memory_bytes,
+           options_.bounds.checkpoint_backlog_bytes},
           ports.loop, ports.checkpoint_store, *machine_, driver_, ports.logging,
           [this] { return sender_.needed(); }, [this] { return past_reads_.index().needed(); }),
       sender_(
@@ -139,7 +141,8 @@ void Node::Impl::on_alarm() {
   watches_.run();
   membership_calls_.expire(now());
   if (!stopping_) checkpointer_.run_if_due();
-  if (is_serving_leader_ && first_commands_.pressing()) post_flush();
+  if (retries_flush()) post_flush();
+  check_memory();
   if (sender_.due() <= now()) look_at_followers();
   if (hand_over_again_ <= now()) hand_over_for_space();
   tell_why_it_waits();
@@ -166,6 +169,7 @@ void Node::Impl::receive(raft::Message message) {
 void Node::Impl::peer_connected(MemberId member, std::string client_endpoint, raft::PeerInfo info,
                                 std::uint16_t feature_level) {
   reached_[member] = client_endpoint;
+  memory_.member_connected(member, info.memory, driver_.membership());
   duties_.member_reached(member, std::move(client_endpoint), feature_level);
   driver_.peer_connected(member, std::move(info));
   sender_.connected(now(), member);
@@ -332,11 +336,11 @@ void Node::Impl::settle() {
   past_reads_.index().run();
   if (answering_until_ != kNever && !proposals_.anybody_waits()) finish_stopping();
   Instant due = driver_.deadline();
-  for (Instant other : {proposals_.due(), reads_.due(), keep_alives_.due(), leader_waiters_.due(),
-                        watches_.due(), membership_calls_.due(), sender_.due(), hand_over_again_,
-                        handing_over_until_, answering_until_, founding_wait_.due(),
-                        stopping_ ? kNever : checkpointer_.due(), may_do_duties() ? duties_.due() : kNever,
-                        is_serving_leader_ && first_commands_.pressing() ? now() + kAgain : kNever}) {
+  for (Instant other :
+       {proposals_.due(), reads_.due(), keep_alives_.due(), leader_waiters_.due(), watches_.due(),
+        membership_calls_.due(), sender_.due(), hand_over_again_, handing_over_until_, answering_until_,
+        founding_wait_.due(), stopping_ ? kNever : checkpointer_.due(),
+        may_do_duties() ? duties_.due() : kNever, retries_flush() ? now() + kAgain : kNever}) {
     due = std::min(due, other);
   }
   // A deadline that moved further away is met by the alarm that is already set, and set anew then.
@@ -402,7 +406,9 @@ void Node::Impl::stop_leading() {
 
 /// What one turn of the loop gathered goes out as one proposal and one question.
 void Node::Impl::flush() {
-  if (is_serving_leader_ && (proposals_.any_waiting() || first_commands_.pressing())) {
+  // A fast writer can outrun the checkpoints. A delay slows it down without failing any request.
+  flush_delayed_ = proposals_.any_waiting() && checkpointer_.backlog() == Checkpointer::Backlog::kFull;
+  if (is_serving_leader_ && !flush_delayed_ && (proposals_.any_waiting() || first_commands_.pressing())) {
     first_commands_.add(cluster_time());
     driver_.propose(proposals_.take_waiting());
   }

@@ -14,6 +14,7 @@
 #include "node/leader/leader_duties.h"
 #include "node/lifetime.h"
 #include "node/membership_calls.h"
+#include "node/memory/memory_quota.h"
 #include "node/node.h"
 #include "node/proposals.h"
 #include "node/reads.h"
@@ -64,6 +65,7 @@ class Node::Impl final : public DriverListener {
   HistoryLimits history_limits() const { return limits_of(options_.history, *machine_); }
   std::optional<Duration> leaderless() const;
   Held held() const;
+  MemoryStatus memory() const { return memory_.status(); }
   const Counters& counters() const { return counters_; }
   LogTimes::Times log_times() const { return driver_.log_times(); }
   Facts facts() const;
@@ -112,13 +114,13 @@ class Node::Impl final : public DriverListener {
   void tell_why_it_waits();
   void log_feature_level();  // if it has changed
 
-  // Disk space (node_space.cc).
+  // Memory and disk space (node_space.cc).
+  void check_memory();
   void hand_over_for_space();
   MemberId voter_with_more_space() const;
   std::optional<Error> why_no_space(const state::Operation& operation, const state::Stamp& stamp) const;
 
-  /// May a read look at the state once its read index is applied? A new leader's may not before it is in
-  /// office.
+  /// Whether a read may be served once its read index is applied. A new leader applies its no-op first.
   bool may_read() const;
   /// Runs `ready` once this member is known to have led since the call, and has applied what was committed
   /// then. For calls in no hurry. `weight`: see Reads::add_deferrable().
@@ -129,14 +131,13 @@ class Node::Impl final : public DriverListener {
   void propose_duty(state::Operation operation, Callback<void()> settled);
   void post_flush();
   void flush();
+  bool retries_flush() const { return is_serving_leader_ && (first_commands_.pressing() || flush_delayed_); }
   bool leader_is_silent() const;
-  /// The last entry that is to be applied here, as far as is known.
-  Index last_known() const;
+  Index last_known() const;  ///< the last entry that is to be applied here, as far as is known
   void tell_leader();
   void answer_the_last();
   void finish_stopping();
-  /// To be called last, whenever something came in from outside.
-  void settle();
+  void settle();  ///< to be called last, whenever something came in from outside
   Instant now() const { return ports_.loop.now(); }
   Instant deadline_of(Duration timeout) const;
   bool may_do_duties() const;
@@ -155,6 +156,7 @@ class Node::Impl final : public DriverListener {
   LeaseClock lease_clock_;
   ClusterClock cluster_clock_;
   Proposals proposals_;
+  MemoryQuota memory_;
   FirstCommands first_commands_;
   Reads reads_;
   KeepAlives keep_alives_;
@@ -178,9 +180,8 @@ class Node::Impl final : public DriverListener {
   Instant leaderless_since_ = Instant();  // counts while no leader is known
   Index leader_commit_;                   // as the last leader said
   Backlog backlog_;
-  bool started_ = false, stopping_ = false;
-  bool is_serving_leader_ = false;
-  bool flush_posted_ = false;
+  bool started_ = false, stopping_ = false, is_serving_leader_ = false;
+  bool flush_posted_ = false, flush_delayed_ = false;
   std::string told_members_, told_founders_;  // what the log said last of who takes part, and is awaited
   bool told_rolled_back_ = false;
   Space space_;

@@ -20,6 +20,7 @@ std::string names_of(const std::vector<raft::Member>& members) {
 void Node::Impl::membership_changed(const raft::Membership& membership) {
   ports_.transport.set_members(driver_.everybody(machine_->applied()), driver_.membership_index());
   duties_.membership_changed();
+  memory_.membership_changed(membership);
   const std::string voters = names_of(membership.voters);
   const std::string learners = names_of(membership.learners);
   const std::string members = voters + "/" + learners + (membership.is_joint() ? "/joint" : "");

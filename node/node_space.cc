@@ -7,7 +7,7 @@
 #include "node/node_impl.h"
 #include "raft/quorum.h"
 
-/// What a node does when disks fill up, its own and the others'.
+/// What a node does when disks fill up, its own and the others', and when memory runs low.
 namespace holdfast::node {
 
 namespace {
@@ -118,6 +118,20 @@ std::optional<Error> Node::Impl::why_no_space(const state::Operation& operation,
   return Error{Errc::kDiskFull, "disk space is low on " + members +
                                     "; new data is rejected until you free some space there, but reads, "
                                     "deletes, lock releases and leases still work"};
+}
+
+void Node::Impl::check_memory() {
+  memory_.log_changes();
+  const bool has_too_much_history = memory_.has_too_much_history();
+  PastIndex& index = past_reads_.index();
+  if (has_too_much_history || memory_.is_low()) index.trim_now();
+  // The effect of the last compaction is known only after the index was trimmed.
+  if (!has_too_much_history || !may_do_duties() || !index.is_trimmed()) return;
+  if (const Revision first = duties_.halve_history(now())) {
+    ports_.logging.write(
+        LogLevel::kWarn, "history_compacted_for_memory",
+        {{"first_revision", first}, {"history_bytes", machine_->config().history_memory_bytes()}});
+  }
 }
 
 }  // namespace holdfast::node

@@ -33,10 +33,12 @@ Result<void> Proposals::has_room(std::size_t bytes) const {
   return {};
 }
 
-void Proposals::add(Blob command, Instant deadline, std::vector<LeaseId> ends, Done done, bool bounded) {
+void Proposals::add(Blob command, Instant deadline, std::vector<LeaseId> ends, Done done, bool bounded,
+                    std::size_t growth_bytes) {
   std::size_t bytes = command.size();
-  pending_.push_back(
-      {Term(), Index(), std::move(command), bytes, deadline, std::move(ends), std::move(done), bounded});
+  pending_.push_back({Term(), Index(), std::move(command), bytes, deadline, std::move(ends), std::move(done),
+                      bounded, growth_bytes});
+  growth_bytes_ += growth_bytes;
   ++waiting_;
   earliest_.note(deadline);
   if (!bounded) return;
@@ -169,6 +171,7 @@ void Proposals::drop(std::deque<Pending>::iterator from, const Error& why) {
 }
 
 void Proposals::finish(Pending pending, state::Reply reply) {
+  growth_bytes_ -= pending.growth_bytes;
   if (pending.bounded) {
     --count_;
     bytes_ -= pending.bytes;

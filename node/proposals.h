@@ -39,8 +39,11 @@ class Proposals {
   Result<void> has_room(std::size_t bytes) const;
   /// Queues a command. `ends` are the leases it would end. `done` runs exactly once, unless cut short by the
   /// end of this object. `bounded`: it is a caller's, for which there must be room; else the leader's own,
-  /// which takes nobody's.
-  void add(Blob command, Instant deadline, std::vector<LeaseId> ends, Done done, bool bounded = true);
+  /// which takes nobody's. `growth_bytes`: how much the command may add to the state.
+  void add(Blob command, Instant deadline, std::vector<LeaseId> ends, Done done, bool bounded = true,
+           std::size_t growth_bytes = 0);
+  /// The sum over the commands that are not decided yet.
+  std::size_t growth_bytes() const { return growth_bytes_; }
 
   /// Queues the leader's own in front of all that wait.
   void add_first(Blob command, Done done);
@@ -84,6 +87,7 @@ class Proposals {
     std::vector<LeaseId> ends;
     Done done;  ///< empty once told
     bool bounded = true;
+    std::size_t growth_bytes = 0;
   };
   std::deque<Pending>::iterator first_waiting();
   /// Takes out all from there on, and tells.
@@ -94,6 +98,7 @@ class Proposals {
   const Bounds bounds_;
   std::deque<Pending> pending_;  // those in the log, then the `waiting_` last ones
   std::size_t waiting_ = 0;
+  std::size_t growth_bytes_ = 0;
   // Those that are bounded:
   std::size_t count_ = 0;
   std::size_t bytes_ = 0;

@@ -337,7 +337,8 @@ Hello read_hello(schema::Hello::Reader in) {
                Index(in.getStateIndex()),
                Index(in.getSettledMembershipIndex()),
                in.getForCalls(),
-               string_of(in.getNonce())};
+               string_of(in.getNonce()),
+               {in.getMemoryLimit(), in.getMemoryQuota()}};
 }
 
 Result<Decoded> read_refusal(schema::Refusal::Reader in) {
@@ -445,6 +446,8 @@ Frame encode(const Hello& hello) {
   out.setStateIndex(hello.state_index.value());
   out.setSettledMembershipIndex(hello.settled_membership.value());
   out.setForCalls(hello.for_calls);
+  out.setMemoryLimit(hello.memory.process_bytes);
+  out.setMemoryQuota(hello.memory.quota_bytes);
   if (!hello.nonce.empty()) out.setNonce(as_data(hello.nonce));
   return capnp::messageToFlatArray(builder);
 }

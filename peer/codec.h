@@ -11,6 +11,7 @@
 #include "base/blob.h"
 #include "base/ids.h"
 #include "base/limits.h"
+#include "base/memory_limit.h"
 #include "base/result.h"
 #include "raft/messages.h"
 #include "raft/peer_info.h"
@@ -41,6 +42,7 @@ struct Hello {
   Index settled_membership = {};       ///< as membership_index, of the newest one known to be committed
   bool for_calls = false;              ///< the connection carries calls, not raft's messages
   std::string nonce = {};              ///< of a dialling side that has a shared secret
+  MemoryLimit memory = {};
 
   friend bool operator==(const Hello&, const Hello&) = default;
 };

@@ -39,6 +39,7 @@ Hello hello_of(const Identity& self, MemberId expected, const std::vector<Peer>&
   hello.founding = is_new(self) ? raft::Founding::kNew : raft::Founding::kFounded;
   if (is_new(self)) hello.state_index = self.state_index;
   hello.runs = self.runs;
+  hello.memory = self.memory;
   hello.accepts_older_copy = self.accepts_older_copy;
   const auto known =
       std::find_if(peers.begin(), peers.end(), [&](const Peer& peer) { return peer.id == expected; });
@@ -55,6 +56,7 @@ raft::PeerInfo info_of(const Hello& hello, const Identity& self) {
   info.founding = hello.founding;
   info.state_index = hello.state_index;
   info.runs = hello.runs;
+  info.memory = hello.memory;
   info.accepts_older_copy = hello.accepts_older_copy;
   // Versions that do not tell their starts say an address that may be long outdated.
   if (!hello.runs.empty()) info.peer_address = hello.peer_address;

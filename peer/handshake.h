@@ -26,6 +26,7 @@ struct Identity {
   bool accepts_older_copy = false;     ///< see raft::PeerInfo
   Index state_index = {};              ///< likewise, whether it is new or not
   Index settled_membership = {};       ///< of the newest membership that it knows to be committed
+  MemoryLimit memory = {};
 };
 
 /// Another member, and where it listens for peers.

@@ -203,4 +203,10 @@ const std::optional<Snapshot>& Core::installing() const { return replica_->insta
 
 Index Core::held_by_all() const { return replica_->held_by_all; }
 
+std::size_t Core::log_bytes() const { return replica_->log.bytes(); }
+
+Index Core::compaction_point(std::size_t bytes, Index limit) const {
+  return replica_->log.compaction_point(bytes, limit);
+}
+
 }  // namespace holdfast::raft

@@ -133,6 +133,10 @@ class Core {
   /// Lowest index that every member is known to hold, as the leader last told (or knows). Advice for
   /// compaction: whoever keeps its log from here on spares the others a snapshot.
   Index held_by_all() const;
+  /// The size of the log in memory.
+  std::size_t log_bytes() const;
+  /// See Log::compaction_point().
+  Index compaction_point(std::size_t bytes, Index limit) const;
 
  private:
   std::unique_ptr<Replica> replica_;

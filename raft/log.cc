@@ -72,16 +72,27 @@ std::vector<Entry> Log::read(Index first, std::size_t max_bytes) const {
   return end == first ? std::vector<Entry>() : slice(first, end.previous());
 }
 
+Index Log::compaction_point(std::size_t bytes, Index limit) const {
+  if (bytes_ <= bytes) return {};
+  Index point = base_index_;
+  for (std::size_t left = bytes_; left > bytes && point < limit;) {
+    point = point.next();
+    left -= size_of(at(point));
+  }
+  return std::min(point, limit);
+}
+
 void Log::append(Entry entry) {
   INVARIANT(entry.index == last_index().next(), "a gap or an overlap in the log");
   INVARIANT(entry.term >= last_term(), "terms fall along the log");
   if (entry.kind == EntryKind::kMembership) memberships_.appended(entry);
+  bytes_ += size_of(entry);
   entries_.push_back(std::move(entry));
 }
 
 void Log::truncate_after(Index index) {
   INVARIANT(index >= base_index_, "compacted entries are committed and never truncated");
-  while (last_index() > index) entries_.pop_back();
+  for (; last_index() > index; entries_.pop_back()) bytes_ -= size_of(entries_.back());
   memberships_.truncated(index);
 }
 
@@ -90,6 +101,7 @@ void Log::compact(Index through) {
   while (base_index_ < through) {
     base_index_ = entries_.front().index;
     base_term_ = entries_.front().term;
+    bytes_ -= size_of(entries_.front());
     entries_.pop_front();
   }
   memberships_.compacted(base_index_);

@@ -29,6 +29,12 @@ class Log {
   /// Requires: base_index() < index <= last_index().
   const Entry& at(Index index) const;
 
+  /// The sum of size_of() over the entries.
+  std::size_t bytes() const { return bytes_; }
+  /// Returns: the lowest index, at most `limit`, after which the entries take no more than `bytes`. Zero if
+  /// the whole log fits.
+  Index compaction_point(std::size_t bytes, Index limit) const;
+
   const Memberships& memberships() const { return memberships_; }
   /// Where the membership in force comes from; the base if no entry changed it since.
   Index membership_index() const { return memberships_.index(); }
@@ -54,6 +60,7 @@ class Log {
   Index base_index_;
   Term base_term_;
   std::deque<Entry> entries_;
+  std::size_t bytes_ = 0;
   Memberships memberships_;  // of the base and of entries_
 };
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/memory_limit.h"
 #include "raft/types.h"
 
 namespace holdfast::raft {
@@ -37,6 +38,7 @@ struct PeerInfo {
   Index state_index = {};
   Index membership_index = {};    ///< of the log entry that its membership comes from
   Index settled_membership = {};  ///< the same, of the newest membership that it knows to be committed
+  MemoryLimit memory = {};        ///< for the node; consensus ignores it
 
   bool remembers(RunId run) const { return std::find(runs.begin(), runs.end(), run) != runs.end(); }
   friend bool operator==(const PeerInfo&, const PeerInfo&) = default;

@@ -117,6 +117,7 @@ class StatusRound {
     if (--left_ > 0) return;
     add_what_others_see(members_);
     name_survivor(members_);
+    list_warnings_as_conditions(members_);
     std::string leader = leader_among(members_);
     Pending pending = std::move(pending_);  // this goes with the call
     pending.end(Answer(ClusterStatus{context_.identity.cluster, std::move(leader), std::move(members_)}));

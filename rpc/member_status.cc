@@ -66,6 +66,9 @@ MemberStatus own_status(const ServiceContext& context) {
   status.auth_mode = context.node.machine().auth().mode();
   status.checks_members = context.identity.checks_members;
   status.would_refuse = context.gate.would_refuse();
+  const node::MemoryStatus memory = context.node.memory();
+  status.memory = {memory.limit_bytes, memory.quota_bytes, memory.use.total()};
+  if (memory.warning) status.warnings.push_back(*memory.warning);
   for (const raft::FollowerStatus& follower : context.node.followers()) {
     for (MemberStatus::Other& other : status.others) {
       if (other.id == follower.id) other.match = follower.match;
@@ -100,6 +103,13 @@ void add_what_others_see(std::span<MemberStatus> members) {
                                                  std::to_string(committed.value() - match.value()) +
                                                  " entries that the leader has committed"});
     }
+  }
+}
+
+void list_warnings_as_conditions(std::span<MemberStatus> members) {
+  for (MemberStatus& member : members) {
+    member.conditions.insert(member.conditions.end(), member.warnings.begin(), member.warnings.end());
+    member.warnings.clear();
   }
 }
 

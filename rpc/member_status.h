@@ -26,6 +26,13 @@ struct MemberStatus {
     Index match;           ///< a leader's: it durably has the log up to here; zero: not known
   };
 
+  /// In bytes. See node::MemoryStatus.
+  struct Memory {
+    std::uint64_t limit = 0;
+    std::uint64_t quota = 0;
+    std::uint64_t state = 0;
+  };
+
   MemberId id;
   std::string name;
   std::string endpoint;
@@ -50,6 +57,9 @@ struct MemberStatus {
   auth::Mode auth_mode = auth::Mode::kOff;
   bool checks_members = false;            ///< see Identity
   std::vector<std::string> would_refuse;  ///< see Gate
+  std::optional<Memory> memory;           ///< none: the member runs an older version
+  /// Separate from `conditions`, because released clients treat a member with any condition as unhealthy.
+  std::vector<node::Condition> warnings;
 };
 
 struct ClusterStatus {
@@ -65,6 +75,9 @@ std::vector<MemberStatus> silent_members(const ServiceContext& context);
 /// Adds to each member's conditions what the others have seen of it: that they cannot send to it, and how far
 /// behind one is that cannot say so itself.
 void add_what_others_see(std::span<MemberStatus> members);
+
+/// Moves each member's warnings to the end of its conditions.
+void list_warnings_as_conditions(std::span<MemberStatus> members);
 
 /// The leader that the answering member with the highest term knows; empty: none does.
 std::string leader_among(std::span<const MemberStatus> members);

@@ -449,7 +449,12 @@ interface Cluster {
     authMode @20 :Auth.Mode;
     checksMembers @21 :Bool;       # its members' port takes only who proves to be a member
     wouldRefuse @22 :List(Text);   # in the mode warn: whom it has let pass of late, and why it would not have
+    memory @23 :Memory;            # not set by older versions
+    # Problems that do not make the member unhealthy. Cluster.status lists them under conditions instead.
+    warnings @24 :List(Condition);
   }
+  # In bytes. limit: the member's --max-memory. quota: what the state may use on all members. 0: no limit.
+  struct Memory { limit @0 :UInt64; quota @1 :UInt64; state @2 :UInt64; }
   # name: for scripts, one of docs/HEALTH.md, or of a newer version; reason: for people.
   struct Condition { name @0 :Text; reason @1 :Text; }
   # In bytes. unused: room in the files that holds nothing.

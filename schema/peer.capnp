@@ -60,6 +60,8 @@ struct Hello {
   settledMembershipIndex @16 :UInt64;  # as membershipIndex, of the newest that the sender knows to be committed
   forCalls @17 :Bool;              # the connection carries calls; set in the answer too. Only to members of feature level 5 or more
   nonce @18 :Data;                 # from a dialling side that has a shared secret: docs/formats/PEER.md
+  memoryLimit @19 :UInt64;         # the sender's --max-memory in bytes; 0: no limit, or an older version
+  memoryQuota @20 :UInt64;         # the part of it that the replicated state may use
 
   # new: named as a founder, with nothing in its log. founded: it has a log, or joins a cluster that has one.
   enum Founding { unknown @0; new @1; founded @2; }

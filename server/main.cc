@@ -11,6 +11,7 @@
 #include "server/encryption.h"
 #include "server/logging.h"
 #include "server/options/options.h"
+#include "server/out_of_memory.h"
 #include "server/server.h"
 #include "server/service_manager.h"
 
@@ -58,6 +59,7 @@ int run(const Parsed& parsed) {
   const auto not_started = [&](const Error& error) {
     return complain(parsed.with_origins(error), status_of(error), options.log_format);
   };
+  exit_when_out_of_memory(options.log_format);
   Logging logging(options.log_level, options.log_format);
   net::EventLoop loop;
   asio::signal_set signals(loop.io(), SIGINT, SIGTERM);

@@ -7,6 +7,7 @@
 #include <system_error>
 #include <utility>
 
+#include "server/out_of_memory.h"
 #include "tls/sha256.h"
 
 namespace holdfast::server {
@@ -53,6 +54,7 @@ void Argon2Secrets::off_the_loop(Work work, Callback<void(Result<T>)> done) {
   auto tell = lifetime_.guard([this] { std::exchange(finish_, {})(); });
   try {
     thread_ = std::jthread([this, &written, work = std::move(work), tell]() mutable {
+      tolerate_failed_malloc_on_this_thread();
       written = work();
       loop_.post(tell);
     });

@@ -34,6 +34,8 @@ struct HistoryPack {
 Blob encode_history(const std::vector<config::Change>& changes);
 /// Errors: kCorrupt.
 Result<std::vector<config::Change>> decode_history(const Blob& pack);
+/// As decode_history(), but without the replaced values, which can be as large as the whole state.
+Result<std::vector<config::Change>> decode_new_values(const Blob& pack);
 
 /// Returns: the change of that key at that revision; null if there is none among them. `first`: of those that
 /// are not below it. Cost: deletions of a range are in the order of their keys; other commands make few
@@ -70,6 +72,9 @@ class History {
   const config::Change* find(Revision at, std::string_view key) const;
   /// Starts an empty history whose changes below `first` are all in the image.
   void start_at(Revision first);
+
+  /// The size of the changes that must stay in memory until a checkpoint that contains them is durable.
+  std::size_t unsaved_bytes() const { return frozen_bytes_ + fresh_bytes_; }
 
   /// What a checkpoint has to write: everything appended since the last freeze().
   void freeze();

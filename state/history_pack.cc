@@ -131,6 +131,16 @@ Result<std::vector<config::Change>> decode_history(const Blob& pack) {
   });
 }
 
+Result<std::vector<config::Change>> decode_new_values(const Blob& pack) {
+  using Changes = std::vector<config::Change>;
+  return read_message<schema::HistoryPack>(pack, [](schema::HistoryPack::Reader from) -> Result<Changes> {
+    Changes changes;
+    changes.reserve(from.getChanges().size());
+    for (const auto in : from.getChanges()) changes.emplace_back(read(in, view_of(in.getKey())));
+    return changes;
+  });
+}
+
 Result<std::vector<config::Change>> pick_history(const Blob& pack,
                                                  std::span<const config::PastChange> wanted) {
   using Changes = std::vector<config::Change>;

@@ -287,7 +287,7 @@ Revision Machine::Impl::history_wanted() const {
 Result<void> Machine::Impl::load_history(const Blob& pack) {
   const Revision from = history_wanted();
   config.loaded(from.previous(), Revision(loaded_meta_["revision"]));
-  auto changes = decode_history(pack);
+  auto changes = decode_new_values(pack);
   if (!changes) return fail(changes.error());
   const auto lacking = std::find_if(changes->begin(), changes->end(),
                                     [from](const auto& change) { return change.revision() >= from; });

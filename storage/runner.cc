@@ -1,8 +1,10 @@
 #include "storage/runner.h"
 
+#include <system_error>
 #include <utility>
 
 #include "base/check.h"
+#include "storage/sqlite/failure.h"
 
 namespace holdfast::storage {
 
@@ -11,7 +13,12 @@ ThreadRunner::~ThreadRunner() { stop(); }
 void ThreadRunner::start(Turn turn) {
   INVARIANT(!thread_.joinable(), "a thread is started once");
   turn_ = std::move(turn);
-  thread_ = std::thread([this] { run(); });
+  try {
+    thread_ = std::thread([this] { run(); });
+  } catch (const std::system_error&) {
+    report_out_of_memory();  // the thread's stack could not be allocated
+    throw;
+  }
 }
 
 void ThreadRunner::wake() {

@@ -109,6 +109,13 @@ void Call::begin() {
     return attempt();
   }
   when(caller_.stamps_->begin(request_.deadline), [this](Result<kj::Own<Stamps::Open>> open) {
+    if (!open && open.error().code == Errc::kDiskFull) {
+      // A full cluster grants no session but still accepts deletes, so the write is sent once without a
+      // stamp.
+      request_.repeat = Repeat::kNever;
+      retry_ = session::Retry(request_.repeat, request_.deadline, caller_.random_.fork());
+      return attempt();
+    }
     if (!open) {
       return give(named(open.error().code, open.error().message));
     }

@@ -91,7 +91,7 @@ class Call : private net::DirectQuestion::Listener {
   Error unknown(const std::string& message) const;
 
   Caller& caller_;
-  const Request request_;
+  Request request_;
   session::Retry retry_;
   std::string last_answer_;      ///< the last error that a member gave
   kj::Own<Stamps::Open> stamp_;  ///< null: none

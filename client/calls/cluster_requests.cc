@@ -37,6 +37,12 @@ std::string role_name(schema::Cluster::Role role) {
   }
 }
 
+void append_conditions(capnp::List<schema::Cluster::Condition>::Reader from,
+                       std::vector<client::Condition>& to) {
+  for (const auto condition : from)
+    to.push_back({string_of(condition.getName()), string_of(condition.getReason())});
+}
+
 void read_storage(schema::Cluster::MemberStatus::Reader member, client::MemberInfo& info) {
   if (!member.hasStorage()) {
     return;
@@ -59,6 +65,8 @@ client::ClusterStatus read_status(schema::Cluster::Status::Reader status) {
     info.auth_mode = static_cast<client::AuthMode>(member.getAuthMode());
     info.checks_members = member.getChecksMembers();
     info.would_refuse = read_texts(member.getWouldRefuse());
+    if (const auto memory = member.getMemory(); member.hasMemory())
+      info.memory = {memory.getLimit(), memory.getQuota(), memory.getState()};
   }
   return result;
 }
@@ -178,6 +186,7 @@ kj::Promise<EndpointHealth> ask(Link& link, EndpointHealth health, bool alive, m
         if (alive) return std::move(health);
         health.conditions = read_conditions(member);
         health.healthy = health.conditions.empty();
+        append_conditions(member.getWarnings(), health.conditions);
         if (!health.healthy) return std::move(health);
         return try_to_read(link, std::move(health), within);
       });
@@ -210,9 +219,7 @@ kj::Promise<EndpointHealth> ask(Engine& engine, const std::string& address, bool
 
 std::vector<client::Condition> read_conditions(schema::Cluster::MemberStatus::Reader member) {
   std::vector<client::Condition> conditions;
-  for (const auto condition : member.getConditions()) {
-    conditions.push_back({string_of(condition.getName()), string_of(condition.getReason())});
-  }
+  append_conditions(member.getConditions(), conditions);
   return conditions;
 }
 

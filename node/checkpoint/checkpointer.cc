@@ -13,6 +13,9 @@ namespace holdfast::node {
 
 namespace {
 
+// The leader delays all writes while the backlog is full, so a longer time would hold up lock handovers.
+constexpr Duration kStalledAfter = std::chrono::seconds(2);
+
 // Of a database. A row that does not fit a quarter of one is given some to itself.
 constexpr std::size_t kPageBytes = 4096;
 
@@ -41,12 +44,28 @@ Checkpointer::Checkpointer(Options options, Loop& loop, CheckpointStore& store, 
 void Checkpointer::applied(const raft::Entry& entry) {
   pace_.applied(entry.payload.size(), rows(), loop_.now());
   retention_.applied(entry);
+  measure_backlog();
   if (HOLDFAST_SEEDED_BUG(history_dropped_before_its_checkpoint))
     store_.drop_history(machine_.first_watchable());
 }
 
 void Checkpointer::run_if_due() {
-  if (state_ == State::kIdle && (!wanted_.empty() || pace_.begins(rows(), loop_.now()))) begin();
+  if (state_ != State::kIdle) return;
+  if (is_backlogged()) compact();  // a snapshot transfer may have ended
+  if (is_urgent() || pace_.begins(rows(), loop_.now())) begin();
+}
+
+Checkpointer::Backlog Checkpointer::backlog() const {
+  if (!is_backlogged()) return Backlog::kNormal;
+  return loop_.now() < backlogged_since_ + kStalledAfter ? Backlog::kFull : Backlog::kStalled;
+}
+
+void Checkpointer::measure_backlog() {
+  if (driver_.log_bytes() + machine_.history().unsaved_bytes() <= options_.backlog_bytes) {
+    backlogged_since_ = kNever;
+  } else if (!is_backlogged()) {
+    backlogged_since_ = loop_.now();
+  }
 }
 
 void Checkpointer::begin() {
@@ -159,10 +178,16 @@ void Checkpointer::drop_history() {
 }
 
 void Checkpointer::compact() {
-  const Index through = retention_.through(driver_.held_by_all(), served_());
-  if (through <= compacted_) return;
-  compacted_ = through;
-  driver_.compact(compacted_);
+  const std::optional<Index> served = served_();
+  // The entries that are kept for lagging members must leave room for new entries.
+  const Index needed = driver_.compaction_point(
+      options_.backlog_bytes / 2, std::min(checkpoint_index_, served.value_or(checkpoint_index_)));
+  const Index through = std::max(retention_.through(driver_.held_by_all(), served), needed);
+  if (through > compacted_) {
+    compacted_ = through;
+    driver_.compact(compacted_);
+  }
+  measure_backlog();
 }
 
 void Checkpointer::write(Callback<void()> durable) {
@@ -200,6 +225,7 @@ void Checkpointer::replaced() {
   checkpoint_index_ = machine_.applied();
   compacted_ = std::max(compacted_, checkpoint_index_);
   retention_.start_at(checkpoint_index_);
+  backlogged_since_ = kNever;
   pace_.frozen();
   pace_.begun(loop_.now());
   // The store has heard nothing of this one's history.

@@ -40,6 +40,7 @@ class Checkpointer {
     std::size_t config_rows;
     std::size_t config_bytes;
     std::size_t history_memory_bytes;
+    std::size_t backlog_bytes = SIZE_MAX;  ///< Bounds::checkpoint_backlog_bytes
   };
   static constexpr std::size_t kRowsPerSlice = 256;
   static constexpr std::size_t kPacksPerSlice = 2;
@@ -77,11 +78,24 @@ class Checkpointer {
   /// When run_if_due() is due.
   Instant due() const {
     if (state_ != State::kIdle) return kNever;
-    return wanted_.empty() ? pace_.due() : Instant::min();
+    return is_urgent() ? Instant::min() : pace_.due();
   }
+
+  /// The memory that only a checkpoint can free: the log, and the key history that is not saved yet.
+  enum class Backlog {
+    kNormal,
+    kFull,     ///< above Options::backlog_bytes
+    kStalled,  ///< full for longer than a checkpoint should take, for example during a snapshot transfer
+  };
+  Backlog backlog() const;
 
  private:
   enum class State { kIdle, kWalking, kWaitingForLog, kTaking, kCommitting, kSuspended };
+  bool is_backlogged() const { return backlogged_since_ != kNever; }
+  bool is_urgent() const {
+    return !wanted_.empty() || (is_backlogged() && machine_.applied() > checkpoint_index_);
+  }
+  void measure_backlog();
   void begin();
   void walk_slice();
   void wait_for_log();
@@ -114,6 +128,7 @@ class Checkpointer {
   Index frozen_index_;
   LogRetention retention_;
   Index compacted_;
+  Instant backlogged_since_ = kNever;
   Revision history_needed_{1};               // as the store knows
   Callback<void()> resting_;                 // told instead of the next checkpoint's beginning
   std::vector<Callback<void()>> wanted_;     // wait for the next checkpoint

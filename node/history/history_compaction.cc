@@ -75,4 +75,11 @@ Revision wanted_beginning(const HistoryLimits& limits, const state::Machine& mac
   return wanted;
 }
 
+Revision halfway_beginning(const HistoryLimits& limits, const state::Machine& machine) {
+  if (*limits.age == milliseconds(0) && *limits.bytes == 0) return {};
+  const HistoryLimits half{milliseconds(0), bytes_kept(machine.history_marks()) / 2};
+  const Revision first = wanted_beginning(half, machine, machine.time());
+  return first > machine.first_watchable() ? first : Revision();
+}
+
 }  // namespace holdfast::node

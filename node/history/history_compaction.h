@@ -23,4 +23,8 @@ std::optional<ClusterTime> compaction_due(const HistoryLimits& limits, const sta
 /// Returns: the revision with which the history is to begin. Requires: compaction_due() is not after `now`.
 Revision wanted_beginning(const HistoryLimits& limits, const state::Machine& machine, ClusterTime now);
 
+/// Returns: the revision from which on at most half of the history remains. Zero if nothing can be compacted,
+/// or if `limits` keep the history forever.
+Revision halfway_beginning(const HistoryLimits& limits, const state::Machine& machine);
+
 }  // namespace holdfast::node

@@ -129,6 +129,12 @@ void PastIndex::run() {
   trim();
 }
 
+void PastIndex::trim_now() {
+  std::erase_if(pinned_, [this](const auto& pin) { return pin.first.next() < first_known(); });
+  trim_from_ = Instant::min();
+  run();
+}
+
 void PastIndex::trim() {
   trimming_ = machine_.trim_changes(kLooksPerTurn);
   if (trimming_) loop_.post(lifetime_.guard([this] { trim(); }));

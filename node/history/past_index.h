@@ -33,6 +33,10 @@ class PastIndex {
   void start();
   /// Forgets what is not needed any more. Cheap if there is nothing to forget.
   void run();
+  /// As run(), but does not wait for kBetweenTrims or for readers of compacted revisions.
+  void trim_now();
+  /// The index contains no compacted changes.
+  bool is_trimmed() const { return !trimming_ && kept_from_ >= first_known(); }
 
   /// Errors: kCompacted, with the lowest revision that can be read; kFutureRevision.
   Result<void> check(Revision at) const;

@@ -175,10 +175,20 @@ void LeaderDuties::compact_history(Instant now) {
   const std::optional<ClusterTime> due = next_compaction();
   const ClusterTime time = clock_.at(now);
   if (!due || *due > time || now < compact_from_) return;
+  propose_compaction(wanted_beginning(limits_of(history_, machine_), machine_, time), now);
+}
+
+Revision LeaderDuties::halve_history(Instant now) {
+  if (compacting_ || now < compact_from_) return {};
+  const Revision first = halfway_beginning(limits_of(history_, machine_), machine_);
+  if (first) propose_compaction(first, now);
+  return first;
+}
+
+void LeaderDuties::propose_compaction(Revision first, Instant now) {
   compacting_ = true;
   compact_from_ = now + kBetweenCompactions;
-  propose(state::CompactHistory{wanted_beginning(limits_of(history_, machine_), machine_, time)},
-          [this] { compacting_ = false; });
+  propose(state::CompactHistory{first}, [this] { compacting_ = false; });
 }
 
 bool LeaderDuties::wants_comparison() const {

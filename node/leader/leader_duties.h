@@ -94,6 +94,10 @@ class LeaderDuties {
   void long_work_ended(Instant now) { pause_until(now + (now - std::exchange(long_work_since_, kNever))); }
   bool is_in_long_work() const { return long_work_since_ != kNever; }
 
+  /// Compacts the older half of the key history to free memory.
+  /// Returns: the first revision that will remain, or zero if nothing was proposed.
+  Revision halve_history(Instant now);
+
   /// Proposes what is due. Cheap if nothing is.
   void run(Instant now);
   /// When run() is due; kNever not leading.
@@ -107,6 +111,7 @@ class LeaderDuties {
   void raise_feature_level();
   std::optional<ClusterTime> next_compaction() const;
   void compact_history(Instant now);
+  void propose_compaction(Revision first, Instant now);
   bool wants_comparison() const;
   void compare_states(Instant now);
   /// Proposes; `settled` runs unless the office was left in between.

@@ -56,6 +56,22 @@ void write_storage(const MemberStatus& status, schema::Cluster::MemberStatus::Bu
   limits.setBytes(status.history_limits.bytes.value_or(0));
 }
 
+using ConditionList = capnp::List<schema::Cluster::Condition>;
+
+std::vector<node::Condition> read_conditions(ConditionList::Reader in) {
+  std::vector<node::Condition> conditions;
+  for (const auto condition : in)
+    conditions.push_back({string_of(condition.getName()), string_of(condition.getReason())});
+  return conditions;
+}
+
+void write_conditions(const std::vector<node::Condition>& conditions, ConditionList::Builder out) {
+  for (unsigned i = 0; i < out.size(); ++i) {
+    out[i].setName(as_text(conditions[i].name));
+    out[i].setReason(as_text(conditions[i].reason));
+  }
+}
+
 MemberStatus read_status(schema::Cluster::MemberStatus::Reader in) {
   MemberStatus status;
   status.id = MemberId(in.getId());
@@ -71,9 +87,8 @@ MemberStatus read_status(schema::Cluster::MemberStatus::Reader in) {
   status.answered = status.role.has_value();
   status.leader = string_of(in.getLeader());
   status.cluster = ClusterId(in.getClusterId());
-  for (const auto condition : in.getConditions()) {
-    status.conditions.push_back({string_of(condition.getName()), string_of(condition.getReason())});
-  }
+  status.conditions = read_conditions(in.getConditions());
+  status.warnings = read_conditions(in.getWarnings());
   for (const auto other : in.getOthers()) {
     status.others.push_back({MemberId(other.getId()), other.getReached(), Index(other.getMatchIndex())});
   }
@@ -87,6 +102,8 @@ MemberStatus read_status(schema::Cluster::MemberStatus::Reader in) {
   status.auth_mode = read_enum<auth::Mode>(in.getAuthMode());
   status.checks_members = in.getChecksMembers();
   status.would_refuse = read_texts(in.getWouldRefuse());
+  if (const auto memory = in.getMemory(); in.hasMemory())
+    status.memory = {memory.getLimit(), memory.getQuota(), memory.getState()};
   return status;
 }
 
@@ -105,11 +122,8 @@ void write_status(const MemberStatus& status, schema::Cluster::MemberStatus::Bui
   out.setHealthy(status.answered);
   out.setLeader(as_text(status.leader));
   out.setClusterId(status.cluster.value());
-  auto conditions = out.initConditions(static_cast<unsigned>(status.conditions.size()));
-  for (unsigned i = 0; i < conditions.size(); ++i) {
-    conditions[i].setName(as_text(status.conditions[i].name));
-    conditions[i].setReason(as_text(status.conditions[i].reason));
-  }
+  write_conditions(status.conditions, out.initConditions(static_cast<unsigned>(status.conditions.size())));
+  write_conditions(status.warnings, out.initWarnings(static_cast<unsigned>(status.warnings.size())));
   auto others = out.initOthers(static_cast<unsigned>(status.others.size()));
   for (unsigned i = 0; i < others.size(); ++i) {
     others[i].setId(status.others[i].id.value());
@@ -122,6 +136,11 @@ void write_status(const MemberStatus& status, schema::Cluster::MemberStatus::Bui
   out.setAuthMode(static_cast<schema::Auth::Mode>(status.auth_mode));
   out.setChecksMembers(status.checks_members);
   write_texts(status.would_refuse, out.initWouldRefuse(status.would_refuse.size()));
+  if (!status.memory) return;
+  auto memory = out.initMemory();
+  memory.setLimit(status.memory->limit);
+  memory.setQuota(status.memory->quota);
+  memory.setState(status.memory->state);
 }
 
 using Cluster = schema::Cluster;

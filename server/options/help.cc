@@ -50,6 +50,7 @@ std::string exit_status_rows() {
   text += help_row("1", "The member could not run, or a majority of the cluster rejected it", kStatusColumn);
   text += help_row("2", "Invalid options", kStatusColumn);
   text += help_row("65", "The member's state differs from the other members' state", kStatusColumn);
+  text += help_row("71", "Out of memory", kStatusColumn);
   return text + help_row("74", "Disk failure", kStatusColumn);
 }
 

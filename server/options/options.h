@@ -61,9 +61,10 @@ struct Options {
   bool accept_older_copy = false;   ///< trust the data directory though others know it to be an older copy
   bool hold_feature_level = false;  ///< so that the version before can come back
   node::HistoryLimits history;
-  bool vacuum = false;             ///< make the files small before it starts
-  std::filesystem::path restore;   ///< found the cluster with this backup; at the first boot only
-  bool force_new_cluster = false;  ///< found a new cluster with this member's data alone
+  std::optional<std::uint64_t> max_memory;  ///< in bytes; 0: no limit; not given: the system's limit
+  bool vacuum = false;                      ///< make the files small before it starts
+  std::filesystem::path restore;            ///< found the cluster with this backup; at the first boot only
+  bool force_new_cluster = false;           ///< found a new cluster with this member's data alone
   LogLevel log_level = LogLevel::kInfo;
   LogFormat log_format = LogFormat::kText;
   milliseconds slow{100};  ///< calls that take as long leave a line in the log; zero: none does

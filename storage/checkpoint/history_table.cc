@@ -10,8 +10,16 @@
 namespace holdfast::storage {
 namespace {
 
+// A pack contains all values that one delete removed, so it can be as large as the state. Above this size,
+// SQLite is not allowed to copy it.
+constexpr std::size_t kLargePackBytes = 4 << 20;
+
 /// About what a pack occupies: with its row's other columns, and with what leads from page to page.
 std::uint64_t bytes_in_file(std::uint64_t changes) { return changes + changes / 1024 + 40; }
+
+LargeValue large_pack(Connection& connection, Revision first, Access access) {
+  return {connection, "history", "changes", static_cast<std::int64_t>(first.value()), access};
+}
 
 }  // namespace
 
@@ -22,7 +30,8 @@ HistoryTable::HistoryTable(Connection& connection, Revision last)
            "VALUES (?, ?, ?, ?, ?)"),
       // Rows of a checkpoint that is not committed lie behind everything that is: the second parameter.
       read_(connection,
-            "SELECT first_revision, last_revision, previous_revision, checksum, changes FROM history "
+            "SELECT first_revision, last_revision, previous_revision, checksum, "
+            "CASE WHEN length(changes) <= ?3 THEN changes END FROM history "
             "WHERE first_revision >= coalesce((SELECT max(first_revision) FROM history "
             "WHERE first_revision <= ?1), 0) "
             "AND last_revision >= ?1 AND last_revision <= ?2 ORDER BY first_revision"),
@@ -65,17 +74,19 @@ void HistoryTable::add(Revision previous, const node::HistoryRow& row) {
   add_.bind_number(0, row.first.value())
       .bind_number(1, row.last.value())
       .bind_number(2, previous.value())
-      .bind_number(3, checksum_of(previous, row))
-      .bind_bytes(4, row.changes.view())
-      .run();
+      .bind_number(3, checksum_of(previous, row));
+  if (row.changes.size() <= kLargePackBytes) return add_.bind_bytes(4, row.changes.view()).run();
+  add_.bind_zeros(4, row.changes.size()).run();
+  large_pack(connection_, row.first, Access::kReadWrite).write(row.changes.view());
 }
 
 std::vector<node::HistoryRow> HistoryTable::read(Revision from, Revision last, std::size_t most_bytes) {
   std::vector<node::HistoryRow> rows;
   std::size_t bytes = 0;
-  read_.bind_number(0, from.value()).bind_number(1, last.value());
+  read_.bind_number(0, from.value()).bind_number(1, last.value()).bind_number(2, kLargePackBytes);
   while ((rows.empty() || bytes < most_bytes) && read_.step()) {
     node::HistoryRow row{Revision(read_.number(0)), Revision(read_.number(1)), Blob(read_.bytes(4))};
+    if (row.changes.empty()) row.changes = large_pack(connection_, row.first, Access::kReadOnly).read();
     const Revision previous(read_.number(2));
     if (read_.number(3) != checksum_of(previous, row)) {
       damaged("the checksum of its history at revision " + std::to_string(row.first.value()) +

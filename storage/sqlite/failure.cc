@@ -3,15 +3,24 @@
 #include <sqlite3.h>
 
 #include <cerrno>
+#include <new>
 
 namespace holdfast::storage {
 
 bool is_no_space(int error) { return error == ENOSPC || error == EDQUOT || error == EFBIG; }
 
+void report_out_of_memory() {
+  if (const std::new_handler handler = std::get_new_handler()) handler();
+}
+
 StorageFailure sqlite_failure(int code, const std::string& detail, const std::string& path,
                               const std::string& doing) {
   const std::string what = doing + " \"" + path + "\" failed: ";
   const std::string why = detail + " (SQLite code " + std::to_string(code) + ")";
+  if ((code & 0xff) == SQLITE_NOMEM || code == SQLITE_IOERR_NOMEM) {
+    report_out_of_memory();
+    return {Errc::kStorage, what + "out of memory; give the process more memory and try again"};
+  }
   switch (code & 0xff) {
     case SQLITE_CORRUPT:
     case SQLITE_NOTADB:

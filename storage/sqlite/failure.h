@@ -61,6 +61,10 @@ using Poster = std::function<void(Callback<void()>)>;
 /// A monotonic clock, for what is only measured. Thread: any.
 using Clock = std::function<Instant()>;
 
+/// Calls the handler that the program has set with std::set_new_handler, if any. holdfastd's handler ends the
+/// process, so that an allocation that failed outside of operator new is not blamed on the disk.
+void report_out_of_memory();
+
 /// What a user reads about an SQLite result code: the file, what was being done to it, and the way out.
 StorageFailure sqlite_failure(int code, const std::string& detail, const std::string& path,
                               const std::string& doing);

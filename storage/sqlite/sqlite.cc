@@ -141,6 +141,11 @@ Statement& Statement::bind_bytes(int parameter, std::string_view bytes) {
   return *this;
 }
 
+Statement& Statement::bind_zeros(int parameter, std::size_t count) {
+  connection_.require_ok(sqlite3_bind_zeroblob64(statement_, parameter + 1, count), "binding bytes for");
+  return *this;
+}
+
 bool Statement::step() {
   const int code = sqlite3_step(statement_);
   if (code == SQLITE_ROW) return true;
@@ -167,6 +172,30 @@ std::string_view Statement::bytes(int column) const {
   const auto size = static_cast<std::size_t>(sqlite3_column_bytes(statement_, column));
   return data ? std::string_view(static_cast<const char*>(data), size) : std::string_view();
 }
+
+LargeValue::LargeValue(Connection& connection, const char* table, const char* column, std::int64_t row,
+                       Access access)
+    : connection_(connection) {
+  const int is_writable = access == Access::kReadWrite ? 1 : 0;
+  connection.require_ok(
+      sqlite3_blob_open(connection.handle(), "main", table, column, row, is_writable, &handle_), "reading");
+}
+
+LargeValue::~LargeValue() { sqlite3_blob_close(handle_); }
+
+Blob LargeValue::read() {
+  const int size = sqlite3_blob_bytes(handle_);
+  return Blob::written(static_cast<std::size_t>(size), [&](char* to) {
+    connection_.require_ok(sqlite3_blob_read(handle_, to, size, 0), "reading");
+  });
+}
+
+void LargeValue::write(std::string_view bytes) {
+  connection_.require_ok(sqlite3_blob_write(handle_, bytes.data(), static_cast<int>(bytes.size()), 0),
+                         "writing");
+}
+
+void limit_page_caches(std::uint64_t bytes) { sqlite3_soft_heap_limit64(static_cast<sqlite3_int64>(bytes)); }
 
 Transaction::Transaction(Connection& connection) : connection_(connection) { connection_.begin(); }
 

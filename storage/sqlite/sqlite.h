@@ -8,9 +8,11 @@
 #include <string_view>
 #include <utility>
 
+#include "base/blob.h"
 #include "storage/sqlite/gathering_vfs.h"
 
 struct sqlite3;
+struct sqlite3_blob;
 struct sqlite3_file;
 struct sqlite3_stmt;
 
@@ -101,6 +103,8 @@ class Statement {
   }
   Statement& bind_text(int parameter, std::string_view text);
   Statement& bind_bytes(int parameter, std::string_view bytes);
+  /// Reserves space that LargeValue::write() fills.
+  Statement& bind_zeros(int parameter, std::size_t count);
 
   /// Returns: true if there is a row to look at. After false the statement is ready to run again.
   bool step();
@@ -117,6 +121,26 @@ class Statement {
   Connection& connection_;
   sqlite3_stmt* statement_ = nullptr;
 };
+
+/// Direct access to one stored value. A statement would make a temporary copy of the whole value.
+class LargeValue {
+ public:
+  LargeValue(Connection& connection, const char* table, const char* column, std::int64_t row, Access access);
+  ~LargeValue();
+  LargeValue(const LargeValue&) = delete;
+  LargeValue& operator=(const LargeValue&) = delete;
+
+  Blob read();
+  /// Requires: the stored value has the same size, and a transaction is open.
+  void write(std::string_view bytes);
+
+ private:
+  Connection& connection_;
+  sqlite3_blob* handle_ = nullptr;
+};
+
+/// Makes the page caches of all connections in this process reuse their pages above this size.
+void limit_page_caches(std::uint64_t bytes);
 
 /// Rolls back unless committed.
 class Transaction {

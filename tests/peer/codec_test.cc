@@ -114,6 +114,7 @@ TEST_CASE("a handshake comes back as it went in") {
   hello.state_index = Index(40);
   hello.settled_membership = Index(8);
   hello.for_calls = true;
+  hello.memory = {1 << 30, 1 << 28};
   auto decoded = decode(encode(hello));
   REQUIRE(decoded);
   CHECK(std::get<Hello>(*decoded) == hello);

@@ -87,3 +87,14 @@ TEST_CASE("reading is bounded by bytes but never returns nothing") {
   CHECK(log.read(Index(2), 1'000'000).size() == 3);
   CHECK(log.read(Index(5), 1'000'000).empty());
 }
+
+TEST_CASE("a log knows its size, and how far to compact so that the rest fits") {
+  Log log(Index(), Term(), nobody(), entries_of({1, 1, 1, 1, 1, 1}));
+  const std::size_t entry = size_of(log.at(Index(1)));
+  log.truncate_after(Index(5));
+  log.compact(Index(1));
+  CHECK(log.bytes() == 4 * entry);
+  CHECK(log.compaction_point(4 * entry, Index(5)) == Index());
+  CHECK(log.compaction_point(2 * entry, Index(5)) == Index(3));
+  CHECK(log.compaction_point(0, Index(4)) == Index(4));
+}

@@ -1,4 +1,7 @@
+#include <sqlite3.h>
+
 #include <catch2/catch.hpp>
+#include <new>
 
 #include "storage/checkpoint/checkpoint_database.h"
 #include "storage/sqlite/failure.h"
@@ -149,4 +152,34 @@ TEST_CASE("what history occupies is counted in slices, and kept up while it come
   CHECK_FALSE(checkpoint->count_history(8));
   CHECK(checkpoint->history_bytes() == eight / 8 * 11);
   CHECK(checkpoint->history_below(Revision(26)) == 40'000);
+}
+
+TEST_CASE("SQLite makes no copy of a large pack of history when it is written or read") {
+  const Checkpoint here;
+  auto checkpoint = here.open();
+  std::string bytes;
+  while (bytes.size() < 6'000'000) bytes += std::to_string(bytes.size());
+  sqlite3_int64 unused = 0;
+  sqlite3_int64 largest_allocation = 0;
+  sqlite3_status64(SQLITE_STATUS_MALLOC_SIZE, &unused, &largest_allocation, 1);
+
+  checkpoint->write({}, {history_pack(2, 3, bytes)});
+  checkpoint->commit(Index(1));
+  checkpoint.reset();
+  const auto rows = here.open()->read_history(Revision(2), kAll);
+  REQUIRE(rows.size() == 1);
+  CHECK((rows[0].changes.view() == bytes));
+  sqlite3_status64(SQLITE_STATUS_MALLOC_SIZE, &unused, &largest_allocation, 0);
+  CHECK(largest_allocation > 0);
+  CHECK(largest_allocation < 1'000'000);
+}
+
+TEST_CASE("an allocation that fails in SQLite is reported as out of memory, not as a disk error") {
+  static int reports = 0;
+  const std::new_handler before = std::set_new_handler([] { ++reports; });
+  for (const int code : {SQLITE_NOMEM, SQLITE_IOERR_NOMEM})
+    CHECK_THAT(sqlite_failure(code, "", "state.db", "writing").what(),
+               Catch::Contains("out of memory") && !Catch::Contains("disk"));
+  std::set_new_handler(before);
+  CHECK(reports == 2);
 }

@@ -23,6 +23,12 @@ struct StorageUse {
   std::uint64_t state = 0;
   std::uint64_t unused = 0;  ///< room in the files that holds nothing
 };
+/// A member's memory, in bytes. See docs/MEMORY.md.
+struct MemoryUse {
+  std::uint64_t limit = 0;  ///< the member's --max-memory; 0: no limit
+  std::uint64_t quota = 0;  ///< new data is rejected once `state` reaches this; 0: no limit
+  std::uint64_t state = 0;  ///< the estimated size of the replicated state
+};
 /// The leader ends the history of the configuration where it is older, or larger. Zero: no limit.
 struct HistoryLimits {
   std::chrono::milliseconds age{0};
@@ -46,13 +52,14 @@ struct MemberInfo {
   bool checks_members = false;  ///< its members' port takes only who proves to be a member
   /// With kWarn: the clients that it let pass in the last ten minutes and would have refused, and why.
   std::vector<std::string> would_refuse = {};
+  std::optional<MemoryUse> memory = {};  ///< not set if the member did not respond or runs an older version
 };
 /// How one of the options' endpoints is.
 struct EndpointHealth {
   std::string endpoint;
   std::string name;  ///< of the member there; empty if it did not answer
   bool healthy = false;
-  std::vector<Condition> conditions = {};
+  std::vector<Condition> conditions = {};  ///< a healthy member can have the warning "low_memory"
 };
 struct HealthOptions {
   /// Only whether they answer: for a liveness probe, which must not restart a member because others are away.

@@ -32,7 +32,7 @@ enum class Errc {
   kSessionEnded,  ///< the client's session lease ended: what depended on it is gone
   kUnavailable,   ///< no member could be reached, or no leader, in time; the call had no effect
   kOverloaded,
-  kDiskFull,  ///< too little disk space is left on the members for this call; it had no effect
+  kDiskFull,  ///< the members have too little disk space or memory for this call; it had no effect
   kUnknown,   ///< the call may have taken effect, now or later
   kInternal,
   kHistoryChanged,  ///< a watch cannot go on: the cluster's data was put back or wiped, or it is another

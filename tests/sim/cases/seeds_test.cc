@@ -34,6 +34,20 @@ TEST_CASE("no seed breaks a promise") {
   }
 }
 
+TEST_CASE("no promise is broken when checkpoints delay writes and the memory quota rejects them") {
+  for (std::uint64_t seed = 1; seed <= kSeeds / 15; ++seed) {
+    INFO("seed " << seed);
+    WorldOptions options = draw_options(seed);
+    options.node.bounds.checkpoint_backlog_bytes = options.large_values ? 2'000'000 : 8000;
+    if (seed % 2 == 0) {
+      options.node.bounds.memory = {1 << 20, 40'000};
+      options.node.history = {milliseconds(0), 0};  // the checker allows no early compaction
+    }
+    const WorldResult result = World(seed, options).run();
+    CHECK((result.failure ? result.failure->what : "") == "");
+  }
+}
+
 /// 8518: the only voter had been brought up to date, and a member that had missed it said that it had not.
 /// The others: a change of voters needed one whose data was an older copy.
 TEST_CASE("a cluster that needs a member with an older copy does not stand still") {

@@ -1,0 +1,26 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "state/command.h"
+#include "state/tables.h"
+
+namespace holdfast::node {
+
+/// As the state grows, commands are rejected in this order. docs/MEMORY.md lists the commands of each class.
+enum class MemoryPriority : std::uint8_t {
+  kData,       ///< new keys, larger values and new instances
+  kClaim,      ///< leases, lock claims, users and roles
+  kUpkeep,     ///< updates of existing data, and the logins and sessions that clients need to clean up
+  kEssential,  ///< never rejected
+};
+
+struct MemoryDemand {
+  MemoryPriority priority = MemoryPriority::kEssential;
+  std::size_t bytes = 0;  ///< how much the state grows at most, without the session's stored outcome
+};
+
+MemoryDemand memory_demand(const state::Command& command, const state::Tables& tables);
+
+}  // namespace holdfast::node

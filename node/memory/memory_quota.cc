@@ -1,0 +1,162 @@
+#include "node/memory/memory_quota.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+#include <variant>
+
+#include "base/limits.h"
+#include "config/key_memory.h"
+#include "node/memory/memory_demand.h"
+#include "raft/quorum.h"
+
+namespace holdfast::node {
+
+namespace {
+
+// In percent of the quota.
+constexpr std::uint64_t kWarningPercent = 80;
+constexpr std::uint64_t kRecoveredPercent = 75;
+// A single large write may cross its threshold by this much, so it never reaches the next threshold.
+constexpr std::uint64_t kOvershootPercent = 5;
+// Less history than this is not worth compacting.
+constexpr std::uint64_t kMinHistoryPercent = 3;
+constexpr std::uint64_t kMaxLockRecordPercent = 50;
+
+struct Threshold {
+  std::uint64_t percent;
+  const char* rejected;
+};
+// Indexed by MemoryPriority.
+constexpr std::array<Threshold, 3> kThresholds{{
+    {100, "new keys, larger values and new instances"},
+    {110, "new keys, instances, leases and lock claims"},
+    {120, "all writes that need memory"},
+}};
+
+// Up to this size, the limit on the number of past holders bounds their memory well enough.
+constexpr std::size_t kShortLockNamesBytes = 256;
+
+std::string mebibytes(std::uint64_t bytes) {
+  const std::uint64_t tenths = bytes / (limits::kMiB / 10);
+  const bool is_whole = tenths >= 100 || tenths % 10 == 0;
+  return (is_whole ? std::to_string(bytes / limits::kMiB)
+                   : std::to_string(tenths / 10) + "." + std::to_string(tenths % 10)) +
+         " MiB";
+}
+
+}  // namespace
+
+MemoryQuota::MemoryQuota(std::string name, MemoryLimit own, const state::Machine& machine, LogSink& logging)
+    : name_(std::move(name)),
+      own_(own),
+      machine_(machine),
+      logging_(logging),
+      smallest_(own),
+      smallest_member_(name_) {}
+
+void MemoryQuota::member_connected(MemberId member, MemoryLimit limit, const raft::Membership& membership) {
+  others_[member] = limit;
+  membership_changed(membership);
+}
+
+void MemoryQuota::membership_changed(const raft::Membership& membership) {
+  smallest_ = own_;
+  smallest_member_ = name_;
+  for (const auto& [id, limit] : others_) {
+    const raft::Member* const member = raft::find_member(membership, id);
+    if (member == nullptr || limit.quota_bytes == 0) continue;
+    if (smallest_.quota_bytes != 0 && smallest_.quota_bytes <= limit.quota_bytes) continue;
+    smallest_ = limit;
+    smallest_member_ = member->name;
+  }
+}
+
+Result<std::size_t> MemoryQuota::admit(const state::Command& command, std::size_t pending_bytes,
+                                       bool is_stalled) const {
+  if (smallest_.quota_bytes == 0) return 0;
+  const state::MemoryUse use = state::memory_use(machine_.tables());
+  const std::uint64_t used = use.total() + pending_bytes;
+  // The most common write skips the lookup of its key while there is plenty of memory.
+  if (const auto* const put = std::get_if<config::Put>(&command.operation); put != nullptr && !is_stalled) {
+    const std::size_t bytes = config::memory_bytes(put->key.size(), put->value.size(), bool(put->lease));
+    if (used + bytes < percent(kWarningPercent)) return bytes;
+  }
+
+  const MemoryDemand demand = memory_demand(command, machine_.tables());
+  if (demand.priority == MemoryPriority::kEssential) return demand.bytes;
+  const Threshold& threshold = kThresholds.at(static_cast<std::size_t>(demand.priority));
+  Result<void> allowed;
+  if (used >= percent(threshold.percent)) {
+    allowed = fail(Errc::kDiskFull,
+                   describe(used) + "; " + threshold.rejected +
+                       " are rejected, but reads, deletes, renewals and releases still work; " + advice(use));
+  } else if (used + demand.bytes > percent(threshold.percent + kOvershootPercent)) {
+    allowed = fail(Errc::kDiskFull, describe(used) + ", and this write needs " + mebibytes(demand.bytes) +
+                                        " more; " + advice(use));
+  } else if (is_stalled) {
+    allowed =
+        fail(Errc::kOverloaded, "recent writes fill the memory of " + name_ +
+                                    " until a checkpoint or a snapshot transfer finishes; try again later");
+  } else if (const auto* const acquire = std::get_if<lock::Acquire>(&command.operation)) {
+    allowed = check_lock_records(*acquire, use);
+  }
+  if (allowed) return demand.bytes;
+  // A rejection would tell the client that its first attempt had no effect.
+  if (machine_.remembers(command.stamp)) return 0;
+  return fail(std::move(allowed).error());
+}
+
+/// No request can delete runs or past holders, so they must not be able to fill the quota.
+Result<void> MemoryQuota::check_lock_records(const lock::Acquire& acquire,
+                                             const state::MemoryUse& use) const {
+  if (use.lock_records < percent(kMaxLockRecordPercent)) return {};
+  const bool adds_run = !acquire.terms.once.empty() && !machine_.locks().runs().has_expired(machine_.time());
+  if (!adds_run && acquire.lock.size() + acquire.owner.size() <= kShortLockNamesBytes) return {};
+  return fail(Errc::kDiskFull,
+              "the records of --once runs and past lock holders use " + mebibytes(use.lock_records) +
+                  ", at least half of what the memory limit of " + smallest_member_ +
+                  " allows for the state; claims with --once, or with a name and owner longer than " +
+                  std::to_string(kShortLockNamesBytes) + " bytes, are rejected; raise --max-memory");
+}
+
+void MemoryQuota::log_changes() {
+  const std::uint64_t used = state::memory_use(machine_.tables()).total();
+  const bool is_low =
+      smallest_.quota_bytes != 0 && used >= percent(is_low_ ? kRecoveredPercent : kWarningPercent);
+  if (is_low == std::exchange(is_low_, is_low)) return;
+  logging_.write(
+      is_low ? LogLevel::kWarn : LogLevel::kInfo, is_low ? "memory_low" : "memory_back",
+      {{"state_bytes", used}, {"quota_bytes", smallest_.quota_bytes}, {"limited_by", smallest_member_}});
+}
+
+bool MemoryQuota::has_too_much_history() const {
+  const state::MemoryUse use = state::memory_use(machine_.tables());
+  return smallest_.quota_bytes != 0 && use.history >= percent(kMinHistoryPercent) &&
+         use.total() + use.history >= smallest_.quota_bytes;
+}
+
+MemoryStatus MemoryQuota::status() const {
+  MemoryStatus status{own_.process_bytes, smallest_.quota_bytes, state::memory_use(machine_.tables()), {}};
+  const std::uint64_t used = status.use.total();
+  if (smallest_.quota_bytes == 0 || used < percent(kWarningPercent)) return status;
+  const char* const effect = used >= percent(100) ? ", so new data is rejected; " : "; ";
+  status.warning = Condition{"low_memory", describe(used) + effect + advice(status.use)};
+  return status;
+}
+
+std::string MemoryQuota::describe(std::uint64_t used_bytes) const {
+  return "the state uses " + mebibytes(used_bytes) + " of the " + mebibytes(smallest_.quota_bytes) +
+         " that the memory limit of " + smallest_member_ + " (" + mebibytes(smallest_.process_bytes) +
+         ") allows";
+}
+
+std::string MemoryQuota::advice(const state::MemoryUse& use) const {
+  const std::string compact =
+      use.history >= percent(kMinHistoryPercent)
+          ? "run holdfast compact to free " + mebibytes(use.history) + " of key history, "
+          : "";
+  return compact + "find data to delete with holdfast usage, or raise --max-memory";
+}
+
+}  // namespace holdfast::node

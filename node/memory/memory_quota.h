@@ -1,0 +1,63 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "base/ids.h"
+#include "base/logging.h"
+#include "base/memory_limit.h"
+#include "base/result.h"
+#include "node/memory/memory_status.h"
+#include "raft/types.h"
+#include "state/command.h"
+#include "state/machine.h"
+
+namespace holdfast::node {
+
+/// Compares the size of the state with the quota, and decides which commands the leader may propose. Every
+/// member holds the whole state, so the smallest quota of all members applies.
+///
+///     0 ------------ 80% ------------ 100% ------------ 110% ------------ 120% of the quota
+///                    warning          rejects kData     and kClaim        and kUpkeep
+///
+/// Ref: docs/decisions/0062-memory-quota.md
+class MemoryQuota {
+ public:
+  MemoryQuota(std::string name, MemoryLimit own, const state::Machine& machine, LogSink& logging);
+
+  /// The limit is remembered while the member is down, so that the state still fits when the member returns.
+  void member_connected(MemberId member, MemoryLimit limit, const raft::Membership& membership);
+  void membership_changed(const raft::Membership& membership);
+
+  /// `pending_bytes`: the sum of the results for the commands that are not applied yet.
+  /// `is_stalled`: checkpoints have been unable to free the memory of earlier writes for some time.
+  /// Returns: how much the command may add to the state. Errors: kDiskFull; kOverloaded if `is_stalled`.
+  Result<std::size_t> admit(const state::Command& command, std::size_t pending_bytes, bool is_stalled) const;
+
+  /// Logs when the warning begins and ends.
+  void log_changes();
+  bool is_low() const { return is_low_; }
+  /// The history takes more than half of the memory that the rest of the state leaves free.
+  bool has_too_much_history() const;
+  MemoryStatus status() const;
+
+ private:
+  std::uint64_t percent(std::uint64_t number) const { return smallest_.quota_bytes / 100 * number; }
+  Result<void> check_lock_records(const lock::Acquire& acquire, const state::MemoryUse& use) const;
+  std::string describe(std::uint64_t used_bytes) const;
+  std::string advice(const state::MemoryUse& use) const;
+
+  const std::string name_;
+  const MemoryLimit own_;
+  const state::Machine& machine_;
+  LogSink& logging_;
+
+  std::map<MemberId, MemoryLimit> others_;
+  MemoryLimit smallest_;
+  std::string smallest_member_;
+  bool is_low_ = false;  // as logged
+};
+
+}  // namespace holdfast::node

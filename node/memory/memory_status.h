@@ -1,0 +1,20 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "node/condition.h"
+#include "state/memory_use.h"
+
+namespace holdfast::node {
+
+struct MemoryStatus {
+  std::uint64_t limit_bytes = 0;  ///< this member's --max-memory; 0: no limit
+  std::uint64_t quota_bytes = 0;  ///< the smallest quota of all members; 0: no limit
+  state::MemoryUse use;
+  /// Set while the state is close to the quota. It is not one of Node::conditions(), because all members hold
+  /// the same state and would fail their health checks together.
+  std::optional<Condition> warning;
+};
+
+}  // namespace holdfast::node

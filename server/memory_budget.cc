@@ -1,0 +1,126 @@
+#include "server/memory_budget.h"
+
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <charconv>
+#include <sstream>
+#include <string>
+
+#include "base/limits.h"
+#include "base/read_file.h"
+
+namespace holdfast::server {
+
+namespace {
+
+using limits::kMiB;
+
+// The program, its libraries and a password hash.
+constexpr std::uint64_t kBaselineBytes = 32 * kMiB;
+// Resource limits count address space that is reserved but not used: a stack for each thread, and the unused
+// parts of the allocator's 32 MiB segments. RLIMIT_AS also counts a whole segment for each thread.
+constexpr std::uint64_t kReservedDataBytes = 64 * kMiB;
+constexpr std::uint64_t kReservedAddressBytes = 160 * kMiB;
+
+constexpr std::uint64_t kMinBacklogBytes = 8 * kMiB;
+constexpr std::uint64_t kMaxBacklogBytes = 1024 * kMiB;
+
+std::uint64_t saturating_minus(std::uint64_t a, std::uint64_t b) { return a - std::min(a, b); }
+
+/// Treats zero as no limit.
+std::uint64_t tighter_limit(std::uint64_t a, std::uint64_t b) { return a == 0 || (b != 0 && b < a) ? b : a; }
+
+std::uint64_t resource_limit(int resource) {
+  rlimit limit{};
+  return getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY ? limit.rlim_cur : 0;
+}
+
+/// Zero if the file is missing or contains "max".
+std::uint64_t read_number(const std::filesystem::path& file) {
+  const std::string text = read_file(file).value_or("");
+  std::uint64_t number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number);
+  return number;
+}
+
+/// A container may see only its own cgroup, at the mount point, so missing directories are skipped.
+std::uint64_t smallest_on_path(std::filesystem::path directory, const std::filesystem::path& group,
+                               const char* file) {
+  std::uint64_t limit = read_number(directory / file);
+  for (const std::filesystem::path& name : group.relative_path()) {
+    directory /= name;
+    limit = tighter_limit(limit, read_number(directory / file));
+  }
+  return limit;
+}
+
+std::uint64_t backlog_bytes(std::uint64_t usable_bytes) {
+  return std::clamp(usable_bytes / 8, kMinBacklogBytes, kMaxBacklogBytes);
+}
+
+MemoryBudget budget_for(std::string_view source, std::uint64_t limit_bytes, std::uint64_t reserved_bytes) {
+  if (limit_bytes == 0) return {};
+  const std::uint64_t usable = std::max(saturating_minus(limit_bytes, reserved_bytes), limit_bytes / 4 + 1);
+  // Page caches, messages and connections get as much as the checkpoint backlog.
+  const std::uint64_t for_states = saturating_minus(usable, kBaselineBytes + 2 * backlog_bytes(usable));
+  // The state can grow to 120% of the quota. Installing a snapshot or deleting everything takes twice that.
+  const std::uint64_t quota = std::max({for_states / 12 * 5, usable / 8, std::uint64_t{1}});
+  return {{limit_bytes, quota}, usable, source};
+}
+
+}  // namespace
+
+std::uint64_t read_cgroup_limit(const std::filesystem::path& root) {
+  const std::filesystem::path mount = root / "sys/fs/cgroup";
+  std::istringstream lines(read_file(root / "proc/self/cgroup").value_or(""));
+  std::uint64_t limit = 0;
+  // Each line is ID:CONTROLLERS:PATH. The line for cgroup v2 lists no controllers.
+  for (std::string id, controllers, group;
+       std::getline(lines, id, ':') && std::getline(lines, controllers, ':') && std::getline(lines, group);) {
+    if (controllers.empty()) {
+      limit = tighter_limit(limit, smallest_on_path(mount, group, "memory.max"));
+    } else if (("," + controllers + ",").find(",memory,") != std::string::npos) {
+      limit = tighter_limit(limit, smallest_on_path(mount / "memory", group, "memory.limit_in_bytes"));
+    }
+  }
+  return limit;
+}
+
+SystemMemory read_system_memory() {
+  const auto pages = static_cast<std::uint64_t>(std::max(sysconf(_SC_PHYS_PAGES), 0L));
+  return {pages * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE)), read_cgroup_limit("/"),
+          resource_limit(RLIMIT_DATA), resource_limit(RLIMIT_AS)};
+}
+
+MemoryBudget choose_memory_budget(std::optional<std::uint64_t> configured, const SystemMemory& system) {
+  if (configured == 0) return {};
+  MemoryBudget chosen = budget_for("--max-memory", configured.value_or(0), 0);
+  for (const MemoryBudget& found :
+       {budget_for("physical memory", system.physical, 0), budget_for("cgroup", system.cgroup, 0),
+        budget_for("RLIMIT_DATA", system.data_segment, kReservedDataBytes),
+        budget_for("RLIMIT_AS", system.address_space, kReservedAddressBytes)}) {
+    // An operator who configures more than a system limit overrides that limit.
+    if (found.usable_bytes == 0 || found.limit.process_bytes < configured.value_or(0)) continue;
+    if (chosen.usable_bytes == 0 || found.usable_bytes < chosen.usable_bytes) chosen = found;
+  }
+  return chosen;
+}
+
+void apply_memory_budget(const MemoryBudget& budget, node::Options& options) {
+  if (budget.usable_bytes == 0) return;
+  const std::size_t backlog = backlog_bytes(budget.usable_bytes);
+  options.bounds.memory = budget.limit;
+  options.bounds.checkpoint_backlog_bytes = backlog;
+  // Checkpoints start early enough that a steady writer rarely has to wait for one.
+  options.checkpoint_after_bytes = std::min(options.checkpoint_after_bytes, backlog / 8);
+  options.history_memory_bytes = std::min(options.history_memory_bytes, backlog / 8);
+  options.raft.max_bytes_in_flight = std::min(options.raft.max_bytes_in_flight, backlog / 8);
+}
+
+std::uint64_t page_cache_bytes(const MemoryBudget& budget) {
+  return budget.usable_bytes == 0 ? 0 : backlog_bytes(budget.usable_bytes) / 4;
+}
+
+}  // namespace holdfast::server

@@ -1,0 +1,180 @@
+"""Members whose memory is limited by prlimit or --max-memory, and clients that try to fill it."""
+import base64
+import http.client
+import json
+import shutil
+import subprocess
+import unittest
+
+import bulk
+from changing import Changing
+from cluster import BIN, eventually
+
+MIB = 1 << 20
+# A sanitizer reserves terabytes of address space, so it cannot run under a resource limit.
+needs_prlimit = unittest.skipIf(not shutil.which("prlimit") or b"san_init" in (BIN / "holdfastd").read_bytes(),
+                                "prlimit is not installed, or the server is built with a sanitizer")
+
+
+class Limited(Changing):
+    def __init__(self, members, limit, options=()):
+        super().__init__(members, options=options)
+        self.prefix = ["prlimit", "--core=0", limit]
+
+    def joining_words(self, name, *more):
+        return self.prefix + super().joining_words(name, *more)
+
+    def server_words(self, name):
+        return self.prefix + super().server_words(name)
+
+
+def write(cluster, total, value_bytes, keys=10 ** 9):
+    """Writes as fast as the cluster allows, and ignores rejections."""
+    subprocess.run([BIN / "holdfast-bench", "--endpoints", cluster.endpoints, "--total", str(total), "--value-size", str(value_bytes),
+                    "--key-space", str(keys), "--connections", "4", "--in-flight", "16" if value_bytes > 10_000 else "400", "put"],
+                   capture_output=True, timeout=120, check=False, env=cluster.environment())
+
+
+def page(cluster, name, path):
+    link = http.client.HTTPConnection(cluster.endpoint(name), timeout=15)
+    try:
+        link.request("GET", path)
+        response = link.getresponse()
+        return response.status, response.read().decode()
+    finally:
+        link.close()
+
+
+def is_rejected(cluster, *words):
+    done = cluster.run(*words)
+    return done.status == 3 and b"memory limit" in done.err
+
+
+def await_writable(cluster):
+    eventually(lambda: cluster.run("put", "shop/new", "1").status == 0, "writes resume")
+
+
+def await_caught_up(cluster, marker):
+    """The marker keeps its length, so writing it needs no memory."""
+    eventually(lambda: cluster.run("put", "shop/marker", marker).status == 0, "the marker is written")
+    for name in cluster.names:
+        eventually(lambda name=name: cluster.has(name, "shop/marker", marker), f"{name} has caught up", 60)
+
+
+def restart_all(cluster):
+    for name in cluster.names:
+        assert cluster.servers[name].poll() is None, f"{name} has died"
+        cluster.kill(name)
+    for name in cluster.names:
+        cluster.start(name)
+    for name in cluster.names:
+        cluster.await_ready(name)
+
+
+@needs_prlimit
+class FastWriter(unittest.TestCase):
+    def check_full_cluster(self, limit, total, value_bytes):
+        with Limited(3, limit) as cluster:
+            await_caught_up(cluster, "0")
+            write(cluster, total, value_bytes)
+            self.assertTrue(is_rejected(cluster, "put", "shop/new", "x" * min(value_bytes, 100_000)))
+            await_caught_up(cluster, "1")
+            restart_all(cluster)
+            await_caught_up(cluster, "2")
+
+            cluster.kill("n3")
+            shutil.rmtree(cluster.dir / "n3")
+            cluster.leader()
+            cluster.ok("member", "remove", "n3")
+            cluster.ok("member", "add", "n3", cluster.peer("n3"), "--learner")
+            cluster.join("n3")
+            cluster.promote("n3")
+            await_caught_up(cluster, "3")
+            self.assertIn("event=snapshot_installed", cluster.log("n3"))
+            cluster.ok("snapshot", "save", cluster.dir / "backup")
+
+            cluster.ok("del", "/", "--prefix", options=("--timeout", "30s"))
+            await_writable(cluster)
+            write(cluster, total, value_bytes)
+            await_caught_up(cluster, "4")
+            restart_all(cluster)
+            await_caught_up(cluster, "5")
+
+    def test_three_members_with_250_mib_survive_large_values(self):
+        self.check_full_cluster(f"--data={250 * MIB}", 600, 500_000)
+
+    def test_three_members_with_250_mib_of_address_space_survive_tiny_keys(self):
+        self.check_full_cluster(f"--as={250 * MIB}", 60_000, 1)
+
+    def test_a_follower_that_holds_a_full_state_can_install_a_snapshot_under_load(self):
+        with Limited(3, f"--data={250 * MIB}") as cluster:
+            await_caught_up(cluster, "0")
+            write(cluster, 400, 500_000, keys=100)
+            follower = next(name for name in cluster.names if name != cluster.leader())
+            cluster.kill(follower)
+            write(cluster, 200, 500_000, keys=100)
+            cluster.start(follower)
+            write(cluster, 400, 500_000, keys=100)
+            await_caught_up(cluster, "1")
+            self.assertIn("event=snapshot_installed", cluster.log(follower))
+
+    def test_a_failed_allocation_is_logged_as_out_of_memory(self):
+        for log_format in ("text", "json"):
+            with self.subTest(log_format), Limited(1, f"--data={120 * MIB}", ("--max-memory", "0", "--log-format", log_format)) as cluster:
+                write(cluster, 200, 1_000_000)
+                self.assertEqual(cluster.servers["n1"].wait(15), 71)
+                last = cluster.log("n1").splitlines()[-1]
+                if log_format == "json":
+                    self.assertEqual(json.loads(last)["event"], "out_of_memory")
+                else:
+                    self.assertRegex(last, r"^\d{4}-\d\d-\d\dT[\d:]{8}\.\d{3}Z error event=out_of_memory ")
+
+
+class SmallestLimit(Changing):
+    """Only n2 has a low limit."""
+
+    def server_words(self, name):
+        return super().server_words(name) + (["--max-memory", "32MiB"] if name == "n2" else [])
+
+
+class FullMemory(unittest.TestCase):
+    def test_low_memory_is_reported_but_fails_no_health_check(self):
+        with SmallestLimit(3) as cluster:
+            if cluster.leader() != "n1":
+                cluster.ok("leader", "transfer", "n1")
+            eventually(lambda: len({member["memory"]["quota"] for member in cluster.ok("status")["members"]}) == 1, "one quota applies")
+            write(cluster, 600, 10_000)
+            self.assertIn("the memory limit of n2 (32 MiB)", cluster.run("put", "new", "1").err.decode())
+            encoded = base64.b64encode(b"new").decode()
+            link = http.client.HTTPConnection(cluster.endpoint("n3"), timeout=15)
+            link.request("POST", "/v3/kv/put", json.dumps({"key": encoded, "value": encoded}))
+            self.assertIn(b"database space exceeded", link.getresponse().read())
+            link.close()
+
+            def conditions(command, field):
+                return [[condition["name"] for condition in one["conditions"]] for one in cluster.ok(command)[field]]
+            eventually(lambda: conditions("status", "members") == [["low_memory"]] * 3, "status reports the condition")
+            self.assertEqual(conditions("health", "endpoints"), [["low_memory"]] * 3)
+            for name in cluster.names:
+                self.assertEqual([page(cluster, name, path)[0] for path in ("/readyz", "/health", "/livez")], [200] * 3)
+                eventually(lambda name=name: "event=memory_low" in cluster.log(name), f"{name} logs the warning")
+            # Released clients treat any condition in this response as a failure.
+            self.assertFalse(bulk.post(cluster.endpoint("n1"), "cluster/self", {})[1]["member"].get("conditions"))
+            self.assertRegex(page(cluster, "n2", "/metrics")[1], rf"(?m)^holdfast_memory_limit_bytes {32 * MIB}$")
+            self.assertEqual(cluster.leader(), "n1")
+
+    def test_commands_can_delete_when_not_even_a_session_is_granted(self):
+        with Changing(1, options=("--max-memory", "16MiB")) as cluster:
+            write(cluster, 300, 10_000)
+            while bulk.post(cluster.endpoints, "leases/grant", {"ttlMs": 30_000})[0] == 200:
+                pass
+            self.assertTrue(is_rejected(cluster, "lease", "grant", "10s"))
+            empty = cluster.dir / "empty.json"
+            empty.write_text("{}")
+            # import opens a session, which is rejected. It then deletes without one.
+            cluster.ok("import", empty, "--prefix", "/", "--delete")
+            await_writable(cluster)
+
+
+if __name__ == "__main__":
+    unittest.main()

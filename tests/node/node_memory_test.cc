@@ -1,0 +1,311 @@
+#include <catch2/catch.hpp>
+
+#include "node/node.h"
+#include "tests/node/one_node.h"
+
+namespace holdfast::node {
+namespace {
+
+using std::chrono::hours;
+using std::chrono::seconds;
+using Action = auth::Change::Action;
+
+constexpr std::uint64_t kQuota = 1'000'000;
+constexpr MemoryLimit kLimit{4 << 20, kQuota};
+
+Options limited(HistoryLimits history = {}, std::size_t backlog_bytes = SIZE_MAX) {
+  Options options = OneNode::options();
+  options.bounds.memory = kLimit;
+  options.bounds.checkpoint_backlog_bytes = backlog_bytes;
+  options.history = history;
+  return options;
+}
+
+config::Put put_of(const std::string& key, std::size_t bytes = 1000) {
+  return {key, Blob(std::string(bytes, 'v')), {}, {}};
+}
+config::Delete delete_prefix(const std::string& prefix) { return {config::KeyRange::prefix(prefix), {}}; }
+
+/// A cluster of one that leads, with a lease.
+struct Leader : OneNode {
+  explicit Leader(Options options = limited())
+      : node(std::move(options), ports(), alone(), std::make_unique<state::Machine>()) {
+    node.start();
+    wait(seconds(4));
+    lease = std::get<state::LeaseGranted>(propose(state::GrantLease{hours(1)}).value()).lease;
+  }
+
+  void wait(Duration time) { OneNode::pass(node, time); }
+  void begin(state::Operation operation, std::optional<state::Reply>& reply, state::Stamp stamp = {},
+             std::optional<state::Author> author = {}) {
+    node.propose(
+        std::move(operation), stamp, seconds(10),
+        [&reply](state::Reply answer) { reply = std::move(answer); }, std::move(author));
+  }
+  state::Reply propose(state::Operation operation, state::Stamp stamp = {},
+                       std::optional<state::Author> author = {}) {
+    std::optional<state::Reply> reply;
+    begin(std::move(operation), reply, stamp, std::move(author));
+    settle();
+    return reply.value();
+  }
+  bool is_rejected(state::Operation operation, std::optional<state::Author> author = {}) {
+    const state::Reply reply = propose(std::move(operation), {}, std::move(author));
+    return !reply && reply.error().code == Errc::kDiskFull;
+  }
+  /// Proposes make(name) with new names until the result is an error, which it returns.
+  Error fill(const std::function<state::Operation(const std::string&)>& make,
+             const std::optional<state::Author>& author = {}) {
+    for (int i = 0; i < 50'000; ++i) {
+      const state::Reply reply = propose(make("fill/" + std::to_string(++names)), {}, author);
+      if (!reply) return reply.error();
+    }
+    FAIL("nothing was rejected");
+    return {};
+  }
+  Error fill_with_keys(std::size_t bytes = 1000) {
+    return fill([bytes](const std::string& name) { return put_of(name, bytes); });
+  }
+  Error fill_with_leases(milliseconds ttl, const std::optional<state::Author>& author = {}) {
+    return fill([ttl](const std::string&) { return state::GrantLease{ttl}; }, author);
+  }
+  std::uint64_t percent_used() const { return node.memory().use.total() * 100 / kQuota; }
+
+  lock::Acquire acquire(const std::string& name) const {
+    lock::Acquire request;
+    request.lock = name;
+    request.lease = lease;
+    return request;
+  }
+  state::RegisterInstance instance(const std::string& id) const {
+    state::RegisterInstance request{"web", {}};
+    request.instance.id = id;
+    request.instance.address = "10.0.0.1";
+    request.instance.lease = lease;
+    return request;
+  }
+
+  Node node;
+  LeaseId lease;
+  int names = 0;
+};
+
+TEST_CASE_METHOD(Leader,
+                 "as memory fills up, new data is rejected first, then leases and locks, then updates") {
+  REQUIRE(propose(put_of("old")));
+  REQUIRE(propose(instance("old")));
+  const Token token = std::get<state::LockAnswer>(propose(acquire("old")).value()).acquired.token;
+
+  const Error error = fill_with_keys();
+  CHECK(error.code == Errc::kDiskFull);
+  CHECK_THAT(error.message,
+             Catch::Contains("the memory limit of n1 (4 MiB)") && Catch::Contains("--max-memory"));
+  CHECK(percent_used() == 100);
+  CHECK(is_rejected(put_of("tiny", 0)));
+  CHECK(is_rejected(put_of("old", 1001)));
+  CHECK(is_rejected(state::Transaction{{}, {}, {state::PutStep{"new", Blob("v"), {}}}}));
+  CHECK(is_rejected(instance("new")));
+  CHECK(propose(acquire("new")));
+
+  CHECK(fill_with_leases(hours(1)).code == Errc::kDiskFull);
+  CHECK(percent_used() == 110);
+  CHECK(is_rejected(acquire("newer")));
+  CHECK(is_rejected(auth::Change{Action::kAddUser, "ana"}));
+  CHECK(propose(put_of("old")));
+  CHECK(propose(state::Transaction{{}, {state::PutStep{"old", Blob("v"), {}}}, {}}));
+
+  CHECK(fill_with_leases(seconds(30)).code == Errc::kDiskFull);
+  CHECK(percent_used() == 120);
+  CHECK(is_rejected(put_of("old", 1)));
+  CHECK(is_rejected(state::MarkInstance{"web", "old", registry::Health::kWarning, "a longer note"}));
+  CHECK(propose(state::MarkInstance{"web", "old", registry::Health::kWarning}));
+  CHECK(propose(instance("old")));
+  CHECK(propose(acquire("old")));
+  CHECK(propose(state::ReleaseLock{"old", token}));
+  CHECK(propose(state::Transaction{{}, {state::DeleteStep{config::KeyRange::one("old")}}, {}}));
+  CHECK(propose(state::RevokeLease{lease}));
+
+  CHECK(propose(delete_prefix("fill/")));
+  CHECK(propose(put_of("new")));
+}
+
+TEST_CASE_METHOD(Leader, "low memory is a warning before writes are rejected, and never a health condition") {
+  while (!node.memory().warning) REQUIRE(propose(put_of("k" + std::to_string(++names))));
+  CHECK(percent_used() == 80);
+  CHECK(node.memory().warning->name == "low_memory");
+  fill_with_keys();
+  wait(seconds(3));
+  CHECK_THAT(node.memory().warning->reason, Catch::Contains("new data is rejected"));
+  CHECK(node.conditions().empty());
+  REQUIRE(propose(delete_prefix("k")));
+  CHECK_FALSE(node.memory().warning);
+}
+
+TEST_CASE_METHOD(Leader, "a burst of writes cannot overshoot the memory quota") {
+  std::vector<std::optional<state::Reply>> replies(3000);
+  for (auto& reply : replies) begin(put_of("k" + std::to_string(++names)), reply);
+  settle();
+  CHECK(replies.front().value());
+  CHECK(replies.back().value().error().code == Errc::kDiskFull);
+  CHECK(percent_used() >= 99);
+  CHECK(percent_used() <= 100);
+}
+
+TEST_CASE_METHOD(Leader, "one large value cannot take the memory that is reserved for leases") {
+  CHECK_THAT(fill_with_keys(300'000).message, Catch::Contains("memory limit"));
+  CHECK(is_rejected(put_of("huge", 1'000'000)));
+  CHECK(percent_used() <= 105);
+  REQUIRE(propose(delete_prefix("")));
+  CHECK_THAT(propose(put_of("huge", 1'000'000)).error().message,
+             Catch::Contains("this write needs 1 MiB more"));
+}
+
+TEST_CASE_METHOD(Leader, "a retried write whose outcome is stored is not rejected for lack of memory") {
+  const state::Reply first = propose(put_of("once"), {lease, 1, 1});
+  fill_with_keys();
+  fill_with_leases(seconds(30));
+  CHECK(propose(put_of("once"), {lease, 1, 1}).value() == first.value());
+  CHECK(propose(put_of("once"), {lease, 2, 1}).error().code == Errc::kDiskFull);
+}
+
+TEST_CASE_METHOD(Leader, "an administrator can log in and open a session however full the memory is") {
+  REQUIRE(propose(auth::Change{Action::kAddUser, "admin", {}, {}, "hash"}));
+  REQUIRE(propose(auth::Change{Action::kGrantRoles, "admin", {"root"}}));
+  REQUIRE(propose(auth::Change{Action::kAddUser, "app", {}, {}, "hash"}));
+  REQUIRE(propose(auth::Change{Action::kEnable}));
+  const state::Author admin{node.machine().auth().id_of("admin")};
+  const state::Author app{node.machine().auth().id_of("app")};
+
+  fill_with_leases(hours(1), app);
+  CHECK(propose(state::AddToken{"first", "app", hours(1), "hash"}));
+  CHECK(propose(state::GrantLease{hours(1)}, {}, admin));
+  fill_with_leases(seconds(30), app);
+  CHECK(is_rejected(state::AddToken{"second", "app", hours(1), "hash"}));
+  CHECK(is_rejected(state::GrantLease{hours(1)}, admin));
+  CHECK(propose(state::AddToken{"third", "admin", hours(1), "hash"}));
+  CHECK(propose(state::GrantLease{seconds(30)}, {}, admin));
+  CHECK(propose(auth::Change{Action::kRemoveUser, "app"}, {}, admin));
+}
+
+TEST_CASE_METHOD(Leader, "records of locks, which cannot be deleted, never fill the memory quota") {
+  const bool uses_once = GENERATE(true, false);
+  const auto cycle = [&](const lock::Acquire& request) {
+    const state::Reply reply = propose(request);
+    if (reply)
+      REQUIRE(propose(state::ReleaseLock{request.lock, std::get<state::LockAnswer>(*reply).acquired.token}));
+    return reply.has_value();
+  };
+  for (bool is_granted = true; is_granted;) {
+    const std::string name = std::to_string(++names);
+    lock::Acquire request = acquire(uses_once ? "cron" : name + std::string(900, 'n'));
+    if (uses_once) request.terms.once = name;
+    is_granted = cycle(request);
+  }
+  CHECK(percent_used() == 50);
+  CHECK(cycle(acquire("deploy")));
+  CHECK(propose(put_of("key")));
+}
+
+TEST_CASE("the leader compacts the history early for a writer that only overwrites, or creates and deletes") {
+  const bool deletes = GENERATE(true, false);
+  Options options = limited();
+  options.bounds.memory.quota_bytes = 100'000;
+  Leader leader(options);
+  for (int round = 0; round < 20; ++round) {
+    for (int i = 0; i < (deletes ? 50 : 1000); ++i) {
+      REQUIRE(leader.propose(put_of(deletes ? std::to_string(++leader.names) : "counter", 10)));
+      if (deletes) REQUIRE(leader.propose(delete_prefix("")));
+    }
+    leader.wait(seconds(2));
+  }
+  CHECK(leader.node.machine().first_watchable() > Revision(1));
+  CHECK_FALSE(leader.node.memory().warning);
+}
+
+TEST_CASE("a history that is kept forever is not compacted for memory, and the error names the command") {
+  Leader leader(limited({milliseconds(0), 0}));
+  Error error;
+  for (int round = 0; round < 10; ++round) {
+    error = leader.fill_with_keys(0);
+    REQUIRE(leader.propose(delete_prefix("")));
+    leader.wait(seconds(2));
+  }
+  CHECK(leader.node.machine().first_watchable() == Revision(1));
+  CHECK_THAT(error.message, Catch::Contains("run holdfast compact"));
+  // A client that keeps reading an old revision must not keep the memory in use.
+  leader.node.past_reads().index().pin(Revision(1));
+  REQUIRE(leader.propose(state::CompactHistory{leader.node.machine().revision().next()}));
+  leader.wait(seconds(1));
+  CHECK(leader.percent_used() == 0);
+}
+
+TEST_CASE_METHOD(Leader, "the smallest memory quota of all members applies, also while that member is down") {
+  const auto change_to = [&](const raft::Membership& target) {
+    node.change_membership(target, seconds(1), [](const Result<Index>& index) { CHECK(index); });
+    settle();
+  };
+  const auto connect_with = [&](MemoryLimit limit) {
+    raft::PeerInfo info{"data-2"};
+    info.memory = limit;
+    node.peer_connected(MemberId(2), "n2:2379", info);
+    settle();
+  };
+  raft::Membership membership = node.membership();
+  membership.learners.push_back({MemberId(2), "n2", "n2:2380", "data-2"});
+  change_to(membership);
+  connect_with({});  // an older version
+  CHECK(node.memory().quota_bytes == kQuota);
+  connect_with({2 << 20, kQuota / 2});
+  node.peer_lost(MemberId(2));
+  CHECK_THAT(fill_with_keys().message, Catch::Contains("the memory limit of n2 (2 MiB)"));
+  CHECK(percent_used() == 50);
+  membership.learners.clear();
+  change_to(membership);
+  CHECK(propose(put_of("new")));
+}
+
+TEST_CASE("writes wait for a checkpoint while the log and the unsaved history fill their memory") {
+  Leader leader(limited({}, 100'000));
+  std::optional<state::Reply> reply;
+  do {
+    reply.reset();
+    leader.begin(put_of("key", 10'000), reply);
+    leader.wait(milliseconds(20));
+  } while (reply && leader.node.machine().revision() < Revision(20));
+  REQUIRE_FALSE(reply);
+
+  SECTION("and continue when the checkpoint is durable") {
+    leader.checkpoints.sync();
+    leader.wait(milliseconds(20));
+    CHECK(reply.value());
+  }
+  SECTION("but not for long: then only writes that need no memory are accepted") {
+    leader.wait(seconds(2));
+    CHECK(reply.value());
+    CHECK(leader.propose(put_of("key")).error().code == Errc::kOverloaded);
+    CHECK(leader.propose(delete_prefix("key")));
+    for (int i = 0; i < 2; ++i) {
+      leader.checkpoints.sync();
+      leader.wait(milliseconds(200));
+    }
+    CHECK(leader.propose(put_of("key")));
+  }
+}
+
+TEST_CASE("the entries that are always kept in the log give way to the memory limit") {
+  Leader leader(limited({}, 100'000));
+  for (int i = 0; i < 50; ++i) {
+    std::optional<state::Reply> reply;
+    leader.begin(put_of("key", 10'000), reply);
+    for (int turn = 0; turn < 3; ++turn) {
+      leader.wait(milliseconds(100));
+      leader.checkpoints.sync();
+    }
+    REQUIRE(reply.value());
+  }
+  REQUIRE_FALSE(leader.log.compacted.empty());
+  CHECK(leader.node.status().last.value() - leader.log.compacted.back().first.value() < 15);
+}
+
+}  // namespace
+}  // namespace holdfast::node
