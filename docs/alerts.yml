@@ -58,6 +58,16 @@ groups:
         annotations:
           summary: "the disk of {{ $labels.instance }} is nearly full; writes will be rejected when it runs out of space"
 
+      - alert: HoldfastLowMemory
+        expr: |
+          sum by (instance) (holdfast_memory_state_bytes{job="holdfast"})
+            / sum by (instance) (holdfast_memory_quota_bytes{job="holdfast"} > 0) > 0.8
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "the state on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory quota; new data is rejected at 100%"
+          description: "Run holdfast usage to find what uses the memory. docs/OPERATING.md explains how to recover from low memory."
+
       - alert: HoldfastFewDescriptors
         expr: process_open_fds{job="holdfast"} > 0.9 * process_max_fds{job="holdfast"}
         for: 10m
