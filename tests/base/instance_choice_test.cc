@@ -18,6 +18,7 @@ struct Listed {
   std::string version = {};
   std::vector<std::string> tags = {};
   std::map<std::string, std::string> metadata = {};
+  std::string id = "one";
 };
 
 struct Wish {
@@ -28,6 +29,7 @@ struct Wish {
   std::string zone = {};
   std::string version = {};
   bool with_removed = false;
+  std::string id = {};
 };
 
 /// A letter for each instance: passing, warning, critical; in capitals it is in maintenance.
@@ -54,11 +56,13 @@ std::string in_use(std::string_view letters) {
 
 TEST_CASE("an instance is wanted if it meets every condition of the filter") {
   const Listed one{Condition::kWarning, false, false, "eu-1", "2.0", {"blue", "big"}, {{"rack", "7"}}};
-  for (const Wish& wish : {Wish{}, Wish{.tags = {"big", "blue"}}, Wish{.metadata = {{"rack", "7"}}},
-                           Wish{.health = {Condition::kPassing, Condition::kWarning}},
-                           Wish{.zone = "eu-1", .version = "2.0"}, Wish{.with_removed = true}}) {
+  for (const Wish& wish :
+       {Wish{}, Wish{.tags = {"big", "blue"}}, Wish{.metadata = {{"rack", "7"}}},
+        Wish{.health = {Condition::kPassing, Condition::kWarning}}, Wish{.zone = "eu-1", .version = "2.0"},
+        Wish{.with_removed = true}, Wish{.id = "one"}}) {
     CHECK(is_wanted(wish, one));
   }
+  CHECK(!is_wanted(Wish{.id = "on"}, one));
   for (const Wish& wish :
        {Wish{.tags = {"blue", "green"}}, Wish{.metadata = {{"rack", "8"}}}, Wish{.metadata = {{"row", ""}}},
         Wish{.healthy_only = true}, Wish{.health = {Condition::kCritical}}, Wish{.zone = "eu"},
