@@ -78,7 +78,7 @@ class InputLimits(SingleNode):
         large = directory("large")
         for number in range(22):
             with open(large / str(number), "wb") as file:
-                file.truncate(12 * MIB)
+                file.truncate(12 * MIB - 100)
         directory("deep" + "/d" * 300)
         for level in range(30):
             here = directory(f"links/{level}")
@@ -107,8 +107,9 @@ class InputLimits(SingleNode):
         self.assert_rejected("not a keyword", "txn", self.file(f"x{LONG}"))
         for text, message in (("{{#x%s}}", "Unclosed section"), ("{{x%s}}", "is unknown"), ("{{service a x%s}}", "cannot filter")):
             self.assert_rejected(message, "render", f"{self.file(text % LONG[:50_000])}:-", "--once")
-        for text in (f'"x{LONG}" = 1', f'timeout = "x{LONG}"', f'endpoints = "x{LONG}"'):
+        for text in (f'"x{LONG}" = 1', f'timeout = "x{LONG}"'):
             self.assert_rejected("...", "--config", self.file(text), "get", "k")
+        self.assert_rejected("...", "--endpoints", f"x{LONG[:10_000]}", "get", "k")
         for text in (f'"x{LONG}" = 1', f'log-level = "x{LONG}"', f'advertise = "x{LONG}"'):
             self.assert_server_rejects("...", "--config", self.file(text))
 

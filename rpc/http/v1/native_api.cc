@@ -203,12 +203,12 @@ kj::Promise<void> NativeApi::answer(const NativeMethod& method, std::string_view
   const auto ok = ok_of(results);
   if (!ok) return refuse(response, ok.error());
   auto json = kj::heap<ResponseText>(ResponseText{JsonWriter(*ok)});
-  const auto send_text = [this, &method, body, &response, ok = *ok, &text = json->text] {
+  auto send_text = [this, &method, body, &response, ok = *ok, &text = json->text] {
     add_next(method, body, ok, text);
     return send_answer(response, client_.headers, 200, "application/json", std::move(text) + "\n");
   };
   if (json->writer.write(json->text, kSmallResponseBytes)) return send_text();
-  auto sent = encode_rest(client_, *json).then(send_text);
+  auto sent = encode_rest(client_, *json).then(kj::mv(send_text));
   return sent.attach(kj::mv(json), kj::mv(results));
 }
 

@@ -59,11 +59,11 @@ kj::Promise<void> EventStream::send(const std::shared_ptr<EncodedEvent>& event) 
 }
 
 kj::Promise<void> EventStream::write_to(kj::AsyncOutputStream& out, kj::Timer& timer) {
-  const auto write_more = [this, &out, &timer] { return write_to(out, timer); };
+  auto write_more = [this, &out, &timer] { return write_to(out, timer); };
   if (!text_.empty()) {
     auto text = kj::heap<std::string>(std::exchange(text_, {}));
     auto written = out.write(text->data(), text->size());
-    return written.attach(kj::mv(text)).then(write_more);
+    return written.attach(kj::mv(text)).then(kj::mv(write_more));
   }
   if (!backlog_.empty()) {
     backlog_.resume();
@@ -71,7 +71,7 @@ kj::Promise<void> EventStream::write_to(kj::AsyncOutputStream& out, kj::Timer& t
     std::exchange(written_, {})->fulfill();
     if (has_ended_) return kj::READY_NOW;
   }
-  return wait_for_text(timer).then(write_more);
+  return wait_for_text(timer).then(kj::mv(write_more));
 }
 
 kj::Promise<void> EventStream::wait_for_text(kj::Timer& timer) {
