@@ -12,7 +12,7 @@
 #include "net/framed_stream.h"
 #include "tests/net/loopback.h"
 
-namespace holdfast::net {
+namespace holdfast::net::test {
 namespace {
 
 using limits::kKiB;
@@ -41,7 +41,7 @@ struct Budgeted {
     return charges.back();
   }
   void await_eviction() {
-    test::run_until(loop, [this] { return budget.used_bytes() <= budget.limit_bytes(); });
+    run_until(loop, [this] { return budget.used_bytes() <= budget.limit_bytes(); });
   }
 
   EventLoop loop;
@@ -82,14 +82,14 @@ TEST_CASE("a buffer budget evicts nothing for an excess that ends before the evi
   Budgeted world;
   world.hold("other", 5 * kMiB);
   world.hold("brief", 5 * kMiB).set(0);
-  test::wait_for(world.loop, world.loop.timer().afterDelay(5 * kj::MILLISECONDS));
+  wait_for(world.loop, world.loop.timer().afterDelay(5 * kj::MILLISECONDS));
   CHECK(world.evicted.empty());
 }
 
 TEST_CASE("a buffer budget evicts stalled accounts before a larger account that makes progress") {
   Budgeted world;
   for (int i = 0; i < 7; ++i) world.hold("stalled", kMiB);
-  test::wait_for(world.loop, world.loop.timer().afterDelay(1100 * kj::MILLISECONDS));
+  wait_for(world.loop, world.loop.timer().afterDelay(1100 * kj::MILLISECONDS));
   world.hold("active", 2 * kMiB);
   world.await_eviction();
   CHECK(world.evicted == Names{"stalled", "stalled"});
@@ -122,7 +122,7 @@ TEST_CASE("gradual allocation follows the bytes of a frame that have arrived") {
 
 TEST_CASE("a framed stream charges unread frames and a partial frame, and nothing once they are delivered") {
   Budgeted world;
-  auto sockets = test::connected_sockets(world.loop);
+  auto sockets = connected_sockets(world.loop);
   const auto unread = world.open("sender");
   const auto partial = world.open("receiver");
   sockets.near->set_accounts({nullptr, unread});
@@ -134,10 +134,10 @@ TEST_CASE("a framed stream charges unread frames and a partial frame, and nothin
 
   bool has_arrived = false;
   receiver.when_readable([&has_arrived] { has_arrived = true; });
-  test::run_until(world.loop, [&] { return has_arrived && sender.queued_bytes() == 0; });
+  run_until(world.loop, [&] { return has_arrived && sender.queued_bytes() == 0; });
   CHECK(partial->bytes() > kMiB);
   REQUIRE(receiver.take().value());
   CHECK(world.budget.used_bytes() == 0);
 }
 
-}  // namespace holdfast::net
+}  // namespace holdfast::net::test
