@@ -427,7 +427,9 @@ void add_resolve_filters(CLI::App& command, client::ResolveOptions& options) {
           "--health", read_health, "Only instances with this health (repeatable; any may match)")
       ->allow_extra_args(false)
       ->type_name("passing|warning|critical");
-  command.add_option("--id", options.id, "Only the instance with this ID")->type_name("ID");
+  command.add_option("--id", options.id, "Only the instance with this ID")
+      ->type_name("ID")
+      ->check([](const std::string& id) { return std::string(id.empty() ? "the ID is empty" : ""); });
   command.add_option("--zone", options.zone, "Only instances in this zone")->type_name("ZONE");
   command.add_option("--version", options.version, "Only instances with this version")->type_name("VERSION");
   command

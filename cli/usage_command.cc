@@ -40,7 +40,9 @@ int show_usage(Context& context, const UsageArguments& arguments) {
   constexpr std::uint64_t kMaxRows = 1000;
   if (arguments.limit == 0 || arguments.limit > kMaxRows)
     return wrong_usage("--limit must be between 1 and " + std::to_string(kMaxRows));
-  const auto usage = context.connect().usage({arguments.prefix, static_cast<std::uint32_t>(arguments.limit)});
+  std::string prefix = arguments.prefix;
+  if (prefix.ends_with('*')) prefix.pop_back();  // as the tables print prefixes
+  const auto usage = context.connect().usage({prefix, static_cast<std::uint32_t>(arguments.limit)});
   if (!usage) return fail(usage.error());
   context.output.show(
       [&] {

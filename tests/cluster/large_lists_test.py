@@ -107,6 +107,7 @@ class LargeLists(unittest.TestCase):
             ids = [one["id"] for one in cluster.ok("resolve", "web", "--near", "near")["instances"]]
             self.assertEqual(ids, [f"i-{number:06}" for number in (2999, *range(2999))])
             self.assertEqual([one["id"] for one in cluster.ok("resolve", "web", "--id", "i-001234")["instances"]], ["i-001234"])
+            self.assertEqual(cluster.run("resolve", "web", "--id", "", "--one").status, 2)
             _, found = bulk.post(cluster.endpoints, "registry/resolve", {"service": "web", "filter": {"id": "i-00123"}})
             self.assertEqual(found["instances"], [])
 
@@ -183,6 +184,7 @@ class Usage(unittest.TestCase):
             self.assertEqual(largest["leases"][0], ("ana", False, 5))
             self.assertGreater(usage["keys"]["bytes"], 12_000 * 500)
             self.assertEqual(cluster.ok("usage", "app/c")["keys"]["count"], 1)
+            self.assertEqual(cluster.ok("usage", "app/logs/*")["keys"]["count"], 12_000)
             self.assertEqual(len(cluster.ok("usage", "--limit", "3")["keys"]["largest"]), 3)
             self.assertRegex(cluster.run("usage", text=True).out.decode(), r"(?m)^[\d.]+ MiB +12000 +app/logs/\*$")
             self.assertIn("administer cluster", cluster.refusal(token, "usage"))
