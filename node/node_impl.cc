@@ -30,6 +30,15 @@ const char* text_of(raft::Role role) {
   return "unknown";
 }
 
+/// Whether a follower must finish a checkpoint before it accepts more entries. It never waits for a
+/// checkpoint that would free nothing, or that may itself be waiting for a delete to free disk space.
+bool is_log_full(const Checkpointer& checkpointer, const Driver& driver, const Bounds& bounds,
+                 Index applied) {
+  return checkpointer.backlog() != Checkpointer::Backlog::kNormal && applied > checkpointer.newest() &&
+         driver.log_bytes() > bounds.checkpoint_backlog_bytes &&
+         driver.disk_space() == raft::DiskSpace::kEnough;
+}
+
 // Before commands that were refused or delayed are proposed again.
 constexpr milliseconds kAgain{10};
 
@@ -154,7 +163,13 @@ void Node::Impl::on_alarm() {
 void Node::Impl::receive(raft::Message message) {
   if (message.from == known_leader_) {
     leader_heard_ = now();
-    if (const auto* append = std::get_if<raft::AppendEntries>(&message.body)) leader_commit_ = append->commit;
+    if (const auto* append = std::get_if<raft::AppendEntries>(&message.body)) {
+      leader_commit_ = append->commit;
+      // The leader treats dropped entries as lost, and sends them again after a heartbeat.
+      if (!append->entries.empty() &&
+          is_log_full(checkpointer_, driver_, options_.bounds, machine_->applied()))
+        return;
+    }
   }
   if (const auto* digest = std::get_if<raft::StateDigest>(&message.body)) {
     return digest_received(message.from, *digest);

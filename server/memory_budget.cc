@@ -113,6 +113,8 @@ void apply_memory_budget(const MemoryBudget& budget, node::Options& options) {
   const std::size_t backlog = backlog_bytes(budget.usable_bytes);
   options.bounds.memory = budget.limit;
   options.bounds.checkpoint_backlog_bytes = backlog;
+  options.bounds.proposal_bytes =
+      std::min(options.bounds.proposal_bytes, std::max(backlog / 2, limits::kMaxEntryBytes));
   // Checkpoints start early enough that a steady writer rarely has to wait for one.
   options.checkpoint_after_bytes = std::min(options.checkpoint_after_bytes, backlog / 8);
   options.history_memory_bytes = std::min(options.history_memory_bytes, backlog / 8);

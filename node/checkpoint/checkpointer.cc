@@ -15,6 +15,10 @@ namespace {
 
 // The leader delays all writes while the backlog is full, so a longer time would hold up lock handovers.
 constexpr Duration kStalledAfter = std::chrono::seconds(2);
+// How long a follower may hold up compaction, and therefore writes, after it has received a snapshot.
+constexpr Duration kCatchUpTime = std::chrono::seconds(10);
+// A follower that is silent for this long may be down, so writes do not wait for its snapshot.
+constexpr Duration kMaxReceiverSilence = std::chrono::seconds(3);
 
 // Of a database. A row that does not fit a quarter of one is given some to itself.
 constexpr std::size_t kPageBytes = 4096;
@@ -23,6 +27,12 @@ constexpr std::size_t kPageBytes = 4096;
 std::size_t stored_bytes(const RowChange& row) {
   const std::size_t bytes = text_bytes(row.cells);
   return bytes <= kPageBytes / 4 ? bytes : bytes + kPageBytes;
+}
+
+bool has_live_receiver(const std::vector<raft::FollowerStatus>& followers, Instant now) {
+  return std::ranges::any_of(followers, [now](const raft::FollowerStatus& follower) {
+    return follower.pace == raft::Pace::kNeedsSnapshot && now < follower.last_heard + kMaxReceiverSilence;
+  });
 }
 
 }  // namespace
@@ -180,14 +190,26 @@ void Checkpointer::drop_history() {
 void Checkpointer::compact() {
   const std::optional<Index> served = served_();
   // The entries that are kept for lagging members must leave room for new entries.
-  const Index needed = driver_.compaction_point(
-      options_.backlog_bytes / 2, std::min(checkpoint_index_, served.value_or(checkpoint_index_)));
+  const Index needed = driver_.compaction_point(options_.backlog_bytes / 2, compaction_limit(served));
   const Index through = std::max(retention_.through(driver_.held_by_all(), served), needed);
   if (through > compacted_) {
     compacted_ = through;
     driver_.compact(compacted_);
   }
   measure_backlog();
+}
+
+/// A follower that has installed a snapshot needs the entries that were written during the transfer. Without
+/// them, it would need one snapshot after another for as long as a fast writer runs.
+Index Checkpointer::compaction_limit(std::optional<Index> served) {
+  if (served) {
+    last_served_ = *served;
+    catch_up_until_ = has_live_receiver(driver_.followers(), loop_.now()) ? kNever : loop_.now();
+  } else if (catch_up_until_ == kNever) {
+    catch_up_until_ = loop_.now() + kCatchUpTime;
+  }
+  if (loop_.now() >= catch_up_until_) return checkpoint_index_;
+  return std::min(checkpoint_index_, std::max(last_served_, driver_.held_by_all()));
 }
 
 void Checkpointer::write(Callback<void()> durable) {

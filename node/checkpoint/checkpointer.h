@@ -96,6 +96,7 @@ class Checkpointer {
     return !wanted_.empty() || (is_backlogged() && machine_.applied() > checkpoint_index_);
   }
   void measure_backlog();
+  Index compaction_limit(std::optional<Index> served);
   void begin();
   void walk_slice();
   void wait_for_log();
@@ -129,6 +130,8 @@ class Checkpointer {
   LogRetention retention_;
   Index compacted_;
   Instant backlogged_since_ = kNever;
+  Index last_served_;
+  Instant catch_up_until_;                   // kNever while a snapshot is being sent
   Revision history_needed_{1};               // as the store knows
   Callback<void()> resting_;                 // told instead of the next checkpoint's beginning
   std::vector<Callback<void()>> wanted_;     // wait for the next checkpoint

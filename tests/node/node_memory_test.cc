@@ -292,19 +292,94 @@ TEST_CASE("writes wait for a checkpoint while the log and the unsaved history fi
   }
 }
 
-TEST_CASE("the entries that are always kept in the log give way to the memory limit") {
-  Leader leader(limited({}, 100'000));
-  for (int i = 0; i < 50; ++i) {
-    std::optional<state::Reply> reply;
-    leader.begin(put_of("key", 10'000), reply);
-    for (int turn = 0; turn < 3; ++turn) {
-      leader.wait(milliseconds(100));
-      leader.checkpoints.sync();
-    }
-    REQUIRE(reply.value());
+TEST_CASE_METHOD(OneNode, "a follower accepts no entries while its log waits for a slow checkpoint") {
+  constexpr MemberId kOther(2);
+  constexpr Term kTerm(1);
+  raft::Restored restored = alone();
+  restored.membership.voters.push_back({kOther, "n2", "n2:2380", "data-2"});
+  Node node(limited({}, 100'000), ports(), std::move(restored), std::make_unique<state::Machine>());
+  node.start();
+  node.peer_connected(kOther, "n2:2379", {"data-2"});
+  const Blob put = *state::encode({{}, ClusterTime(0), put_of("key", 10'000)});
+  const auto append = [&] {
+    const Index last = node.status().last;
+    raft::AppendEntries entries{last, last ? kTerm : Term(), last.next(), 0, Index(), {}};
+    entries.entries.push_back({kTerm, last.next(), raft::EntryKind::kCommand, put, nullptr});
+    node.receive({kOther, MemberId(1), kTerm, std::move(entries)});
+    pass(node, milliseconds(1));
+  };
+  for (int i = 0; i < 30; ++i) append();
+  CHECK(node.status().last == Index(10));
+
+  SECTION("until the checkpoint is durable") {
+    checkpoints.sync();
+    settle();
   }
-  REQUIRE_FALSE(leader.log.compacted.empty());
-  CHECK(leader.node.status().last.value() - leader.log.compacted.back().first.value() < 15);
+  SECTION("unless the disk is low, because the entry may be a delete") {
+    node.space_changed({raft::DiskSpace::kLow, 1 << 20, 64 << 20});
+    raft::AppendEntries entries{Index(10), kTerm, Index(10), 0, Index(), {}, true};
+    entries.entries.push_back({kTerm, Index(11), raft::EntryKind::kCommand, put, nullptr});
+    node.receive({kOther, MemberId(1), kTerm, std::move(entries)});
+  }
+  append();
+  CHECK(node.status().last > Index(10));
+}
+
+/// The backlog has room for nine of its puts.
+struct BusyLeader : Leader {
+  BusyLeader() : Leader(limited({}, 100'000)) {}
+
+  void write(int count) {
+    for (int i = 0; i < count; ++i) {
+      std::optional<state::Reply> reply;
+      begin(put_of("key", 10'000), reply);
+      for (int turn = 0; turn < 3; ++turn) {
+        wait(milliseconds(100));
+        checkpoints.sync();
+      }
+      REQUIRE(reply.value());
+    }
+  }
+  Index compacted() const { return log.compacted.empty() ? Index() : log.compacted.back().first; }
+};
+
+TEST_CASE_METHOD(BusyLeader, "the entries that are always kept in the log give way to the memory limit") {
+  write(50);
+  CHECK(node.status().last.value() - compacted().value() < 15);
+}
+
+TEST_CASE_METHOD(BusyLeader, "the entries that follow a snapshot are kept only for a limited time") {
+  constexpr MemberId kLearner(2);
+  raft::Membership membership = node.membership();
+  membership.learners.push_back({kLearner, "n2", "n2:2380", "data-2"});
+  node.change_membership(membership, seconds(1), [](const Result<Index>&) {});
+  node.peer_connected(kLearner, "n2:2379", {"data-2"});
+  const auto answer = [&](const raft::AppendReply& reply) {
+    node.receive({kLearner, MemberId(1), node.status().term, reply});
+  };
+  wait(seconds(3));  // no snapshot is made for a silent member
+  write(15);
+  REQUIRE(snapshots.makes == 0);
+  const Index snapshot = snapshots.index = node.status().last;
+  snapshots.copy = "checkpoint";
+  for (int i = 0; i < 7; ++i) {
+    answer({});
+    write(1);
+  }
+  REQUIRE(snapshots.makes == 1);
+
+  SECTION("for a follower that has installed the snapshot") {
+    answer({true, snapshot, {}, {}});
+    wait(seconds(6));
+    checkpoints.sync();
+    write(1);
+    REQUIRE(snapshots.released == snapshot);
+    CHECK(compacted() <= snapshot);
+    wait(seconds(11));
+  }
+  SECTION("for a follower that goes down during the transfer") { wait(seconds(3)); }
+  write(10);
+  CHECK(compacted() > snapshot);
 }
 
 }  // namespace

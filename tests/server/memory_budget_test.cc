@@ -74,6 +74,8 @@ TEST_CASE("two states at the highest threshold and the buffers fit into the memo
     apply_memory_budget(choose_memory_budget(limit, {}), options);
     const std::uint64_t quota = options.bounds.memory.quota_bytes;
     CHECK(quota > limit / 8);
+    CHECK(options.bounds.proposal_bytes >= limits::kMaxEntryBytes);
+    CHECK(options.bounds.proposal_bytes < limit / 6);
     CHECK(quota * 24 / 10 + 2 * options.bounds.checkpoint_backlog_bytes < limit);
   }
 }
