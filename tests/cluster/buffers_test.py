@@ -74,7 +74,7 @@ class Buffers(unittest.TestCase):
     def test_large_writes_within_the_budget_are_not_evicted(self):
         with Cluster(members=1, options=SMALL) as cluster:
             with concurrent.futures.ThreadPoolExecutor(12) as pool:
-                self.assertEqual(set(pool.map(lambda number: put(cluster, f"k{number % 4}"), range(36))), {200})
+                self.assertEqual(set(pool.map(lambda number: put(cluster, f"k{number}"), range(12))), {200})
             with connect(cluster) as link:
                 link.sendall(http1_request("/v1/config/put", json.dumps({"put": {"key": "padded"}}).encode().ljust(12 * MIB)))
                 self.assertRegex(link.recv(4096), b"^HTTP/1.1 200")

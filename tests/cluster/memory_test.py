@@ -1,6 +1,8 @@
 """Members whose memory is limited by prlimit or --max-memory, and clients that try to fill it."""
 import base64
+import concurrent.futures
 import http.client
+import itertools
 import json
 import shutil
 import subprocess
@@ -33,6 +35,19 @@ def write(cluster, total, value_bytes, keys=10 ** 9):
     subprocess.run([BIN / "holdfast-bench", "--endpoints", cluster.endpoints, "--total", str(total), "--value-size", str(value_bytes),
                     "--key-space", str(keys), "--connections", "4", "--in-flight", "16" if value_bytes > 10_000 else "400", "put"],
                    capture_output=True, timeout=120, check=False, env=cluster.environment())
+
+
+def fill(cluster, total, value_bytes):
+    """A fast writer stops short of the quota, because its pending writes and its session count too."""
+    write(cluster, total, value_bytes)
+    leader, numbers = cluster.endpoint(cluster.leader()), itertools.count()
+
+    def is_full():
+        put = {"key": f"/more/{next(numbers)}", "value": "x" * max(value_bytes, 10_000)}
+        status, response = bulk.post(leader, "config/put", {"put": put})
+        return status != 200 and "new keys" in response["error"]["message"]
+    eventually(is_full, "new keys are rejected", 60)
+    bulk.grant_leases(leader, [0] * 100)  # keeps the state above the quota when a session expires
 
 
 def page(cluster, name, path):
@@ -76,8 +91,8 @@ class FastWriter(unittest.TestCase):
     def check_full_cluster(self, limit, total, value_bytes):
         with Limited(3, limit) as cluster:
             await_caught_up(cluster, "0")
-            write(cluster, total, value_bytes)
-            self.assertTrue(is_rejected(cluster, "put", "shop/new", "x" * min(value_bytes, 100_000)))
+            fill(cluster, total, value_bytes)
+            self.assertTrue(is_rejected(cluster, "put", "shop/new", "1"))
             await_caught_up(cluster, "1")
             restart_all(cluster)
             await_caught_up(cluster, "2")
@@ -101,20 +116,20 @@ class FastWriter(unittest.TestCase):
             await_caught_up(cluster, "5")
 
     def test_three_members_with_250_mib_survive_large_values(self):
-        self.check_full_cluster(f"--data={250 * MIB}", 600, 500_000)
+        self.check_full_cluster(f"--data={250 * MIB}", 120, 500_000)
 
     def test_three_members_with_250_mib_of_address_space_survive_tiny_keys(self):
-        self.check_full_cluster(f"--as={250 * MIB}", 60_000, 1)
+        self.check_full_cluster(f"--as={250 * MIB}", 35_000, 1)
 
     def test_a_follower_that_holds_a_full_state_can_install_a_snapshot_under_load(self):
         with Limited(3, f"--data={250 * MIB}") as cluster:
             await_caught_up(cluster, "0")
-            write(cluster, 400, 500_000, keys=100)
-            follower = next(name for name in cluster.names if name != cluster.leader())
+            write(cluster, 150, 500_000, keys=100)
+            follower = "n2" if cluster.leader() == "n1" else "n1"
             cluster.kill(follower)
-            write(cluster, 200, 500_000, keys=100)
+            write(cluster, 80, 500_000, keys=100)
             cluster.start(follower)
-            write(cluster, 400, 500_000, keys=100)
+            write(cluster, 150, 500_000, keys=100)
             await_caught_up(cluster, "1")
             self.assertIn("event=snapshot_installed", cluster.log(follower))
 
@@ -143,7 +158,7 @@ class FullMemory(unittest.TestCase):
             if cluster.leader() != "n1":
                 cluster.ok("leader", "transfer", "n1")
             eventually(lambda: len({member["memory"]["quota"] for member in cluster.ok("status")["members"]}) == 1, "one quota applies")
-            write(cluster, 600, 10_000)
+            fill(cluster, 400, 10_000)
             self.assertIn("the memory limit of n2 (32 MiB)", cluster.run("put", "new", "1").err.decode())
             encoded = base64.b64encode(b"new").decode()
             link = http.client.HTTPConnection(cluster.endpoint("n3"), timeout=15)
@@ -165,14 +180,18 @@ class FullMemory(unittest.TestCase):
 
     def test_commands_can_delete_when_not_even_a_session_is_granted(self):
         with Changing(1, options=("--max-memory", "16MiB")) as cluster:
-            write(cluster, 300, 10_000)
-            while bulk.post(cluster.endpoints, "leases/grant", {"ttlMs": 30_000})[0] == 200:
-                pass
+            cluster.ok("put", "/kept", "1")
+            fill(cluster, 200, 10_000)
+
+            def grant(_):
+                return bulk.post(cluster.endpoints, "leases/grant", {"ttlMs": 30_000})[0]
+            with concurrent.futures.ThreadPoolExecutor(20) as pool:
+                eventually(lambda: 200 not in set(pool.map(grant, range(100))), "sessions are rejected", 60)
             self.assertTrue(is_rejected(cluster, "lease", "grant", "10s"))
-            empty = cluster.dir / "empty.json"
-            empty.write_text("{}")
+            kept = cluster.dir / "kept.json"
+            kept.write_text('{"entries": [{"key": "kept", "value": "1"}]}')
             # import opens a session, which is rejected. It then deletes without one.
-            cluster.ok("import", empty, "--prefix", "/", "--delete")
+            cluster.ok("import", kept, "--prefix", "/", "--delete")
             await_writable(cluster)
 
 

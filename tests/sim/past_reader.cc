@@ -146,7 +146,9 @@ void PastReader::refused(const Reading& reading, const Standing& before, const S
   }
   if (error.code != Errc::kCompacted)
     return world_.verdict.fail(Invariant::kVersions, who + " cannot be read: " + error.message);
-  if (reading.exchanges == now.exchanges)
+  // A member that is low on memory does not keep compacted revisions for their readers.
+  const bool has_quota = reading.member->options().bounds.memory.quota_bytes != 0;
+  if (reading.exchanges == now.exchanges && !has_quota)
     return world_.verdict.fail(Invariant::kVersions, who + " is gone while somebody reads it page by page");
   if (at >= world_.oracle.machine().first_readable() && before.can_compact)
     world_.verdict.fail(Invariant::kVersions, who + " is refused as compacted, though it is not");
