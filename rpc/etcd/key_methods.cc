@@ -1,6 +1,8 @@
 #include <algorithm>
+#include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "base/limits.h"
@@ -13,6 +15,7 @@
 #include "rpc/etcd/transaction_conversions.h"
 #include "rpc/etcd/translated_call.h"
 #include "rpc/reads/whole_reads.h"
+#include "rpc/response_budget.h"
 
 /// KV. What nearly all calls ask for is one request of the call layer; all else goes the longer way.
 namespace holdfast::rpc::etcd {
@@ -41,11 +44,22 @@ class TransactionCall final : public Work, private Call {
     if (!answer) return responder_.end(status_of(answer.error()));
     auto& done = std::get<TransactionAnswer>(*answer);
     if (!WholeTransaction::may_lack(done)) return tell(std::move(done));
-    whole_.emplace(context_, asked(), std::move(done), options_, [this](Result<TransactionAnswer> whole) {
-      if (!whole) return responder_.end(status_of(whole.error()));
-      tell(*std::move(whole));
-    });
+    // The response is not streamed, and up to four copies of it exist while it is encoded.
+    max_bytes_ = response_budget(context_).limit_bytes / 4;
+    const std::size_t max_keys = max_bytes_ / sizeof(config::KeyValue);
+    whole_.emplace(
+        context_, asked(), std::move(done), options_, max_keys, [this](Result<TransactionAnswer> whole) {
+          if (whole) return tell(*std::move(whole));
+          responder_.end(whole.error().code == Errc::kLimitExceeded ? too_large() : status_of(whole.error()));
+        });
     whole_->start();
+  }
+
+  Status too_large() const {
+    const std::string problem = "the response exceeds this member's limit of " + std::to_string(max_bytes_) +
+                                " bytes for a transaction; read large ranges with separate range requests";
+    if (state::is_read_only(asked().transaction)) return {Code::kResourceExhausted, "etcdserver: " + problem};
+    return {Code::kUnknown, "etcdserver: the request took effect, but " + problem};
   }
   bool has_room() const override { return responder_.has_room(); }
   void when_room(Callback<void()> then) override { responder_.when_room(std::move(then)); }
@@ -58,7 +72,7 @@ class TransactionCall final : public Work, private Call {
     }
     pb::TxnResponse out;
     write_header(context_, answer.revision, *out.mutable_header());
-    write_transaction(asked(), queries_, answer, out);
+    if (!write_transaction(asked(), queries_, answer, max_bytes_, out)) return responder_.end(too_large());
     send_(out, responder_);
     responder_.end({});
   }
@@ -68,6 +82,7 @@ class TransactionCall final : public Work, private Call {
   const CallOptions options_;
   const std::vector<RangeQuery> queries_;
   const Send send_;
+  std::size_t max_bytes_ = SIZE_MAX;  // a response that fits in one page needs no limit
   std::optional<WholeTransaction> whole_;
   node::Lifetime lifetime_;
 };

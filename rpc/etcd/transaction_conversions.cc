@@ -162,8 +162,10 @@ class Reader {
 /// changes until something was changed, then theirs.
 class Writer {
  public:
-  Writer(const std::vector<RangeQuery>& queries, Revision before, Revision after)
-      : query_(queries.begin()), now_(before), after_(after) {}
+  Writer(const std::vector<RangeQuery>& queries, Revision before, Revision after, std::size_t max_bytes)
+      : query_(queries.begin()), now_(before), after_(after), max_bytes_(max_bytes) {}
+
+  bool is_complete() const { return bytes_ <= max_bytes_; }
 
   void write(const Transaction& asked, TransactionAnswer& answer, pb::TxnResponse& out) {
     out.set_succeeded(answer.succeeded);
@@ -189,6 +191,7 @@ class Writer {
     write_header(*range.mutable_header());
     range.set_more(page.more);
     range.set_count(static_cast<std::int64_t>(page.count));
+    if (!reserve(page, query.keys_only)) return;
     for (const config::KeyValue& key : page.entries) write_key(key, query.keys_only, *range.add_kvs());
   }
   void write(const state::PutStep&, StepAnswer& answer, pb::ResponseOp& out) {
@@ -196,6 +199,7 @@ class Writer {
     now_ = after_;
     pb::PutResponse& put = *out.mutable_response_put();
     write_header(*put.mutable_header());
+    if (!reserve(answer.found, false)) return;
     if (!answer.found.entries.empty()) write_key(answer.found.entries.front(), false, *put.mutable_prev_kv());
   }
   void write(const state::DeleteStep&, StepAnswer& answer, pb::ResponseOp& out) {
@@ -204,7 +208,17 @@ class Writer {
     pb::DeleteRangeResponse& removed = *out.mutable_response_delete_range();
     write_header(*removed.mutable_header());
     removed.set_deleted(static_cast<std::int64_t>(answer.deleted));
+    if (!reserve(answer.found, false)) return;
     for (const config::KeyValue& key : answer.found.entries) write_key(key, false, *removed.add_prev_kvs());
+  }
+
+  /// Counts the memory that copies of the keys take. Returns false if the total exceeds the limit.
+  bool reserve(const RangePage& page, bool keys_only) {
+    constexpr std::size_t kMessageBytes = 128;  // of an mvccpb::KeyValue and its two strings
+    for (const config::KeyValue& key : page.entries) {
+      bytes_ += kMessageBytes + (keys_only ? key.key().size() : key.text_bytes());
+    }
+    return is_complete();
   }
 
   void write_header(pb::ResponseHeader& out) const {
@@ -215,6 +229,8 @@ class Writer {
   std::vector<RangeQuery>::const_iterator query_;
   Revision now_;
   const Revision after_;
+  const std::size_t max_bytes_;
+  std::size_t bytes_ = 0;
 };
 
 bool has_changed(const Transaction& asked, const TransactionAnswer& answer) {
@@ -237,11 +253,13 @@ Outcome<AskedTransaction> read_transaction(const pb::TxnRequest& asked, std::siz
   return std::move(reader.result);
 }
 
-void write_transaction(const Transact& asked, const std::vector<RangeQuery>& queries,
-                       TransactionAnswer& answer, pb::TxnResponse& out) {
+bool write_transaction(const Transact& asked, const std::vector<RangeQuery>& queries,
+                       TransactionAnswer& answer, std::size_t max_bytes, pb::TxnResponse& out) {
   const Revision after = answer.revision;
   const Revision before = has_changed(asked.transaction, answer) ? after.previous() : after;
-  Writer(queries, before, after).write(asked.transaction, answer, out);
+  Writer writer(queries, before, after, max_bytes);
+  writer.write(asked.transaction, answer, out);
+  return writer.is_complete();
 }
 
 }  // namespace holdfast::rpc::etcd

@@ -22,7 +22,8 @@ struct AskedTransaction {
 Outcome<AskedTransaction> read_transaction(const ::etcdserverpb::TxnRequest& asked, std::size_t most);
 
 /// All but the answer's own header. `answer`: a whole one (rpc/reads/whole_reads.h).
-void write_transaction(const Transact& asked, const std::vector<RangeQuery>& queries,
-                       TransactionAnswer& answer, ::etcdserverpb::TxnResponse& out);
+/// Returns false, and leaves `out` incomplete, if its keys would take more than `max_bytes` of memory.
+bool write_transaction(const Transact& asked, const std::vector<RangeQuery>& queries,
+                       TransactionAnswer& answer, std::size_t max_bytes, ::etcdserverpb::TxnResponse& out);
 
 }  // namespace holdfast::rpc::etcd

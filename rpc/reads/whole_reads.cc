@@ -72,10 +72,12 @@ bool WholeTransaction::may_lack(const TransactionAnswer& answer) {
 }
 
 WholeTransaction::WholeTransaction(ServiceContext& context, const Transact& asked, TransactionAnswer answer,
-                                   const CallOptions& options, Callback<void(Result<TransactionAnswer>)> done)
+                                   const CallOptions& options, std::size_t max_keys,
+                                   Callback<void(Result<TransactionAnswer>)> done)
     : context_(context),
       asked_(asked),
       options_(options),
+      keys_left_(max_keys),
       done_(std::move(done)),
       answer_(std::move(answer)) {
   if (auto steps = reads_of(asked_, answer_)) steps_ = *std::move(steps);
@@ -133,6 +135,10 @@ void WholeTransaction::read_at(GetRange wanted, Revision at, Callback<void(Range
 }
 
 void WholeTransaction::take(RangePage page) {
+  if (page.entries.size() > keys_left_) {
+    return std::exchange(done_, {})(fail(Errc::kLimitExceeded, "the transaction reads too many keys"));
+  }
+  keys_left_ -= page.entries.size();
   const StepRead& step = steps_.reads[next_++];
   RangePage& found = step.answer->found;
   found.entries = std::move(page.entries);

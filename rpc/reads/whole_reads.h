@@ -47,9 +47,11 @@ class WholeTransaction {
   /// `asked` outlives this. `options`: of each page. `done` runs once, maybe at once; it may destroy this
   /// only later.
   /// Errors: kUnknown, or, if a get at a revision of its own is what failed, and nothing can have changed,
-  /// those of GetRange.
+  /// those of GetRange. kLimitExceeded if the steps read more than `max_keys` in total; the transaction has
+  /// taken effect in that case too.
   WholeTransaction(ServiceContext& context, const Transact& asked, TransactionAnswer answer,
-                   const CallOptions& options, Callback<void(Result<TransactionAnswer>)> done);
+                   const CallOptions& options, std::size_t max_keys,
+                   Callback<void(Result<TransactionAnswer>)> done);
 
   void start();
 
@@ -64,6 +66,7 @@ class WholeTransaction {
   ServiceContext& context_;
   const Transact& asked_;
   const CallOptions options_;
+  std::size_t keys_left_;
   Callback<void(Result<TransactionAnswer>)> done_;
   TransactionAnswer answer_;
   TransactionReads steps_;                             // into answer_
