@@ -7,6 +7,7 @@ namespace holdfast::node {
 namespace {
 
 constexpr int kMaxTasksPerTurn = 64;
+constexpr std::size_t kMaxSharesPerWaitingOwner = 16;
 constexpr milliseconds kMaxTaskTimePerTurn{2};  // then no further task begins
 
 }  // namespace
@@ -65,9 +66,12 @@ int FairTaskQueue::serve_next(int most) {
 
 /// Without this, a steady supply of new owners with cheap tasks would starve an expensive task.
 void FairTaskQueue::advance_clock(std::uint64_t cost) {
+  // Owners that were served recently count too, or the clock would pass the last tasks of a burst. Their
+  // number is capped, because they are forgotten only when the clock advances.
+  const std::size_t owners = std::min(shares_.size(), kMaxSharesPerWaitingOwner * (turns_.size() + 1));
   undivided_ += cost;
-  work_time_ += undivided_ / shares_.size();
-  undivided_ %= shares_.size();
+  work_time_ += undivided_ / owners;
+  undivided_ %= owners;
 }
 
 /// Owners come and go. One that has had its share already must not come back as a new one at once.

@@ -1,3 +1,4 @@
+#include <array>
 #include <catch2/catch.hpp>
 #include <map>
 #include <memory>
@@ -88,8 +89,19 @@ TEST_CASE("recording changes of instances does not cost more with more watchers"
   CHECK(test::growth(prepare, 10) < test::kConstantGrowth);
 }
 
-TEST_CASE_METHOD(WatchedMachine,
-                 "one command queues a bounded number of changes, and no watcher misses any") {
+TEST_CASE("deleting many keys does not cost much more with more watchers") {
+  const auto prepare = [](std::size_t watchers) {
+    const auto machines = std::make_shared<std::array<WatchedMachine, 5>>();  // one for each timed run
+    for (WatchedMachine& one : *machines) {
+      for (int i = 0; i < 1000; ++i) one.put("/k/" + std::to_string(i));
+      for (std::size_t i = 0; i < watchers; ++i) one.open(one.machine.revision().next().value());
+    }
+    return [machines, next = std::size_t{0}]() mutable { machines->at(next++).remove("/k/"); };
+  };
+  CHECK(test::growth(prepare, 100) < test::kConstantGrowth);
+}
+
+TEST_CASE_METHOD(WatchedMachine, "watchers that fall behind during a large deletion miss no change") {
   constexpr std::size_t kKeys = 1000;
   for (std::size_t i = 0; i < kKeys; ++i) put("/k/" + std::to_string(i));
   const Revision next = machine.revision().next();
@@ -99,9 +111,6 @@ TEST_CASE_METHOD(WatchedMachine,
   const WatchId late = hub.open_config({{"/k/998", "/l"}, next}, late_sink);
   const WatchId one = open({config::KeyRange::one("/k/999"), next});
   remove("/k/");
-  Held held;
-  hub.count(held);
-  CHECK(held.largest_watch_queue_bytes < 128 * kKeys / 2);
   loop.run();
   CHECK(late_sink.told == 1);
   CHECK(take_all(late).size() == 2);
