@@ -19,8 +19,6 @@ constexpr std::size_t kSmallestRead = 4 * limits::kKiB;
 constexpr std::size_t kLargestRead = 64 * limits::kKiB;
 // Written at once; then others have their turn.
 constexpr std::size_t kMaxBytesPerTurn = 512 * limits::kKiB;
-// A larger write buffer is freed when it is empty, so an idle connection does not keep its largest response.
-constexpr std::size_t kMaxKeptWriteBytes = 256 * limits::kKiB;
 
 }  // namespace
 
@@ -51,6 +49,10 @@ class ByteStream::State : public std::enable_shared_from_this<State> {
   void read();
   void on_read(asio::error_code error, std::size_t bytes);
   void write();
+  /// An empty buffer is not charged to the budget, so only a small one is kept.
+  void free_write_buffer() {
+    if (outgoing_.capacity() >= BufferCharge::kUnitBytes) outgoing_.shrink_to_fit();
+  }
   void on_written(asio::error_code error, std::size_t bytes);
   void lost(const char* doing, const asio::error_code& error);
 
@@ -116,11 +118,11 @@ void ByteStream::State::write() {
   while (handler_ && !is_writing_ && !is_lost_) {
     if (sent_ == outgoing_.size()) {
       outgoing_.clear();
-      if (outgoing_.capacity() > kMaxKeptWriteBytes) outgoing_.shrink_to_fit();
       outgoing_charge_.set(0);
       sent_ = 0;
-      if (written >= kMaxBytesPerTurn) return write_soon();
+      if (written >= kMaxBytesPerTurn) return free_write_buffer(), write_soon();
       handler_->fill(outgoing_);
+      if (outgoing_.empty()) free_write_buffer();
       if (!handler_ || outgoing_.empty()) break;
     }
     asio::error_code error;
@@ -130,7 +132,7 @@ void ByteStream::State::write() {
     written += bytes;
     if (error == asio::error::would_block || error == asio::error::try_again) {
       is_writing_ = true;
-      outgoing_charge_.set(outgoing_.size());
+      outgoing_charge_.set(outgoing_.capacity());
       socket_.async_write_some(asio::const_buffer(asio::buffer(outgoing_) + sent_),
                                [self = shared_from_this()](asio::error_code failure, std::size_t count) {
                                  self->on_written(failure, count);

@@ -283,6 +283,9 @@ void FramedStream::State::abandon() {
   if (failure_) {
     return;
   }
+  // A closed connection has left its budget, so an evicted client must not keep its responses in memory.
+  constexpr std::size_t kMaxUnchargedBytes = 16 * limits::kKiB;
+  if (socket_.accounts().responses && queue_.bytes() > kMaxUnchargedBytes) end_wanted_ = false;
   if (end_wanted_) {
     socket_.cancel();
     if (!writing_) {

@@ -19,6 +19,7 @@ class ApiCall final : public Call {
 
  private:
   void answered(Result<Answer> answer) override;
+  void write_results(const Result<Answer>& answer, capnp::MessageSize size);
   bool has_room() const override { return !direct_ || direct_->has_room(); }
   void when_room(Callback<void()> then) override { direct_->when_room(std::move(then)); }
 
@@ -26,6 +27,7 @@ class ApiCall final : public Call {
   net::DirectCall* const direct_;
   const ApiMethod& method_;
   RawContext context_;
+  kj::Promise<void> delayed_results_ = nullptr;
 };
 
 /// Asks the call layer for something on the way to another answer.

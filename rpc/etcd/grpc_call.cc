@@ -67,7 +67,7 @@ GrpcCall::~GrpcCall() {
   work_.reset();
   service_.waiting().erase(this);
   service_.queued(-static_cast<std::ptrdiff_t>(queued() + backlog_bytes_),
-                  -static_cast<std::ptrdiff_t>(backlog_bytes_));
+                  overhead_bytes_ - static_cast<std::ptrdiff_t>(backlog_bytes_));
 }
 
 void GrpcCall::received(std::string_view bytes) {
@@ -174,16 +174,25 @@ void GrpcCall::send(const google::protobuf::Message& rest, std::shared_ptr<Watch
   if (ended_) return;
   if (!backlog_) {
     backlog_ = std::make_unique<SlicedOutput>(invocation_.context, invocation_.options().connection(),
-                                              [this](std::string_view piece) {
-                                                outgoing_ += piece;
-                                                backlog_bytes_ -= piece.size();
-                                                service_.queued(0, -std::ssize(piece));
-                                                answer();
-                                              });
+                                              [this](std::string_view piece) { take_from_backlog(piece); });
   }
   add_to_backlog(rest, events->protobuf_bytes);
   backlog_->add(std::shared_ptr<SharedText>(events, &events->protobuf));
+  event_ = EventShare(events, events->protobuf_bytes);
   backlog_->start();
+}
+
+void GrpcCall::take_from_backlog(std::string_view piece) {
+  outgoing_ += piece;
+  backlog_bytes_ -= piece.size();
+  service_.queued(0, update_overhead() - std::ssize(piece));
+  answer();
+}
+
+std::ptrdiff_t GrpcCall::update_overhead() {
+  const std::size_t unused = queued() > 0 ? outgoing_.capacity() - queued() : 0;
+  const auto bytes = static_cast<std::ptrdiff_t>(unused + (has_backlog() ? event_.bytes() : 0));
+  return std::exchange(overhead_bytes_, bytes) - bytes;
 }
 
 void GrpcCall::add_to_backlog(const google::protobuf::Message& message, std::size_t events_bytes) {
@@ -231,10 +240,15 @@ std::size_t GrpcCall::fill(std::span<char> room, bool& ended) {
     sent_ += bytes;
   }
   drop_front(outgoing_, sent_);
+  // An empty buffer is not charged to the budget, so only a small one is kept.
+  if (queued() == 0 && outgoing_.capacity() >= net::BufferCharge::kUnitBytes) {
+    std::string().swap(outgoing_);
+    sent_ = 0;
+  }
   if (has_backlog() && queued() == 0) backlog_->resume();
   ended = ended_ && queued() == 0 && !has_backlog() && (!range_ || range_->is_done());
   if (ended && ended_->is_ok() && work_) work_->delivered();
-  service_.queued(-static_cast<std::ptrdiff_t>(filled));
+  service_.queued(-static_cast<std::ptrdiff_t>(filled), update_overhead());
   return filled;
 }
 

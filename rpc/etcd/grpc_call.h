@@ -14,6 +14,7 @@
 #include "rpc/etcd/grpc_service.h"
 #include "rpc/etcd/method.h"
 #include "rpc/etcd/range_body.h"
+#include "rpc/events/event_share.h"
 #include "rpc/events/sliced_output.h"
 #include "rpc/leader_guard.h"
 
@@ -58,6 +59,9 @@ class GrpcCall final : public net::Http2Exchange, private Responder {
   bool has_backlog() const { return backlog_bytes_ > 0; }
   /// `events_bytes`: of the rest of the message, which the caller adds.
   void add_to_backlog(const google::protobuf::Message& message, std::size_t events_bytes);
+  void take_from_backlog(std::string_view piece);
+  /// Recomputes overhead_bytes_. Returns how much it has shrunk.
+  std::ptrdiff_t update_overhead();
 
   GrpcService& service_;
   net::Http2Stream& stream_;
@@ -76,6 +80,8 @@ class GrpcCall final : public net::Http2Exchange, private Responder {
   std::optional<RangeBody> range_;         // follows outgoing_; nothing is sent after it
   std::unique_ptr<SlicedOutput> backlog_;  // of a watch stream; follows outgoing_
   std::size_t backlog_bytes_ = 0;
+  EventShare event_;                   // in backlog_
+  std::ptrdiff_t overhead_bytes_ = 0;  // charged in addition to queued()
   Callback<void()> when_room_;
   std::optional<Status> ended_;
   std::string code_, message_;  // of it, as trailers

@@ -210,9 +210,10 @@ kj::Own<kj::WebSocket> Http2Request::acceptWebSocket(const kj::HttpHeaders& /*he
 kj::Promise<void> Http2Request::write(const void* buffer, std::size_t size) {
   if (!stream_ || is_head_) return kj::READY_NOW;
   outgoing_.append(static_cast<const char*>(buffer), size);
-  outgoing_charge_.set(outgoing_.size());
+  outgoing_charge_.set(outgoing_.capacity());
   if (left_) *left_ -= std::min<std::uint64_t>(*left_, size);
   stream_->write_soon();
+  if (left_ == 0) return kj::READY_NOW;  // the caller can free its copy of the response
   return when_room();
 }
 
@@ -235,7 +236,7 @@ std::size_t Http2Request::fill(std::span<char> room, bool& ended) {
   sent_ += bytes;
   if (sent_ == outgoing_.size()) {
     outgoing_.clear();
-    if (outgoing_.capacity() > kWriteAhead) outgoing_.shrink_to_fit();
+    if (outgoing_.capacity() >= net::BufferCharge::kUnitBytes) outgoing_.shrink_to_fit();
     outgoing_charge_.set(0);
     sent_ = 0;
   }

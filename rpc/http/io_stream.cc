@@ -10,7 +10,9 @@ namespace holdfast::rpc::http {
 namespace {
 
 constexpr std::size_t kReadAhead = 64 * limits::kKiB;
-constexpr std::size_t kIoWriteAhead = 64 * limits::kKiB;
+// Less than one piece of a watch event, so that a stalled watcher has only one piece in each buffer.
+constexpr std::size_t kIoWriteAhead = 16 * limits::kKiB;
+constexpr std::size_t kMaxBytesAfterClose = 64 * limits::kKiB;
 constexpr std::string_view kVersion = "HTTP/1.x\r";
 
 }  // namespace
@@ -35,7 +37,7 @@ void IoStream::finish(Callback<void()> done) {
 
 void IoStream::write_now(std::string_view text) {
   outgoing_ += text;
-  outgoing_charge_.set(outgoing_.size());
+  outgoing_charge_.set(outgoing_.capacity());
   stream_.write_soon();
 }
 
@@ -54,6 +56,10 @@ kj::Promise<void> IoStream::write(const void* buffer, std::size_t size) {
 }
 
 kj::Promise<void> IoStream::write(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> pieces) {
+  // Otherwise the line end after a large chunk would double the buffer.
+  std::size_t bytes = outgoing_.size();
+  for (const auto piece : pieces) bytes += piece.size();
+  outgoing_.reserve(bytes);
   for (const auto piece : pieces) write_now({piece.asChars().begin(), piece.size()});
   return when_room();
 }
@@ -89,13 +95,14 @@ void IoStream::note_first_line(std::string_view bytes) {
 
 void IoStream::fill(std::string& out) {
   out.swap(outgoing_);
+  if (outgoing_.capacity() >= net::BufferCharge::kUnitBytes) outgoing_.shrink_to_fit();
   outgoing_charge_.set(0);
   KJ_IF_MAYBE (room, room_) {
     (*room)->fulfill();
     room_ = nullptr;
   }
   // A large response keeps its connection until it is written, so that the response can still be evicted.
-  if (finished_ && out.size() <= kIoWriteAhead) std::exchange(finished_, {})();
+  if (finished_ && out.size() <= kMaxBytesAfterClose) std::exchange(finished_, {})();
 }
 
 void IoStream::ended(const std::optional<Error>& why) {

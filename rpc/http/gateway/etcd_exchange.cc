@@ -186,6 +186,7 @@ void EtcdExchange::send(const google::protobuf::Message& message) {
   std::string text = method_.streams_answers ? R"({"result":)" : "";
   write_json(message, text);
   if (method_.streams_answers) text += "}\n";
+  if (text.size() > kPiece) text.shrink_to_fit();
   counted_.sent(text.size());
   append(std::move(text));
   if (method_.streams_answers) wake();
@@ -207,6 +208,7 @@ void EtcdExchange::send(const google::protobuf::Message& rest, std::shared_ptr<e
   backlog_->add(std::shared_ptr<SharedText>(events, &json_of(*events)));
   backlog_->add("]}}\n");
   counted_.sent(rest.ByteSizeLong() + events->protobuf_bytes);  // the JSON is not encoded yet
+  event_ = EventShare(events, events->protobuf_bytes);
   backlog_->start();
 }
 
@@ -282,7 +284,14 @@ void EtcdExchange::when_room(Callback<void()> then) {
   wake();
 }
 
+void EtcdExchange::update_charge() {
+  const std::size_t key_bytes = keys_ ? keys_->keys.capacity() * sizeof(config::KeyValue) : 0;
+  response_charge_.set(answer_.capacity() + leaving_.capacity() + key_bytes +
+                       (has_backlog() ? event_.bytes() : 0));
+}
+
 void EtcdExchange::wake() {
+  update_charge();
   KJ_IF_MAYBE (wake, wake_) {
     (*wake)->fulfill();
     wake_ = nullptr;
@@ -290,6 +299,8 @@ void EtcdExchange::wake() {
 }
 
 kj::Promise<void> EtcdExchange::write() {
+  std::string().swap(leaving_);
+  update_charge();
   while (has_room() && !waiting_for_room_.empty()) {
     for (auto& then : std::exchange(waiting_for_room_, {})) then();
   }
@@ -301,8 +312,8 @@ kj::Promise<void> EtcdExchange::write() {
     return waiting.promise.then([this] { return write(); });
   }
   if (keys_ && has_room()) write_keys();
-  leaving_.clear();
   leaving_.swap(answer_);
+  update_charge();
   if (out_ == nullptr) {
     const bool is_whole = !method_.streams_answers && !keys_;
     if (is_whole && status_->is_ok() && work_) work_->delivered();

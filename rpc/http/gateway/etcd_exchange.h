@@ -10,6 +10,7 @@
 #include "net/buffer_budget.h"
 #include "rpc/etcd/counted_call.h"
 #include "rpc/etcd/method.h"
+#include "rpc/events/event_share.h"
 #include "rpc/events/sliced_output.h"
 #include "rpc/http/client.h"
 #include "rpc/http/gateway/etcd_json.h"
@@ -62,6 +63,7 @@ class EtcdExchange final : private etcd::Responder {
   /// Appends to the answer, after any backlog.
   void append(std::string text);
   void wake();
+  void update_charge();
 
   Client& client_;
   const std::shared_ptr<const Caller> caller_;  // owners: see CallOptions
@@ -76,6 +78,8 @@ class EtcdExchange final : private etcd::Responder {
   std::string answer_;  // that waits
   std::optional<Keys> keys_;
   std::optional<SlicedOutput> backlog_;  // of a watch stream; follows answer_
+  EventShare event_;                     // in backlog_
+  net::BufferCharge response_charge_{client_.accounts.responses};
   bool has_answered_ = false;
   std::optional<etcd::Status> status_;  // the call is over
   unsigned http_status_ = 200;

@@ -9,6 +9,7 @@
 
 #include "base/limits.h"
 #include "base/text.h"
+#include "net/buffer_budget.h"
 #include "rpc/capnp/api_call.h"
 #include "rpc/http/answer.h"
 #include "rpc/http/client.h"
@@ -17,6 +18,7 @@
 #include "rpc/http/v1/native_events.h"
 #include "rpc/http/v1/native_json.h"
 #include "rpc/http/v1/native_methods.h"
+#include "rpc/response_budget.h"
 #include "schema/error.h"
 
 namespace holdfast::rpc::http {
@@ -35,7 +37,10 @@ constexpr std::size_t kSmallResponseBytes = std::size_t{4} << 10U;
 /// Returns: false if there is more than `most`.
 kj::Promise<bool> read_all(kj::AsyncInputStream& in, std::string& out, std::size_t most) {
   const std::size_t before = out.size();
-  out.resize(std::min(before + kPieceBytes, most + 1));
+  // A watch keeps its request's buffer, so the buffer is no larger than needed.
+  const std::size_t piece =
+      std::min<std::uint64_t>(in.tryGetLength().orDefault(kPieceBytes), kPieceBytes - 1) + 1;
+  out.resize(std::min(before + piece, most + 1));
   return in.tryRead(out.data() + before, 1, out.size() - before)
       .then([&in, &out, most, before](std::size_t read) -> kj::Promise<bool> {
         out.resize(before + read);
@@ -90,11 +95,24 @@ void add_next(const NativeMethod& method, std::string_view body, DynamicStruct::
 
 /// A response while it is being encoded.
 struct ResponseText {
+  ResponseText(const Client& client, DynamicStruct::Reader ok)
+      : writer(ok), charge(client.accounts.responses) {}
+
   JsonWriter writer;
-  std::string text = {};
+  std::string text;
+  std::size_t result_bytes = 0;
+  net::BufferCharge charge;  // for the results and the text
 };
 
+/// Responses that are encoded in turns are all in memory at the same time. When they fill part of the budget,
+/// further responses are encoded immediately, which holds back the reads that would add more.
+bool may_encode_in_turns(const ServiceContext& context) {
+  const BufferUse budget = response_budget(context);
+  return budget.used_bytes < budget.limit_bytes / 8;
+}
+
 kj::Promise<void> encode_rest(Client& client, ResponseText& json) {
+  json.charge.set(json.result_bytes + json.text.capacity());
   return encode_in_turn(client, json.text,
                         [&json] { return json.writer.write(json.text, kBytesEncodedPerTurn); })
       .then([&client, &json](bool is_complete) -> kj::Promise<void> {
@@ -202,12 +220,19 @@ kj::Promise<void> NativeApi::answer(const NativeMethod& method, std::string_view
                                     Response& response) {
   const auto ok = ok_of(results);
   if (!ok) return refuse(response, ok.error());
-  auto json = kj::heap<ResponseText>(ResponseText{JsonWriter(*ok)});
+  auto json = kj::heap<ResponseText>(client_, *ok);
   auto send_text = [this, &method, body, &response, ok = *ok, &text = json->text] {
     add_next(method, body, ok, text);
     return send_answer(response, client_.headers, 200, "application/json", std::move(text) + "\n");
   };
   if (json->writer.write(json->text, kSmallResponseBytes)) return send_text();
+  if (!may_encode_in_turns(client_.context)) {
+    json->writer.write(json->text);
+    json->charge.set(json->text.capacity());
+    auto sent = send_text();
+    return sent.attach(kj::mv(json));
+  }
+  json->result_bytes = results.totalSize().wordCount * sizeof(capnp::word);
   auto sent = encode_rest(client_, *json).then(kj::mv(send_text));
   return sent.attach(kj::mv(json), kj::mv(results));
 }

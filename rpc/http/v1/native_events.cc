@@ -25,10 +25,12 @@ std::shared_ptr<SharedText> json_of_list(const std::shared_ptr<EncodedEvent>& ev
 }  // namespace
 
 EventStream::EventStream(const Client& client)
-    : backlog_(client.context, client.options().connection(), [this](std::string_view piece) {
-        text_ += piece;
-        if (awaited_) awaited_->fulfill();
-      }) {}
+    : backlog_(client.context, client.options().connection(),
+               [this](std::string_view piece) {
+                 text_ += piece;
+                 if (awaited_) awaited_->fulfill();
+               }),
+      charge_(client.accounts.responses) {}
 
 void EventStream::begin(capnp::DynamicStruct::Reader results) {
   std::string text = "event: started\ndata: ";
@@ -51,6 +53,7 @@ kj::Promise<void> EventStream::send(const std::shared_ptr<EncodedEvent>& event) 
     }
   }
   backlog_.add(text + "}\n\n");
+  event_ = EventShare(event, event->bytes);
   backlog_.start();
   has_ended_ = name == "ended";
   auto written = kj::newPromiseAndFulfiller<void>();
@@ -60,6 +63,7 @@ kj::Promise<void> EventStream::send(const std::shared_ptr<EncodedEvent>& event) 
 
 kj::Promise<void> EventStream::write_to(kj::AsyncOutputStream& out, kj::Timer& timer) {
   auto write_more = [this, &out, &timer] { return write_to(out, timer); };
+  charge_.set(text_.capacity() + (backlog_.empty() ? 0 : event_.bytes()));
   if (!text_.empty()) {
     auto text = kj::heap<std::string>(std::exchange(text_, {}));
     auto written = out.write(text->data(), text->size());

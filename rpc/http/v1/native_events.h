@@ -10,7 +10,9 @@
 #include <string>
 
 #include "base/result.h"
+#include "net/buffer_budget.h"
 #include "rpc/capnp/encoded_event.h"
+#include "rpc/events/event_share.h"
 #include "rpc/events/sliced_output.h"
 #include "rpc/http/client.h"
 
@@ -40,6 +42,8 @@ class EventStream final : public LocalWatcher {
   kj::Own<kj::PromiseFulfiller<void>> awaited_;  // by write_to(), if there is no text
   kj::Own<kj::PromiseFulfiller<void>> written_;  // of the event that is being written
   bool has_ended_ = false;
+  EventShare event_;          // in backlog_
+  net::BufferCharge charge_;  // for event_, and for the text that is being written
 };
 
 /// The status of an answer: 4xx changed nothing and needs another request, 503 and 507 changed nothing and
