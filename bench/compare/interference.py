@@ -25,10 +25,10 @@ class LimitedMemory(Holdfast):
         return [*super().command(node), "--max-memory", "250MiB"]
 
 
-def repeat(one_round: Round, seconds: float) -> None:
+def repeat(one_round: Round, seconds: float, niceness: int) -> None:
     """Runs in a child process at a low priority, so that the load generator does not delay the gets."""
     die_with_parent()
-    os.nice(19)
+    os.nice(niceness)
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         one_round()
@@ -59,7 +59,7 @@ def measure(name: str, options: argparse.Namespace) -> dict[str, float]:
     with kind(options.bin.resolve(), options.scratch, nodes=1) as cluster:
         member = Member(cluster)
         one_round = LOADS[name][1](member, lambda size: math.ceil(size * float(options.scale)))
-        load = multiprocessing.get_context("fork").Process(target=repeat, args=(one_round, options.seconds))
+        load = multiprocessing.get_context("fork").Process(target=repeat, args=(one_round, options.seconds, options.nice))
         load.start()
         try:
             latencies = sorted(get_latencies_ms(member, load.is_alive))
@@ -85,6 +85,7 @@ def main() -> int:
     parser.add_argument("loads", nargs="*", metavar="LOAD", help=f"any of {', '.join(LOADS)} (default: all)")
     parser.add_argument("--seconds", type=float, default=10.0, help="minimum duration of each load (default: %(default)s)")
     parser.add_argument("--scale", type=float, default=1.0, help="factor for the sizes of the loads (default: %(default)s)")
+    parser.add_argument("--nice", type=int, default=19, help="niceness of the load generator (default: %(default)s)")
     parser.add_argument("--bin", type=pathlib.Path, default=TREE / "build/release/bin",
                         help="directory of Holdfast's programs (default: %(default)s)")
     parser.add_argument("--scratch", type=pathlib.Path, default=pathlib.Path("/var/tmp"),

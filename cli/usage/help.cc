@@ -67,6 +67,7 @@ constexpr std::string_view kExamples[] = {
     "status",
     "health --alive",
     "member list",
+    "usage app/ --limit 20",
     "member add n4 n4.example:2380",
     "member promote n4",
     "member remove n3",

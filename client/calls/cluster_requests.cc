@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/endpoint.h"
+#include "base/limits.h"
 #include "client/calls/pages.h"
 #include "client/calls/wire.h"
 #include "client/clock.h"

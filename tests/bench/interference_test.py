@@ -13,7 +13,7 @@ class Interference(unittest.TestCase):
         self.assertIn("objects | 50.0 | 1,200.0 | NO |", text)
 
     def test_every_load_is_measured(self):
-        measured = run("interference.py", "--scale", "0.005", "--seconds", "0.1")
+        measured = run("interference.py", "--scale", "0.005", "--seconds", "0.1", "--nice", "0")
         self.assertEqual(list(measured), list(interference.LOADS))
         for name, figures in measured.items():
             self.assertGreaterEqual(figures["max_ms"], figures["p99_ms"], name)
