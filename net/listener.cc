@@ -14,6 +14,9 @@ namespace {
 constexpr std::chrono::milliseconds kPauseAfterFailure{100};
 constexpr std::chrono::seconds kBetweenWarnings{10};
 constexpr int kBacklog = 1024;
+// Few enough that a flood of new connections does not delay the existing ones, and enough that a new client
+// does not wait one turn of a busy loop for each connection ahead of it.
+constexpr int kAcceptsPerTurn = 8;
 
 std::string remote_of(const asio::ip::tcp::socket& socket) {
   asio::error_code error;
@@ -42,6 +45,7 @@ class Listener::State : public std::enable_shared_from_this<State> {
 
  private:
   void on_accept(asio::error_code error, asio::ip::tcp::socket socket);
+  void admit(asio::ip::tcp::socket socket);
   void rest_then_accept();
   void warn(std::string_view event, const std::string& reason, const std::string& from = {});
 
@@ -68,6 +72,9 @@ asio::error_code Listener::State::open(const asio::ip::tcp::endpoint& endpoint) 
     acceptor_.listen(kBacklog, error);
   }
   if (!error) {
+    acceptor_.non_blocking(true, error);
+  }
+  if (!error) {
     const auto bound = acceptor_.local_endpoint(error);
     endpoint_ = Endpoint{bound.address().to_string(), bound.port()};
   }
@@ -91,12 +98,25 @@ void Listener::State::on_accept(asio::error_code error, asio::ip::tcp::socket so
     warn("accept_failed", error.message());
     return rest_then_accept();
   }
+  // async_accept() reports the error again if one ends the batch.
+  for (int accepted = 1; !error; ++accepted) {
+    admit(std::move(socket));
+    if (stopped_ || accepted == kAcceptsPerTurn) break;
+    socket = acceptor_.accept(error);
+  }
+  if (stopped_) return;
+  loop_.at_end_of_turn([self = shared_from_this()] {
+    if (!self->stopped_) self->accept();
+  });
+}
+
+void Listener::State::admit(asio::ip::tcp::socket socket) {
   if (connections() >= options_.max_connections) {
     warn("connection_refused",
          "the limit of " + std::to_string(options_.max_connections) + " connections has been reached");
     asio::error_code ignored;
     socket.close(ignored);
-    return accept();
+    return;
   }
   auto refused = [weak = weak_from_this(), from = remote_of(socket)](const asio::error_code& reason) {
     if (const auto self = weak.lock()) self->warn("handshake_refused", reason.message(), from);
@@ -105,13 +125,7 @@ void Listener::State::on_accept(asio::error_code error, asio::ip::tcp::socket so
   // Held here while it runs: it may destroy the listener.
   auto accepted = std::exchange(accepted_, {});
   accepted(Socket(std::move(stream), options_.count->place()));
-  if (!stopped_) {
-    accepted_ = std::move(accepted);
-    // One each turn of the loop: thousands that come at once do not keep those waiting who are there.
-    loop_.at_end_of_turn([self = shared_from_this()] {
-      if (!self->stopped_) self->accept();
-    });
-  }
+  if (!stopped_) accepted_ = std::move(accepted);
 }
 
 void Listener::State::rest_then_accept() {
