@@ -104,15 +104,18 @@ struct ResponseText {
   net::BufferCharge charge;  // for the results and the text
 };
 
-/// Responses that are encoded in turns are all in memory at the same time. When they fill part of the budget,
-/// further responses are encoded immediately, which holds back the reads that would add more.
-bool may_encode_in_turns(const ServiceContext& context) {
+/// The memory that results and their text are expected to take once encoded.
+std::size_t expected_bytes(const ResponseText& json) { return 3 * json.result_bytes; }
+
+/// Responses that are encoded in turns are all in memory at the same time. When they would fill half of the
+/// budget, further responses are encoded immediately, which holds back the reads that would add more.
+bool may_encode_in_turns(const ServiceContext& context, const ResponseText& json) {
   const BufferUse budget = response_budget(context);
-  return budget.used_bytes < budget.limit_bytes / 8;
+  return budget.used_bytes + expected_bytes(json) < budget.limit_bytes / 2;
 }
 
 kj::Promise<void> encode_rest(Client& client, ResponseText& json) {
-  json.charge.set(json.result_bytes + json.text.capacity());
+  json.charge.set(std::max(expected_bytes(json), json.result_bytes + json.text.capacity()));
   return encode_in_turn(client, json.text,
                         [&json] { return json.writer.write(json.text, kBytesEncodedPerTurn); })
       .then([&client, &json](bool is_complete) -> kj::Promise<void> {
@@ -226,13 +229,13 @@ kj::Promise<void> NativeApi::answer(const NativeMethod& method, std::string_view
     return send_answer(response, client_.headers, 200, "application/json", std::move(text) + "\n");
   };
   if (json->writer.write(json->text, kSmallResponseBytes)) return send_text();
-  if (!may_encode_in_turns(client_.context)) {
+  json->result_bytes = results.totalSize().wordCount * sizeof(capnp::word);
+  if (!may_encode_in_turns(client_.context, *json)) {
     json->writer.write(json->text);
     json->charge.set(json->text.capacity());
     auto sent = send_text();
     return sent.attach(kj::mv(json));
   }
-  json->result_bytes = results.totalSize().wordCount * sizeof(capnp::word);
   auto sent = encode_rest(client_, *json).then(kj::mv(send_text));
   return sent.attach(kj::mv(json), kj::mv(results));
 }
