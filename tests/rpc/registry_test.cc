@@ -289,7 +289,7 @@ TEST_CASE("more services than an answer takes are refused, and the connection li
   const auto refused = error_of(cluster.call(registry.servicesRequest()));
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == Errc::kLimitExceeded);
-  CHECK(refused.error().message.find("12500 services") != std::string::npos);
+  CHECK(refused.error().message.find("request them in pages") != std::string::npos);
 }
 
 }  // namespace holdfast::test

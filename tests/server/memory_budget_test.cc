@@ -53,7 +53,7 @@ TEST_CASE("the default memory limit is the tightest limit of the system") {
   check("RLIMIT_AS", system.address_space = 500 * kMiB);
 }
 
-TEST_CASE("--max-memory overrides the limits of the system, and 0 disables the limit") {
+TEST_CASE("the option max-memory overrides the limits of the system, and 0 disables the limit") {
   const SystemMemory system{.physical = 8000 * kMiB, .address_space = 1000 * kMiB};
   CHECK(choose_memory_budget(300 * kMiB, system).limit.process_bytes == 300 * kMiB);
   CHECK(choose_memory_budget(16'000 * kMiB, system).limit.process_bytes == 16'000 * kMiB);
