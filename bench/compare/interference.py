@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
 """Measures the latency of a get while another client puts a heavy load on the same member: see README.md."""
 import argparse
+import concurrent.futures
 import http.client
 import json
 import math
 import multiprocessing
 import os
 import pathlib
+import queue
 import sys
 import time
 from typing import Callable
@@ -17,6 +19,7 @@ from member import TIMEOUT_SECONDS, Member
 
 TREE = pathlib.Path(__file__).resolve().parents[2]
 GET_INTERVAL_SECONDS = 0.005
+GET_CONNECTIONS = 16
 TARGET_MS = 50
 
 
@@ -35,23 +38,38 @@ def repeat(one_round: Round, seconds: float, niceness: int) -> None:
 
 
 def get_latencies_ms(member: Member, goes_on: Callable[[], bool]) -> list[float]:
-    """Gets are due at a fixed rate and timed from then, so a stall counts for every get that it delays."""
-    link = http.client.HTTPConnection(member.endpoint, timeout=TIMEOUT_SECONDS)
+    """Gets are due at a fixed rate and timed from then, so a stall counts for every get that it delays.
+    Each get takes an idle connection, so that it does not wait for the response to the previous get."""
     body = json.dumps({"get": {"range": {"key": "unrelated"}}}).encode()
     headers = {"Authorization": f"Bearer {member.token}"} if member.token else {}
-    latencies: list[float] = []
-    start = time.monotonic()
-    while not latencies or goes_on():
-        due = start + len(latencies) * GET_INTERVAL_SECONDS
-        time.sleep(max(0.0, due - time.monotonic()))
-        link.request("POST", "/v1/config/get", body, headers)
-        response = link.getresponse()
-        text = response.read()
+    links = [http.client.HTTPConnection(member.endpoint, timeout=TIMEOUT_SECONDS) for _ in range(GET_CONNECTIONS)]
+    idle: queue.SimpleQueue[http.client.HTTPConnection] = queue.SimpleQueue()
+    for link in links:
+        link.connect()
+        idle.put(link)
+
+    def get(due: float) -> float:
+        link = idle.get()
+        try:
+            link.request("POST", "/v1/config/get", body, headers)
+            response = link.getresponse()
+            text = response.read()
+        finally:
+            idle.put(link)
         if response.status != 200:
             raise Failed(f"a get returned status {response.status}: {text!r}")
-        latencies.append(1000 * (time.monotonic() - due))
-    link.close()
-    return latencies
+        return 1000 * (time.monotonic() - due)
+
+    gets: list[concurrent.futures.Future[float]] = []
+    with concurrent.futures.ThreadPoolExecutor(GET_CONNECTIONS) as pool:
+        start = time.monotonic()
+        while not gets or goes_on():
+            due = start + len(gets) * GET_INTERVAL_SECONDS
+            time.sleep(max(0.0, due - time.monotonic()))
+            gets.append(pool.submit(get, due))
+    for link in links:
+        link.close()
+    return [one.result() for one in gets]
 
 
 def measure(name: str, options: argparse.Namespace) -> dict[str, float]:
