@@ -7,6 +7,7 @@
 #include <atomic>
 #include <chrono>
 #include <exception>
+#include <optional>
 #include <string>
 
 #include "base/check.h"
@@ -25,6 +26,9 @@ constexpr auto kMaxDeferral = 10 * kj::MILLISECONDS;
 constexpr int kHandlersPerTurn = 64;
 // The same in time. Sliced work posts its next slice as a handler, so the count alone would allow 64 slices.
 constexpr milliseconds kMaxHandlerTime{2};
+// After handlers have used all of that time, KJ gets this long to catch up. Otherwise slices create events
+// faster than KJ runs them, and every request waits behind the backlog.
+constexpr milliseconds kCatchUpTime{8};
 
 // Static objects are destroyed in reverse order of construction. asio's error categories must outlive a
 // global Client, whose event loop runs until its destructor ends, so they are constructed before all globals.
@@ -106,6 +110,7 @@ class AsioPort final : public kj::EventPort {
     if (steady_now() - deferred_since_ >= kMaxDeferral) {
       run_deferrable_tasks();
     }
+    if (catch_up_until_ && loop_->isRunnable() && now() < *catch_up_until_) return false;
     return look_around();
   }
 
@@ -131,6 +136,7 @@ class AsioPort final : public kj::EventPort {
       while (handlers < kHandlersPerTurn && recent() < end && !end_of_turn_.ends() && io_.poll_one() > 0) {
         ++handlers;
       }
+      catch_up_until_ = recent() < end ? std::nullopt : std::optional(recent() + kCatchUpTime);
     });
     recent_ = to_instant(timer_.fire_due());
     return woken_.exchange(false, std::memory_order_acq_rel);
@@ -180,6 +186,7 @@ class AsioPort final : public kj::EventPort {
   EndOfTurn& end_of_turn_;
   kj::TimePoint deferred_since_ = steady_now();
   Instant recent_ = kNever;  // the last reading; kNever: the loop has slept since
+  std::optional<Instant> catch_up_until_;
 
   FreshTimer timer_;
   asio::steady_timer alarm_;

@@ -65,6 +65,24 @@ TEST_CASE("KJ's events run between the slices of work that keeps posting itself"
   CHECK(slices <= 3);
 }
 
+// A slice used to run after every 64 events, however many events the slices had left waiting.
+TEST_CASE("KJ works off a backlog of events before the next slice") {
+  EventLoop loop;
+  int slices = 0;
+  bool is_done = false;
+  std::function<void()> slice = [&] {
+    ++slices;
+    for (const Instant end = loop.now() + milliseconds(3); loop.now() < end;) continue;
+    if (!is_done) loop.post(slice);
+  };
+  loop.post(slice);
+  auto events = kj::heapArrayBuilder<kj::Promise<void>>(6400);
+  while (!events.isFull()) events.add(kj::evalLater([] {}).eagerlyEvaluate(nullptr));
+  loop.run_until(kj::joinPromises(events.finish()));
+  is_done = true;
+  CHECK(slices < 50);
+}
+
 TEST_CASE("a task posted from another thread runs on the loop's thread") {
   EventLoop loop;
   std::thread::id ran_on;
