@@ -1,8 +1,10 @@
 """/prometheus/sd, as curl and as Debian's Prometheus see it."""
+import contextlib
 import http.server
 import json
 import pathlib
 import re
+import signal
 import subprocess
 import threading
 import unittest
@@ -10,8 +12,13 @@ import urllib.error
 import urllib.request
 
 from cluster import Cluster, eventually, free_ports
+from proxies import HAPROXY, start_program
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "PROMETHEUS.md"
+
+
+def example(language):
+    return re.search(rf"```{language}\n(.*?)```", PAGE.read_text(), re.S).group(1)
 
 
 def fetch(address, path, body=None, token=None):
@@ -91,40 +98,96 @@ class Targets(unittest.TestCase):
             self.assertEqual(targets(member, token=token), ["127.0.0.1:80"])
             self.assertEqual(fetch(member, "/prometheus/sd?service=db", token=token)[0], 403)
 
+
+class WithPrometheus(unittest.TestCase):
+    """Runs Prometheus and HAProxy with the configurations in PROMETHEUS.md."""
+
+    def setUp(self):
+        self.cluster = self.enterContext(Cluster())
+        self.stack = self.enterContext(contextlib.ExitStack())
+        self.prometheus = f"127.0.0.1:{free_ports(1)[0]}"
+
+    def start_prometheus(self, address, more_jobs=""):
+        directory = self.cluster.dir
+        jobs = example("yaml").replace("127.0.0.1:2379", address).replace("15s", "1s") + more_jobs
+        (directory / "prometheus.yml").write_text("global: {scrape_interval: 1s}\n" + jobs)
+        process = subprocess.Popen(["prometheus", f"--config.file={directory}/prometheus.yml", f"--storage.tsdb.path={directory}/tsdb",
+                                    f"--web.listen-address={self.prometheus}", "--scrape.discovery-reload-interval=100ms"], stderr=subprocess.DEVNULL)
+        self.stack.callback(process.wait)
+        self.stack.callback(process.kill)
+
+    def start_load_balancer(self):
+        """Returns: its address."""
+        address = f"127.0.0.1:{free_ports(1)[0]}"
+        text = example("haproxy").replace("127.0.0.1:2479", address)
+        for name in self.cluster.names:
+            text = text.replace(f"{name}.example:2379", self.cluster.endpoint(name))
+        file = self.cluster.dir / "haproxy.cfg"
+        file.write_text("global\n    maxconn 100\n" + text)
+        start_program(self.stack, HAPROXY, "-db", "-f", file)
+        return address
+
+    def query(self, path, field):
+        """Returns: a list from Prometheus's API, which is empty while Prometheus starts."""
+        try:
+            return fetch(self.prometheus, f"/api/v1/{path}")[1]["data"][field]
+        except (OSError, ValueError):
+            return []
+
+    def discovered(self, job):
+        """Returns: the IDs of the instances that the job scrapes."""
+        active = self.query("targets", "activeTargets")
+        return {target["discoveredLabels"]["__meta_holdfast_id"] for target in active if target["scrapePool"] == job}
+
+    def await_targets(self, job, *ids):
+        eventually(lambda: self.discovered(job) == set(ids), f"the job {job} scrapes {ids}", limit=60)
+
+    def failed_refreshes(self):
+        with urllib.request.urlopen(f"http://{self.prometheus}/metrics", timeout=20) as page:
+            return int(re.search(r"(?m)^prometheus_sd_http_failures_total (\d+)", page.read().decode()).group(1))
+
     def test_prometheus_scrapes_what_is_registered_and_keeps_it_without_a_majority(self):
         exporter = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Figures)
         threading.Thread(target=exporter.serve_forever, daemon=True).start()
         self.addCleanup(exporter.server_close)
         self.addCleanup(exporter.shutdown)
-        with Cluster() as cluster:
-            member = cluster.endpoint("n1")
-            register(member, "web", id="web-1", port=1, ports=[{"name": "metrics", "port": exporter.server_port}], health="critical")
-            example = re.search(r"```yaml\n(.*?)```", PAGE.read_text(), re.S).group(1)
-            (cluster.dir / "prometheus.yml").write_text("global: {scrape_interval: 1s}\n" + example.replace("127.0.0.1:2379", member).replace("15s", "1s"))
-            own = f"127.0.0.1:{free_ports(1)[0]}"
-            prometheus = subprocess.Popen(["prometheus", f"--config.file={cluster.dir}/prometheus.yml", f"--storage.tsdb.path={cluster.dir}/tsdb",
-                                           f"--web.listen-address={own}", "--scrape.discovery-reload-interval=100ms"], stderr=subprocess.DEVNULL)
-            self.addCleanup(prometheus.wait)
-            self.addCleanup(prometheus.kill)
+        member = self.cluster.endpoint("n1")
+        register(member, "web", id="web-1", port=1, ports=[{"name": "metrics", "port": exporter.server_port}], health="critical")
+        self.start_prometheus(member)
+        series = eventually(lambda: self.query("query?query=answer", "result"), "Prometheus has scraped the instance", limit=60)
+        self.assertEqual([one["metric"] for one in series], [{"__name__": "answer", "job": "services", "service": "web", "instance": "web-1"}])
+        before = self.failed_refreshes()
+        self.cluster.kill("n2")
+        self.cluster.kill("n3")
+        self.assertEqual(fetch(member, "/prometheus/sd?service=web")[0], 503)
+        eventually(lambda: self.failed_refreshes() > before, "Prometheus was refused")
+        self.assertEqual(self.discovered("services"), {"web-1"})
 
-            def series():
-                try:
-                    return [one["metric"] for one in fetch(own, "/api/v1/query?query=answer")[1]["data"]["result"]]
-                except (OSError, ValueError):  # it is starting
-                    return []
+    def test_a_load_balancer_leaves_no_stale_target_while_a_member_is_down(self):
+        cluster = self.cluster
+        ports = dict(zip("abc", free_ports(3)))
+        leader = cluster.leader()
+        failing = next(name for name in cluster.names if name != leader)
+        member = cluster.endpoint(leader)
 
-            def failed_refreshes():
-                with urllib.request.urlopen(f"http://{own}/metrics", timeout=20) as page:
-                    return int(re.search(r"(?m)^prometheus_sd_http_failures_total (\d+)", page.read().decode()).group(1))
+        def replace(old, new):
+            register(member, "web", id=new, port=ports[new])
+            cluster.ok("deregister", "web", old, endpoints=member)
 
-            self.assertEqual(eventually(series, "Prometheus has scraped the instance", limit=60),
-                             [{"__name__": "answer", "job": "services", "service": "web", "instance": "web-1"}])
-            before = failed_refreshes()
-            cluster.kill("n2")
-            cluster.kill("n3")
-            self.assertEqual(fetch(member, "/prometheus/sd?service=web")[0], 503)
-            eventually(lambda: failed_refreshes() > before, "Prometheus was refused")
-            self.assertEqual(len(fetch(own, "/api/v1/targets")[1]["data"]["activeTargets"]), 1)
+        register(member, "web", id="a", port=ports["a"])
+        # For comparison, a second job uses the setup that the page warns against.
+        urls = [{"url": f"http://{cluster.endpoint(name)}/prometheus/sd", "refresh_interval": "1s"} for name in cluster.names]
+        self.start_prometheus(self.start_load_balancer(), f"  - {json.dumps({'job_name': 'url_per_member', 'http_sd_configs': urls})}\n")
+        self.await_targets("services", "a")
+        eventually(lambda: len(self.query("targets", "activeTargets")) == 2, "both jobs have a target")
+
+        cluster.kill(failing, signal.SIGSTOP)
+        replace("a", "b")
+        self.await_targets("services", "b")
+        cluster.kill(failing)
+        replace("b", "c")
+        self.await_targets("services", "c")
+        self.await_targets("url_per_member", "a", "c")
 
 
 if __name__ == "__main__":
