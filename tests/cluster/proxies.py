@@ -18,7 +18,7 @@ from cluster import PATIENCE, eventually, free_ports
 EXAMPLES = pathlib.Path(__file__).parents[2] / "examples/render"
 NGINX, HAPROXY = (shutil.which(name, path=os.environ["PATH"] + ":/usr/sbin") or name for name in ("nginx", "haproxy"))
 
-# Answers every request with its id.
+# Responds to every request with its ID. The status is NOT_READY while the file that the third argument names exists.
 SERVER = r"""
 import os, socket, sys
 listener = socket.create_server(("127.0.0.1", int(sys.argv[2])))
@@ -29,10 +29,12 @@ while True:
         with connection, connection.makefile("rb") as request:
             while request.readline().strip():
                 pass
-            connection.sendall(f"HTTP/1.0 200 OK\r\nContent-Length: {len(sys.argv[1])}\r\n\r\n{sys.argv[1]}".encode())
+            status = "500 Not Ready" if os.path.exists(sys.argv[3]) else "200 OK"
+            connection.sendall(f"HTTP/1.0 {status}\r\nContent-Length: {len(sys.argv[1])}\r\n\r\n{sys.argv[1]}".encode())
     except OSError:
         pass
 """
+NOT_READY = 500  # neither proxy retries this status, or returns it itself
 
 Call = collections.namedtuple("Call", "instance failure was_retried seconds")
 
@@ -91,6 +93,7 @@ class Proxy:
 
 class Nginx(Proxy):
     name, file_name = "nginx", "nginx.conf"
+    status_without_instances = 502
     shows_retries = ("proxy_pass ", "add_header Tries $upstream_addr always; proxy_pass ")
 
     @staticmethod
@@ -106,6 +109,7 @@ class Nginx(Proxy):
 
 class Haproxy(Proxy):
     name, file_name = "haproxy", "haproxy.cfg"
+    status_without_instances = 503
     shows_retries = ("balance ", "http-after-response set-header Tries %rc\n    balance ")
 
     @staticmethod
@@ -126,15 +130,23 @@ class Haproxy(Proxy):
 class Instance:
     """A server of "web" under `holdfast register`."""
 
-    def __init__(self, stack, cluster, name, *options):
+    def __init__(self, stack, cluster, name, *options, is_ready=True):
         self.id = name
+        self.not_ready_file = cluster.dir / f"{name}.not-ready"
+        self.set_ready(is_ready)
         port, = free_ports(1)
         self.register = cluster.spawn("register", "web", "--id", name, "--address", f"127.0.0.1:{port}", *options,
-                                      "--", sys.executable, "-S", "-c", SERVER, name, port)
+                                      "--", sys.executable, "-S", "-c", SERVER, name, port, self.not_ready_file)
         while not (line := self.register.line()).startswith("pid "):
             pass
         self.pid = int(line.split()[1])
         stack.callback(self.kill)
+
+    def set_ready(self, is_ready):
+        if is_ready:
+            self.not_ready_file.unlink(missing_ok=True)
+        else:
+            self.not_ready_file.touch()
 
     def kill(self):
         """As when its machine fails: nobody deregisters it."""
@@ -172,3 +184,12 @@ class Load:
         """Until the last calls went to all of these, and to no other."""
         ids = {instance.id for instance in instances}
         eventually(lambda: {call.instance for call in self.calls[-4 * len(ids):]} == ids, f"calls go to {sorted(ids)}", limit)
+
+    def await_status(self, status):
+        """Waits for 50 consecutive failures with this status. A few are not enough, because the old and the new process of a proxy
+        both accept connections during a reload."""
+        eventually(lambda: [call.failure and call.failure[0] for call in self.calls[-50:]] == [status] * 50, f"calls return {status}")
+
+    def not_ready(self, start=0):
+        """Returns: the IDs of the instances that received a call while they were not ready, from the call with index `start` on."""
+        return {call.failure[1].decode() for call in self.calls[start:] if call.failure and call.failure[0] == NOT_READY}

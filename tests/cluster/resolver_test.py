@@ -105,11 +105,13 @@ class OneMember(WithServices):
             none = self.cluster.run("resolve", service, "--one", "--zone", "eu")
             self.assertEqual((none.status, none.out), (1, b""))
             self.assertIn(f"{service} has {reason}".encode(), none.err)
-        for name in "bc":
+        for name in "bcd":
             self.cluster.ok("mark", "db", name, "critical")
         ignored = self.cluster.run("resolve", "db", "--one", "--zone", "eu")
         self.assertEqual(ignored.json["endpoint"], "[::1]:5432")
         self.assertIn(b"ignoring health checks", ignored.err)
+        self.assertEqual(self.cluster.run("resolve", "db", "--one", "--healthy").status, 1)
+        self.cluster.ok("mark", "db", "d", "passing")
         self.assertEqual(self.one("db", "--healthy"), "d")
 
     def test_wait_for_ends_when_enough_match_or_the_wait_is_over(self) -> None:
@@ -167,8 +169,22 @@ class OneMember(WithServices):
         self.cluster.ok("mark", "web", "a", "critical")
         self.await_calls(caller, "bc")
         self.cluster.ok("mark", "web", "b", "critical")
+        self.await_calls(caller, "c")
+        self.cluster.ok("mark", "web", "c", "critical")
         self.await_calls(caller, "abc", "health_ignored")
-        self.assertEqual(ids(self.cluster.ok("resolve", "web", "--healthy")), "c")
+        self.assertEqual(ids(self.cluster.ok("resolve", "web", "--healthy")), "")
+
+    def test_a_service_does_not_fail_open_to_strict_instances_or_to_instances_that_never_passed(self) -> None:
+        self.add("sql", "a")
+        self.add("sql", "b", "--strict-health")
+        self.add("sql", "c", "--health", "critical")
+        caller = self.caller("sql")
+        self.await_calls(caller, "ab")
+        for name in "ab":
+            self.cluster.ok("mark", "sql", name, "critical")
+        self.await_calls(caller, "a", "health_ignored")
+        self.cluster.ok("maintenance", "sql", "a", "on")
+        eventually(lambda: called(caller)[0] == "-", "no instance gets calls")
 
     def test_instances_that_lost_their_leases_stay_in_use_also_after_a_restart_of_the_caller(self) -> None:
         cache = self.cluster.dir / "cut.cache"
