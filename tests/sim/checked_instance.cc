@@ -1,6 +1,7 @@
 #include "tests/sim/checked_instance.h"
 
 #include <utility>
+#include <variant>
 
 namespace holdfast::sim {
 
@@ -19,10 +20,12 @@ CheckedInstance::CheckedInstance(Surroundings surroundings, Random random, int n
 
 void CheckedInstance::next() {
   const bool falls_silent = is_registered_ && random_.chance(8);
+  if (falls_silent && random_.chance(50)) lease_.drop();
   world_.after(milliseconds(falls_silent ? random_.between(300, 1500) : random_.between(10, 150)), [this] {
     if (finishing_) return;
     busy_ = true;
     if (!is_registered_ || random_.chance(4)) return begin_again();
+    if (instance_.lease && !lease_.id()) return come_back();
     if (random_.chance(6)) return add();
     if (random_.chance(5)) return operate();
     mark();
@@ -41,6 +44,8 @@ void CheckedInstance::begin_again() {
   instance_.id = std::to_string(random_.chance(25) ? 0 : number_);
   instance_.address = "10.0.0.1";
   instance_.port = 80;
+  instance_.strict_health = random_.chance(20);
+  if (random_.chance(40)) instance_.health = registry::Health::kCritical;
   instance_.check.kind = random_.chance(60) ? Kind::kTtl : Kind::kTcp;
   instance_.check.interval = milliseconds(random_.between(150, 600));
   if (random_.chance(85)) instance_.check.remove_after = milliseconds(random_.between(100, 500));
@@ -52,12 +57,25 @@ void CheckedInstance::begin_again() {
     add();
   };
   if (lease_.id() && random_.chance(50)) return add_under(lease_.id());
-  lease_.grant(milliseconds(random_.between(500, 3000)), add_under);
+  lease_.grant(milliseconds(random_.between(300, 1500)), add_under);
 }
 
-void CheckedInstance::add() {
-  run(state::RegisterInstance{kCheckedService, instance_, {}, !instance_.lease},
-      [this](const state::Reply& reply) { is_registered_ = reply.has_value(); });
+/// The same process, under a new lease.
+void CheckedInstance::come_back() {
+  if (random_.chance(60)) instance_.health = registry::Health::kCritical;
+  lease_.grant(milliseconds(random_.between(300, 1500)), [this](Result<LeaseId> lease) {
+    if (!lease) return again();
+    instance_.lease = *lease;
+    add(registered_at_);
+  });
+}
+
+void CheckedInstance::add(Revision earlier) {
+  run(state::RegisterInstance{kCheckedService, instance_, earlier, !instance_.lease},
+      [this](const state::Reply& reply) {
+        is_registered_ = reply.has_value();
+        if (reply) registered_at_ = std::get<state::Done>(*reply).revision;
+      });
 }
 
 void CheckedInstance::mark() {

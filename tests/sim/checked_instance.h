@@ -8,7 +8,8 @@
 namespace holdfast::sim {
 
 /// Registers an instance with a check, with a lease or without, and marks it. Now and then it falls silent,
-/// or takes another's id; who was replaced goes on marking for a while.
+/// or takes another's id; who was replaced goes on marking for a while. A silence can cost the lease, and the
+/// instance is then registered again as the SDK does it.
 class CheckedInstance final : public Actor {
  public:
   CheckedInstance(Surroundings surroundings, Random random, int number);
@@ -21,7 +22,8 @@ class CheckedInstance final : public Actor {
   void next();
   void again();
   void begin_again();
-  void add();
+  void come_back();
+  void add(Revision earlier = {});
   void mark();
   void operate();
   void run(state::Operation operation, std::function<void(const state::Reply&)> done);
@@ -32,6 +34,7 @@ class CheckedInstance final : public Actor {
   KeptLease lease_;
   const int number_;
   registry::Instance instance_;  // its lease: the one that it registers under
+  Revision registered_at_;
   bool is_registered_ = false;
   bool busy_ = false;
   bool finishing_ = false;

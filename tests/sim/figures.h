@@ -45,24 +45,30 @@ enum class Figure : std::size_t {
   kRunRefused,      ///< a waiter left because another had made its run
   kUnmarked,        ///< an instance became critical for want of a mark
   kUnlisted,        ///< one was removed, critical for too long
-  kSpared,          ///< one stayed beyond its time, since most of its service was critical
+  kSpared,          ///< one stayed beyond its time, because its service had too few healthy instances
   kListedAgain,     ///< a mark brought one back
   kMarkRefused,     ///< of an owner that was replaced
+  kFailedOpen,      ///< a critical instance received traffic because no instance was healthy
+  kFailedClosed,    ///< a strict instance, or one that had never passed, received none
+  kIdentical,       ///< a registration changed nothing
+  kReturned,        ///< a process that had passed registered again as critical after it lost its lease
+  kUpgraded,        ///< a cluster that ran at level::kHealth was upgraded
 };
-constexpr std::size_t kFigures = 39;
+constexpr std::size_t kFigures = 44;
 
 using Figures = std::array<std::uint64_t, kFigures>;
 
 /// As a line of figures shows it: "rolled_back".
 constexpr std::string_view name_of(Figure figure) {
   constexpr std::string_view kNames[kFigures] = {
-      "compacted",       "images",         "added",         "promoted",      "removed",     "replaced",
-      "leader_removed",  "rolled_back",    "handed_over",   "wiped",         "ended",       "put_back",
-      "disks_exchanged", "cloned",         "low_leases",    "history_ended", "watch_ended", "lone_copies",
-      "limited",         "restored",       "past_reads",    "transactions",  "allowed",     "denied",
-      "denied_at_apply", "watches_denied", "claims_denied", "shared",        "permits",     "several_locks",
-      "successors",      "delays",         "unlocked",      "runs_refused",  "unmarked",    "unlisted",
-      "spared",          "listed_again",   "marks_refused"};
+      "compacted",       "images",         "added",         "promoted",      "removed",       "replaced",
+      "leader_removed",  "rolled_back",    "handed_over",   "wiped",         "ended",         "put_back",
+      "disks_exchanged", "cloned",         "low_leases",    "history_ended", "watch_ended",   "lone_copies",
+      "limited",         "restored",       "past_reads",    "transactions",  "allowed",       "denied",
+      "denied_at_apply", "watches_denied", "claims_denied", "shared",        "permits",       "several_locks",
+      "successors",      "delays",         "unlocked",      "runs_refused",  "unmarked",      "unlisted",
+      "spared",          "listed_again",   "marks_refused", "failed_open",   "failed_closed", "identical",
+      "returned",        "upgraded"};
   return kNames[static_cast<std::size_t>(figure)];
 }
 

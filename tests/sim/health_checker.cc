@@ -1,9 +1,11 @@
 #include "tests/sim/health_checker.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 #include <variant>
 
+#include "state/feature_level.h"
 #include "tests/sim/oracle.h"
 
 namespace holdfast::sim {
@@ -31,22 +33,37 @@ bool removal_is_due(const Instance& instance, ClusterTime now) {
   return awaits_removal(instance) && now - instance.health_changed >= instance.check.remove_after;
 }
 
+/// The fields that a client can see and that the simulator's clients vary.
+auto visible_fields(const Instance& instance) {
+  return std::tie(instance.lease, instance.port, instance.check, instance.health, instance.note,
+                  instance.maintenance, instance.strict_health, instance.has_passed, instance.removed);
+}
+
 }  // namespace
+
+void HealthChecker::begin_with(const state::Machine& machine) {
+  instances_ = machine.registry().all();
+  revision_ = machine.revision();
+  has_routing_ = machine.feature_level() >= state::level::kRouting;
+}
 
 void HealthChecker::check(const state::Command& command, const state::Applied& applied,
                           const state::Machine& machine) {
   const state::Operation& operation = command.operation;
   if (!applied.fresh) return;
+  has_routing_ = machine.feature_level() >= state::level::kRouting;
   if (const auto* mark = std::get_if<state::MarkInstance>(&operation))
     marked(*mark, applied.reply, machine.time());
   if (applied.reply) {
     if (const auto* wish = std::get_if<state::RegisterInstance>(&operation))
-      registered(*wish, machine.time());
+      registered(*wish, applied, machine);
     if (const auto* wish = std::get_if<state::DeregisterInstance>(&operation))
       instances_.erase({wish->service, wish->id});
     if (std::holds_alternative<state::ExpireChecks>(operation)) expired(applied, machine.time());
   }
   compare(machine);
+  if (!applied.events.empty()) check_routing(machine.registry());
+  revision_ = machine.revision();
 }
 
 void HealthChecker::mark_acknowledged(const InstanceKey& key, Instant sent) {
@@ -60,8 +77,26 @@ bool HealthChecker::is_at_rest() const {
   });
 }
 
+void HealthChecker::registered(const state::RegisterInstance& wish, const state::Applied& applied,
+                               const state::Machine& machine) {
+  const InstanceKey key(wish.service, wish.instance.id);
+  const Instance before = instances_.contains(key) ? instances_.at(key) : Instance();
+  update_registration(wish, machine.time());
+  compare(machine);
+  if (!instances_.contains(key)) return fail(key, "is gone right after its registration");
+  const bool is_identical =
+      has_routing_ && !before.id.empty() && visible_fields(before) == visible_fields(instances_.at(key));
+  if (is_identical) verdict_.count(Figure::kIdentical);
+  if (is_identical != applied.events.empty() || is_identical != (machine.revision() == revision_))
+    fail(key, is_identical ? "is changed by an identical registration"
+                           : "is registered without an event or a revision");
+}
+
 /// An instance without a lease keeps its address in every world.
-void HealthChecker::registered(const state::RegisterInstance& wish, ClusterTime now) {
+void HealthChecker::update_registration(const state::RegisterInstance& wish, ClusterTime now) {
+  const bool had_passed = has_passed_before(wish);
+  if (had_passed && wish.registered_at && wish.instance.health == Health::kCritical)
+    verdict_.count(Figure::kReturned);
   Instance next = wish.instance;
   next.marked = next.health_changed = now;
   const auto [row, is_new] = instances_.try_emplace({wish.service, next.id});
@@ -76,7 +111,16 @@ void HealthChecker::registered(const state::RegisterInstance& wish, ClusterTime 
       next.removed = before.removed && next.check.remove_after == before.check.remove_after;
     }
   }
+  next.has_passed = !has_routing_ || had_passed || next.health != Health::kCritical;
   row->second = std::move(next);
+  lost_after_passing_.erase(row->first);
+}
+
+bool HealthChecker::has_passed_before(const state::RegisterInstance& wish) const {
+  const InstanceKey key(wish.service, wish.instance.id);
+  const auto row = instances_.find(key);
+  if (row == instances_.end()) return wish.registered_at && lost_after_passing_.contains(key);
+  return row->second.has_passed && (wish.registered_at || wish.instance.lease == row->second.lease);
 }
 
 void HealthChecker::marked(const state::MarkInstance& mark, const state::Reply& reply, ClusterTime now) {
@@ -93,8 +137,9 @@ void HealthChecker::marked(const state::MarkInstance& mark, const state::Reply& 
   Instance& instance = row->second;
   instance.marked = now;
   if (std::exchange(instance.health, mark.health) != mark.health) instance.health_changed = now;
-  if (mark.health != Health::kCritical && std::exchange(instance.removed, false))
-    verdict_.count(Figure::kListedAgain);
+  if (mark.health == Health::kCritical) return;
+  instance.has_passed = true;
+  if (std::exchange(instance.removed, false)) verdict_.count(Figure::kListedAgain);
 }
 
 /// There are far fewer instances than one command may change.
@@ -124,7 +169,7 @@ void HealthChecker::made_critical(const InstanceKey& key, Instance& instance, Cl
 
 void HealthChecker::removed(const InstanceKey& key, Instance& instance, ClusterTime now) {
   if (!removal_is_due(instance, now)) fail(key, "is removed before its time");
-  if (is_spared(key.first)) fail(key, "is removed while most of its service is critical");
+  if (is_spared(key.first)) fail(key, "is removed while its service has too few healthy instances");
   instance.removed = true;
   verdict_.count(Figure::kUnlisted);
 }
@@ -132,7 +177,10 @@ void HealthChecker::removed(const InstanceKey& key, Instance& instance, ClusterT
 void HealthChecker::compare(const state::Machine& machine) {
   const registry::RegistryTable::Table& table = machine.registry().all();
   std::erase_if(instances_, [&](const auto& row) {
-    return row.second.lease && !machine.leases().is_live(row.second.lease) && !table.contains(row.first);
+    const bool is_lost =
+        row.second.lease && !machine.leases().is_live(row.second.lease) && !table.contains(row.first);
+    if (is_lost && row.second.has_passed) lost_after_passing_.insert(row.first);
+    return is_lost;
   });
   for (auto& [key, instance] : instances_) {
     const auto found = table.find(key);
@@ -140,23 +188,44 @@ void HealthChecker::compare(const state::Machine& machine) {
     if (found->second.health != instance.health) fail(key, "has another health than it was given");
     if (found->second.removed != instance.removed)
       fail(key, instance.removed ? "is listed" : "is not listed");
+    if (found->second.has_passed != instance.has_passed)
+      fail(key, instance.has_passed ? "does not count as having passed" : "counts as having passed");
     instance.maintenance = found->second.maintenance;
+    instance.note = found->second.note;
   }
 }
 
-bool HealthChecker::is_spared(const std::string& service) const {
-  int listed = 0;
-  int critical = 0;
-  bool has_any_in_rotation = false;
-  bool has_any_to_call = false;
+void HealthChecker::check_routing(const registry::RegistryTable& table) {
+  for (const auto& [key, instance] : instances_) {
+    const Instance* const stored = table.find(key.first, key.second);
+    if (instance.removed || stored == nullptr) continue;
+    bool is_routable = !instance.maintenance;
+    if (is_routable && instance.health == Health::kCritical) {
+      const bool has_healthy = count(key.first).healthy > 0;
+      is_routable = !has_healthy && instance.has_passed && !instance.strict_health;
+      if (!has_healthy) verdict_.count(is_routable ? Figure::kFailedOpen : Figure::kFailedClosed);
+    }
+    if (table.health(key.first).is_in_use(*stored) != is_routable)
+      fail(key, is_routable ? "receives no traffic" : "receives traffic that it cannot serve");
+  }
+}
+
+HealthChecker::Counts HealthChecker::count(const std::string& service) const {
+  Counts counts;
   for (const auto& [key, instance] : instances_) {
     if (key.first != service || instance.removed) continue;
-    ++listed;
-    critical += instance.health == Health::kCritical ? 1 : 0;
-    has_any_in_rotation |= !instance.maintenance;
-    has_any_to_call |= !instance.maintenance && instance.health != Health::kCritical;
+    ++counts.listed;
+    if (instance.health == Health::kCritical) ++counts.critical;
+    if (!instance.maintenance) ++counts.in_rotation;
+    if (!instance.maintenance && instance.health != Health::kCritical) ++counts.healthy;
   }
-  return critical > listed - critical || (has_any_in_rotation && !has_any_to_call);
+  return counts;
+}
+
+bool HealthChecker::is_spared(const std::string& service) const {
+  const Counts counts = count(service);
+  if (has_routing_) return counts.healthy == 0;
+  return counts.critical > counts.listed - counts.critical || (counts.in_rotation > 0 && counts.healthy == 0);
 }
 
 void HealthChecker::fail(const InstanceKey& key, const std::string& what) {

@@ -22,6 +22,7 @@ struct Greeting {
   std::shared_ptr<const raft::PeerInfo> info = nullptr;
   /// Who takes part, as it knows it. Owners: likewise.
   std::shared_ptr<const raft::Membership> record = nullptr;
+  std::uint16_t feature_level = 0;  ///< the highest that it supports
 };
 
 /// The UUID of a data directory.

@@ -334,6 +334,13 @@ void Member::crash() {
   disk_->crash();
 }
 
+void Member::upgrade() {
+  options_.feature_level = state::kSupportedLevel;
+  if (!process_) return;
+  crash();
+  start();
+}
+
 void Member::flip_bit() {
   if (disk_->flip_bit()) verdict_.trace("bit flipped", name());
 }
@@ -466,7 +473,7 @@ bool Member::has_promised(const std::string& data_id, Index index, Term term) co
 }
 
 Greeting Member::greeting() const {
-  Greeting greeting{id(), disk_number_, exchanges_, {}, {}, info_};
+  Greeting greeting{id(), disk_number_, exchanges_, {}, {}, info_, nullptr, options_.feature_level};
   if (process_) {
     greeting.membership = process_->links.membership_index();
     greeting.settled_membership = process_->links.settled_membership();
@@ -503,7 +510,7 @@ raft::PeerInfo Member::info_of(const Greeting& other) const {
 void Member::connected(const Greeting& other) {
   process_->node().peer_lost(other.member);
   process_->node().peer_connected(other.member, "client-n" + std::to_string(other.member.value()),
-                                  info_of(other));
+                                  info_of(other), other.feature_level);
 }
 
 void Member::refuse(const Greeting& other) {

@@ -85,6 +85,8 @@ class Member {
   /// The process stands still; what comes for it waits.
   void pause();
   void resume();
+  /// Installs the newest version, and restarts the process if it is running.
+  void upgrade();
 
   /// Its disk is lost; it has an empty one now, with another id.
   void wipe();

@@ -25,9 +25,11 @@ void OperatorsWord::check(const state::Command& command, const state::Applied& a
 
 void OperatorsWord::registered(const state::RegisterInstance& wish, const state::Applied& applied) {
   const registry::InstanceKey key(wish.service, wish.instance.id);
-  const auto& change = std::get<registry::Change>(applied.events.at(0));
-  if (in_maintenance_.contains(key) && !change.removed && !change.instance.maintenance)
-    verdict_.fail(Invariant::kOperatorsWord, "an instance in maintenance is back in rotation");
+  for (const state::Event& event : applied.events) {
+    const auto& change = std::get<registry::Change>(event);
+    if (in_maintenance_.contains(key) && !change.removed && !change.instance.maintenance)
+      verdict_.fail(Invariant::kOperatorsWord, "an instance in maintenance is back in rotation");
+  }
   const auto deregistered = deregistered_.find(key);
   if (wish.registered_at && deregistered != deregistered_.end() && deregistered->second > wish.registered_at)
     verdict_.fail(Invariant::kOperatorsWord, "an instance that was deregistered has come back by itself");

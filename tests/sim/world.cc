@@ -174,6 +174,12 @@ void World::begin() {
   for (auto& actor : actors_) actor->start();
   tell_connections();
   faults_.begin();
+  if (options_.upgrade_after) schedule_.after(*options_.upgrade_after, [this] { upgrade(); });
+}
+
+void World::upgrade() {
+  if (oracle_.machine().feature_level() == options_.node.feature_level) verdict_.count(Figure::kUpgraded);
+  for (auto& member : members_) member->upgrade();
 }
 
 void World::live() {

@@ -33,6 +33,8 @@ struct WorldOptions {
   int past_readers = 0;
   int service_owners = 0;
   int checked_instances = 0;
+  /// All members start with `node.feature_level`, and are upgraded together after this time.
+  std::optional<Duration> upgrade_after;
   int users = 0;  ///< clients that need rights; with any, there is an administrator too
   Duration trouble = std::chrono::seconds(8);  ///< before everything is healed
   FaultOptions faults;
@@ -80,6 +82,7 @@ class World {
  private:
   void live();
   void begin();
+  void upgrade();
   std::shared_ptr<const Backup> old_cluster();
   Result<Backup> leave(bool with_log);
   Result<Backup> left_by(Member& member, bool with_log) const;

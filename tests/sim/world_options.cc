@@ -167,8 +167,12 @@ void draw_lock_modes(std::uint64_t seed, WorldOptions& options) {
 /// Some worlds have instances with checks. Those with lock modes do not: their rare events need the time.
 void draw_checks(std::uint64_t seed, WorldOptions& options) {
   Random random(seed ^ 0x4ea174ea174ea17);  // its own: all other worlds stay as they are
-  if (options.lockers_with_modes.empty() && random.chance(25))
-    options.checked_instances = static_cast<int>(random.between(3, 5));
+  if (!options.lockers_with_modes.empty() || !random.chance(25)) return;
+  options.checked_instances = static_cast<int>(random.between(3, 5));
+  // The rule for removals depends on the feature level. A backup may need the newest level.
+  if (options.old_cluster != 0 || !random.chance(40)) return;
+  options.node.feature_level = state::level::kHealth;
+  options.upgrade_after = options.trouble * 2 / 3;
 }
 
 }  // namespace
