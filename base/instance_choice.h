@@ -2,8 +2,12 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
+
+#include "base/seeded_bug.h"
 
 /// Which instances of a service are asked for, and which get calls: the same rules for the tables, DNS and
 /// the library. `Record`, `Wanted`: an instance and a filter, of the tables or of the library.
@@ -51,7 +55,17 @@ void sort_nearest_first(std::vector<Record>& instances, std::string_view zone) {
   });
 }
 
-/// Of all listed instances of one service, whatever a caller filters by.
+/// The lock that the active `holdfast check` daemon of a service holds.
+inline std::string check_daemon_lock(const std::string& service) { return service + "/holdfast-check"; }
+
+/// Which instances of a service receive traffic.
+enum class Routing : std::uint8_t {
+  kHealthy,      ///< the instances in rotation that pass or warn
+  kFailingOpen,  ///< none does, so the critical instances that have passed before
+  kUnavailable,  ///< none
+};
+
+/// The routing rule (docs/SERVICES.md). Counts all listed instances of one service, before any filter.
 class HealthCount {
  public:
   HealthCount() = default;
@@ -71,27 +85,41 @@ class HealthCount {
 
   std::size_t all() const { return static_cast<std::size_t>(all_); }
   std::size_t critical() const { return static_cast<std::size_t>(critical_); }
-  /// More than half are critical, or all that are not in maintenance: a broken check is the likelier cause.
-  bool ignores_health() const { return 2 * critical_ > all_ || (sound_ == 0 && in_rotation_ > 0); }
-  /// Whether it gets calls. One with a warning does.
+  std::size_t in_rotation() const { return static_cast<std::size_t>(in_rotation_); }
+
+  Routing routing() const {
+    if (healthy_ > 0) return Routing::kHealthy;
+    return fallbacks_ > 0 ? Routing::kFailingOpen : Routing::kUnavailable;
+  }
+  bool ignores_health() const { return routing() == Routing::kFailingOpen; }
+  /// Whether the instance receives traffic.
   template <typename Record>
   bool is_in_use(const Record& instance) const {
-    return !instance.maintenance && (!is_critical(instance) || ignores_health());
+    return !instance.maintenance && (!is_critical(instance) || (healthy_ == 0 && may_fail_open(instance)));
   }
 
  private:
   template <typename Record>
+  static bool may_fail_open(const Record& instance) {
+    return (instance.has_passed || HOLDFAST_SEEDED_BUG(never_passed_gets_traffic)) &&
+           (!instance.strict_health || HOLDFAST_SEEDED_BUG(strict_instance_fails_open));
+  }
+
+  template <typename Record>
   void count(const Record& instance, std::ptrdiff_t step) {
     all_ += step;
     if (is_critical(instance)) critical_ += step;
-    if (!instance.maintenance) in_rotation_ += step;
-    if (!instance.maintenance && !is_critical(instance)) sound_ += step;
+    if (instance.maintenance) return;
+    in_rotation_ += step;
+    if (!is_critical(instance)) healthy_ += step;
+    if (is_critical(instance) && may_fail_open(instance)) fallbacks_ += step;
   }
 
   std::ptrdiff_t all_ = 0;
   std::ptrdiff_t critical_ = 0;
   std::ptrdiff_t in_rotation_ = 0;  // not in maintenance
-  std::ptrdiff_t sound_ = 0;        // of those, not critical
+  std::ptrdiff_t healthy_ = 0;      // in rotation, and not critical
+  std::ptrdiff_t fallbacks_ = 0;    // in rotation, critical, and used if no instance is healthy
 };
 
 }  // namespace holdfast

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/instance_choice.h"
 #include "cli/arguments.h"
 #include "cli/guard/boot_clock.h"
 #include "cli/guard/signals.h"
@@ -120,7 +121,7 @@ class CheckDaemon {
   client::Result<client::Lock> take_lock() {
     std::array<char, 256> host{};
     gethostname(host.data(), host.size() - 1);
-    const std::string name = arguments_.service + "/holdfast-check";
+    const std::string name = check_daemon_lock(arguments_.service);
     client::LockOptions options;
     options.queue = false;
     options.ttl = arguments_.ttl;

@@ -329,6 +329,9 @@ void add_detail_options(CLI::App& command, client::Instance& instance) {
       ->type_name("NAME=NUMBER");
   command.add_option("--zone", instance.zone, "Zone of the instance, such as eu-west-1a")->type_name("TEXT");
   command.add_option("--version", instance.version, "Software version of the instance")->type_name("TEXT");
+  command.add_flag("--strict-health", instance.strict_health,
+                   "Never send traffic to the instance while it is critical, even if no other instance is "
+                   "available. Use it with a check that only a primary passes");
   command.add_flag("--maintenance", instance.maintenance,
                    "Register the instance in maintenance mode (out of rotation)");
 }

@@ -124,7 +124,7 @@ std::string counts_text(const CountsByService& services) {
   for (const auto& [name, counts] : services) {
     table.add({name, std::to_string(counts.instances), std::to_string(counts.passing),
                std::to_string(counts.warning), std::to_string(counts.critical),
-               std::to_string(counts.maintenance), counts.is_health_ignored ? "health is ignored" : ""});
+               std::to_string(counts.maintenance), counts.is_health_ignored ? "failing open" : ""});
   }
   return table.text();
 }
@@ -195,13 +195,15 @@ struct ResolveArguments {
   client::ResolveOptions options;
   bool watch = false;
   bool one = false;
+  bool routable = false;
   std::string port;
   std::optional<std::uint64_t> wait_for;
   std::optional<milliseconds> wait;
 
-  /// Who gets calls depends on all instances of the service, so --one filters by itself.
+  /// Who gets calls depends on all instances of the service, so the command applies the filters itself.
+  bool is_routed() const { return one || routable; }
   client::ResolveOptions asked() const {
-    return one ? client::ResolveOptions{.serializable = options.serializable} : options;
+    return is_routed() ? client::ResolveOptions{.serializable = options.serializable} : options;
   }
 };
 
@@ -243,6 +245,9 @@ Json to_json(const client::Instance& instance) {
   json["health_since"] = time_json(instance.health_since);
   json["removed"] = instance.removed;
   json["check"] = check_json(instance.check);
+  json["strict_health"] = instance.strict_health;
+  json["has_passed"] = instance.has_passed;
+  json["unchecked"] = instance.unchecked;
   return json;
 }
 
@@ -252,6 +257,8 @@ std::string health_cell(const client::Instance& instance) {
     const Moment now = std::chrono::floor<milliseconds>(std::chrono::system_clock::now());
     text += " for " + about(std::max(now - instance.health_since, milliseconds(0)));
   }
+  if (!instance.has_passed) text += ", never passed";
+  if (instance.unchecked) text += ", unchecked";
   return text + (instance.maintenance ? ", in maintenance" : "") + (instance.removed ? ", removed" : "");
 }
 
@@ -288,7 +295,9 @@ std::string to_text(const std::string& service, const Instances& instances) {
     for (const Column& column : shown) row.push_back(or_dash(column.cell(instance)));
     table.add(std::move(row));
   }
-  return table.text();
+  if (std::ranges::none_of(instances, &client::Instance::unchecked)) return table.text();
+  return table.text() + "\nno daemon is checking the unchecked instances; run: holdfast check " +
+         printable(service) + "\n";
 }
 
 void show(Context& context, const std::string& service, const std::vector<client::Instance>& instances) {
@@ -301,26 +310,33 @@ void show(Context& context, const std::string& service, const std::vector<client
       });
 }
 
-int watch_service(Context& context, client::Client& client, const ResolveArguments& arguments) {
-  auto watch = client.watch_service(arguments.service, arguments.options);
-  if (!watch) return fail(watch.error());
-  while (context.output.has_reader()) {
-    const auto instances = watch->next(kReaderCheck);
-    if (!instances) return fail(instances.error());
-    if (*instances) show(context, arguments.service, **instances);
-  }
-  return kDone;
-}
-
-/// Of the instances that were asked for: all, or with --one those that get calls and pass its filters.
+/// Of the instances that were asked for: all, or with --one or --routable those that get calls and pass its
+/// filters.
 Instances matching(const ResolveArguments& arguments, Instances instances) {
-  if (!arguments.one) return instances;
+  if (!arguments.is_routed()) return instances;
   const HealthCount count(instances);
   std::erase_if(instances, [&](const client::Instance& one) {
     return !count.is_in_use(one) || !is_wanted(arguments.options, one) ||
            (!arguments.port.empty() && !one.ports.contains(arguments.port));
   });
+  sort_nearest_first(instances, arguments.options.near);
   return instances;
+}
+
+int watch_service(Context& context, client::Client& client, const ResolveArguments& arguments) {
+  auto watch = client.watch_service(arguments.service, arguments.asked());
+  if (!watch) return fail(watch.error());
+  std::optional<Instances> shown;
+  while (context.output.has_reader()) {
+    const auto instances = watch->next(kReaderCheck);
+    if (!instances) return fail(instances.error());
+    const auto& changed = *instances;
+    if (!changed) continue;
+    const Instances next = matching(arguments, *changed);
+    if (arguments.routable && std::exchange(shown, next) == next) continue;
+    show(context, arguments.service, next);
+  }
+  return kDone;
 }
 
 /// By weight, in the nearest zone; one of weight 0 only if all are. Requires: there is one.
@@ -355,7 +371,7 @@ int show_one(Context& context, const ResolveArguments& arguments, const Instance
   }
   const client::Instance drawn = draw_instance(candidates, arguments.options.near);
   if (is_critical(drawn))
-    complain("ignoring health checks: too many instances of " + service + " are critical");
+    complain("failing open: no instance of " + service + " is passing, so a critical instance was chosen");
   const std::string endpoint =
       Endpoint{drawn.address, arguments.port.empty() ? drawn.port : drawn.ports.at(arguments.port)}
           .to_string();
@@ -402,7 +418,7 @@ int resolve(Context& context, const ResolveArguments& arguments) {
   if (found && arguments.wait_for) found = await_instances(client, arguments, *arguments.wait_for, *found);
   if (!found) return fail(found.error());
   if (arguments.one) return show_one(context, arguments, *found);
-  show(context, arguments.service, *found);
+  show(context, arguments.service, matching(arguments, *found));
   return kDone;
 }
 
@@ -450,6 +466,8 @@ void add_resolve_command(CLI::App& app, Chosen& chosen) {
           ->add_flag("--one", arguments->one,
                      "Print the HOST:PORT of one available instance, chosen at random by weight")
           ->excludes(watch);
+  CLI::Option* routable =
+      command->add_flag("--routable", arguments->routable, "Only the instances that receive traffic");
   command->add_option("--port", arguments->port, "With --one, print this named port instead of the main port")
       ->type_name("NAME")
       ->needs(one);
@@ -462,7 +480,7 @@ void add_resolve_command(CLI::App& app, Chosen& chosen) {
   command
       ->add_flag("--removed", arguments->options.with_removed,
                  "Include instances that are hidden because they were critical for too long")
-      ->excludes(watch, one, wait_for);
+      ->excludes(watch, one, routable, wait_for);
   command
       ->add_flag("--serializable", arguments->options.serializable,
                  "Read the member's local state. Works without a quorum, but the result may be stale")

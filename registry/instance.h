@@ -58,8 +58,19 @@ struct Instance {
   ClusterTime marked{0};  ///< of kTtl: the last time that it was marked or registered
   bool removed = false;   ///< critical for too long: not listed until its health is another
 
+  // From level::kRouting on.
+  bool strict_health = false;  ///< it receives no traffic while it is critical
+  bool has_passed = true;      ///< false until its process is first reported as passing or warning
+  bool unchecked = false;      ///< set only in responses: it needs a check daemon, and none is running
+
   friend bool operator==(const Instance&, const Instance&) = default;
 };
+
+/// Whether only `holdfast check` can run the instance's check.
+inline bool needs_check_daemon(const Instance& instance) {
+  return !instance.lease && instance.check.kind != Check::Kind::kNone &&
+         instance.check.kind != Check::Kind::kTtl;
+}
 
 /// (service, instance id): the registry's order.
 using InstanceKey = std::pair<std::string, std::string>;

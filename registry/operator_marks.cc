@@ -54,9 +54,9 @@ bool OperatorMarks::appear(const InstanceKey& instance, ClusterTime now) {
 }
 
 void OperatorMarks::disappear(const InstanceKey& instance, Revision deregistered, ClusterTime now,
-                              bool is_lost) {
+                              bool is_lost, bool has_passed) {
   if (flags_.contains(instance)) put_flag(instance, MaintenanceFlag{now});
-  Departure departure{now, deregistered, is_lost};
+  Departure departure{now, deregistered, is_lost, has_passed};
   const auto before = departures_.find(instance);
   if (before != departures_.end()) {
     if (!deregistered) departure.deregistered = before->second.deregistered;
@@ -70,6 +70,12 @@ void OperatorMarks::disappear(const InstanceKey& instance, Revision deregistered
 bool OperatorMarks::was_there(const InstanceKey& instance, ClusterTime now) const {
   const auto found = departures_.find(instance);
   return found != departures_.end() && !is_over(found->second.time, now);
+}
+
+bool OperatorMarks::had_passed(const InstanceKey& instance, ClusterTime now) const {
+  if (!was_there(instance, now)) return false;
+  const Departure& departure = departures_.find(instance)->second;
+  return departure.is_lost && departure.has_passed;
 }
 
 bool OperatorMarks::is_deregistered_after(const InstanceKey& instance, Revision registered,

@@ -26,9 +26,10 @@ struct MaintenanceFlag {
 
 /// An instance was there.
 struct Departure {
-  ClusterTime time{0};    ///< of the last time that it went
-  Revision deregistered;  ///< the last time that an operator removed it; 0: none did
-  bool is_lost = false;   ///< it went with its lease, the last time; known from level::kHealth on
+  ClusterTime time{0};     ///< of the last time that it went
+  Revision deregistered;   ///< the last time that an operator removed it; 0: none did
+  bool is_lost = false;    ///< it went with its lease, the last time; known from level::kHealth on
+  bool has_passed = true;  ///< Instance::has_passed, the last time
   friend bool operator==(const Departure&, const Departure&) = default;
 };
 
@@ -52,9 +53,12 @@ class OperatorMarks {
   /// The instance registers. Returns: whether an operator has it in maintenance.
   bool appear(const InstanceKey& instance, ClusterTime now);
   /// It is gone. `deregistered`: the revision, if an operator removed it.
-  void disappear(const InstanceKey& instance, Revision deregistered, ClusterTime now, bool is_lost = false);
+  void disappear(const InstanceKey& instance, Revision deregistered, ClusterTime now, bool is_lost = false,
+                 bool has_passed = true);
 
   bool was_there(const InstanceKey& instance, ClusterTime now) const;
+  /// Whether the instance had passed when it lost its lease.
+  bool had_passed(const InstanceKey& instance, ClusterTime now) const;
   bool is_deregistered_after(const InstanceKey& instance, Revision registered, ClusterTime now) const;
   /// The ids of the service's instances that went with their leases: after the last one that was
   /// deregistered, and at most kLostTogether before the last of all.

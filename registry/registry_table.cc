@@ -20,6 +20,7 @@ void set_health(Instance& instance, Health health, const std::string& note, cons
   instance.note = note;
   if (instance.health == health) return;
   instance.health = health;
+  if (!is_critical(instance)) instance.has_passed = true;
   instance.health_since = at.wall_time;
   if (!HOLDFAST_SEEDED_BUG(removal_counts_from_registration)) instance.health_changed = at.time;
   if (!HOLDFAST_SEEDED_BUG(removed_instance_stays_away)) instance.removed = false;
@@ -44,12 +45,20 @@ void carry_over(const Instance& present, Instance& next) {
   next.removed = present.removed && next.check.remove_after == present.check.remove_after;
 }
 
+/// Whether registering `next` changes nothing that a client can see.
+bool is_identical(const Instance& present, Instance next) {
+  next.mod_revision = present.mod_revision;
+  next.marked = present.marked;
+  next.health_changed = present.health_changed;
+  return next == present && !HOLDFAST_SEEDED_BUG(identical_registration_is_a_change);
+}
+
 }  // namespace
 
 bool Filter::matches(const Instance& instance) const { return is_wanted(*this, instance); }
 
 void RegistryTable::put(std::string_view service, Instance instance, const Moment& at,
-                        std::vector<Change>& changes) {
+                        std::vector<Change>& changes, bool is_returning) {
   std::sort(instance.tags.begin(), instance.tags.end());
   instance.tags.erase(std::unique(instance.tags.begin(), instance.tags.end()), instance.tags.end());
   instance.mod_revision = at.revision;
@@ -62,16 +71,35 @@ void RegistryTable::put(std::string_view service, Instance instance, const Momen
   const InstanceKey key(service, instance.id);
   const bool kept_out = marks_.appear(key, at.time) && !HOLDFAST_SEEDED_BUG(maintenance_ends_with_the_lease);
   if (kept_out) instance.maintenance = true;
-  const auto [row, is_new] = instances_.try_emplace(key);
-  changes_.touch(key, is_new ? nullptr : &row->second);
-  if (!is_new) {
-    if (row->second.lease == instance.lease) carry_over(row->second, instance);
-    unindex(*row);
+  const auto present = instances_.find(key);
+  const bool is_new = present == instances_.end();
+  if (!is_new && present->second.lease == instance.lease) carry_over(present->second, instance);
+  instance.has_passed =
+      !at.has_routing || !is_critical(instance) || inherits_passing(key, instance, is_returning, at.time);
+  if (at.has_routing && !is_new && is_identical(present->second, instance)) {
+    Instance renewed = present->second;
+    renewed.marked = instance.marked;
+    return replace(present, std::move(renewed), at, changes);
   }
+
+  changes_.touch(key, is_new ? nullptr : &present->second);
+  if (!is_new) unindex(*present);
+  const auto row = is_new ? instances_.try_emplace(key).first : present;
   row->second = std::move(instance);
   index(*row);
   changes.push_back(row->second.removed ? removal_of(key, at.revision)
                                         : Change{false, key.first, row->second, kept_out});
+}
+
+/// Having passed belongs to a process. Without a lease, the address and port identify the process.
+bool RegistryTable::inherits_passing(const InstanceKey& key, const Instance& next, bool is_returning,
+                                     ClusterTime now) const {
+  const Instance* const present = find(key.first, key.second);
+  if (present == nullptr) return is_returning && marks_.had_passed(key, now);
+  const bool is_same_process =
+      next.lease ? is_returning || next.lease == present->lease
+                 : !present->lease && next.address == present->address && next.port == present->port;
+  return is_same_process && present->has_passed;
 }
 
 Result<void> RegistryTable::remove(std::string_view service, std::string_view id, LeaseId lease,
@@ -117,7 +145,7 @@ Result<void> RegistryTable::mark(const InstanceKey& key, Health health, const st
 void RegistryTable::expire_checks(std::size_t most, const Moment& at, std::vector<Change>& changes) {
   for (; most > 0; --most) {
     const auto unmarked = index_.unmarked(at.time);
-    const auto key = unmarked ? unmarked : index_.to_remove(at.time);
+    const auto key = unmarked ? unmarked : index_.to_remove(at.time, at.has_routing);
     if (!key) return;
     const auto row = instances_.find(*key);
     INVARIANT(row != instances_.end(), "a deadline outlived its instance");
@@ -212,7 +240,7 @@ void RegistryTable::erase(Table::iterator instance, Ending ending, const Moment&
   unindex(*instance);
   if (at.is_lasting) {
     marks_.disappear(instance->first, ending == Ending::kByOperator ? at.revision : Revision(), at.time,
-                     at.has_health && ending == Ending::kWithLease);
+                     at.has_health && ending == Ending::kWithLease, instance->second.has_passed);
   }
   changes.push_back(removal_of(instance->first, at.revision));
   instances_.erase(instance);

@@ -47,8 +47,9 @@ struct Moment {
   ClusterTime time{0};
   /// What an operator says of an instance outlives its registration: from level::kThirdRelease on.
   bool is_lasting = false;
-  WallTime wall_time{0};    ///< the same
-  bool has_health = false;  ///< from level::kHealth on
+  WallTime wall_time{0};     ///< the same
+  bool has_health = false;   ///< from level::kHealth on
+  bool has_routing = false;  ///< from level::kRouting on
 };
 
 class RegistryTable {
@@ -60,7 +61,9 @@ class RegistryTable {
   /// Registers, or replaces the instance of that id, also from another lease (a restarted process takes its
   /// place). Tags are sorted, and said once. An operator's maintenance flag stays. So does the health of an
   /// instance without a lease whose address and check stay. Requires: the lease, if it has one, is live.
-  void put(std::string_view service, Instance instance, const Moment& at, std::vector<Change>& changes);
+  /// `is_returning`: the same process registered the instance before, possibly under another lease.
+  void put(std::string_view service, Instance instance, const Moment& at, std::vector<Change>& changes,
+           bool is_returning = false);
   /// `lease` none: by an operator. That also ends the maintenance, and the owner cannot register it again by
   /// itself (OperatorMarks::is_deregistered_after).
   /// Errors: kServiceNotFound, kInstanceNotFound; kNotHolder if `lease` is given and is not the instance's: a
@@ -82,7 +85,9 @@ class RegistryTable {
   /// long: `most` in all.
   void expire_checks(std::size_t most, const Moment& at, std::vector<Change>& changes);
   /// When expire_checks() has something to do.
-  std::optional<ClusterTime> next_deadline() const { return index_.next_deadline(); }
+  std::optional<ClusterTime> next_deadline(bool has_routing) const {
+    return index_.next_deadline(has_routing);
+  }
 
   /// Both with the removed ones.
   const Table& all() const { return instances_; }
@@ -95,6 +100,9 @@ class RegistryTable {
   std::vector<std::string> lost(const std::string& service) const;
   /// Every service with its number of listed instances, in order of name.
   const ServiceIndex::Counts& services() const { return index_.counts(); }
+  /// Counts nothing if the service is unknown.
+  HealthCount health(std::string_view service) const { return index_.health(service); }
+  const ServiceIndex::Summaries& summaries() const { return index_.summaries(); }
   std::vector<std::string> spellings(std::string_view service) const { return index_.spellings(service); }
   /// Instances of the lease, in order; null if none, never empty.
   const std::set<InstanceKey>* attached_to(LeaseId lease) const;
@@ -114,6 +122,8 @@ class RegistryTable {
   Result<Table::iterator> registered(std::string_view service, std::string_view id);
   /// As that; also kNotHolder, if `lease` is given and is not the instance's.
   Result<Table::iterator> registered(std::string_view service, std::string_view id, LeaseId lease);
+  bool inherits_passing(const InstanceKey& key, const Instance& next, bool is_returning,
+                        ClusterTime now) const;
   enum class Ending { kByOwner, kByOperator, kWithLease };
   void erase(Table::iterator instance, Ending ending, const Moment& at, std::vector<Change>& changes);
   /// Every change of a row that stays. It is one for watchers unless only the time of a mark differs.

@@ -37,9 +37,12 @@ void ServiceIndex::change(const std::string& name, const Instance& instance, boo
   const auto [found, is_new] = services_.try_emplace(name);
   if (is_new) by_lower_case_.emplace(lower_case(name), name);
   Service& service = found->second;
-  if (const auto due = next_removal(service)) removals_due_.erase({*due, name});
+  schedule_removal(name, service, false);
 
   is_added ? service.health.add(instance) : service.health.remove(instance);
+  const auto count = [is_added](std::size_t& number) { is_added ? ++number : --number; };
+  if (instance.health == Health::kWarning) count(service.warning);
+  if (needs_check_daemon(instance)) count(service.needing_daemon);
   const Check& check = instance.check;
   if (is_critical(instance) && check.remove_after > milliseconds(0)) {
     insert_or_erase(service.removals, {after(instance.health_changed, check.remove_after), instance.id},
@@ -49,7 +52,7 @@ void ServiceIndex::change(const std::string& name, const Instance& instance, boo
     insert_or_erase(marks_due_, {after(instance.marked, check.interval), {name, instance.id}}, is_added);
   }
 
-  if (const auto due = next_removal(service)) removals_due_.emplace(*due, name);
+  schedule_removal(name, service, true);
   if (service.health.all() > 0) {
     counts_[name] = service.health.all();
     return;
@@ -59,11 +62,22 @@ void ServiceIndex::change(const std::string& name, const Instance& instance, boo
   services_.erase(found);
 }
 
-std::optional<ClusterTime> ServiceIndex::next_removal(const Service& service) {
-  const bool is_spared =
-      service.health.ignores_health() && !HOLDFAST_SEEDED_BUG(broken_check_empties_a_service);
-  if (is_spared || service.removals.empty()) return std::nullopt;
-  return service.removals.begin()->first;
+void ServiceIndex::schedule_removal(const std::string& name, const Service& service, bool is_added) {
+  if (service.removals.empty()) return;
+  const HealthCount& health = service.health;
+  const Deadlines::value_type due(service.removals.begin()->first, name);
+  const bool has_healthy =
+      health.routing() == Routing::kHealthy || HOLDFAST_SEEDED_BUG(broken_check_empties_a_service);
+  if (has_healthy) insert_or_erase(removals_due_, due, is_added);
+  // DO NOT CHANGE: members of 0.3.0 apply the same entries with this rule.
+  if (2 * health.critical() <= health.all() && (has_healthy || health.in_rotation() == 0)) {
+    insert_or_erase(legacy_removals_due_, due, is_added);
+  }
+}
+
+HealthCount ServiceIndex::health(std::string_view service) const {
+  const auto found = services_.find(service);
+  return found == services_.end() ? HealthCount() : found->second.health;
 }
 
 std::vector<std::string> ServiceIndex::spellings(std::string_view name) const {
@@ -76,10 +90,11 @@ std::vector<std::string> ServiceIndex::spellings(std::string_view name) const {
   return found;
 }
 
-std::optional<ClusterTime> ServiceIndex::next_deadline() const {
+std::optional<ClusterTime> ServiceIndex::next_deadline(bool has_routing) const {
+  const Deadlines& removals = removals_due(has_routing);
   ClusterTime first = ClusterTime::max();
   if (!marks_due_.empty()) first = marks_due_.begin()->first;
-  if (!removals_due_.empty()) first = std::min(first, removals_due_.begin()->first);
+  if (!removals.empty()) first = std::min(first, removals.begin()->first);
   return first == ClusterTime::max() ? std::nullopt : std::optional(first);
 }
 
@@ -88,9 +103,10 @@ std::optional<InstanceKey> ServiceIndex::unmarked(ClusterTime now) const {
   return marks_due_.begin()->second;
 }
 
-std::optional<InstanceKey> ServiceIndex::to_remove(ClusterTime now) const {
-  if (removals_due_.empty() || removals_due_.begin()->first > now) return std::nullopt;
-  const std::string& service = removals_due_.begin()->second;
+std::optional<InstanceKey> ServiceIndex::to_remove(ClusterTime now, bool has_routing) const {
+  const Deadlines& removals = removals_due(has_routing);
+  if (removals.empty() || removals.begin()->first > now) return std::nullopt;
+  const std::string& service = removals.begin()->second;
   return InstanceKey(service, services_.at(service).removals.begin()->second);
 }
 

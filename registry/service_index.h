@@ -21,6 +21,14 @@ namespace holdfast::registry {
 class ServiceIndex {
  public:
   using Counts = std::map<std::string, std::size_t, std::less<>>;
+  using Deadlines = std::set<std::pair<ClusterTime, std::string>>;
+  struct Service {
+    HealthCount health;
+    std::size_t warning = 0;
+    std::size_t needing_daemon = 0;  ///< see needs_check_daemon()
+    Deadlines removals;              ///< by id
+  };
+  using Summaries = std::map<std::string, Service, std::less<>>;
 
   /// Both leave out an instance that is not listed. remove() requires it as it was added.
   void add(const std::string& service, const Instance& instance);
@@ -30,28 +38,29 @@ class ServiceIndex {
   /// The services that have this name in any letter case.
   std::vector<std::string> spellings(std::string_view name) const;
 
-  std::optional<ClusterTime> next_deadline() const;
+  HealthCount health(std::string_view service) const;
+  const Summaries& summaries() const { return services_; }
+
+  /// `has_routing`: the cluster is at level::kRouting, which changes the rule for removals.
+  std::optional<ClusterTime> next_deadline(bool has_routing) const;
   /// An instance that was not marked in time, and is not critical yet.
   std::optional<InstanceKey> unmarked(ClusterTime now) const;
-  /// One that was critical for too long, of a service whose health is heeded.
-  std::optional<InstanceKey> to_remove(ClusterTime now) const;
+  /// An instance that was critical for too long, of a service that allows removals.
+  std::optional<InstanceKey> to_remove(ClusterTime now, bool has_routing) const;
 
  private:
-  using Deadlines = std::set<std::pair<ClusterTime, std::string>>;
-  struct Service {
-    HealthCount health;
-    Deadlines removals;  ///< by id
-  };
-
-  /// None while its health is ignored.
-  static std::optional<ClusterTime> next_removal(const Service& service);
+  const Deadlines& removals_due(bool has_routing) const {
+    return has_routing ? removals_due_ : legacy_removals_due_;
+  }
+  void schedule_removal(const std::string& name, const Service& service, bool is_added);
   void change(const std::string& name, const Instance& instance, bool is_added);
 
-  std::map<std::string, Service, std::less<>> services_;
+  Summaries services_;
   Counts counts_;
   std::set<std::pair<std::string, std::string>> by_lower_case_;
   std::set<std::pair<ClusterTime, InstanceKey>> marks_due_;
-  Deadlines removals_due_;  // the next one of each service
+  Deadlines removals_due_;         // the next one of each service
+  Deadlines legacy_removals_due_;  // the same below level::kRouting
 };
 
 }  // namespace holdfast::registry

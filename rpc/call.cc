@@ -157,6 +157,11 @@ bool may_have_stale_rights(const ServiceContext& context, const Caller& caller) 
 /// An older leader would ignore an instance's zone or check, and report success. Nothing is known of a leader
 /// whose announcement this member has not applied.
 Result<void> check_understood(const state::Machine& machine, MemberId leader, const Request& request) {
+  const auto* const resolve = std::get_if<ResolveService>(&request);
+  if (resolve != nullptr && resolve->routable && machine.level_of(leader) < state::level::kRouting) {
+    return fail(Errc::kUnavailable,
+                "this member is behind, and the leader cannot select routable instances; try again");
+  }
   const auto* const wish = std::get_if<state::RegisterInstance>(&request);
   if (wish == nullptr || !machine.members().contains(leader)) return {};
   const std::uint16_t needed = state::OperationTraits<state::RegisterInstance>::level_of(*wish);

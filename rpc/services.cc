@@ -34,22 +34,31 @@ Result<ServiceList> ListServices::look(ServiceContext& context, UserId user) con
   return pager->finish(std::move(list), "the services");
 }
 
+bool has_check_daemon(const ServiceContext& context, const std::string& service) {
+  const lock::Lock* const lock = context.node.machine().locks().find(check_daemon_lock(service));
+  return lock != nullptr && !lock->holders.empty();
+}
+
 Result<InstanceList> ResolveService::look(ServiceContext& context) const {
   auto pager = Pager::open(page);
   if (!pager) return fail(pager.error());
   const state::Machine& machine = context.node.machine();
   const auto& all = machine.registry().all();
-  InstanceList list{{}, machine.revision()};
+  const HealthCount health = machine.registry().health(service);
+  const bool has_daemon = has_check_daemon(context, service);
+  InstanceList list{{}, machine.revision(), {}, health.routing()};
   for (auto next = all.lower_bound(registry::InstanceKey(service, std::max(pager->start().name, filter.id)));
        next != all.end() && next->first.first == service; ++next) {
     const registry::Instance& instance = next->second;
     if (!filter.id.empty() && instance.id != filter.id) break;
-    const bool matches = filter.matches(instance);
+    const bool matches =
+        filter.matches(instance) && (!routable || (!instance.removed && health.is_in_use(instance)));
     if (!pager->take(matches ? wire_bytes(instance) : 0)) {
       pager->stop_at({.name = instance.id});
       break;
     }
-    if (matches) list.instances.push_back(instance);
+    if (matches)
+      list.instances.emplace_back(instance).unchecked = !has_daemon && needs_check_daemon(instance);
   }
   sort_nearest_first(list.instances, filter.near);
   return pager->finish(std::move(list), "the service's instances");

@@ -28,16 +28,21 @@ struct ListServices {
   Result<ServiceList> look(ServiceContext& context, UserId user) const;
 };
 
+/// Whether a `holdfast check` daemon holds the service's lock.
+bool has_check_daemon(const ServiceContext& context, const std::string& service);
+
 struct InstanceList {
   std::vector<registry::Instance> instances;
   Revision revision;
   PageEnd page = {};
+  std::optional<Routing> routing = {};  ///< none: from a member before 0.4.0
 };
 struct ResolveService {
   std::string service;
   registry::Filter filter;
   bool serializable = false;
   std::optional<Page> page = {};
+  bool routable = false;  ///< only the instances that receive traffic
 
   std::size_t cost() const { return filter.id.empty() ? kCostOfPage : 1; }
   Result<InstanceList> look(ServiceContext& context) const;

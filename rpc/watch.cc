@@ -104,13 +104,17 @@ void WatchKeys::start(ServiceContext& context, const CallOptions& call, Duration
 void WatchService::start(ServiceContext& context, const CallOptions& call, Duration within,
                          Pending pending) const {
   if (auto same = check_cluster(context, cluster); !same) return pending.end(fail(std::move(same.error())));
+  if (routable && service.empty()) {
+    return pending.end(
+        fail(Errc::kInvalidArgument, "a watch of routable instances needs the name of a service"));
+  }
   // This is the call's, which is there while the answer is wanted.
   auto open = [this, &context, &call, pending = std::move(pending)](Result<void> valid) mutable {
     if (!pending.is_wanted()) return;
     if (valid) valid = check_room(context, call);
     if (!valid) return pending.end(fail(std::move(valid.error())));
     auto watch = std::make_shared<Watch>(context, call, true, pending.user(), uses_of(*this));
-    watch->in_hub_ = context.node.watches().open_registry(service, *watch);
+    watch->in_hub_ = context.node.watches().open_registry(service, *watch, routable);
     pending.end(Answer(OpenedWatch{std::move(watch), {context.identity.cluster, {}, 0}}));
   };
   if (!is_linearizable) return open({});

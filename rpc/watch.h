@@ -97,6 +97,7 @@ struct WatchService {
   std::string service;           ///< empty: all
   ClusterId cluster = {};        ///< that was watched before; zero: none
   bool is_linearizable = false;  ///< this member brings itself up to date first
+  bool routable = false;         ///< only the instances that receive traffic
 
   void start(ServiceContext& context, const CallOptions& call, Duration within, Pending pending) const;
 };

@@ -226,11 +226,14 @@ interface Registry {
   # lease 0: whoever registered it.
   deregister @1 (call :Call, service :Text, id :Text, lease :UInt64) -> (outcome :Outcome(Done));
   services @2 (call :Call, serializable :Bool, page :Page) -> (outcome :Outcome(ServiceList));
-  resolve @3 (call :Call, service :Text, filter :Filter, serializable :Bool, page :Page) -> (outcome :Outcome(InstanceList));
+  # routable: only the instances that should receive traffic.
+  resolve @3 (call :Call, service :Text, filter :Filter, serializable :Bool, page :Page, routable :Bool)
+      -> (outcome :Outcome(InstanceList));
   # The instances as they are, then every change; an empty service name: all services.
   # clusterId: refused with history_changed in any other; 0: any.
   # linearizable: the first list has every write that was acknowledged before the call; it needs a quorum.
-  watch @4 (call :Call, service :Text, watcher :Watcher, clusterId :UInt64, linearizable :Bool)
+  # routable: only the instances that should receive traffic; any other instance appears as removed. Needs a service name.
+  watch @4 (call :Call, service :Text, watcher :Watcher, clusterId :UInt64, linearizable :Bool, routable :Bool)
       -> (outcome :Outcome(Watching));
   # Takes an instance out of rotation, or puts it back, whoever registered it. It stays out when it registers again, and
   # need not be registered.
@@ -249,6 +252,9 @@ interface Registry {
     check @15 :Check;
     healthSinceMs @16 :UInt64;     # as sinceMs
     removed @17 :Bool;             # critical for longer than its check allows: shown only withRemoved
+    strictHealth @18 :Bool;        # it receives no traffic while it is critical, even if no other instance is available
+    hasPassed @19 :Bool = true;    # set by the cluster: false until the instance first passes or warns
+    unchecked @20 :Bool;           # set by resolve: it has a check but no lease, and no check daemon is running
   }
   struct Port { name @0 :Text; port @1 :UInt16; }
   # Members check nothing: they keep this for those who do. 0: the checker's default.
@@ -274,17 +280,27 @@ interface Registry {
   }
   struct ServiceList { services @0 :List(Service); revision @1 :UInt64; page @2 :PageEnd; }
   struct Service { name @0 :Text; instances @1 :UInt64; }
-  struct InstanceList { instances @0 :List(Instance); revision @1 :UInt64; page @2 :PageEnd; }
+  struct InstanceList { instances @0 :List(Instance); revision @1 :UInt64; page @2 :PageEnd; routing @3 :Routing; }
+  # Which instances of the service receive traffic, before any filter.
+  enum Routing {
+    unknown @0;                    # a watch of all services, or a member before 0.4.0, which ignores `routable`
+    healthy @1;                    # the instances in rotation that pass or warn
+    failingOpen @2;                # none does, so the critical instances that have passed before and are not strict
+    unavailable @3;                # none
+  }
   struct Watching { handle @0 :Handle; clusterId @1 :UInt64; }
 
   interface Watcher {
     # States, not steps: the newest state of each instance that changed, some steps may be left out.
     # complete: with this call the watcher has seen every instance as of revision.
     # lost: if the one service that is watched has no instance, the ids of those that went last, with their leases.
-    changes @0 (changes :List(Change), revision :UInt64, complete :Bool, lost :List(Text)) -> ();
+    changes @0 (changes :List(Change), revision :UInt64, complete :Bool, lost :List(Text), routing :Routing) -> ();
     ended @1 (error :Error) -> ();
   }
-  struct Change { removed @0 :Bool; service @1 :Text; instance @2 :Instance; }
+  struct Change {
+    removed @0 :Bool; service @1 :Text; instance @2 :Instance;
+    unroutable @3 :Bool;           # removed from a routable watch although it is still registered
+  }
 }
 
 # ---------------------------------------------------------------------------------------------------------------

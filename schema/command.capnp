@@ -47,6 +47,8 @@ struct Command {
     registerInDetail @38 :RegisterInDetail;
     markInstance @39 :MarkInstance;
     expireChecks @40 :Void;
+    # From feature level 10 on.
+    registerWithRouting @41 :RegisterWithRouting;
   }
   wallTimeMs @23 :UInt64;          # Unix time by the leader's clock, from feature level 5 on: for people only
   byClient @31 :Bool;              # from feature level 7 on: rights are checked. Not set in the members' own commands
@@ -98,6 +100,7 @@ struct RegisterInDetail {
   registeredAt @1 :UInt64;
   details @2 :InstanceDetails;
 }
+struct RegisterWithRouting { registration @0 :RegisterInDetail; strictHealth @1 :Bool; }
 struct InstanceDetails {           # also a cell of the checkpoint
   ports @0 :List(NamedPort);
   zone @1 :Text;

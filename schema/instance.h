@@ -79,6 +79,9 @@ void write_instance(const Record& instance, auto out) {
     out.setSinceMs(count_of(instance.since));
     out.setHealthSinceMs(count_of(instance.health_since));
     out.setRemoved(instance.removed);
+    out.setStrictHealth(instance.strict_health);
+    out.setHasPassed(instance.has_passed);
+    out.setUnchecked(instance.unchecked);
     if (has_details(instance)) write_details(instance, out);
   }
 }
@@ -102,6 +105,9 @@ Record read_instance(auto in) {
     instance.since = decltype(instance.since)(time_of(in.getSinceMs()));
     instance.health_since = decltype(instance.health_since)(time_of(in.getHealthSinceMs()));
     instance.removed = in.getRemoved();
+    instance.strict_health = in.getStrictHealth();
+    instance.has_passed = in.getHasPassed();
+    instance.unchecked = in.getUnchecked();
     read_details(in, instance);
   }
   return instance;

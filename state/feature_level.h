@@ -24,10 +24,11 @@ constexpr std::uint16_t kThirdRelease = 6;   ///< the same, but for the next
 constexpr std::uint16_t kUsers = 7;          ///< users and roles; commands say who asks
 constexpr std::uint16_t kLockModes = 8;      ///< modes and terms of locks, elections, unlock, past holders
 constexpr std::uint16_t kHealth = 9;         ///< checks and details of instances, instances without a lease
+constexpr std::uint16_t kRouting = 10;       ///< strict health, instances that never passed, the removal rule
 }  // namespace level
 
 /// The highest level that this version understands.
-constexpr std::uint16_t kSupportedLevel = level::kHealth;
+constexpr std::uint16_t kSupportedLevel = level::kRouting;
 
 /// What a member announces that is to hold the cluster's level: the one that it found in its state when it
 /// started, so that the version that left it so can come back. No release knows less than the first.

@@ -205,7 +205,9 @@ std::vector<TableDescription> first_tables() {
         {"health_since_unix_ms", kInteger, level::kHealth},
         {"health_changed_ms", kInteger, level::kHealth},
         {"marked_ms", kInteger, level::kHealth},
-        {"removed", kInteger, level::kHealth}},
+        {"removed", kInteger, level::kHealth},
+        {"strict_health", kInteger, level::kRouting},
+        {"never_passed", kInteger, level::kRouting}},
        2},
       lock_holders_table(),
       lock_waiters_table(),
@@ -231,7 +233,8 @@ std::vector<TableDescription> tables_of_later_levels() {
         {"id", kText},
         {"time_ms", kInteger},
         {"deregistered", kInteger},
-        {"lost", kInteger, level::kHealth}},
+        {"lost", kInteger, level::kHealth},
+        {"never_passed", kInteger, level::kRouting}},
        2,
        kThirdRelease},
       {"users",
@@ -306,6 +309,7 @@ void add_cells(Row& row, const registry::Instance& instance) {
       cell(instance.lease.value()), cell(instance.mod_revision.value()), cell(instance.since));
   add(row, details_blob(instance), cell(instance.health_since), cell(instance.health_changed),
       cell(instance.marked), cell(std::uint64_t{instance.removed}));
+  add(row, cell(std::uint64_t{instance.strict_health}), cell(std::uint64_t{!instance.has_passed}));
 }
 
 void add_cells(Row& row, const lock::Holder& holder) {
@@ -341,8 +345,8 @@ void add_cells(Row& row, const HistoryMarks::Mark& mark) { add(row, cell(mark.ti
 void add_cells(Row& row, const registry::MaintenanceFlag& flag) { add(row, cell(flag.absent_since)); }
 
 void add_cells(Row& row, const registry::Departure& departure) {
-  add(row, cell(departure.time), cell(departure.deregistered.value()),
-      cell(std::uint64_t{departure.is_lost}));
+  add(row, cell(departure.time), cell(departure.deregistered.value()), cell(std::uint64_t{departure.is_lost}),
+      cell(std::uint64_t{!departure.has_passed}));
 }
 
 void add_cells(Row& row, const auth::User& user) {
@@ -440,6 +444,8 @@ registry::Instance read_instance(RowReader& row, std::string id) {
   instance.health_changed = row.time();
   instance.marked = row.time();
   instance.removed = row.number() != 0;
+  instance.strict_health = row.number() != 0;
+  instance.has_passed = row.number() == 0;
   return instance;
 }
 
@@ -504,7 +510,7 @@ registry::MaintenanceFlag read_flag(RowReader& row) { return {read_optional_time
 
 registry::Departure read_departure(RowReader& row) {
   const ClusterTime time = row.time();
-  return {time, Revision(row.number()), row.number() != 0};
+  return {time, Revision(row.number()), row.number() != 0, row.number() == 0};
 }
 
 auth::User read_user(RowReader& row) {

@@ -45,7 +45,12 @@ struct Tables {
   }
   registry::Moment registry_moment() const {
     const bool is_third = feature_level >= level::kThirdRelease;
-    return {at(), time, is_third, is_third ? wall_time : WallTime(0), feature_level >= level::kHealth};
+    return {at(),
+            time,
+            is_third,
+            is_third ? wall_time : WallTime(0),
+            feature_level >= level::kHealth,
+            feature_level >= level::kRouting};
   }
   config::Moment config_moment() const { return {at(), wall_time}; }
   /// The lowest revision as of which the configuration can be read.

@@ -35,9 +35,10 @@ client::Instance instance_of(schema::Registry::Instance::Reader in) {
   return instance;
 }
 
-kj::Promise<Result<Revision>> register_instance(Engine& engine, std::string service,
-                                                client::Instance instance, LeaseId lease,
-                                                Revision registered_at, Instant deadline) {
+namespace {
+
+kj::Promise<Result<Revision>> send_instance(Engine& engine, std::string service, client::Instance instance,
+                                            LeaseId lease, Revision registered_at, Instant deadline) {
   Request about{"register \"" + service + "/" + instance.id + "\"", Repeat::kHarmless, deadline, bool(lease)};
   instance.lease = {lease.value()};
   return engine.caller().call<Revision>(
@@ -51,6 +52,32 @@ kj::Promise<Result<Revision>> register_instance(Engine& engine, std::string serv
         request.setWithoutLease(!instance.lease);
         return ask_for_outcome<Revision>(
             kj::mv(request), [](schema::Done::Reader done) { return Revision(done.getRevision()); });
+      });
+}
+
+/// A member before 0.4.0 ignores strict_health and reports success.
+kj::Promise<Result<Revision>> confirm_strict_health(Engine& engine, std::string service, std::string id,
+                                                    Revision registered) {
+  return resolve(engine, std::move(service), {.with_removed = true, .id = std::move(id)})
+      .then([registered](Result<std::vector<client::Instance>> found) -> Result<Revision> {
+        if (!found || std::ranges::all_of(*found, &client::Instance::strict_health)) return registered;
+        return fail(Errc::kNotEnabled,
+                    "the member is too old for strict health; upgrade all members to 0.4.0");
+      });
+}
+
+}  // namespace
+
+kj::Promise<Result<Revision>> register_instance(Engine& engine, std::string service,
+                                                client::Instance instance, LeaseId lease,
+                                                Revision registered_at, Instant deadline) {
+  if (!instance.strict_health || registered_at) {
+    return send_instance(engine, std::move(service), std::move(instance), lease, registered_at, deadline);
+  }
+  return send_instance(engine, service, instance, lease, registered_at, deadline)
+      .then([&engine, service, id = instance.id](Result<Revision> done) -> kj::Promise<Result<Revision>> {
+        if (!done) return done;
+        return confirm_strict_health(engine, service, id, *done);
       });
 }
 

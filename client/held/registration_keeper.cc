@@ -152,7 +152,8 @@ kj::Promise<Result<void>> RegistrationKeeper::send_registration(client::Instance
   }
   return register_instance(engine_, service_, instance, lease_, registered_at_, deadline)
       .then([this, instance, deadline](Result<Revision> done) -> kj::Promise<Result<void>> {
-        if (!done && done.error().code == Errc::kNotEnabled && registered_at_ && !has_details(instance)) {
+        if (!done && done.error().code == Errc::kNotEnabled && registered_at_ && !has_details(instance) &&
+            !instance.strict_health) {
           registered_at_ = {};  // below feature level 6 it takes the place of whatever is there
           return send_registration(instance, deadline);
         }

@@ -12,6 +12,10 @@ namespace holdfast::node {
 
 namespace {
 
+std::optional<ClusterTime> next_check_deadline(const state::Machine& machine) {
+  return machine.registry().next_deadline(machine.feature_level() >= state::level::kRouting);
+}
+
 constexpr std::size_t kWaitersPerCommand = 256;
 // Deadlines that lie close together share a command.
 constexpr milliseconds kBetweenCheckExpiries{10};
@@ -92,7 +96,7 @@ Instant LeaderDuties::due() const {
   if (auto deadline = machine_.locks().next_deadline(); deadline && !time_out_under_way_) {
     due = std::min(due, std::max(clock_.instant_of(*deadline), not_before_));
   }
-  if (const auto deadline = machine_.registry().next_deadline(); deadline && !expiring_checks_) {
+  if (const auto deadline = next_check_deadline(machine_); deadline && !expiring_checks_) {
     due = std::min(due, std::max(clock_.instant_of(*deadline), expire_checks_from_));
   }
   if (const auto compaction = next_compaction()) {
@@ -123,7 +127,7 @@ void LeaderDuties::time_out_waiters(Instant now) {
 }
 
 void LeaderDuties::expire_checks(Instant now) {
-  const auto deadline = machine_.registry().next_deadline();
+  const auto deadline = next_check_deadline(machine_);
   if (!deadline || expiring_checks_ || now < expire_checks_from_ || *deadline > clock_.at(now)) return;
   expiring_checks_ = true;
   expire_checks_from_ = now + kBetweenCheckExpiries;

@@ -70,28 +70,30 @@ class RegistryWatchers::BatchBuilder {
 RegistryWatchers::RegistryWatchers(const state::Machine& machine, Notify notify)
     : machine_(machine), notify_(std::move(notify)) {}
 
-void RegistryWatchers::open(WatchId id, std::string service) {
-  Watched& watched = by_service_[service];
+void RegistryWatchers::open(WatchId id, Topic topic) {
+  const auto [entry, is_new] = by_topic_.try_emplace(topic);
+  Watched& watched = entry->second;
+  if (is_new) watched.was_failing_open = machine_.registry().health(topic.service).ignores_health();
   watched.watchers.insert(id);
-  registry::InstanceKey first(service, "");
-  watchers_[id] = {std::move(service), watched.log.open(), std::move(first)};
+  registry::InstanceKey first(topic.service, "");
+  watchers_[id] = {std::move(topic), watched.log.open(), std::move(first)};
   notify_(id);  // also if there are none: to say so
 }
 
 bool RegistryWatchers::close(WatchId id) {
   auto found = watchers_.find(id);
   if (found == watchers_.end()) return false;
-  auto same_service = by_service_.find(found->second.service);
-  same_service->second.watchers.erase(id);
-  same_service->second.log.close(found->second.reader);
-  if (same_service->second.watchers.empty()) by_service_.erase(same_service);
+  auto same_topic = by_topic_.find(found->second.topic);
+  same_topic->second.watchers.erase(id);
+  same_topic->second.log.close(found->second.reader);
+  if (same_topic->second.watchers.empty()) by_topic_.erase(same_topic);
   watchers_.erase(found);
   return true;
 }
 
 RegistryBatch RegistryWatchers::take(WatchId id, std::size_t most_bytes) {
   Watcher& watcher = watchers_.at(id);
-  Watched& watched = by_service_.at(watcher.service);
+  Watched& watched = by_topic_.at(watcher.topic);
   watched.all_notified = false;
   BatchBuilder changes(most_bytes);
   read_log(watcher, watched.log, changes);
@@ -100,8 +102,10 @@ RegistryBatch RegistryWatchers::take(WatchId id, std::size_t most_bytes) {
   if (!has_unread && watcher.list_from) read_list(watcher, watched.log, changes);
 
   RegistryBatch batch{changes.finish(), machine_.revision(), !has_unread && !watcher.list_from};
+  const std::string& service = watcher.topic.service;
+  if (!service.empty()) batch.routing = machine_.registry().health(service).routing();
   if (batch.complete) {
-    batch.lost = ids_that_fit(machine_.registry().lost(watcher.service));
+    batch.lost = ids_that_fit(machine_.registry().lost(service));
   } else {
     notify_(id);
   }
@@ -110,35 +114,42 @@ RegistryBatch RegistryWatchers::take(WatchId id, std::size_t most_bytes) {
 
 void RegistryWatchers::read_log(Watcher& watcher, InstanceLog& log, BatchBuilder& batch) const {
   const auto& all = machine_.registry().all();
+  const HealthCount health = machine_.registry().health(watcher.topic.service);
   while (log.has_unread(watcher.reader) && batch.step()) {
     InstanceLog::Change change = log.read(watcher.reader);
     if (watcher.list_from && change.key >= *watcher.list_from) continue;
     const auto row = all.find(change.key);
-    if (row != all.end() && (!row->second.removed || HOLDFAST_SEEDED_BUG(watcher_keeps_a_removed_instance))) {
+    const bool is_listed =
+        row != all.end() && (!row->second.removed || HOLDFAST_SEEDED_BUG(watcher_keeps_a_removed_instance));
+    if (is_listed && (!watcher.topic.routable || health.is_in_use(row->second))) {
       log.learn(watcher.reader, change.key);
       batch.add({std::move(change.key), row->second.mod_revision, &row->second});
     } else if (log.forget(watcher.reader, change.key)) {
-      batch.add({std::move(change.key), change.revision});
+      batch.add(
+          {std::move(change.key), change.revision, nullptr, watcher.topic.routable && row != all.end()});
     }
   }
 }
 
 void RegistryWatchers::read_list(Watcher& watcher, InstanceLog& log, BatchBuilder& batch) const {
   const auto& all = machine_.registry().all();
+  const HealthCount health = machine_.registry().health(watcher.topic.service);
   auto row = all.lower_bound(*std::exchange(watcher.list_from, std::nullopt));
-  for (; row != all.end() && (watcher.service.empty() || row->first.first == watcher.service); ++row) {
+  for (; row != all.end() && (watcher.topic.service.empty() || row->first.first == watcher.topic.service);
+       ++row) {
     if (!batch.step()) {
       watcher.list_from = row->first;
       return;
     }
-    if (row->second.removed) continue;
+    if (row->second.removed || (watcher.topic.routable && !health.is_in_use(row->second))) continue;
     log.learn(watcher.reader, row->first);
     batch.add({row->first, row->second.mod_revision, &row->second});
   }
 }
 
 void RegistryWatchers::on_change(const registry::Change& change) {
-  mark({change.service, change.instance.id}, change.instance.mod_revision, change.removed);
+  mark(machine_.registry(), {change.service, change.instance.id}, change.instance.mod_revision,
+       change.removed);
 }
 
 void RegistryWatchers::replacing(const state::Machine& next) {
@@ -147,26 +158,47 @@ void RegistryWatchers::replacing(const state::Machine& next) {
   const auto& after = next.registry().all();
   for (const auto& [key, instance] : before) {
     // When it went is not known any more; it was not later than this.
-    if (after.find(key) == after.end()) mark(key, next.revision(), true);
+    if (after.find(key) == after.end()) mark(next.registry(), key, next.revision(), true);
   }
   for (const auto& [key, instance] : after) {
     auto known = before.find(key);
     if (known == before.end() || known->second.mod_revision != instance.mod_revision) {
-      mark(key, instance.mod_revision, instance.removed);
+      mark(next.registry(), key, instance.mod_revision, instance.removed);
     }
   }
 }
 
-void RegistryWatchers::mark(const registry::InstanceKey& instance, Revision revision, bool removed) {
-  auto mark_for = [&](std::string_view service) {
-    const auto found = by_service_.find(service);
-    if (found == by_service_.end()) return;
-    Watched& watched = found->second;
-    if (!watched.log.record(instance, revision, removed) || std::exchange(watched.all_notified, true)) return;
-    for (const WatchId id : watched.watchers) notify_(id);
-  };
-  mark_for(instance.first);
-  mark_for("");
+void RegistryWatchers::mark(const registry::RegistryTable& table, const registry::InstanceKey& instance,
+                            Revision revision, bool removed) {
+  if (by_topic_.empty()) return;
+  for (const Topic& topic : {Topic{instance.first}, Topic{}, Topic{instance.first, true}}) {
+    const auto found = by_topic_.find(topic);
+    if (found == by_topic_.end()) continue;
+    topic.routable ? mark_routable(found->second, table, instance, revision)
+                   : record(found->second, instance, revision, removed);
+  }
+}
+
+/// One change can start or end failing open, which affects every critical instance of the service.
+void RegistryWatchers::mark_routable(Watched& watched, const registry::RegistryTable& table,
+                                     const registry::InstanceKey& instance, Revision revision) {
+  const auto& [service, id] = instance;
+  const HealthCount health = table.health(service);
+  const registry::Instance* const changed = table.find(service, id);
+  record(watched, instance, revision, changed == nullptr || changed->removed || !health.is_in_use(*changed));
+  // The watchers may never have known the last instance, but its removal gives the service its lost
+  // instances.
+  if (health.all() == 0) std::ranges::for_each(watched.watchers, notify_);
+  if (std::exchange(watched.was_failing_open, health.ignores_health()) == health.ignores_health()) return;
+  for (const registry::Instance* const other : table.resolve(service, {})) {
+    if (is_critical(*other)) record(watched, {service, other->id}, revision, !health.is_in_use(*other));
+  }
+}
+
+void RegistryWatchers::record(Watched& watched, const registry::InstanceKey& instance, Revision revision,
+                              bool removed) {
+  if (!watched.log.record(instance, revision, removed) || std::exchange(watched.all_notified, true)) return;
+  for (const WatchId id : watched.watchers) notify_(id);
 }
 
 }  // namespace holdfast::node

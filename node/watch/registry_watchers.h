@@ -21,10 +21,15 @@ namespace holdfast::node {
 class RegistryWatchers {
  public:
   using Notify = std::function<void(WatchId)>;
+  struct Topic {
+    std::string service;    ///< empty: all
+    bool routable = false;  ///< only the instances that receive traffic
+    friend auto operator<=>(const Topic&, const Topic&) = default;
+  };
 
   RegistryWatchers(const state::Machine& machine, Notify notify);
 
-  void open(WatchId id, std::string service);
+  void open(WatchId id, Topic topic);
   bool close(WatchId id);
   /// Requires: `id` is open.
   RegistryBatch take(WatchId id, std::size_t most_bytes);
@@ -32,31 +37,36 @@ class RegistryWatchers {
   /// As WatchHub::replacing: marks what differs.
   void replacing(const state::Machine& next);
   /// The entries in the log of the watcher's service. Requires: `id` is open.
-  std::size_t log_size(WatchId id) const { return by_service_.at(watchers_.at(id).service).log.size(); }
+  std::size_t log_size(WatchId id) const { return by_topic_.at(watchers_.at(id).topic).log.size(); }
   void count(Held& held) const { held.watches += watchers_.size(); }
 
  private:
   struct Watcher {
-    std::string service;  ///< empty: all
+    Topic topic;
     InstanceLog::Reader reader;
     std::optional<registry::InstanceKey> list_from;  ///< where the first list continues; none: it is complete
   };
-  /// A service, or all services under the empty name.
   struct Watched {
     std::set<WatchId> watchers;
     InstanceLog log;
-    bool all_notified = false;  ///< no watcher has taken a batch since all were notified
+    bool all_notified = false;      ///< no watcher has taken a batch since all were notified
+    bool was_failing_open = false;  ///< at the last change of a routable topic
   };
   class BatchBuilder;
 
   void read_log(Watcher& watcher, InstanceLog& log, BatchBuilder& batch) const;
   void read_list(Watcher& watcher, InstanceLog& log, BatchBuilder& batch) const;
-  void mark(const registry::InstanceKey& instance, Revision revision, bool removed);
+  /// `table` already contains the change.
+  void mark(const registry::RegistryTable& table, const registry::InstanceKey& instance, Revision revision,
+            bool removed);
+  void mark_routable(Watched& watched, const registry::RegistryTable& table,
+                     const registry::InstanceKey& instance, Revision revision);
+  void record(Watched& watched, const registry::InstanceKey& instance, Revision revision, bool removed);
 
   const state::Machine& machine_;
   Notify notify_;
   std::unordered_map<WatchId, Watcher> watchers_;
-  std::map<std::string, Watched, std::less<>> by_service_;  // only watched ones
+  std::map<Topic, Watched> by_topic_;  // only watched ones
 };
 
 }  // namespace holdfast::node

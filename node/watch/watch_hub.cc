@@ -109,9 +109,9 @@ ConfigBatch WatchHub::take_config(WatchId watch, std::size_t most_bytes) {
 
 Revision WatchHub::position(WatchId watch) const { return impl_->config().position(watch); }
 
-WatchId WatchHub::open_registry(std::string service, WatchSink& sink) {
+WatchId WatchHub::open_registry(std::string service, WatchSink& sink, bool routable) {
   WatchId id = impl_->open(sink, 0);
-  impl_->registry().open(id, std::move(service));
+  impl_->registry().open(id, {std::move(service), routable});
   return id;
 }
 

@@ -64,15 +64,17 @@ struct InstanceChange {
   registry::InstanceKey key;
   Revision revision;
   const registry::Instance* instance = nullptr;  ///< null: removed; valid until the next command is applied
+  bool unroutable = false;                       ///< removed from a routable watch, but still listed
   friend bool operator==(const InstanceChange&, const InstanceChange&) = default;
 };
 
 struct RegistryBatch {
   std::vector<InstanceChange> changes;  ///< the newest state of each instance that changed, sorted by key
   Revision revision;
-  bool complete = false;               ///< with this batch, every instance was told at least once
-  std::optional<Error> ended = {};     ///< the watch is over: its client may not read on
-  std::vector<std::string> lost = {};  ///< RegistryTable::lost() of the one service that is watched
+  bool complete = false;                ///< with this batch, every instance was told at least once
+  std::optional<Error> ended = {};      ///< the watch is over: its client may not read on
+  std::vector<std::string> lost = {};   ///< RegistryTable::lost() of the one service that is watched
+  std::optional<Routing> routing = {};  ///< of that service
 };
 
 class WatchHub {
@@ -96,7 +98,8 @@ class WatchHub {
   Revision position(WatchId watch) const;
 
   /// The instances of a service (empty: of all) as they are, then as they change.
-  WatchId open_registry(std::string service, WatchSink& sink);
+  /// `routable`: only those that receive traffic. It requires a service name.
+  WatchId open_registry(std::string service, WatchSink& sink, bool routable = false);
   /// Ends with the change that reaches `most_bytes`. May be empty: work is done in bounded steps.
   RegistryBatch take_registry(WatchId watch, std::size_t most_bytes);
 

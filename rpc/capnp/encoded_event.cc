@@ -23,6 +23,7 @@ std::shared_ptr<EncodedEvent> changes_event(std::size_t bytes) {
 
 void write_instance_change(const node::InstanceChange& change, schema::Registry::Change::Builder out) {
   out.setRemoved(change.instance == nullptr);
+  out.setUnroutable(change.unroutable);
   out.setService(as_text(change.key.first));
   if (change.instance) return write_instance(*change.instance, out.initInstance());
   registry::Instance removed;

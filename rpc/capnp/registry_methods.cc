@@ -6,6 +6,7 @@
 #include "rpc/capnp/watch_methods.h"
 #include "schema/fields.h"
 #include "schema/instance.h"
+#include "schema/routing.h"
 
 namespace holdfast::rpc {
 
@@ -45,6 +46,8 @@ struct RegisterMethod : AnsweredWithRevision {
     request.instance.since = {};
     request.instance.health_since = {};
     request.instance.removed = false;
+    request.instance.has_passed = true;
+    request.instance.unchecked = false;
     return request;
   }
   static void write(const Request& request, Params::Builder params) {
@@ -142,21 +145,26 @@ struct ResolveMethod {
         !few) {
       return fail(few.error());
     }
-    return ResolveService{string_of(params.getService()), read_filter<registry::Filter>(in),
-                          params.getSerializable()};
+    return ResolveService{string_of(params.getService()),
+                          read_filter<registry::Filter>(in),
+                          params.getSerializable(),
+                          {},
+                          params.getRoutable()};
   }
   static void write(const ResolveService& request, Params::Builder params) {
     params.setService(as_text(request.service));
     params.setSerializable(request.serializable);
+    params.setRoutable(request.routable);
     write_filter(request.filter, params.initFilter());
   }
   static void fill(const InstanceList& list, Registry::InstanceList::Builder ok) {
     ok.setRevision(list.revision.value());
+    ok.setRouting(routing_to_wire(list.routing));
     auto out = ok.initInstances(static_cast<unsigned>(list.instances.size()));
     for (unsigned i = 0; i < out.size(); ++i) write_instance(list.instances[i], out[i]);
   }
   static InstanceList parse(Registry::InstanceList::Reader ok) {
-    InstanceList list{{}, Revision(ok.getRevision())};
+    InstanceList list{{}, Revision(ok.getRevision()), {}, routing_from_wire(ok.getRouting())};
     for (const auto instance : ok.getInstances())
       list.instances.push_back(read_instance<registry::Instance>(instance));
     return list;

@@ -19,6 +19,7 @@
 #include "schema/api.capnp.h"
 #include "schema/error.h"
 #include "schema/fields.h"
+#include "schema/routing.h"
 
 namespace holdfast::rpc {
 
@@ -146,6 +147,7 @@ class InstancesStream final : public WatchStream {
   bool next() override;
 
   bool told_complete_ = false;  // by the last call
+  bool told_lost_ = false;      // the last batch had lost instances
 };
 
 bool KeysStream::next() {
@@ -197,13 +199,15 @@ bool InstancesStream::next() {
     end<schema::Registry::Watcher>(*batch.ended);
     return true;
   }
+  const bool is_newly_lost = !std::exchange(told_lost_, !batch.lost.empty()) && told_lost_;
   // A service without instances is told once, too.
-  if (batch.changes.empty() && (told_complete_ || !batch.complete)) return false;
+  if (batch.changes.empty() && !is_newly_lost && (told_complete_ || !batch.complete)) return false;
   const auto event =
       encode_event(*context().instance_events.share({std::move(batch.changes), std::move(batch.lost)}));
   auto params = event->call.params().getAs<schema::Registry::Watcher::ChangesParams>();
   params.setRevision(batch.revision.value());
   params.setComplete(batch.complete);
+  params.setRouting(routing_to_wire(batch.routing));
   told_complete_ = batch.complete;
   call(event);
   return true;
@@ -364,7 +368,7 @@ kj::Promise<void> watch_registry(ClientConnection& connection, RawContext contex
   const auto params = context.getParams().getAs<schema::Registry::WatchParams>();
   return ask(connection.context,
              WatchService{string_of(params.getService()), ClusterId(params.getClusterId()),
-                          params.getLinearizable()},
+                          params.getLinearizable(), params.getRoutable()},
              options_of(connection, params.getCall()))
       .then([connection = kj::addRef(connection), context](Result<Answer> opened) mutable {
         if (!opened) return refuse<RegistryResults>(context, opened.error());

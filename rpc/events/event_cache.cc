@@ -22,7 +22,7 @@ std::size_t KeyEvents::bytes() const {
 std::size_t InstanceEvents::bytes() const {
   static const std::size_t kRemovalBytes = wire_bytes(registry::Instance());
   std::size_t bytes = 0;
-  for (const auto& [key, revision, instance] : changes) {
+  for (const auto& [key, revision, instance, unroutable] : changes) {
     bytes += wire_bytes(key.first) + (instance ? wire_bytes(*instance) : kRemovalBytes + key.second.size());
   }
   for (const std::string& id : lost) bytes += wire_bytes(id);

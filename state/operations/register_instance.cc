@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "base/instance_address.h"
 #include "base/seeded_bug.h"
 #include "base/text.h"
 
@@ -104,8 +105,8 @@ Result<void> OperationTraits<RegisterInstance>::validate(const RegisterInstance&
     return fail(Errc::kInvalidArgument, "the instance's health is unknown");
   }
   return all_of(check_name("the service's name", wish.service), check_name("the instance's id", instance.id),
-                check_address(instance.address), check_tags(instance), check_metadata(instance),
-                check_ownership(wish), check_ports(instance),
+                check_address(instance.address), check_instance_address(instance.address),
+                check_tags(instance), check_metadata(instance), check_ownership(wish), check_ports(instance),
                 check_text("the zone", instance.zone, kMaxNameBytes),
                 check_text("the version", instance.version, kMaxNameBytes),
                 check_text("the note", instance.note, kMaxNameBytes), check_health_check(instance));

@@ -21,6 +21,7 @@ constexpr std::size_t kMaxNamedPorts = 64;
 template <>
 struct OperationTraits<RegisterInstance> {
   static std::uint16_t level_of(const RegisterInstance& wish) {
+    if (wish.instance.strict_health) return level::kRouting;
     if (wish.is_without_lease || has_details(wish.instance)) return level::kHealth;
     return wish.registered_at ? level::kThirdRelease : level::kFirst;
   }
@@ -28,31 +29,43 @@ struct OperationTraits<RegisterInstance> {
   static Result<void> validate(const RegisterInstance& wish);
 
   static void encode(const RegisterInstance& wish, auto to) {
-    if (level_of(wish) == level::kHealth) {
-      auto out = to.initRegisterInDetail();
-      encode_registration(wish, out.initRegistration());
-      out.setRegisteredAt(wish.registered_at.value());
-      return write_details(wish.instance, out.initDetails());
+    if (level_of(wish) == level::kRouting) {
+      auto out = to.initRegisterWithRouting();
+      out.setStrictHealth(wish.instance.strict_health);
+      return encode_in_detail(wish, out.initRegistration());
     }
+    if (level_of(wish) == level::kHealth) return encode_in_detail(wish, to.initRegisterInDetail());
     if (!wish.registered_at) return encode_registration(wish, to.initRegisterInstance());
     auto again = to.initRegisterAgain();
     encode_registration(wish, again.initRegistration());
     again.setRegisteredAt(wish.registered_at.value());
+  }
+  static void encode_in_detail(const RegisterInstance& wish, auto out) {
+    encode_registration(wish, out.initRegistration());
+    out.setRegisteredAt(wish.registered_at.value());
+    write_details(wish.instance, out.initDetails());
   }
   static void encode_registration(const RegisterInstance& wish, auto out) {
     out.setService(as_text(wish.service));
     write_instance(wish.instance, out);
   }
   static bool is_in(auto from) {
-    return from.isRegisterInstance() || from.isRegisterAgain() || from.isRegisterInDetail();
+    return from.isRegisterInstance() || from.isRegisterAgain() || from.isRegisterInDetail() ||
+           from.isRegisterWithRouting();
   }
   static Result<RegisterInstance> decode(auto from, const Blob&) {
     if (from.isRegisterInstance()) return decode_registration(from.getRegisterInstance());
     if (from.isRegisterAgain()) return decode_again(from.getRegisterAgain());
-    auto wish = decode_again(from.getRegisterInDetail());
+    if (from.isRegisterInDetail()) return decode_in_detail(from.getRegisterInDetail());
+    auto wish = decode_in_detail(from.getRegisterWithRouting().getRegistration());
+    if (wish) wish->instance.strict_health = from.getRegisterWithRouting().getStrictHealth();
+    return wish;
+  }
+  static Result<RegisterInstance> decode_in_detail(auto in) {
+    auto wish = decode_again(in);
     if (!wish) return wish;
     wish->is_without_lease = !wish->instance.lease;
-    read_details(from.getRegisterInDetail().getDetails(), wish->instance);
+    read_details(in.getDetails(), wish->instance);
     if (wish->instance.check.kind > registry::Check::Kind::kTtl) {
       return fail(Errc::kCorrupt, "a command registers an instance with an unknown kind of check");
     }
@@ -77,7 +90,7 @@ struct OperationTraits<RegisterInstance> {
       return no_lease(wish.instance.lease);
     if (auto allowed = check_return(wish, tables); !allowed) return fail(std::move(allowed).error());
     tables.registry.put(wish.service, std::move(wish.instance), tables.registry_moment(),
-                        tables.registry_changes);
+                        tables.registry_changes, bool(wish.registered_at));
     return Done{tables.left_at()};
   }
 };

@@ -19,6 +19,8 @@ struct Listed {
   std::vector<std::string> tags = {};
   std::map<std::string, std::string> metadata = {};
   std::string id = "one";
+  bool has_passed = true;
+  bool strict_health = false;
 };
 
 struct Wish {
@@ -33,9 +35,15 @@ struct Wish {
 };
 
 /// A letter for each instance: passing, warning, critical; in capitals it is in maintenance.
+/// "n" is critical and has never passed, and "s" is critical and strict.
 std::vector<Listed> service_of(std::string_view letters) {
   std::vector<Listed> instances;
   for (const char letter : letters) {
+    if (letter == 'n' || letter == 's') {
+      instances.push_back(
+          {.health = Condition::kCritical, .has_passed = letter != 'n', .strict_health = letter == 's'});
+      continue;
+    }
     const std::size_t place = std::string_view("pwcPWC").find(letter);
     instances.push_back({static_cast<Condition>(place % 3), place >= 3});
   }
@@ -96,26 +104,30 @@ TEST_CASE("the same zone comes first, then those that begin most alike, and equa
   CHECK(zone_nearness("", "") == 0);
 }
 
-TEST_CASE("critical instances get calls only if they are more than half, or nobody else is in rotation") {
+TEST_CASE("only healthy instances receive traffic while one is in rotation") {
   CHECK(in_use("").empty());
   CHECK(in_use("pwc") == "pw");
-  CHECK(in_use("ppcc") == "pp");
-  CHECK(in_use("pcc") == "pcc");
-  CHECK(in_use("c") == "c");
-  CHECK(in_use("pcC") == "pc");
-  CHECK(in_use("PPc") == "c");
+  CHECK(in_use("ppnnn") == "pp");
+  CHECK(in_use("pcc") == "p");
+  CHECK(in_use("wcCC") == "w");
   CHECK(in_use("PC").empty());
 }
 
-TEST_CASE("a count of health follows the instances that come and go") {
-  HealthCount count(service_of("ppcc"));
-  CHECK_FALSE(count.ignores_health());
+TEST_CASE("a service fails open to the critical instances that have passed and are not strict") {
+  CHECK(in_use("ccns") == "cc");
+  CHECK(in_use("PPc") == "c");
+  CHECK(in_use("nsC").empty());
+}
+
+TEST_CASE("the routing of a service follows the instances that come and go") {
+  HealthCount count(service_of("pcn"));
+  CHECK(count.routing() == Routing::kHealthy);
   count.remove(Listed{});
-  CHECK(count.ignores_health());
-  CHECK((count.all() == 3 && count.critical() == 2));
-  count.add(Listed{Condition::kWarning});
-  CHECK_FALSE(count.ignores_health());
-  CHECK_FALSE(HealthCount(service_of("PP")).ignores_health());
+  CHECK(count.routing() == Routing::kFailingOpen);
+  CHECK((count.all() == 2 && count.critical() == 2));
+  count.remove(Listed{Condition::kCritical});
+  CHECK(count.routing() == Routing::kUnavailable);
+  CHECK(HealthCount(service_of("PP")).routing() == Routing::kUnavailable);
 }
 
 }  // namespace holdfast

@@ -177,7 +177,8 @@ class Registry(SingleNode):
         self.assertEqual(found["service"], "shape-web")
         first, second = sorted(found["instances"], key=lambda one: one["id"])
         self.assert_keys(first, "id", "address", "port", "tags", "metadata", "weight", "health", "maintenance", "lease",
-                         "since", "ports", "zone", "version", "note", "health_since", "removed", "check")
+                         "since", "ports", "zone", "version", "note", "health_since", "removed", "check",
+                         "strict_health", "has_passed", "unchecked")
         for moment in ("since", "health_since"):
             self.assertLess(abs(first.pop(moment) - time.time()), 600)
         self.assertEqual(first, {"id": "web-1", "address": "10.0.0.1", "port": 8080, "tags": ["blue", "eu"],

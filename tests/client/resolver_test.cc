@@ -131,7 +131,9 @@ TEST_CASE("health is counted over the whole service, before the filter") {
   CHECK(known.in_use({.zone = "eu"}).instances.empty());
   CHECK(known.in_use({.zone = "eu"}).basis == Basis::kHealth);
   known.apply(coming({{.id = "b", .health = Health::kCritical, .maintenance = true}}), kOrigin);
-  CHECK(ids_of(known.in_use({}).instances) == "ac");
+  CHECK(ids_of(known.in_use({}).instances) == "c");
+  known.apply(coming({{.id = "c", .health = Health::kCritical, .has_passed = false}}), kOrigin);
+  CHECK(ids_of(known.in_use({}).instances) == "a");
   CHECK(known.in_use({}).basis == Basis::kHealthIgnored);
 }
 

@@ -385,6 +385,39 @@ TEST_CASE_METHOD(Fixture, "a registry watcher hears of a removed instance once, 
   for (const WatchId watch : {early, slow, late}) CHECK(news(watch) == "+a");
 }
 
+TEST_CASE_METHOD(Fixture, "a routable watch follows the routing rule") {
+  using registry::Health;
+  apply(state::RaiseFeatureLevel{state::level::kRouting});
+  state::RegisterInstance wish{"web", {}, {}, true};
+  wish.instance.health = Health::kCritical;
+  for (const char* id : {"a", "b", "c"}) {
+    wish.instance.id = id;
+    apply(wish);
+  }
+  const WatchId watch = hub.open_registry("web", sink, true);
+  const auto expect = [&](const std::string& changes, Routing routing) {
+    const RegistryBatch batch = hub.take_registry(watch, 9999);
+    std::string told;
+    for (const InstanceChange& change : batch.changes) {
+      const char* const gone = change.unroutable ? "~" : "-";
+      told += (change.instance ? "+" : gone) + change.key.second;
+    }
+    CHECK(told == changes);
+    CHECK(batch.routing == routing);
+  };
+  expect("", Routing::kUnavailable);
+  for (const char* id : {"a", "b"}) apply(state::MarkInstance{"web", id});
+  expect("+a+b", Routing::kHealthy);
+  apply(state::MarkInstance{"web", "a", Health::kCritical});
+  expect("~a", Routing::kHealthy);
+  apply(state::MarkInstance{"web", "b", Health::kCritical});
+  expect("+a+b", Routing::kFailingOpen);
+  apply(state::MarkInstance{"web", "c"});
+  expect("~a~b+c", Routing::kHealthy);
+  apply(state::DeregisterInstance{"web", "c", {}});
+  expect("+a+b-c", Routing::kFailingOpen);
+}
+
 TEST_CASE_METHOD(Fixture, "the watcher of an empty service is told who was lost, as far as a message goes") {
   constexpr std::size_t kInstances = 1100;
   apply(state::RaiseFeatureLevel{state::level::kHealth});

@@ -19,7 +19,7 @@ struct CheckedService {
   Moment next() {
     changes.clear();
     revision = revision.next();
-    return {revision, now, true, WallTime(1'000'000) + now, has_health};
+    return {revision, now, true, WallTime(1'000'000) + now, has_health, has_health && has_routing};
   }
   static Instance instance(const std::string& id, const Check& check = {}, LeaseId lease = kOwn) {
     Instance made;
@@ -54,6 +54,12 @@ struct CheckedService {
     expire_at(now + seconds(30));
     REQUIRE(listed() == Ids{"b"});
   }
+  std::optional<ClusterTime> deadline() const { return table.next_deadline(has_routing); }
+  static Instance starting(const std::string& id, LeaseId lease = kOwn) {
+    Instance made = instance(id, kRemovedLater, lease);
+    made.health = Health::kCritical;
+    return made;
+  }
   const Instance& row(const std::string& id) const { return table.all().at({"web", id}); }
   Ids listed() const {
     Ids ids;
@@ -67,6 +73,7 @@ struct CheckedService {
   Revision revision;
   ClusterTime now{0};
   bool has_health = true;
+  bool has_routing = true;
 };
 
 }  // namespace
@@ -102,7 +109,7 @@ TEST_CASE_METHOD(CheckedService, "a process that was replaced does not mark its 
 
 TEST_CASE_METHOD(CheckedService, "an instance is critical a TTL after its last mark, and no sooner") {
   put(instance("a", kTtl));
-  CHECK(table.next_deadline() == ClusterTime(seconds(10)));
+  CHECK(deadline() == ClusterTime(seconds(10)));
   now = seconds(4);
   SECTION("the same mark") {
     mark("a", Health::kPassing);
@@ -115,17 +122,17 @@ TEST_CASE_METHOD(CheckedService, "an instance is critical a TTL after its last m
   expire_at(seconds(14));
   CHECK(changes == std::vector<Change>{{false, "web", row("a")}});
   CHECK((row("a").health == Health::kCritical && row("a").note == "not marked in time"));
-  CHECK_FALSE(table.next_deadline());
+  CHECK_FALSE(deadline());
   mark("a", Health::kPassing);
-  CHECK(table.next_deadline() == ClusterTime(seconds(24)));
+  CHECK(deadline() == ClusterTime(seconds(24)));
   end_lease(kOwn);
-  CHECK_FALSE(table.next_deadline());
+  CHECK_FALSE(deadline());
 }
 
 TEST_CASE_METHOD(CheckedService, "a TTL that no clock reaches has no deadline") {
   now = seconds(1);
   put(instance("a", {.kind = Check::Kind::kTtl, .interval = milliseconds::max()}));
-  CHECK_FALSE(table.next_deadline());
+  CHECK_FALSE(deadline());
 }
 
 TEST_CASE_METHOD(CheckedService,
@@ -151,19 +158,20 @@ TEST_CASE_METHOD(CheckedService,
   mark("a", GENERATE(Health::kPassing, Health::kWarning));
   CHECK(changes == std::vector<Change>{{false, "web", row("a")}});
   CHECK(listed() == Ids{"a", "b"});
-  CHECK_FALSE(table.next_deadline());
+  CHECK_FALSE(deadline());
 }
 
 TEST_CASE_METHOD(CheckedService, "an instance without a limit is never removed") {
   put_all({"a", "b"}, {});
   mark("a", Health::kCritical);
-  CHECK_FALSE(table.next_deadline());
+  CHECK_FALSE(deadline());
 }
 
 TEST_CASE_METHOD(CheckedService, "a removed instance stays away when its owner or an operator changes it") {
   remove_one();
   Instance again = instance("a", kRemovedLater);
   again.health = Health::kCritical;
+  again.weight = 2;
   SECTION("its owner") { put(again); }
   SECTION("an operator") { REQUIRE(table.set_maintenance("web", "a", true, next(), changes)); }
   CHECK(changes.at(0).removed);
@@ -171,7 +179,7 @@ TEST_CASE_METHOD(CheckedService, "a removed instance stays away when its owner o
   again.lease = LeaseId(2);  // a new process
   put(again);
   CHECK(listed() == Ids{"a", "b"});
-  CHECK(table.next_deadline() == now + seconds(30));
+  CHECK(deadline() == now + seconds(30));
 }
 
 TEST_CASE_METHOD(CheckedService, "a removed instance goes with its lease, or when it is deregistered") {
@@ -193,28 +201,99 @@ TEST_CASE_METHOD(CheckedService, "the time before a removal counts from when the
   now = seconds(1000);
   critical.check = kRemovedLater;
   put(critical);
-  CHECK(table.next_deadline() == ClusterTime(seconds(1030)));
+  CHECK(deadline() == ClusterTime(seconds(1030)));
 }
 
-TEST_CASE_METHOD(CheckedService, "none is removed while more than half are critical") {
+TEST_CASE_METHOD(CheckedService, "overdue instances are removed while one instance in rotation is healthy") {
+  put_all({"a", "b", "c"}, kRemovedLater);
+  for (const char* id : {"a", "b", "c"}) mark(id, Health::kCritical);
+  put(starting("new"));
+  CHECK_FALSE(deadline());
+  expire_at(seconds(1000));
+  CHECK(changes.empty());
+  mark("new", GENERATE(Health::kPassing, Health::kWarning));
+  expire_at(now);
+  CHECK(listed() == Ids{"new"});
+}
+
+TEST_CASE_METHOD(CheckedService, "having passed belongs to the process that registered the instance") {
+  const bool passes = GENERATE(false, true);
+  put(starting("a"));
+  if (passes) mark("a", Health::kWarning);
+  mark("a", Health::kCritical);
+  CHECK(row("a").has_passed == passes);
+  SECTION("it registers again under the same lease") {
+    Instance moved = starting("a");
+    moved.port = 81;
+    put(moved);
+    CHECK(row("a").has_passed == passes);
+  }
+  SECTION("it returns after losing its lease") {
+    if (GENERATE(false, true)) end_lease(kOwn);
+    table.put("web", starting("a", LeaseId(2)), next(), changes, true);
+    CHECK(row("a").has_passed == passes);
+  }
+  SECTION("another process takes its id") {
+    if (GENERATE(false, true)) end_lease(kOwn);
+    put(starting("a", LeaseId(2)));
+    CHECK_FALSE(row("a").has_passed);
+  }
+}
+
+TEST_CASE_METHOD(CheckedService, "without a lease, having passed belongs to the address and port") {
+  Instance database = starting("a", {});
+  put(database);
+  mark("a", Health::kPassing);
+  database.check.failures = 5;
+  put(database);
+  CHECK((row("a").health == Health::kCritical && row("a").has_passed));
+  database.port = 81;
+  put(database);
+  CHECK_FALSE(row("a").has_passed);
+}
+
+TEST_CASE_METHOD(CheckedService, "an identical registration is no change from level 10 on") {
+  has_routing = GENERATE(false, true);
+  const Instance same = instance("a", GENERATE(Check(), kTtl, kRemovedLater), LeaseId(GENERATE(0, 1)));
+  put(same);
+  const Revision first = row("a").mod_revision;
+  now = seconds(1);
+  put(same);
+  CHECK(changes.empty() == has_routing);
+  CHECK((row("a").mod_revision == first) == has_routing);
+  Instance strict = same;
+  strict.strict_health = true;
+  put(strict);
+  CHECK(changes.size() == 1);
+}
+
+TEST_CASE_METHOD(CheckedService, "below level 10 every instance counts as having passed") {
+  has_routing = false;
+  put(starting("a"));
+  CHECK(row("a").has_passed);
+}
+
+TEST_CASE_METHOD(CheckedService, "below level 10 none is removed while more than half are critical") {
+  has_routing = false;
   put_all({"a", "b", "c", "d"}, kRemovedLater);
   for (const char* id : {"a", "b", "c"}) mark(id, Health::kCritical);
-  CHECK_FALSE(table.next_deadline());
+  CHECK_FALSE(deadline());
   expire_at(seconds(1000));
   CHECK(changes.empty());
   SECTION("one recovers: half is not more than half") {
     mark("c", Health::kPassing);
-    CHECK(table.next_deadline() == ClusterTime(seconds(30)));
+    CHECK(deadline() == ClusterTime(seconds(30)));
     expire_at(now);
     CHECK(listed() == Ids{"c", "d"});
   }
   SECTION("another service does not count") {
     for (const char* id : {"x", "y", "z"}) put(instance(id), "mail");
-    CHECK_FALSE(table.next_deadline());
+    CHECK_FALSE(deadline());
   }
 }
 
 TEST_CASE_METHOD(CheckedService, "the last instance in rotation is not removed") {
+  has_routing = GENERATE(false, true);
   put_all({"a", "b", "c"}, kRemovedLater);
   mark("a", Health::kCritical);
   for (const char* id : {"b", "c"}) REQUIRE(table.set_maintenance("web", id, true, next(), changes));
@@ -235,7 +314,7 @@ TEST_CASE_METHOD(CheckedService, "overdue marks count before anything is removed
   expire_at(now, 2);
   CHECK(changes.size() == 1);
   CHECK(listed().size() == 4);
-  CHECK_FALSE(table.next_deadline());
+  CHECK_FALSE(deadline());
 }
 
 TEST_CASE_METHOD(CheckedService, "an instance without a lease keeps its health while it is checked alike") {

@@ -85,7 +85,8 @@ inline void check_equal(const Machine& a, const Machine& b) {
   CHECK(a.registry().all() == b.registry().all());
   CHECK(a.registry().services() == b.registry().services());
   CHECK(a.registry().by_lease() == b.registry().by_lease());
-  CHECK(a.registry().next_deadline() == b.registry().next_deadline());
+  for (const bool has_routing : {false, true})
+    CHECK(a.registry().next_deadline(has_routing) == b.registry().next_deadline(has_routing));
   CHECK(a.registry().marks().flags() == b.registry().marks().flags());
   CHECK(a.registry().marks().departures() == b.registry().marks().departures());
   CHECK(a.locks().all() == b.locks().all());

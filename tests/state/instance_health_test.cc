@@ -63,6 +63,39 @@ TEST_CASE("marks, details and instances without a lease wait for their feature l
   for (const Operation& operation : operations) CHECK(cluster.apply(operation).reply);
 }
 
+TEST_CASE_METHOD(WithChecks, "strict health waits for level 10, and a checkpoint keeps what the level adds") {
+  RegisterInstance strict = without_lease("strict");
+  strict.instance.strict_health = true;
+  strict.instance.health = Health::kCritical;
+  CHECK(code_of(apply(strict)) == Errc::kNotEnabled);
+  apply(RaiseFeatureLevel{level::kRouting});
+  REQUIRE(apply(strict).reply);
+  RegisterInstance leased = strict;
+  leased.is_without_lease = false;
+  leased.instance.id = "lost";
+  leased.instance.lease = grant();
+  REQUIRE(apply(leased).reply);
+  apply(EndLeases{{leased.instance.lease}});
+
+  CheckpointDisk disk;
+  take_checkpoint(machine, disk, 100, [] {});
+  Machine loaded;
+  disk.load_into(loaded);
+  check_equal(loaded, machine);
+  CHECK(loaded.registry().find("web", "a")->has_passed);
+  CHECK(loaded.registry().find("web", "strict")->strict_health);
+  CHECK_FALSE(loaded.registry().find("web", "strict")->has_passed);
+  CHECK_FALSE(loaded.registry().marks().departures().at({"web", "lost"}).has_passed);
+}
+
+TEST_CASE_METHOD(WithChecks,
+                 "an address with a port is not proposed, but an entry of 0.3.0 with one is applied") {
+  RegisterInstance odd = without_lease("odd");
+  odd.instance.address = "127.0.0.3:81";
+  CHECK(validate(odd).error().code == Errc::kInvalidArgument);
+  CHECK(apply(odd).reply);
+}
+
 TEST_CASE_METHOD(WithChecks, "a mark that changes nothing makes no revision, and is in the next checkpoint") {
   CheckpointDisk disk;
   take_checkpoint(machine, disk, 100, [] {});
@@ -123,10 +156,10 @@ TEST_CASE_METHOD(WithChecks, "a checkpoint and a backup keep who is removed or l
   CHECK(table.all() == machine.registry().all());
   CHECK(table.services().at("web") == 2);
   CHECK(table.lost("mail") == std::vector<std::string>{"m"});
-  CHECK(table.next_deadline() == ClusterTime(1300));
+  CHECK(table.next_deadline(false) == ClusterTime(1300));
   later.now = ClusterTime(1300);
   CHECK(later.apply(ExpireChecks{}).events.size() == 1);
-  CHECK(table.next_deadline() == ClusterTime(1900));
+  CHECK(table.next_deadline(false) == ClusterTime(1900));
   apply_at(1300, ExpireChecks{});
   if (!is_backup) check_equal(later.machine, machine);
 }

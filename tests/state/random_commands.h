@@ -102,6 +102,7 @@ class RandomCommands {
     if (random_.chance(30)) instance.ports[any_text("port-")] = 9100;
     if (random_.chance(30)) instance.zone = any_text("zone-");
     if (random_.chance(30)) instance.version = any_text("version-");
+    instance.strict_health = random_.chance(20);
     instance.check.kind = random_.chance(50) ? Kind::kTtl : static_cast<Kind>(random_.below(4));
     if (instance.check.kind == Kind::kHttp) instance.check.path = any_text("/");
     instance.check.interval = milliseconds(100 + (any_number(1000) >> 2));

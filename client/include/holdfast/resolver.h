@@ -30,7 +30,7 @@ struct ResolverOptions {
 struct Resolution {
   enum class Basis {
     kHealth,         ///< those that are neither critical nor in maintenance
-    kHealthIgnored,  ///< most are critical, which a broken check explains best: all but those in maintenance
+    kHealthIgnored,  ///< none passes or warns: the critical instances that have passed before
     kLeasesLost,     ///< none is listed, and none was deregistered: those that went with their leases
   };
   std::vector<Instance> instances;  ///< the nearest first, then by id

@@ -1,3 +1,4 @@
+#include <map>
 #include <string>
 
 #include "rpc/http/metrics/metrics.h"
@@ -20,6 +21,29 @@ void add_state(const ServiceContext& context, Metrics& out) {
   gauge("holdfast_services", "Services with at least one instance.", machine.registry().services().size());
   gauge("holdfast_service_instances", "Registered instances.", machine.registry().all().size());
   gauge("holdfast_watches", "Open watches at this member.", context.node.held().watches);
+}
+
+void add_service_health(const ServiceContext& context, Metrics& out) {
+  std::map<std::string, std::size_t> instances = {{"passing", 0}, {"warning", 0}, {"critical", 0}};
+  std::map<Routing, std::size_t> services;
+  std::size_t unchecked = 0;
+  for (const auto& [name, service] : context.node.machine().registry().summaries()) {
+    instances["passing"] += service.health.all() - service.health.critical() - service.warning;
+    instances["warning"] += service.warning;
+    instances["critical"] += service.health.critical();
+    ++services[service.health.routing()];
+    if (service.needing_daemon > 0 && !has_check_daemon(context, name)) unchecked += service.needing_daemon;
+  }
+  for (const auto& [health, count] : instances) {
+    out.gauge("holdfast_service_instances_by_health", "Listed instances, by health.",
+              static_cast<double>(count), {{"health", health}});
+  }
+  out.gauge("holdfast_service_instances_unchecked", "Instances without a lease whose check no daemon runs.",
+            static_cast<double>(unchecked));
+  out.gauge("holdfast_services_failing_open", "Services that send traffic to critical instances.",
+            static_cast<double>(services[Routing::kFailingOpen]));
+  out.gauge("holdfast_services_unavailable", "Services that have instances, but none that receives traffic.",
+            static_cast<double>(services[Routing::kUnavailable]));
 }
 
 void add_applied(const node::Counters& counters, Metrics& out) {
@@ -126,6 +150,7 @@ void add_holdfast_metrics(const ServiceContext& context, Metrics& out) {
               {{"name", condition.name}});
   }
   add_state(context, out);
+  add_service_health(context, out);
   add_applied(context.node.counters(), out);
   add_calls(context.counters, out);
   if (context.buffer_use) add_buffers(context.buffer_use(), out);
