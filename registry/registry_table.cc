@@ -94,6 +94,7 @@ void RegistryTable::put(std::string_view service, Instance instance, const Momen
 /// Having passed belongs to a process. Without a lease, the address and port identify the process.
 bool RegistryTable::inherits_passing(const InstanceKey& key, const Instance& next, bool is_returning,
                                      ClusterTime now) const {
+  if (is_returning && HOLDFAST_SEEDED_BUG(passing_ends_with_the_lease)) return false;
   const Instance* const present = find(key.first, key.second);
   if (present == nullptr) return is_returning && marks_.had_passed(key, now);
   const bool is_same_process =
@@ -143,9 +144,10 @@ Result<void> RegistryTable::mark(const InstanceKey& key, Health health, const st
 }
 
 void RegistryTable::expire_checks(std::size_t most, const Moment& at, std::vector<Change>& changes) {
+  const bool has_routing = at.has_routing || HOLDFAST_SEEDED_BUG(removal_rule_ignores_the_level);
   for (; most > 0; --most) {
     const auto unmarked = index_.unmarked(at.time);
-    const auto key = unmarked ? unmarked : index_.to_remove(at.time, at.has_routing);
+    const auto key = unmarked ? unmarked : index_.to_remove(at.time, has_routing);
     if (!key) return;
     const auto row = instances_.find(*key);
     INVARIANT(row != instances_.end(), "a deadline outlived its instance");

@@ -119,6 +119,8 @@ const std::vector<SeededBug>& seeded_bugs() {
       {"never_passed_gets_traffic", "a service fails open to an instance that is still starting", 200},
       {"strict_instance_fails_open", "a critical instance receives traffic in spite of strict health", 200},
       {"identical_registration_is_a_change", "an identical registration wakes the watchers", 200},
+      {"passing_ends_with_the_lease", "a process that lost its lease counts as never having passed", 200},
+      {"removal_rule_ignores_the_level", "the removal rule of level 10 is applied at level 9", 800},
       {"removal_counts_from_registration", "an old instance is removed as soon as it is critical", 200},
       {"removed_instance_stays_away", "an instance whose check passes is not listed again", 200},
       {"replaced_owner_marks", "a process that was replaced sets its successor's health", 200},
