@@ -324,8 +324,8 @@ TEST_CASE_METHOD(Fixture, "a registry watcher that takes nothing remembers no in
   auto hear = [&](const std::vector<state::Event>& events) {
     for (const state::Event& event : events) watchers.on_change(std::get<registry::Change>(event));
   };
-  watchers.open(1, "web");
-  watchers.open(2, "");
+  watchers.open(1, {"web"});
+  watchers.open(2, {});
   CHECK(watchers.take(1, 9999).changes.size() == 1);
 
   for (int i = 0; i < 100; ++i) {
