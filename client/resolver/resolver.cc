@@ -312,6 +312,7 @@ Result<Resolver> Resolver::open(Client& client, std::string service, ResolverOpt
   if (service.empty()) return tl::unexpected(Error{Errc::kInvalidArgument, "the service's name is empty"});
   if (auto refused = client.impl_->runtime->begin()) return tl::unexpected(*std::move(refused));
   const bool has_cache = !options.cache_file.empty();
+  const bool may_fall_back = has_cache && options.open_from_cache;
   if (has_cache) {
     std::error_code failure;
     const auto path =
@@ -323,8 +324,10 @@ Result<Resolver> Resolver::open(Client& client, std::string service, ResolverOpt
   const auto cached = has_cache ? impl->state->load_cache() : holdfast::Result<void>();
   if (auto followed = impl->follow(); !followed) {
     Error& error = followed.error();
-    if (!cached && error.code == Errc::kUnavailable) error.message += "; " + cached.error().message;
-    if (!has_cache || !cached || error.code != Errc::kUnavailable) return tl::unexpected(std::move(error));
+    if (may_fall_back && !cached && error.code == Errc::kUnavailable)
+      error.message += "; " + cached.error().message;
+    if (!may_fall_back || !cached || error.code != Errc::kUnavailable)
+      return tl::unexpected(std::move(error));
   }
   if (has_cache) {
     if (const auto started = impl->start_cache_writer(); !started) return tl::unexpected(started.error());

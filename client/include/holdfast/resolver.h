@@ -24,6 +24,9 @@ struct ResolverOptions {
   milliseconds leave_out = std::chrono::seconds(5);
   /// Runs on the client's executor when resolution() has other instances, or another basis.
   std::function<void()> on_change = {};
+  /// If false, open() fails while the cluster is unavailable, and `cache_file` only supplies the last known
+  /// instances after all leases have expired.
+  bool open_from_cache = true;
 };
 
 /// The instances that get calls.
