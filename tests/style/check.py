@@ -35,7 +35,8 @@ EDGES = {
     "bench": {"base", "schema", "net", "holdfast", "client/link/encryption.h"},
     "bench/compare": {"base", "rpc/etcd/api"},
     # Backups and certificates are read and made where they lie, without a member.
-    "cli": {"holdfast", "base/endpoint.h", "base/help_layout.h", "base/instance_choice.h", "base/limits.h", "base/read_file.h", "base/text.h",
+    "cli": {"holdfast", "base/digest.h", "base/instance_address.h",
+            "base/endpoint.h", "base/help_layout.h", "base/instance_choice.h", "base/limits.h", "base/read_file.h", "base/text.h",
             "storage/backup/backup_file.h", "tls/certificates.h", "tls/pem_file.h"},
     "examples": {"holdfast"},
 }
