@@ -1,5 +1,7 @@
 #include "server/dns_ports.h"
 
+#include <algorithm>
+#include <functional>
 #include <iterator>
 #include <optional>
 #include <string>
@@ -14,6 +16,7 @@ namespace dns = rpc::dns;
 
 constexpr milliseconds kCatchUpTime{1000};
 constexpr milliseconds kCatchUpPause{10};
+constexpr milliseconds kMaxConfirmationInterval{1000};
 constexpr std::size_t kLengthBytes = 2;  // before each message over TCP
 
 /// Without the scope of a link-local one, and IPv4 as such also where a port of IPv6 took it.
@@ -129,7 +132,7 @@ Result<std::unique_ptr<DnsPorts>> DnsPorts::open(const Options& options, net::Ev
 }
 
 DnsPorts::DnsPorts(const Options& options, net::EventLoop& loop, LogSink& logging)
-    : options_(options), loop_(loop), logging_(logging), next_attempt_(loop) {}
+    : options_(options), loop_(loop), logging_(logging), hosts_(loop), next_attempt_(loop) {}
 
 DnsPorts::~DnsPorts() = default;
 
@@ -137,8 +140,14 @@ void DnsPorts::start(rpc::ServiceContext& context, std::uint64_t seed) {
   const DnsOptions& given = options_.dns;
   const std::optional<dns::Name> domain = dns::parse_host_name(given.domain);
   INVARIANT(domain.has_value(), "the options were checked");
-  responder_ = std::make_unique<dns::Responder>(
-      context, dns::Responder::Settings{domain.value_or(""), given.user, given.rate, seed}, logging_);
+  dns::Responder::Settings settings{.zone = {domain.value_or(""), given.ttl, given.max_addresses},
+                                    .user = given.user,
+                                    .rate = given.rate,
+                                    .max_udp_bytes = given.udp_bytes,
+                                    .max_stale = given.max_stale,
+                                    .seed = seed};
+  if (!given.no_host_lookup) settings.look_up_host = std::bind_front(&HostCache::look_up, &hosts_);
+  responder_ = std::make_unique<dns::Responder>(context, std::move(settings), logging_);
   logging_.write(LogLevel::kInfo, "serving_dns",
                  {{"name", context.identity.name},
                   {"listen", to_text(addresses_of(listeners_))},
@@ -147,10 +156,16 @@ void DnsPorts::start(rpc::ServiceContext& context, std::uint64_t seed) {
 }
 
 void DnsPorts::catch_up(node::Node& node) {
-  node.linearizable_read(kCatchUpTime, lifetime_.guard([this, &node](const Result<void>& confirmed) {
-    if (confirmed) return responder_->caught_up();
-    next_attempt_.set_after(kCatchUpPause, [this, &node] { catch_up(node); });
-  }));
+  node.linearizable_read(kCatchUpTime,
+                         lifetime_.guard([this, &node, began = loop_.now()](const Result<void>& confirmed) {
+                           milliseconds pause = kCatchUpPause;
+                           if (confirmed) {
+                             responder_->caught_up(began);
+                             if (options_.dns.max_stale == milliseconds(0)) return;
+                             pause = std::min(options_.dns.max_stale / 4, kMaxConfirmationInterval);
+                           }
+                           next_attempt_.set_after(pause, [this, &node] { catch_up(node); });
+                         }));
 }
 
 void DnsPorts::received(DatagramSocket& socket, std::string_view bytes, const DatagramSocket::Path& path) {

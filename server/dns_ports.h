@@ -14,6 +14,7 @@
 #include "node/lifetime.h"
 #include "rpc/dns/responder.h"
 #include "server/datagram_socket.h"
+#include "server/host_cache.h"
 #include "server/listening.h"
 #include "server/options/options.h"
 
@@ -38,6 +39,7 @@ class DnsPorts {
 
   DnsPorts(const Options& options, net::EventLoop& loop, LogSink& logging);
 
+  /// Repeats a linearizable read until it succeeds, and with --dns-max-stale indefinitely.
   void catch_up(node::Node& node);
   void received(DatagramSocket& socket, std::string_view bytes, const DatagramSocket::Path& path);
   void accept(net::Socket socket);
@@ -49,6 +51,7 @@ class DnsPorts {
   Listeners listeners_;
   std::vector<std::unique_ptr<DatagramSocket>> sockets_;
   std::unique_ptr<rpc::dns::Responder> responder_;  // from start() on
+  HostCache hosts_;                                 // destroyed before the responder that it calls back
   std::list<Connection> connections_;               // the one that was answered longest ago first
   net::Alarm next_attempt_;                         // to catch up
   node::Lifetime lifetime_;

@@ -18,11 +18,8 @@ constexpr std::size_t kHeaderBytes = 12;
 constexpr std::size_t kQuestionBytes = 4;  // after its name
 constexpr std::size_t kRecordBytes = 12;   // beside its data, with an owner that points into the question
 constexpr std::size_t kOptBytes = 11;      // beside its options
-constexpr std::size_t kPlainDatagramBytes = 512;
 constexpr std::size_t kMaxStreamBytes = 65535;
 
-// An instance that has gone must not stay in a cache.
-constexpr std::uint32_t kAnswerSeconds = 0;
 constexpr std::uint32_t kNegativeSeconds = 5;
 
 using Packet = std::unique_ptr<ldns_pkt, void (*)(ldns_pkt*)>;
@@ -36,10 +33,12 @@ std::string two_bytes_of(std::size_t number) {
   return {static_cast<char>(number >> 8U), static_cast<char>(number & 0xffU)};
 }
 
+Name pointer_at(std::size_t offset) { return two_bytes_of(0xc000U | offset); }
+
 /// A name that the question ends with, compressed. ldns's own compression takes time that grows with the cube
 /// of a name's labels: 20 ms for a long one. Ref: RFC 1035, section 4.1.4
 Name pointer_to(const Name& suffix, const Query& query) {
-  return two_bytes_of(0xc000U | (kHeaderBytes + query.name.size() - suffix.size()));
+  return pointer_at(kHeaderBytes + query.name.size() - suffix.size());
 }
 
 /// One question without compression, at most an OPT record, and nothing else: ldns, which can read every type
@@ -60,7 +59,7 @@ bool has_shape_of_query(std::string_view bytes) {
          number_at(rest, 1) == LDNS_RR_TYPE_OPT && number_at(rest, kOptBytes - 2) == rest.size() - kOptBytes;
 }
 
-void read_question(std::string_view bytes, Query& query) {
+void read_question(std::string_view bytes, std::size_t max_udp_bytes, Query& query) {
   ldns_pkt* parsed = nullptr;
   if (!has_shape_of_query(bytes) ||
       ldns_wire2pkt(&parsed, reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size()) !=
@@ -78,7 +77,7 @@ void read_question(std::string_view bytes, Query& query) {
   query.wants_dnssec = ldns_pkt_edns_do(parsed);
   if (query.transport == Transport::kUdp) {
     query.max_reply_bytes =
-        std::clamp<std::size_t>(ldns_pkt_edns_udp_size(parsed), kPlainDatagramBytes, kMaxDatagramBytes);
+        std::clamp<std::size_t>(ldns_pkt_edns_udp_size(parsed), kPlainDatagramBytes, max_udp_bytes);
   }
   if (ldns_pkt_edns_version(parsed) != 0) {
     query.fault = Code::kBadVersion;
@@ -108,19 +107,20 @@ ldns_rdf* long_field(std::uint32_t number) {
 
 /// Returns: the record, which is the packet's, as are the fields.
 ldns_rr* push_record(ldns_pkt* packet, ldns_pkt_section section, const Name& owner, Type type,
-                     std::initializer_list<ldns_rdf*> fields) {
+                     std::uint32_t ttl_seconds, std::initializer_list<ldns_rdf*> fields) {
   ldns_rr* const record = allocated(ldns_rr_new());
   ldns_rr_set_owner(record, name_field(owner));
   ldns_rr_set_type(record, static_cast<ldns_rr_type>(type));
-  ldns_rr_set_ttl(record, type == Type::kSoa ? kNegativeSeconds : kAnswerSeconds);
+  ldns_rr_set_ttl(record, ttl_seconds);
   for (ldns_rdf* const one : fields) ldns_rr_push_rdf(record, one);
   ldns_pkt_push_rr(packet, section, record);
   return record;
 }
 
-void push_address(ldns_pkt* packet, ldns_pkt_section section, const Name& owner, const Address& address) {
+void push_address(ldns_pkt* packet, ldns_pkt_section section, const Name& owner, std::uint32_t ttl_seconds,
+                  const Address& address) {
   const bool is_ipv4 = address.size() == sizeof(in_addr);
-  push_record(packet, section, owner, is_ipv4 ? Type::kA : Type::kAaaa,
+  push_record(packet, section, owner, is_ipv4 ? Type::kA : Type::kAaaa, ttl_seconds,
               {field(is_ipv4 ? LDNS_RDF_TYPE_A : LDNS_RDF_TYPE_AAAA, address)});
 }
 
@@ -151,6 +151,14 @@ std::optional<Name> parse_host_name(std::string_view text) {
   return name + '\0';
 }
 
+std::string host_name_text(const Name& name) {
+  std::string text;
+  for (std::size_t at = 0; byte_at(name, at) != 0; at += 1 + byte_at(name, at)) {
+    text.append(at == 0 ? "" : ".").append(name, at + 1, byte_at(name, at));
+  }
+  return text;
+}
+
 std::optional<Address> parse_address(std::string_view text) {
   if (text.starts_with('[') && text.ends_with(']')) text = text.substr(1, text.size() - 2);
   if (text.find('\0') != std::string_view::npos) return std::nullopt;
@@ -164,7 +172,7 @@ std::optional<Address> parse_address(std::string_view text) {
   return address.starts_with(mapped) ? address.substr(mapped.size()) : address;
 }
 
-std::optional<Query> read_query(std::string_view bytes, Transport transport) {
+std::optional<Query> read_query(std::string_view bytes, Transport transport, std::size_t max_udp_bytes) {
   const auto* const header = reinterpret_cast<const std::uint8_t*>(bytes.data());
   if (bytes.size() < kHeaderBytes || LDNS_QR_WIRE(header) != 0) return std::nullopt;
   Query query;
@@ -174,13 +182,16 @@ std::optional<Query> read_query(std::string_view bytes, Transport transport) {
   query.disables_checking = LDNS_CD_WIRE(header) != 0;
   query.transport = transport;
   query.max_reply_bytes = transport == Transport::kTcp ? kMaxStreamBytes : kPlainDatagramBytes;
-  read_question(bytes, query);
+  read_question(bytes, max_udp_bytes, query);
   if (query.opcode != LDNS_PACKET_QUERY) query.fault = Code::kNotImplemented;
   return query;
 }
 
-Reply::Reply(const Query& query, Code code, const std::optional<ExtendedError>& why)
-    : query_(query), packet_(allocated(ldns_pkt_new()), ldns_pkt_free) {
+Reply::Reply(const Query& query, Code code, const std::optional<ExtendedError>& why, std::chrono::seconds ttl)
+    : query_(query),
+      ttl_seconds_(static_cast<std::uint32_t>(ttl.count())),
+      packet_(allocated(ldns_pkt_new()), ldns_pkt_free),
+      owner_(pointer_at(kHeaderBytes)) {
   ldns_pkt* const packet = packet_.get();
   const auto number = static_cast<unsigned>(code);
   ldns_pkt_set_id(packet, query.id);
@@ -191,7 +202,7 @@ Reply::Reply(const Query& query, Code code, const std::optional<ExtendedError>& 
   ldns_pkt_set_rcode(packet, number & LDNS_RCODE_MASK);
   if (query.name.empty()) return;
 
-  ldns_rr* const question = push_record(packet, LDNS_SECTION_QUESTION, query.name, query.type, {});
+  ldns_rr* const question = push_record(packet, LDNS_SECTION_QUESTION, query.name, query.type, 0, {});
   ldns_rr_set_class(question, static_cast<ldns_rr_class>(query.record_class));
   room_ = query.max_reply_bytes - kHeaderBytes - query.name.size() - kQuestionBytes;
   if (!query.has_edns) return;
@@ -201,8 +212,11 @@ Reply::Reply(const Query& query, Code code, const std::optional<ExtendedError>& 
   ldns_pkt_set_edns_do(packet, query.wants_dnssec);
   const std::string options = why ? option_of(*why) : "";
   if (why) ldns_pkt_set_edns_data(packet, field(LDNS_RDF_TYPE_UNKNOWN, options));
-  room_ -= kOptBytes + options.size();
+  option_bytes_ = kOptBytes + options.size();
+  room_ -= option_bytes_;
 }
+
+bool Reply::has_room_for(const Address& address) const { return kRecordBytes + address.size() <= room_; }
 
 bool Reply::take_room(std::size_t data_bytes) {
   if (kRecordBytes + data_bytes <= room_) {
@@ -215,29 +229,29 @@ bool Reply::take_room(std::size_t data_bytes) {
 
 bool Reply::add_address(const Address& address) {
   if (!take_room(address.size())) return false;
-  push_address(packet_.get(), LDNS_SECTION_ANSWER, pointer_to(query_.name, query_), address);
+  push_address(packet_.get(), LDNS_SECTION_ANSWER, owner_, ttl_seconds_, address);
   return true;
 }
 
 bool Reply::add_service(std::uint16_t weight, std::uint16_t port, const Name& target) {
   constexpr std::uint16_t kPriority = 1;
   if (!take_room(3 * sizeof(std::uint16_t) + target.size())) return false;
-  push_record(packet_.get(), LDNS_SECTION_ANSWER, pointer_to(query_.name, query_), Type::kSrv,
+  push_record(packet_.get(), LDNS_SECTION_ANSWER, owner_, Type::kSrv, ttl_seconds_,
               {short_field(kPriority), short_field(weight), short_field(port), name_field(target)});
   return true;
 }
 
 bool Reply::add_alias(const Name& target) {
   if (!take_room(target.size())) return false;
-  push_record(packet_.get(), LDNS_SECTION_ANSWER, pointer_to(query_.name, query_), Type::kCname,
-              {name_field(target)});
+  push_record(packet_.get(), LDNS_SECTION_ANSWER, owner_, Type::kCname, ttl_seconds_, {name_field(target)});
+  const std::size_t end_of_answers = query_.max_reply_bytes - room_ - option_bytes_;
+  owner_ = pointer_at(end_of_answers - target.size());
   return true;
 }
 
 bool Reply::add_name_server(const Name& server) {
   if (!take_room(server.size())) return false;
-  push_record(packet_.get(), LDNS_SECTION_ANSWER, pointer_to(query_.name, query_), Type::kNs,
-              {name_field(server)});
+  push_record(packet_.get(), LDNS_SECTION_ANSWER, owner_, Type::kNs, ttl_seconds_, {name_field(server)});
   return true;
 }
 
@@ -246,7 +260,7 @@ bool Reply::add_start_of_authority(Section section, const Name& domain, const Na
   const Name mailbox = "\12hostmaster" + domain;
   if (!take_room(server.size() + mailbox.size() + 5 * sizeof(std::uint32_t))) return false;
   push_record(packet_.get(), section == Section::kAnswer ? LDNS_SECTION_ANSWER : LDNS_SECTION_AUTHORITY,
-              pointer_to(domain, query_), Type::kSoa,
+              pointer_to(domain, query_), Type::kSoa, kNegativeSeconds,
               {name_field(server), name_field(mailbox), long_field(1), long_field(3600), long_field(600),
                long_field(86400), long_field(kNegativeSeconds)});
   return true;
@@ -257,7 +271,8 @@ bool Reply::add_additional(const Name& owner, const Name& domain, const Address&
   const std::size_t bytes = labels.size() + kRecordBytes + address.size();
   if (bytes > room_) return false;
   room_ -= bytes;
-  push_address(packet_.get(), LDNS_SECTION_ADDITIONAL, labels + pointer_to(domain, query_), address);
+  push_address(packet_.get(), LDNS_SECTION_ADDITIONAL, labels + pointer_to(domain, query_), ttl_seconds_,
+               address);
   return true;
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -12,8 +13,10 @@ struct ldns_struct_pkt;
 /// Queries from bytes, and replies as bytes. Ref: RFC 1035, RFC 6891 (EDNS)
 namespace holdfast::rpc::dns {
 
-/// The most that is taken as a query, or sent over UDP: no network cuts it into fragments.
+/// The maximum size of a query, and by default of a UDP response: no network cuts it into fragments.
 constexpr std::size_t kMaxDatagramBytes = 1232;
+/// The maximum size of a UDP response to a query without EDNS.
+constexpr std::size_t kPlainDatagramBytes = 512;
 
 /// As on the wire, without compression: each label after its length, then a zero.
 using Name = std::string;
@@ -23,6 +26,8 @@ using Address = std::string;
 /// Reads "db.example.com", with or without a last dot, in lower case.
 /// Returns: nothing unless it is made of letters, digits, - and _, fits DNS, and does not end with a number.
 std::optional<Name> parse_host_name(std::string_view text);
+/// The inverse of parse_host_name(), without a trailing dot.
+std::string host_name_text(const Name& name);
 /// Reads "10.0.1.5", "fd00::5" or "[fd00::5]". An IPv4 address in IPv6's form is taken as IPv4.
 std::optional<Address> parse_address(std::string_view text);
 
@@ -70,11 +75,19 @@ struct Query {
 };
 
 /// Takes any bytes. Returns: nothing for what gets no reply: less than a header, or a reply.
-std::optional<Query> read_query(std::string_view bytes, Transport transport);
+/// `max_udp_bytes` caps the response size that the query requests with EDNS.
+std::optional<Query> read_query(std::string_view bytes, Transport transport,
+                                std::size_t max_udp_bytes = kMaxDatagramBytes);
 
 /// Why a reply is what it is, for askers that speak EDNS. Ref: RFC 8914
 struct ExtendedError {
-  enum class Kind : std::uint16_t { kOther = 0, kNotReady = 14, kProhibited = 18, kNotAuthoritative = 20 };
+  enum class Kind : std::uint16_t {
+    kOther = 0,
+    kStaleAnswer = 3,
+    kNotReady = 14,
+    kProhibited = 18,
+    kNotAuthoritative = 20
+  };
 
   Kind kind = Kind::kOther;
   std::string_view text = {};  ///< at most 200 bytes
@@ -86,10 +99,13 @@ class Reply {
  public:
   enum class Section { kAnswer, kAuthority };
 
-  /// `query` outlives it.
-  Reply(const Query& query, Code code, const std::optional<ExtendedError>& why = {});
+  /// `query` outlives it. `ttl` applies to every record except SOA.
+  Reply(const Query& query, Code code, const std::optional<ExtendedError>& why = {},
+        std::chrono::seconds ttl = {});
 
-  // Answers, of the name that was asked for.
+  bool has_room_for(const Address& address) const;
+
+  // Answers. They belong to the queried name, or to the target of the last alias that was added.
   bool add_address(const Address& address);
   bool add_service(std::uint16_t weight, std::uint16_t port, const Name& target);
   bool add_alias(const Name& target);
@@ -107,8 +123,11 @@ class Reply {
   bool take_room(std::size_t data_bytes);
 
   const Query& query_;
+  const std::uint32_t ttl_seconds_;
   std::unique_ptr<ldns_struct_pkt, void (*)(ldns_struct_pkt*)> packet_;
-  std::size_t room_ = 0;  // bytes
+  std::size_t room_ = 0;          // bytes
+  std::size_t option_bytes_ = 0;  // reserved at the end for the OPT record
+  Name owner_;                    // of the next answer, as a compression pointer
 };
 
 }  // namespace holdfast::rpc::dns

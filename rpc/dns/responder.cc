@@ -17,15 +17,25 @@ using Why = ExtendedError::Kind;
 constexpr std::size_t kMaxWaiting = 512;
 constexpr std::uint16_t kFirstUnprivilegedPort = 1024;
 constexpr std::chrono::minutes kBetweenWarnings{1};
+// A member that can reach a quorum catches up within this time, and so never serves what it stored earlier.
+constexpr std::chrono::seconds kWaitBeforeServingStale{2};
 
 }  // namespace
+
+/// A query that waits for the call layer or for a host lookup.
+struct Responder::Pending {
+  Resolution resolution;
+  std::shared_ptr<const Caller> caller;
+  Send send;
+};
 
 Responder::Responder(ServiceContext& context, Settings settings, LogSink& logging)
     : context_(context),
       settings_(std::move(settings)),
       logging_(logging),
+      started_(context.loop.recent()),
       datagrams_(admit()),
-      zone_(settings_.domain, Random(settings_.seed).next()),
+      zone_(settings_.zone, Random(settings_.seed).next()),
       rate_limit_(settings_.rate, settings_.seed),
       calls_(std::make_unique<CallSequence>(context)) {}
 
@@ -37,7 +47,7 @@ std::shared_ptr<const Caller> Responder::admit() {
 
 void Responder::answer_datagram(std::string_view bytes, const Address& from, std::uint16_t from_port,
                                 const Address& to, Send send) {
-  std::optional<Query> query = read_query(bytes, Transport::kUdp);
+  std::optional<Query> query = read_query(bytes, Transport::kUdp, settings_.max_udp_bytes);
   // Services such as chargen reply to anything, and would to our error, for ever.
   if (!query || (query->name.empty() && from_port < kFirstUnprivilegedPort)) return send("");
   const bool is_admitted = rate_limit_.admit(from, context_.loop.recent()) && waiting_ < kMaxWaiting;
@@ -59,39 +69,76 @@ void Responder::answer(Query query, std::shared_ptr<const Caller> caller, const 
   if (query.fault != Code::kNoError) return send(Reply(query, query.fault).bytes());
   std::optional<Subject> subject = zone_.subject_of(query.name);
   if (!subject) return send(Reply(query, Code::kRefused, ExtendedError{Why::kNotAuthoritative}).bytes());
-  if (!is_caught_up_) {
-    const ExtendedError why{Why::kNotReady, "this member has not caught up with its cluster"};
-    return send(Reply(query, Code::kServerFailure, why).bytes());
-  }
+  if (const auto why = check_staleness()) return send(Reply(query, Code::kServerFailure, why).bytes());
+  Resolution resolution{
+      .query = std::move(query), .asked_at = to, .is_stale = !caught_up_to_, .subject = *std::move(subject)};
+  list_services(
+      std::make_unique<Pending>(Pending{std::move(resolution), std::move(caller), std::move(send)}));
+}
 
-  Services services;
+std::optional<ExtendedError> Responder::check_staleness() {
+  const Instant now = context_.loop.recent();
+  const bool has_limit = settings_.max_stale > milliseconds(0);
+  if (caught_up_to_ && (!has_limit || now - *caught_up_to_ <= settings_.max_stale)) return std::nullopt;
+  if (!caught_up_to_ && now - started_ < kWaitBeforeServingStale) return kNotCaughtUp;
+  if (is_warning_due("dns_stale")) {
+    logging_.write(LogLevel::kWarn, "dns_stale",
+                   {{"explanation",
+                     has_limit ? "this member cannot confirm that its data is newer than --dns-max-stale, so "
+                                 "DNS returns SERVFAIL; check that it can reach a quorum"
+                               : "this member has not caught up since it started, so DNS returns its stored "
+                                 "data; check that it can reach a quorum"}});
+  }
+  if (!has_limit) return std::nullopt;
+  // The age of the data that a member stored before it restarted is unknown, so it exceeds every limit.
+  return ExtendedError{Why::kNotReady, "this member's data may be older than --dns-max-stale"};
+}
+
+void Responder::list_services(std::unique_ptr<Pending> pending) {
+  Resolution& resolution = pending->resolution;
+  resolution.services.clear();
   // Every query asks, for its rights. No service has the empty name; without any name, all would be listed.
   ListInstances list{.services = {""}, .any_case = true, .serializable = true};
-  for (const Subject::Reading& reading : subject->readings) {
+  for (const Subject::Reading& reading : resolution.subject.readings) {
     if (auto held = cache_.held(reading.service, context_.loop.recent())) {
-      services.emplace(reading.service, std::move(held));
+      resolution.services.emplace(reading.service, std::move(held));
     } else {
       list.services.push_back(reading.service);
     }
   }
   CallOptions options;
-  options.caller = std::move(caller);
+  options.caller = pending->caller;
   options.at_once = true;
   ++waiting_;
   calls_->ask(std::move(list), options,
-              [this, query = std::move(query), subject = *std::move(subject), services = std::move(services),
-               to, send = std::move(send)](const Result<Answer>& listed) mutable {
+              [this, pending = std::move(pending)](const Result<Answer>& listed) mutable {
                 --waiting_;
                 if (!listed) {
-                  return send(is_access_refusal(listed.error().code)
-                                  ? refuse(query)
-                                  : Reply(query, Code::kServerFailure).bytes());
+                  const Query& query = pending->resolution.query;
+                  return pending->send(is_access_refusal(listed.error().code)
+                                           ? refuse(query)
+                                           : Reply(query, Code::kServerFailure).bytes());
                 }
-                add_services(std::get<ListedInstances>(*listed), services);
-                std::string reply = zone_.answer(query, subject, services, to);
-                context_.charge_bytes(reply.size());
-                send(std::move(reply));
+                add_services(std::get<ListedInstances>(*listed), pending->resolution.services);
+                follow_alias(std::move(pending));
               });
+}
+
+void Responder::follow_alias(std::unique_ptr<Pending> pending) {
+  const Zone::Next next = zone_.follow_alias(pending->resolution);
+  if (next == Zone::Next::kListServices) return list_services(std::move(pending));
+  if (next == Zone::Next::kAnswer || !settings_.look_up_host) return finish(*pending);
+  const std::string host = host_name_text(pending->resolution.aliases.back());
+  settings_.look_up_host(host, [this, pending = std::move(pending)](std::vector<Address> addresses) {
+    pending->resolution.subject.addresses = std::move(addresses);
+    finish(*pending);
+  });
+}
+
+void Responder::finish(Pending& pending) {
+  std::string reply = zone_.answer(pending.resolution);
+  context_.charge_bytes(reply.size());
+  pending.send(std::move(reply));
 }
 
 void Responder::add_services(const ListedInstances& listed, Services& services) {
@@ -99,17 +146,17 @@ void Responder::add_services(const ListedInstances& listed, Services& services) 
   for (const auto& [name, instances] : listed.services) spellings[lower_case(name)].push_back(instances);
   for (const auto& [name, instances] : spellings) {
     const auto& records = services[name] = cache_.records_of(name, instances, context_.loop.recent());
-    if (!records->ignores_health() || !is_warning_due(name)) continue;
+    if (!records->ignores_health() || !is_warning_due("dns_ignores_health " + name)) continue;
     logging_.write(LogLevel::kWarn, "dns_ignores_health",
                    {{"service", name},
                     {"explanation",
-                     "too many of its instances are critical, so DNS returns all instances that are not in "
-                     "maintenance; \"holdfast resolve\" shows why their checks fail"}});
+                     "none of its instances is passing, so DNS returns the critical instances that have "
+                     "passed before; \"holdfast resolve\" shows why their checks fail"}});
   }
 }
 
 std::string Responder::refuse(const Query& query) {
-  if (is_warning_due("")) {
+  if (is_warning_due("dns_refused")) {
     const std::string explanation =
         settings_.user.empty()
             ? "authentication is enabled and DNS has no credentials; start this member with --dns-user USER, "

@@ -2,10 +2,13 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/callback.h"
 #include "base/logging.h"
@@ -28,10 +31,18 @@ namespace holdfast::rpc::dns {
 /// drops the queries that wait. Thread: the loop's.
 class Responder {
  public:
+  /// Looks up a host name outside the domain. `done` runs once, maybe immediately. If the lookup fails, it
+  /// receives no addresses.
+  using HostLookup = std::function<void(const std::string& host, Callback<void(std::vector<Address>)> done)>;
+
   struct Settings {
-    Name domain = {};
+    Zone::Settings zone = {};
     std::string user = {};  ///< whose rights queries have; empty: nobody's
     std::size_t rate = 0;   ///< see RateLimit
+    std::size_t max_udp_bytes = kMaxDatagramBytes;
+    milliseconds max_stale = {};  ///< zero: no limit
+    HostLookup look_up_host =
+        {};  ///< empty: no lookups. Must not call back after the responder is destroyed.
     std::uint64_t seed = 0;
   };
   /// Gets the reply, once and maybe at once; an empty one if there is none.
@@ -42,8 +53,8 @@ class Responder {
   Responder(const Responder&) = delete;
   Responder& operator=(const Responder&) = delete;
 
-  /// Until then every name of the domain is SERVFAIL: an old state would deny services that exist.
-  void caught_up() { is_caught_up_ = true; }
+  /// Records that the member's state contains every write that was acknowledged before `time`.
+  void caught_up(Instant time) { caught_up_to_ = time; }
 
   /// `to`: where it came in.
   void answer_datagram(std::string_view bytes, const Address& from, std::uint16_t from_port,
@@ -55,7 +66,14 @@ class Responder {
                             const Address& to, Send send);
 
  private:
+  struct Pending;
+
   void answer(Query query, std::shared_ptr<const Caller> caller, const Address& to, Send send);
+  /// Returns: the reason why the member's state must not be served now, if there is one.
+  std::optional<ExtendedError> check_staleness();
+  void list_services(std::unique_ptr<Pending> pending);
+  void follow_alias(std::unique_ptr<Pending> pending);
+  void finish(Pending& pending);
   /// Adds the records of what is listed.
   void add_services(const ListedInstances& listed, Services& services);
   std::string refuse(const Query& query);
@@ -65,12 +83,13 @@ class Responder {
   ServiceContext& context_;
   const Settings settings_;
   LogSink& logging_;
+  const Instant started_;
   const std::shared_ptr<const Caller> datagrams_;  // one share of the loop for all of them
 
   Zone zone_;
   RateLimit rate_limit_;
   RecordCache cache_;
-  bool is_caught_up_ = false;
+  std::optional<Instant> caught_up_to_;
   std::size_t waiting_ = 0;  // queries, for their turn
   std::set<std::string> warned_;
   Instant warned_until_ = {};

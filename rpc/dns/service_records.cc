@@ -25,10 +25,14 @@ std::optional<Host> parse_host(const std::string& text) {
 /// Requires: the instances of one host are added one after the other.
 void add_instance(Records& records, const Host* host, std::uint16_t port, std::uint32_t weight) {
   if (host == nullptr) return;
+  if (weight > 0 && !std::exchange(records.has_weight, true)) {
+    for (auto* const hosts : {&records.ipv4, &records.ipv6, &records.named}) hosts->clear();
+  }
   auto& hosts = host->address.empty()       ? records.named
                 : host->address.size() == 4 ? records.ipv4
                                             : records.ipv6;
-  if (hosts.empty() || hosts.back() != host) hosts.push_back(host);
+  const bool is_drained = weight == 0 && records.has_weight;
+  if (!is_drained && (hosts.empty() || hosts.back() != host)) hosts.push_back(host);
   if (port == 0) return;
   records.targets.push_back(
       {host, port, static_cast<std::uint16_t>(std::min<std::uint32_t>(weight, 0xffff))});

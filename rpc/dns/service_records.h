@@ -37,6 +37,8 @@ struct Records {
   std::vector<const Host*> ipv6 = {};
   std::vector<const Host*> named = {};
   std::vector<Target> targets = {};
+  /// An instance has a weight above 0, so only `targets` contains the instances of weight 0.
+  bool has_weight = false;
 };
 
 /// The instances of a service that get calls, arranged so that a query costs only what its reply holds.

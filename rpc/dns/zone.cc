@@ -15,7 +15,8 @@ using Labels = std::span<const std::string_view>;
 
 constexpr std::string_view kHexDigits = "0123456789abcdef";
 constexpr ExtendedError kHealthIgnored{ExtendedError::Kind::kOther,
-                                       "health is ignored: too many instances are critical"};
+                                       "health is ignored: no instance is passing"};
+constexpr ExtendedError kStale{ExtendedError::Kind::kStaleAnswer, kNotCaughtUp.text};
 
 std::string dotted(Labels labels) {
   std::string text;
@@ -23,15 +24,15 @@ std::string dotted(Labels labels) {
   return text;
 }
 
-/// Empty if the label is none.
-Address address_in(std::string_view label) {
+/// The address that the label encodes, if any.
+std::vector<Address> addresses_in(std::string_view label) {
   if ((label.size() != 8 && label.size() != 32) || label.find_first_not_of(kHexDigits) != label.npos)
     return {};
   Address address;
   for (std::size_t at = 0; at < label.size(); at += 2) {
     address += static_cast<char>(kHexDigits.find(label[at]) << 4U | kHexDigits.find(label[at + 1]));
   }
-  return address;
+  return {address};
 }
 
 /// `labels`: those before "service".
@@ -41,7 +42,8 @@ Subject subject_of_service(Labels labels) {
   Subject subject;
   // _tcp.service and the like, whichever services there are.
   subject.has_names_below = labels.empty() || marked == 1;
-  if (marked >= 2 && is_marked(labels.front())) {
+  subject.is_srv_style = marked >= 2 && is_marked(labels.front());
+  if (subject.is_srv_style) {
     const auto second = std::find_if(labels.begin() + 1, labels.end(), is_marked);
     const std::string first = dotted({labels.begin(), second}).substr(1);
     const std::string rest = dotted({second, labels.end()}).substr(1);
@@ -58,6 +60,35 @@ Subject subject_of_service(Labels labels) {
   return subject;
 }
 
+struct Match {
+  const Records* records = nullptr;
+  bool ignores_health = false;
+};
+
+/// The records of the first reading that exists.
+Match match_service(const Subject& subject, const Services& services) {
+  for (const Subject::Reading& reading : subject.readings) {
+    const auto found = services.find(reading.service);
+    if (found == services.end()) continue;
+    const ServiceRecords& service = *found->second;
+    const Records* const records =
+        reading.port.empty() ? service.with_tag(reading.tag) : service.with_port(reading.port);
+    if (records != nullptr) return {records, service.ignores_health()};
+  }
+  return {};
+}
+
+/// A name is an alias or has addresses, not both.
+bool has_only_host_names(const Records& records) {
+  return records.ipv4.empty() && records.ipv6.empty() && !records.named.empty();
+}
+
+bool is_address_type(Type type) { return type == Type::kA || type == Type::kAaaa; }
+
+const std::vector<const Host*>& hosts_of_type(const Records& records, Type type) {
+  return type == Type::kA ? records.ipv4 : records.ipv6;
+}
+
 /// Visits each item once, in an order drawn without a pass over them, until `visit` returns false.
 template <typename Item, typename Visit>
 void in_random_order(const std::vector<Item>& items, Random& random, const Visit& visit) {
@@ -71,46 +102,76 @@ void in_random_order(const std::vector<Item>& items, Random& random, const Visit
 
 }  // namespace
 
-Zone::Zone(Name domain, std::uint64_t seed) : domain_(std::move(domain)), random_(seed) {}
+Zone::Zone(Settings settings, std::uint64_t seed) : settings_(std::move(settings)), random_(seed) {}
 
 std::optional<Subject> Zone::subject_of(const Name& name) const {
   const Name lower = lower_case(name);  // no length of a label is a letter
   std::vector<std::string_view> labels;
-  for (std::string_view rest = lower; rest != domain_; rest.remove_prefix(1 + labels.back().size())) {
+  for (std::string_view rest = lower; rest != settings_.domain;
+       rest.remove_prefix(1 + labels.back().size())) {
     if (rest.size() <= 1) return std::nullopt;
     labels.push_back(rest.substr(1, static_cast<unsigned char>(rest.front())));
   }
   if (labels.empty()) return Subject{.is_apex = true, .has_names_below = true};
   if (labels.back() == "service") return subject_of_service(Labels(labels).first(labels.size() - 1));
-  if (labels.back() != "addr" || labels.size() > 2) return Subject();
-  if (labels.size() == 1) return Subject{.has_names_below = true};
-  return Subject{.address = address_in(labels.front())};
+  if (labels.size() == 1) return Subject{.has_names_below = true};  // "addr", or a data center
+  if (labels.back() == "addr")
+    return labels.size() == 2 ? Subject{.addresses = addresses_in(labels.front())} : Subject();
+  // Consul's SERVICE.service.DC. A cluster is one data center, whatever its name.
+  if (labels[labels.size() - 2] == "service")
+    return subject_of_service(Labels(labels).first(labels.size() - 2));
+  return Subject();
 }
 
-std::string Zone::answer(const Query& query, const Subject& subject, const Services& services,
-                         const Address& asked_at) {
-  const Records* records = nullptr;
-  std::optional<ExtendedError> why;
-  for (const Subject::Reading& reading : subject.readings) {
-    const auto found = services.find(reading.service);
-    if (found == services.end()) continue;
-    const ServiceRecords& service = *found->second;
-    records = reading.port.empty() ? service.with_tag(reading.tag) : service.with_port(reading.port);
-    if (records == nullptr) continue;
-    if (service.ignores_health()) why = kHealthIgnored;
-    break;
-  }
-  const Host host{subject.address, {}};
-  Records of_address;
-  if (!host.address.empty()) {
-    (host.address.size() == 4 ? of_address.ipv4 : of_address.ipv6).push_back(&host);
-    records = &of_address;
+Zone::Next Zone::follow_alias(Resolution& resolution) {
+  const Type type = resolution.query.type;
+  if (!is_address_type(type) && type != Type::kCname && type != Type::kAny) return Next::kAnswer;
+  // A resolver that cached an alias for such a name would send its SRV queries to the alias.
+  if (resolution.subject.is_srv_style) return Next::kAnswer;
+  const auto [records, ignores_health] = match_service(resolution.subject, resolution.services);
+  if (records == nullptr || !has_only_host_names(*records)) return Next::kAnswer;
+
+  const Name& target = records->named[random_.below(records->named.size())]->name;
+  std::vector<Name>& aliases = resolution.aliases;
+  const bool is_loop = target == lower_case(resolution.query.name) ||
+                       std::find(aliases.begin(), aliases.end(), target) != aliases.end();
+  aliases.push_back(target);
+  resolution.alias_ignores_health = resolution.alias_ignores_health || ignores_health;
+  resolution.subject = {};
+  if (is_loop || aliases.size() > kMaxAliases || !is_address_type(type)) return Next::kAnswer;
+  std::optional<Subject> subject = subject_of(target);
+  if (!subject) return Next::kLookUpHost;
+  resolution.subject = *std::move(subject);
+  return Next::kListServices;
+}
+
+std::string Zone::answer(const Resolution& resolution) {
+  const Query& query = resolution.query;
+  const Subject& subject = resolution.subject;
+  auto [records, ignores_health] = match_service(subject, resolution.services);
+  std::vector<Host> hosts;
+  hosts.reserve(subject.addresses.size());
+  Records of_addresses;
+  for (const Address& address : subject.addresses) {
+    hosts.push_back({address, {}});
+    (address.size() == 4 ? of_addresses.ipv4 : of_addresses.ipv6).push_back(&hosts.back());
+    records = &of_addresses;
   }
 
-  Reply reply(query, records != nullptr || subject.has_names_below ? Code::kNoError : Code::kNameError, why);
-  const bool has_data = subject.is_apex ? add_apex(reply, query.type, asked_at)
+  const bool exists = records != nullptr || subject.has_names_below || !resolution.aliases.empty();
+  if (!exists && resolution.is_stale) return Reply(query, Code::kServerFailure, kNotCaughtUp).bytes();
+  std::optional<ExtendedError> why;
+  if (resolution.is_stale) why = kStale;
+  if (ignores_health || resolution.alias_ignores_health) why = kHealthIgnored;
+  Reply reply(query, exists ? Code::kNoError : Code::kNameError, why, settings_.ttl);
+  if (!resolution.aliases.empty()) {
+    add_aliases(reply, resolution, records);
+    return reply.bytes();
+  }
+  const bool has_data = subject.is_apex ? add_apex(reply, query.type, resolution.asked_at)
                                         : records != nullptr && add_records(reply, query.type, *records);
-  if (!has_data) reply.add_start_of_authority(Reply::Section::kAuthority, domain_, name_of(asked_at));
+  if (!has_data)
+    reply.add_start_of_authority(Reply::Section::kAuthority, settings_.domain, name_of(resolution.asked_at));
   return reply.bytes();
 }
 
@@ -121,16 +182,34 @@ bool Zone::add_records(Reply& reply, Type type, const Records& records) {
   }
   // Ref: RFC 8482, section 4.1
   if (type == Type::kAny) type = records.ipv4.empty() ? Type::kAaaa : Type::kA;
-  if (type != Type::kA && type != Type::kAaaa && type != Type::kCname) return false;
-  // A name is an alias or has addresses, not both.
-  if (records.ipv4.empty() && records.ipv6.empty() && !records.named.empty()) {
-    reply.add_alias(records.named[random_.below(records.named.size())]->name);
-    return true;
-  }
-  if (type == Type::kCname) return false;
-  const std::vector<const Host*>& hosts = type == Type::kA ? records.ipv4 : records.ipv6;
-  in_random_order(hosts, random_, [&reply](const Host* host) { return reply.add_address(host->address); });
+  if (!is_address_type(type)) return false;
+  const std::vector<const Host*>& hosts = hosts_of_type(records, type);
+  add_addresses(reply, hosts);
   return !hosts.empty();
+}
+
+/// Adds the whole chain if it leads to addresses, and otherwise only its first alias.
+void Zone::add_aliases(Reply& reply, const Resolution& resolution, const Records* target) {
+  const Type type = resolution.query.type;
+  if (target == nullptr || hosts_of_type(*target, type).empty()) {
+    reply.add_alias(resolution.aliases.front());
+    return;
+  }
+  for (const Name& alias : resolution.aliases) {
+    if (!reply.add_alias(alias)) return;
+  }
+  add_addresses(reply, hosts_of_type(*target, type));
+}
+
+void Zone::add_addresses(Reply& reply, const std::vector<const Host*>& hosts) {
+  const std::size_t limit = settings_.max_addresses;
+  std::size_t added = 0;
+  in_random_order(hosts, random_, [&](const Host* host) -> bool {
+    // An empty subset would deny that addresses exist, so the first address may still cause truncation.
+    if (limit > 0 && added > 0 && (added == limit || !reply.has_room_for(host->address))) return false;
+    ++added;
+    return reply.add_address(host->address);
+  });
 }
 
 void Zone::add_targets(Reply& reply, const std::vector<Target>& targets) {
@@ -145,18 +224,18 @@ void Zone::add_targets(Reply& reply, const std::vector<Target>& targets) {
   std::unordered_set<const Host*> seen;
   for (const Host* const host : added) {
     if (host->address.empty() || !seen.insert(host).second) continue;
-    if (!reply.add_additional(name_of(host->address), domain_, host->address)) return;
+    if (!reply.add_additional(name_of(host->address), settings_.domain, host->address)) return;
   }
 }
 
 bool Zone::add_apex(Reply& reply, Type type, const Address& asked_at) const {
   const Name server = name_of(asked_at);
   if (type == Type::kSoa || type == Type::kAny) {
-    reply.add_start_of_authority(Reply::Section::kAnswer, domain_, server);
+    reply.add_start_of_authority(Reply::Section::kAnswer, settings_.domain, server);
     return true;
   }
   if (type != Type::kNs) return false;
-  if (reply.add_name_server(server)) reply.add_additional(server, domain_, asked_at);
+  if (reply.add_name_server(server)) reply.add_additional(server, settings_.domain, asked_at);
   return true;
 }
 
@@ -167,7 +246,7 @@ Name Zone::name_of(const Address& address) const {
     name += kHexDigits[byte >> 4U];
     name += kHexDigits[byte & 0xfU];
   }
-  return name.append("\4addr").append(domain_);
+  return name.append("\4addr").append(settings_.domain);
 }
 
 }  // namespace holdfast::rpc::dns

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -12,6 +13,9 @@
 
 namespace holdfast::rpc::dns {
 
+constexpr ExtendedError kNotCaughtUp{ExtendedError::Kind::kNotReady,
+                                     "this member has not caught up with its cluster"};
+
 /// What a name in the domain asks for.
 struct Subject {
   /// One way to read it, in lower case. Dots in the names of services and tags allow several.
@@ -21,10 +25,23 @@ struct Subject {
     std::string port = {};  ///< a named one; empty: the instance's own
   };
 
-  std::vector<Reading> readings = {};  ///< the first that exists counts
-  Address address = {};                ///< of HEX.addr.DOMAIN
+  std::vector<Reading> readings = {};   ///< the first that exists counts
+  std::vector<Address> addresses = {};  ///< of HEX.addr.DOMAIN, or of a host name outside the domain
+  bool is_srv_style = false;            ///< like _db._tcp.service.DOMAIN
   bool is_apex = false;
   bool has_names_below = false;  ///< or may have: it exists without records. Ref: RFC 8020
+};
+
+/// The state of one query while its aliases are followed.
+struct Resolution {
+  Query query = {};
+  Address asked_at = {};  ///< this member's address, which stands for the domain's name server
+  bool is_stale = false;  ///< the member has not caught up, so a name that it does not know may exist
+
+  std::vector<Name> aliases = {};  ///< the targets of the CNAME records so far
+  bool alias_ignores_health = false;
+  Subject subject = {};    ///< of the last alias, or of the queried name if there is none
+  Services services = {};  ///< those of the subject's readings that exist
 };
 
 /// The names of the domain, and their records: docs/DNS.md. Pure.
@@ -33,26 +50,43 @@ class Zone {
   /// As text, so that the longest name that is made here fits.
   static constexpr std::size_t kMaxDomainBytes = 200;
 
-  /// `domain`: from parse_host_name(). `seed`: for the order of records.
-  Zone(Name domain, std::uint64_t seed);
+  static constexpr std::size_t kMaxAliases = 8;
+
+  struct Settings {
+    Name domain = {};  ///< from parse_host_name()
+    std::chrono::seconds ttl = {};
+    /// Above zero, an A or AAAA response is a random subset of at most this size, and is not truncated.
+    std::size_t max_addresses = 0;
+  };
+
+  /// What the caller of follow_alias() must do next.
+  enum class Next {
+    kAnswer,
+    kListServices,  ///< fill in `services`, and call follow_alias() again
+    kLookUpHost,    ///< put the addresses of the last alias into `subject.addresses`, and call answer()
+  };
+
+  /// `seed`: for the order of records.
+  Zone(Settings settings, std::uint64_t seed);
 
   /// Returns: nothing for a name outside the domain.
   std::optional<Subject> subject_of(const Name& name) const;
-  /// `services`: those of the subject's readings that exist. `asked_at`: this member's address, which stands
-  /// for the domain's name server.
-  std::string answer(const Query& query, const Subject& subject, const Services& services,
-                     const Address& asked_at);
+  /// If the subject is an alias, chooses one of its host names and makes that name the subject.
+  Next follow_alias(Resolution& resolution);
+  std::string answer(const Resolution& resolution);
 
  private:
   /// These return whether the name has records of the type.
   bool add_records(Reply& reply, Type type, const Records& records);
   bool add_apex(Reply& reply, Type type, const Address& asked_at) const;
 
+  void add_aliases(Reply& reply, const Resolution& resolution, const Records* target);
+  void add_addresses(Reply& reply, const std::vector<const Host*>& hosts);
   void add_targets(Reply& reply, const std::vector<Target>& targets);
   /// "0a000105.addr.DOMAIN"
   Name name_of(const Address& address) const;
 
-  const Name domain_;
+  const Settings settings_;
   Random random_;
 };
 

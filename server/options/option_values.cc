@@ -10,9 +10,8 @@
 #include "base/member_name.h"
 #include "base/read_file.h"
 #include "base/text.h"
-#include "rpc/dns/rate_limit.h"
-#include "rpc/dns/zone.h"
 #include "server/listening.h"
+#include "server/options/dns_options.h"
 #include "server/options/tls_options.h"
 
 namespace holdfast::server {
@@ -216,27 +215,6 @@ Applied apply_peer_secret(const std::string& text, Options& options) {
   return {};
 }
 
-Applied apply_dns_domain(const std::string& text, Options& options) {
-  constexpr std::size_t kLongest = rpc::dns::Zone::kMaxDomainBytes;
-  if (text.size() > kLongest || !rpc::dns::parse_host_name(text)) {
-    return fail(Errc::kInvalidArgument, "\"" + abbreviated(text) + "\" is not a valid domain; use at most " +
-                                            std::to_string(kLongest) +
-                                            " letters, digits, hyphens and dots, with at most 63 per label, "
-                                            "for example consul or sd.example.com");
-  }
-  options.dns.domain = text;
-  return {};
-}
-
-/// "0" stands for no limit.
-Applied apply_dns_rate(const std::string& text, Options& options) {
-  constexpr std::size_t kMost = rpc::dns::RateLimit::kMaxRate;
-  if (text == "0") return options.dns.rate = 0, Applied();
-  if (apply_count(text, options.dns.rate) && options.dns.rate <= kMost) return {};
-  return fail(Errc::kInvalidArgument, "\"" + abbreviated(text) + "\" must be between 1 and " +
-                                          std::to_string(kMost) + ", or 0 for no limit");
-}
-
 std::vector<OptionValue> options_of_member() {
   return {
       {"name", "NAME", "Name of this member. Later starts read it from the data directory [n1]", apply_name},
@@ -314,25 +292,6 @@ std::vector<OptionValue> options_of_security() {
        "Additional host names that browsers may use to reach this member on a loopback address, for example "
        "the name of a reverse proxy. localhost and the host of --advertise are always allowed",
        apply_allowed_hosts},
-  };
-}
-
-std::vector<OptionValue> options_of_dns() {
-  return {
-      {"dns-listen", "HOST:PORT,...",
-       "Addresses to serve DNS on, over UDP and TCP, for example 127.0.0.1:8600. DNS is not encrypted and "
-       "does not authenticate clients [none]",
-       [](const std::string& text, Options& options) { return apply_endpoints(text, options.dns.listen); }},
-      {"dns-domain", "DOMAIN",
-       "Domain of service names, which have the form SERVICE.service.DOMAIN [holdfast]", apply_dns_domain},
-      {"dns-user", "USER",
-       "When authentication is enabled, DNS returns the services that this user may read. Without this "
-       "option, it then refuses queries",
-       [](const std::string& text, Options& options) { return options.dns.user = text, Applied(); }},
-      {"dns-rate", "NUMBER",
-       "Maximum UDP queries per second from one address. Further queries must be retried over TCP. 0 "
-       "disables the limit [1000]",
-       apply_dns_rate},
   };
 }
 

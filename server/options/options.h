@@ -40,8 +40,13 @@ struct PortTls {
 struct DnsOptions {
   std::vector<Endpoint> listen = {};  ///< over UDP and TCP; empty: no DNS
   std::string domain = "holdfast";
-  std::string user = {};    ///< whose rights queries have; empty: nobody's
-  std::size_t rate = 1000;  ///< queries a second from one address over UDP; zero: no limit
+  std::string user = {};          ///< whose rights queries have; empty: nobody's
+  std::size_t rate = 1000;        ///< queries a second from one address over UDP; zero: no limit
+  std::size_t udp_bytes = 1232;   ///< the maximum size of a UDP response
+  std::size_t max_addresses = 0;  ///< per A or AAAA response; zero: no limit
+  std::chrono::seconds ttl{0};
+  milliseconds max_stale{0};  ///< zero: no limit
+  bool no_host_lookup = false;
 };
 
 struct Options {

@@ -33,7 +33,9 @@ std::shared_ptr<const dns::ServiceRecords> service_at(const std::vector<std::str
 dns::Services fixed_services() {
   std::vector<std::string> addresses = {"fd00::1", "db.example"};
   for (int number = 0; number < 100; ++number) addresses.push_back("10.0.0." + std::to_string(number));
-  return {{"web", service_at(addresses, "v1.2", registry::Health::kCritical)}};
+  return {{"web", service_at(addresses, "v1.2", registry::Health::kCritical)},
+          {"alias", service_at({"alias.service.holdfast", "db.service.holdfast", "web.service.dc1.holdfast"},
+                               "", registry::Health::kPassing)}};
 }
 
 void check_reply(const std::string& reply, const dns::Query& query) {
@@ -58,19 +60,29 @@ void dns_query(std::string_view bytes) {
   const std::string text(bytes.substr(bytes.rfind('\0') + 1, 256));
   services["db"] = service_at({text}, text, registry::Health::kPassing);
 
-  dns::Zone zone(dns::parse_host_name("holdfast").value_or(""), bytes.size());
+  dns::Zone zone(
+      {.domain = dns::parse_host_name("holdfast").value_or(""), .max_addresses = bytes.size() % 2 * 40},
+      bytes.size());
   const auto answer = [&](std::string_view asked, dns::Transport transport) {
-    const auto query = dns::read_query(asked, transport);
+    const auto query = dns::read_query(asked, transport, 8192);
     if (!query) return;
     const std::string empty = dns::Reply(*query, query->fault).bytes();
     INVARIANT(empty.size() <= asked.size(), "a reply without records amplifies nothing");
     check_reply(empty, *query);
     const auto subject = query->fault == dns::Code::kNoError ? zone.subject_of(query->name) : std::nullopt;
-    if (subject) check_reply(zone.answer(*query, *subject, services, dns::Address(16, '\1')), *query);
+    if (!subject) return;
+    const dns::Address address(16, '\1');
+    const dns::Resolution resolution{.query = *query,
+                                     .asked_at = address,
+                                     .is_stale = bytes.size() % 3 == 0,
+                                     .subject = *subject,
+                                     .services = services};
+    check_reply(dns::answer_with_aliases(zone, resolution, {address}), *query);
   };
   answer(bytes, dns::Transport::kUdp);
   answer(bytes, dns::Transport::kTcp);
   answer(dns::query_bytes("db.service.holdfast", dns::Type::kSrv), dns::Transport::kUdp);
+  answer(dns::query_bytes("alias.service.holdfast", dns::Type::kAaaa), dns::Transport::kUdp);
 }
 
 std::vector<std::string> dns_query_seeds() {

@@ -100,8 +100,14 @@ std::vector<Instance> many(std::size_t count) {
   return instances;
 }
 
-Query query_of(const std::string& bytes, Transport transport = Transport::kUdp) {
-  const auto query = read_query(bytes, transport);
+Instance weighing(std::uint32_t weight, Instance instance) {
+  instance.weight = weight;
+  return instance;
+}
+
+Query query_of(const std::string& bytes, Transport transport = Transport::kUdp,
+               std::size_t max_udp_bytes = kMaxDatagramBytes) {
+  const auto query = read_query(bytes, transport, max_udp_bytes);
   REQUIRE(query);
   return query.value_or(Query());
 }
@@ -115,13 +121,23 @@ struct Served {
   /// `name`: without the domain.
   Heard ask(const std::string& name, Type type = Type::kA, std::size_t udp_bytes = 0,
             Transport transport = Transport::kUdp) {
-    const Query query = query_of(query_bytes(name + "holdfast", type, udp_bytes), transport);
+    const Query query = query_of(query_bytes(name + "holdfast", type, udp_bytes), transport, max_udp_bytes);
+    Zone zone(settings, ++seed);
     const auto subject = zone.subject_of(query.name);
     REQUIRE(subject);
-    return hear(zone.answer(query, subject.value_or(Subject()), services, address("127.0.0.1")));
+    const Resolution resolution{.query = query,
+                                .asked_at = address("127.0.0.1"),
+                                .is_stale = is_stale,
+                                .subject = subject.value_or(Subject()),
+                                .services = services};
+    return hear(answer_with_aliases(zone, resolution, host_addresses));
   }
 
-  Zone zone = Zone(parse_host_name("Holdfast.").value_or(""), 1);
+  Zone::Settings settings = {.domain = parse_host_name("Holdfast.").value_or("")};
+  std::uint64_t seed = 0;
+  std::size_t max_udp_bytes = kMaxDatagramBytes;
+  bool is_stale = false;
+  std::vector<Address> host_addresses = {};
   Services services = {};
 };
 
@@ -184,9 +200,10 @@ TEST_CASE_METHOD(Served, "a name that exists, or has names below it, is never NX
   CHECK(ask("web.service.", Type::kCname).has_no_data());
   CHECK(ask("web.service.", Type::kNs).has_no_data());
   for (const char* const name : {"", "service.", "addr.", "_tcp.service.", "_tcp.web.service.",
-                                 "2.web.service.", "resting.web.service."})
+                                 "2.web.service.", "resting.web.service.", "dc1.", "service.dc1."})
     CHECK(ask(name).has_no_data());
-  for (const char* const name : {"db.service.", "_db._tcp.service.", "web.", "web.node."})
+  for (const char* const name : {"db.service.", "_db._tcp.service.", "db.service.dc1.", "web.node.",
+                                 "web.service.addr.", "web.service.a.b."})
     CHECK(ask(name).has_no_name());
   std::string longest = "service.";
   for (int label = 0; label < 118; ++label) longest.insert(0, "a.");
@@ -199,7 +216,7 @@ TEST_CASE_METHOD(Served, "the domain has an SOA, and a name server at the addres
   CHECK(heard.data() == Lines{"7f000001.addr.holdfast."});
   CHECK(heard.additional == Lines{"7f000001.addr.holdfast. 0 IN A 127.0.0.1"});
   for (const char* const name : {"", "example.com", "xholdfast", "holdfast.com", "x\10holdfast"})
-    CHECK_FALSE(zone.subject_of(query_of(query_bytes(name, Type::kA)).name));
+    CHECK_FALSE(Zone(settings, 1).subject_of(query_of(query_bytes(name, Type::kA)).name));
 }
 
 TEST_CASE_METHOD(Served, "a host name is one CNAME, and only where there is no address") {
@@ -212,6 +229,119 @@ TEST_CASE_METHOD(Served, "a host name is one CNAME, and only where there is no a
   CHECK(ask("mixed.service.").data() == Lines{"10.0.0.1"});
   CHECK(ask("mixed.service.", Type::kAaaa).has_no_data());
   CHECK(ask("far.mixed.service.").data() == Lines{"a.example."});
+}
+
+TEST_CASE_METHOD(Served, "an alias comes with the addresses of its target, or alone if there are none") {
+  add("db", {at("db.example")});
+  add("shop", {at("DB.service.holdfast")});
+  const Lines alone = {"shop.service.holdfast. 0 IN CNAME db.service.holdfast."};
+  CHECK(ask("shop.service.").answers == alone);
+  host_addresses = {address("10.0.0.9")};
+  for (const std::size_t udp_bytes : {0, 1232}) {
+    CHECK(ask("shop.service.", Type::kA, udp_bytes).answers ==
+          Lines{alone[0], "db.service.holdfast. 0 IN CNAME db.example.", "db.example. 0 IN A 10.0.0.9"});
+  }
+  for (const Type type : {Type::kAaaa, Type::kCname, Type::kAny})
+    CHECK(ask("shop.service.", type).answers == alone);
+
+  add("db", {at("fd00::5", 80, {}, Health::kCritical)});
+  CHECK(ask("shop.service.", Type::kAaaa, 1232).answers ==
+        Lines{alone[0], "db.service.holdfast. 0 IN AAAA fd00::5"});
+  services.erase("db");
+  const Heard dangling = ask("shop.service.");
+  CHECK((dangling.code == 0 && dangling.answers == alone));
+}
+
+TEST_CASE_METHOD(Served, "at most eight aliases are followed, and a loop is not") {
+  add("s0", {at("0a000001.addr.holdfast")});
+  for (int number = 1; number <= 8; ++number)
+    add("s" + std::to_string(number), {at("s" + std::to_string(number - 1) + ".service.holdfast")});
+  const Heard eight = ask("s7.service.");
+  REQUIRE(eight.answers.size() == 9);
+  CHECK(eight.answers.back() == "0a000001.addr.holdfast. 0 IN A 10.0.0.1");
+  CHECK(ask("s8.service.").data() == Lines{"s7.service.holdfast."});
+
+  add("loop", {at("loop.service.holdfast"), at("s0.service.holdfast")});
+  std::set<std::size_t> sizes;
+  for (int round = 0; round < 40; ++round) sizes.insert(ask("LOOP.service.").answers.size());
+  CHECK(sizes == std::set<std::size_t>{1, 3});
+}
+
+TEST_CASE_METHOD(Served, "an SRV-style name is never an alias") {
+  Instance instance = at("db.example", 80, {"blue"});
+  instance.ports = {{"admin", 81}};
+  add("db", {instance});
+  for (const char* const name : {"_db._tcp.service.", "_db._blue.service.", "_admin._tcp.db.service.dc1."}) {
+    for (const Type type : {Type::kA, Type::kAaaa, Type::kCname, Type::kAny})
+      CHECK(ask(name, type).has_no_data());
+    CHECK(ask(name, Type::kSrv).answers.size() == 1);
+  }
+}
+
+TEST_CASE_METHOD(Served, "a name may contain a data center, as in Consul") {
+  add("web", {at("10.0.0.1", 80, {"blue"})});
+  add("web.service", {at("10.0.0.2")});
+  for (const char* const name : {"web.service.dc1.", "blue.web.service.EU-west.", "_web._tcp.service.dc1."})
+    CHECK(ask(name).data() == Lines{"10.0.0.1"});
+  CHECK(ask("web.service.service.").data() == Lines{"10.0.0.2"});
+}
+
+TEST_CASE_METHOD(Served, "an instance of weight 0 has an address record only if no other has a weight") {
+  const Instance drained = weighing(0, at("10.0.0.1", 80, {"drained"}));
+  add("web", {drained, at("10.0.0.2"), weighing(0, at("10.0.0.2", 81)), weighing(0, at("fd00::3"))});
+  CHECK(ask("web.service.").data() == Lines{"10.0.0.2"});
+  CHECK(ask("web.service.", Type::kAaaa).has_no_data());
+  CHECK(ask("web.service.", Type::kSrv).answers.size() == 4);
+  CHECK(ask("drained.web.service.").data() == Lines{"10.0.0.1"});
+  add("web", {drained, at("10.0.0.2", 80, {}, Health::kCritical)});
+  CHECK(ask("web.service.").data() == Lines{"10.0.0.1"});
+  add("web", {drained, weighing(0, at("a.example")), at("b.example")});
+  for (int round = 0; round < 10; ++round) CHECK(ask("web.service.").data() == Lines{"b.example."});
+}
+
+TEST_CASE_METHOD(Served, "the TTL applies to records and not to negative responses") {
+  settings.ttl = std::chrono::seconds(30);
+  add("web", {at("10.0.0.1")});
+  CHECK(ask("web.service.").answers == Lines{"web.service.holdfast. 30 IN A 10.0.0.1"});
+  const Heard heard = ask("web.service.", Type::kSrv);
+  CHECK(heard.answers == Lines{"web.service.holdfast. 30 IN SRV 1 1 80 0a000001.addr.holdfast."});
+  CHECK(heard.additional == Lines{"0a000001.addr.holdfast. 30 IN A 10.0.0.1"});
+  CHECK(ask("db.service.").has_no_name());
+}
+
+TEST_CASE_METHOD(Served, "stale data is served, but never denies that a name exists") {
+  is_stale = true;
+  add("web", {at("10.0.0.1")});
+  const Heard heard = ask("web.service.", Type::kA, 1232);
+  CHECK(heard.data() == Lines{"10.0.0.1"});
+  CHECK(heard.options.substr(4, 2) == two_bytes(3));
+  CHECK(ask("web.service.", Type::kAaaa).has_no_data());
+  for (const char* const name : {"db.service.", "blue.web.service."}) CHECK(ask(name).code == 2);
+}
+
+TEST_CASE_METHOD(Served, "an address limit yields random subsets that are not truncated") {
+  settings.max_addresses = 8;
+  add("web", many(60));
+  std::set<std::string> seen;
+  for (int round = 0; round < 100; ++round) {
+    const Heard heard = ask("web.service.", Type::kA, 0, round % 2 == 0 ? Transport::kUdp : Transport::kTcp);
+    REQUIRE((heard.answers.size() == 8 && !heard.is_truncated));
+    seen.insert(heard.answers.begin(), heard.answers.end());
+  }
+  CHECK(seen.size() == 60);
+  settings.max_addresses = 50;
+  const Heard full = ask("web.service.");
+  CHECK((full.answers.size() == 29 && !full.is_truncated));
+  CHECK(ask("web.service.", Type::kSrv).is_truncated);
+}
+
+TEST_CASE_METHOD(Served, "a UDP response is limited by both the client's size and the server's") {
+  max_udp_bytes = 8192;
+  add("web", many(1000));
+  for (const auto& [asked, allowed] : {std::pair{0U, 512U}, {4096U, 4096U}, {65535U, 8192U}}) {
+    const std::size_t size = ask("web.service.", Type::kA, asked).size;
+    CHECK((size <= allowed && size + 16 > allowed));
+  }
 }
 
 TEST_CASE_METHOD(Served, "an address that DNS cannot hold is left out") {
@@ -234,11 +364,21 @@ TEST_CASE_METHOD(Served, "health is counted over the whole service, and an answe
   CHECK(sound.options.empty());
   CHECK(ask("blue.web.service.").has_no_data());
 
-  Instance resting = at("10.0.0.2", 80, {}, Health::kCritical);
+  add("web", {at("10.0.0.1"), at("10.0.0.2", 80, {}, Health::kCritical), failed});
+  CHECK(ask("web.service.").data() == Lines{"10.0.0.1"});
+
+  Instance resting = at("10.0.0.2");
   resting.maintenance = true;
-  add("web", {at("10.0.0.1"), resting, failed});
+  Instance starting = at("10.0.0.4", 80, {}, Health::kCritical);
+  starting.has_passed = false;
+  Instance strict = at("10.0.0.5", 80, {}, Health::kCritical);
+  strict.strict_health = true;
+  add("web", {resting, starting, strict});
+  CHECK(ask("web.service.").has_no_data());
+
+  add("web", {resting, starting, strict, failed});
   const Heard broken = ask("web.service.", Type::kA, 1232);
-  CHECK(broken.data() == Lines{"10.0.0.1", "10.0.0.3"});
+  CHECK(broken.data() == Lines{"10.0.0.3"});
   CHECK_THAT(broken.options, Catch::StartsWith(two_bytes(15)) && Catch::Contains("health is ignored"));
 }
 

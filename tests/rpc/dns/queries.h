@@ -5,8 +5,10 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "rpc/dns/message.h"
+#include "rpc/dns/zone.h"
 
 /// Queries as bytes, written without ldns.
 namespace holdfast::rpc::dns {
@@ -29,6 +31,15 @@ inline std::string query_bytes(std::string_view name, Type type, std::size_t udp
   if (udp_bytes == 0) return bytes;
   return bytes + '\0' + two_bytes(41) + two_bytes(udp_bytes) + std::string(4, '\0') +
          two_bytes(options.size()) + options;
+}
+
+/// Answers as the responder does, if every host name outside the domain resolves to `host_addresses`.
+inline std::string answer_with_aliases(Zone& zone, Resolution resolution,
+                                       const std::vector<Address>& host_addresses) {
+  Zone::Next next = zone.follow_alias(resolution);
+  while (next == Zone::Next::kListServices) next = zone.follow_alias(resolution);
+  if (next == Zone::Next::kLookUpHost) resolution.subject.addresses = host_addresses;
+  return zone.answer(resolution);
 }
 
 }  // namespace holdfast::rpc::dns
