@@ -43,7 +43,7 @@ class WithDns(Cluster):
         return found and found.group(1)
 
     def await_dns(self):
-        eventually(lambda: self.status("holdfast", "SOA") not in (None, "SERVFAIL"), "n1 has caught up")
+        eventually(lambda: self.status("none.addr.holdfast") not in (None, "SERVFAIL"), "n1 has caught up")
 
     def connect(self):
         return socket.create_connection(("127.0.0.1", self.port), PATIENCE)
@@ -98,14 +98,23 @@ class Names(unittest.TestCase):
         for number in (1, 2, 3):
             cluster.register("db", str(number), f"10.0.2.{number}", health="critical" if number == 1 else "passing")
         self.assertEqual(cluster.short("db.service.holdfast"), ["10.0.2.2", "10.0.2.3"])
+        cluster.register("db", "2", "10.0.2.2", health="critical")
+        self.assertEqual(cluster.short("db.service.holdfast"), ["10.0.2.3"])
         self.assertNotIn("EDE", cluster.dig("db.service.holdfast"))
-        cluster.register("db", "2", "10.0.2.2", port=81, health="critical", check={"kind": "tcp"})
-        self.assertEqual(cluster.short("db.service.holdfast"), ["10.0.2.1", "10.0.2.2", "10.0.2.3"])
+        cluster.register("db", "3", "10.0.2.3", health="critical")
+        self.assertEqual(cluster.short("db.service.holdfast"), ["10.0.2.2", "10.0.2.3"], "instance 1 has never passed")
         self.assertRegex(cluster.dig("db.service.holdfast"), "EDE: 0 .*health is ignored")
         self.assertEqual(cluster.log("n1").count("event=dns_ignores_health service=db"), 1)
         for number in (1, 2, 3):
             cluster.ok("deregister", "db", str(number))
         self.assertEqual(cluster.status("db.service.holdfast"), "NXDOMAIN")
+
+    def test_an_alias_of_another_service_has_its_addresses(self):
+        self.cluster.register("shop", "a", "blue.web.service.dc1.holdfast")
+        self.cluster.register("loop", "a", "loop.service.holdfast")
+        for way in ("+notcp", "+tcp"):
+            self.assertEqual(self.cluster.short(way, "shop.service.holdfast"), ["10.0.1.5", "blue.web.service.dc1.holdfast."])
+            self.assertEqual(self.cluster.short(way, "loop.service.holdfast"), ["loop.service.holdfast."])
 
     def test_a_truncated_answer_leads_to_the_whole_one_over_tcp(self):
         for number in range(40):
@@ -180,29 +189,51 @@ class Bounds(unittest.TestCase):
         with socket.socket(type=socket.SOCK_DGRAM) as taken:
             taken.bind(("127.0.0.1", cluster.port))
             for words, status, said in (([], 1, "--dns-listen: .* for UDP: address already in use"), (["--dns-domain", "a..b"], 2, "is not a valid domain"),
-                                        (["--dns-rate", "1000001"], 2, "0 for no limit"), (["--dns-listen", cluster.endpoint("n1")], 2, "use the same port")):
+                                        (["--dns-rate", "1000001"], 2, "0 for no limit"), (["--dns-listen", cluster.endpoint("n1")], 2, "use the same port"),
+                                        (["--dns-udp-size", "511"], 2, "between 512 and 65507"), (["--dns-udp-size", "64KiB"], 2, "between 512 and 65507"),
+                                        (["--dns-max-addresses", "few"], 2, "0 for no limit"), (["--dns-ttl", "1500ms"], 2, "whole number of seconds"),
+                                        (["--dns-max-stale", "10ms"], 2, "between 1s and")):
                 done = subprocess.run(cluster.server_words("n1") + words, capture_output=True, text=True, timeout=PATIENCE, check=False)
                 self.assertEqual(done.returncode, status, done.stderr)
                 self.assertRegex(done.stderr, said)
 
 
 class State(unittest.TestCase):
-    def test_a_member_answers_without_a_majority_but_not_before_it_has_caught_up(self):
-        with WithDns(members=3) as cluster:
+    def test_a_member_that_restarts_without_a_quorum_serves_its_stored_data_and_denies_no_name(self):
+        with WithDns(members=3, options=("--dns-ttl", "7s")) as cluster:
             cluster.register("web", "a", "10.0.1.5")
             eventually(lambda: cluster.short("web.service.holdfast") == ["10.0.1.5"], "n1 has the instance")
             cluster.kill("n2")
             cluster.kill("n3")
             self.assertNotEqual(cluster.run("get", "a", options=("--timeout", "2s")).status, 0)
             self.assertEqual(cluster.short("web.service.holdfast"), ["10.0.1.5"])
-            cluster.kill("n1")
+            cluster.kill("n1", signal.SIGTERM)
             cluster.start("n1")
             eventually(lambda: "event=serving_dns" in cluster.log("n1"), "n1 listens")
-            for name in ("web.service.holdfast", "none.service.holdfast"):
-                self.assertRegex(cluster.dig(name), "(?s)status: SERVFAIL.*EDE: 14")
+            eventually(lambda: cluster.status("web.service.holdfast") == "NOERROR", "n1 serves its stored data")
+            self.assertRegex(cluster.dig("web.service.holdfast"), r"(?s)EDE: 3 .*\s7\s+IN\s+A\s+10\.0\.1\.5")
+            self.assertRegex(cluster.dig("none.service.holdfast"), "(?s)status: SERVFAIL.*EDE: 14")
+            self.assertEqual(cluster.log("n1").count("event=dns_stale"), 1)
             cluster.start("n2")
             cluster.await_dns()
-            self.assertEqual(cluster.short("web.service.holdfast"), ["10.0.1.5"])
+            self.assertEqual(cluster.status("none.service.holdfast"), "NXDOMAIN")
+            self.assertNotIn("EDE", cluster.dig("web.service.holdfast"))
+
+    def test_with_max_stale_a_member_answers_only_while_it_reaches_a_quorum(self):
+        with WithDns(members=3, options=("--dns-max-stale", "2s")) as cluster:
+            def await_response(pattern):
+                eventually(lambda: re.search(pattern, cluster.dig("web.service.holdfast"), re.DOTALL), pattern)
+            cluster.register("web", "a", "10.0.1.5")
+            await_response(r"10\.0\.1\.5")
+            cluster.kill("n2")
+            cluster.kill("n3")
+            await_response("SERVFAIL.*--dns-max-stale")
+            cluster.start("n2")
+            await_response(r"10\.0\.1\.5")
+            cluster.kill("n2")
+            cluster.kill("n1", signal.SIGTERM)
+            cluster.start("n1")
+            await_response("SERVFAIL.*--dns-max-stale")
 
     def test_with_users_it_shows_what_its_user_may_read_and_nothing_without_one(self):
         with WithDns() as cluster:
