@@ -120,20 +120,26 @@ class Reader {
       value = value.substr(0, std::min(value.find(" #"), value.find("\t#")));
       return std::string(value.starts_with('#') ? "" : value.substr(0, value.find_last_not_of(kBlanks) + 1));
     }
-    const char quote = take(1).front();
     std::string value;
-    while (true) {
-      value += take_until(quote == '"' ? "\"\\" : "'");
-      if (rest_.empty()) return wrong(line, std::string("the closing ") + quote + " is missing");
-      if (value.size() > kValueLimit.bytes) return wrong(line, "the value " + too_large(kValueLimit));
-      if (take(1).front() == quote) break;
-      value += escaped();
+    while (rest_.starts_with('\'') || rest_.starts_with('"')) {  // adjacent parts, as in 'it'"'"'s'
+      if (auto appended = append_quoted(value, line); !appended) return tl::unexpected(appended.error());
     }
     take_blanks();
     if (!rest_.empty() && rest_.front() != '\n' && rest_.front() != '#') {
       return wrong(line_, "unexpected text after the closing quote");
     }
     return value;
+  }
+
+  client::Result<void> append_quoted(std::string& value, std::size_t line) {
+    const char quote = take(1).front();
+    while (true) {
+      value += take_until(quote == '"' ? "\"\\" : "'");
+      if (rest_.empty()) return wrong(line, std::string("the closing ") + quote + " is missing");
+      if (value.size() > kValueLimit.bytes) return wrong(line, "the value " + too_large(kValueLimit));
+      if (take(1).front() == quote) return {};
+      value += escaped();
+    }
   }
 
   /// What a backslash in double quotes begins. Before other characters it is one.

@@ -3,6 +3,7 @@
 #include <sys/wait.h>
 
 #include <algorithm>
+#include <csignal>
 #include <filesystem>
 #include <optional>
 #include <set>
@@ -28,6 +29,8 @@ struct RenderArguments {
   std::string reload = {};
   std::string check = {};
   std::optional<Syntax> syntax = {};
+  std::string cache_dir = {};
+  bool no_cache = false;
   bool once = false;
   milliseconds quiet_time{200};
   milliseconds max_delay = seconds(2);
@@ -44,7 +47,8 @@ struct RenderTarget {
   std::string file = {};
   Template parsed = {};
   Syntax syntax = Syntax::kShell;
-  std::string said = {};  ///< why the file is not up to date; empty: it is
+  std::string said = {};   ///< why the file is not up to date; empty: it is
+  Warnings warnings = {};  ///< of the last rendering
 };
 
 client::Result<RenderTarget> read_target(const std::string& pair, const RenderArguments& arguments) {
@@ -61,9 +65,11 @@ client::Result<RenderTarget> read_target(const std::string& pair, const RenderAr
   target.parsed = *std::move(parsed);
   std::optional<Syntax> syntax = arguments.syntax ? arguments.syntax : syntax_of_path(target.file);
   if (!syntax) syntax = syntax_of_path(target.template_path);
+  // --syntax shell is for a file that systemd may read as well, if the file's name suggests that.
+  if (syntax == Syntax::kShell && syntax_of_path(target.file) == Syntax::kEnv) syntax = Syntax::kEnv;
   if (!syntax && target.parsed.needs_syntax())
     return invalid("cannot infer the escaping syntax from the file names in " + pair +
-                   ": add --syntax nginx|haproxy|shell|json");
+                   ": add --syntax nginx|haproxy|shell|env|json");
   target.syntax = syntax.value_or(target.syntax);
   return target;
 }
@@ -91,11 +97,18 @@ client::Result<std::vector<RenderTarget>> read_targets(const RenderArguments& ar
   return targets;
 }
 
+std::filesystem::path cache_directory(const RenderArguments& arguments, const RenderTarget& first) {
+  if (arguments.no_cache) return {};
+  if (!arguments.cache_dir.empty()) return arguments.cache_dir;
+  return first.file == kStandardOutput ? std::filesystem::path() : hidden_sibling(first.file, ".cache");
+}
+
 /// When to try again what has failed: after 1 s, then twice as late each time, up to 30 s.
 class Retry {
  public:
   bool is_pending() const { return at_ != Time::max(); }
   bool is_due() const { return BootClock::now() >= at_; }
+  void schedule_now() { at_ = BootClock::now(); }
   /// Returns: the pause.
   milliseconds schedule() {
     pause_ = std::clamp<milliseconds>(pause_ * 2, seconds(1), seconds(30));
@@ -119,14 +132,17 @@ bool may_pass(client::Errc code) {
 class Renderer {
  public:
   Renderer(Context& context, const RenderArguments& arguments, std::vector<RenderTarget> targets)
-      : context_(context), arguments_(arguments), targets_(std::move(targets)) {}
+      : context_(context), arguments_(arguments), targets_(std::move(targets)) {
+    if (!arguments_.reload.empty() && std::ranges::any_of(targets_, has_reload_marker, &RenderTarget::file))
+      reload_retry_.schedule_now();  // an earlier run replaced a file and did not reload it
+  }
 
   int run_once() {
-    const auto answers = sources_.read();
+    const auto answers = read_sources();
     if (!answers) return fail(answers.error());
     if (targets_.front().file == kStandardOutput) return print(targets_.front(), *answers);
     const bool wrote = write_files(*answers);
-    if (wrote && !reload()) return kUnavailable;
+    if ((wrote || reload_retry_.is_pending()) && !reload()) return kUnavailable;
     const bool is_complete = std::ranges::all_of(targets_, &std::string::empty, &RenderTarget::said);
     return is_complete ? kDone : wrote ? kUnavailable : exceeded_limit_ ? kUsage : kRefused;
   }
@@ -150,23 +166,31 @@ class Renderer {
       if (reload_retry_.is_due()) reload();
       wait_readable(std::array{signals_.descriptor()}, kPoll);
     }
-    if (reload_retry_.is_pending()) complain("the files were written, but the reload has not succeeded");
+    if (end_signal_ == SIGHUP)
+      complain(
+          "exiting on SIGHUP; templates are read only at startup, so start render again to apply changes");
+    if (reload_retry_.is_pending())
+      complain("the files were written, but the reload has not succeeded; the next run retries it");
     return kDone;
   }
 
  private:
-  std::vector<Source> all_sources() const {
-    std::vector<Source> all;
-    for (const RenderTarget& target : targets_)
-      all.insert(all.end(), target.parsed.sources().begin(), target.parsed.sources().end());
-    return all;
+  client::Result<Answers> read_sources() {
+    return sources_.read([this](const Answers& answers) {
+      Queries all;
+      for (const RenderTarget& target : targets_) all.merge(target.parsed.queries(answers));
+      return all;
+    });
   }
 
-  bool is_told_to_end() { return is_told_to_end_ = signals_.take() || is_told_to_end_; }
+  bool is_told_to_end() {
+    if (const auto signal = signals_.take()) end_signal_ = signal->number;
+    return end_signal_ != 0;
+  }
 
   /// Errors: a source's.
   client::Result<void> update() {
-    const auto answers = sources_.read();
+    const auto answers = read_sources();
     const bool was_answered = std::exchange(is_answered_, answers.has_value());
     if (!answers) {
       if (was_answered && may_pass(answers.error().code))
@@ -178,8 +202,13 @@ class Renderer {
     return {};
   }
 
-  static client::Result<std::string> content_of(const RenderTarget& target, const Answers& answers) {
-    auto content = target.parsed.render(answers, target.syntax);
+  static client::Result<std::string> content_of(RenderTarget& target, const Answers& answers) {
+    Warnings warnings;
+    auto content = target.parsed.render(answers, target.syntax, warnings);
+    for (const std::string& warning : warnings) {
+      if (!target.warnings.contains(warning)) complain(warning);
+    }
+    target.warnings = std::move(warnings);
     if (!content) content.error().message.insert(0, target.template_path + ", ");
     return content;
   }
@@ -188,7 +217,7 @@ class Renderer {
     return !content && content.error().code == client::Errc::kLimitExceeded;
   }
 
-  int print(const RenderTarget& target, const Answers& answers) {
+  int print(RenderTarget& target, const Answers& answers) {
     const auto content = content_of(target, answers);
     if (is_too_large(content)) return wrong_usage(content.error().message);
     if (!content) return fail(content.error());
@@ -205,10 +234,8 @@ class Renderer {
       const auto content = content_of(target, answers);
       exceeded_limit_ = exceeded_limit_ || is_too_large(content);
       const auto replaced = content.and_then([&](const std::string& text) {
-        return update_file(target.file, text, [&](const std::string& candidate) {
-          return run_shell("--check", arguments_.check,
-                           {{"HOLDFAST_CANDIDATE", candidate}, {"HOLDFAST_FILE", target.file}});
-        });
+        return update_file(target.file, text,
+                           [&](const std::string& candidate) { return approve(target.file, candidate); });
       });
       const std::string trouble = replaced ? "" : replaced.error().message;
       if (std::exchange(target.said, trouble) != trouble)
@@ -228,17 +255,25 @@ class Renderer {
     return wrote;
   }
 
+  /// The last step before `candidate` replaces `file`.
+  client::Result<void> approve(const std::string& file, const std::string& candidate) {
+    auto checked =
+        run_shell("--check", arguments_.check, {{"HOLDFAST_CANDIDATE", candidate}, {"HOLDFAST_FILE", file}});
+    return checked && !arguments_.reload.empty() ? set_reload_marker(file) : checked;
+  }
+
   /// Returns: whether it succeeded.
   bool reload() {
     if (arguments_.reload.empty()) return true;
     const auto done = run_shell("--reload", arguments_.reload, {});
     if (!done) {
       const milliseconds pause = reload_retry_.schedule();
-      const bool ends = arguments_.once || is_told_to_end_;
+      const bool ends = arguments_.once || end_signal_ != 0;
       complain(done.error().message + (ends ? "" : "; retrying in " + duration_text(pause)));
       return false;
     }
     reload_retry_ = {};
+    for (const RenderTarget& target : targets_) clear_reload_marker(target.file);
     context_.output.show([] { return "reloaded\n"; }, [] { return Json{{"event", "reloaded"}}; });
     return true;
   }
@@ -259,7 +294,7 @@ class Renderer {
     kill(-*shell, SIGTERM);
     await_status(*shell, seconds(1));
     kill(-*shell, SIGKILL);
-    if (is_told_to_end_) return invalid(option + " was terminated");
+    if (end_signal_ != 0) return invalid(option + " was terminated");
     return invalid(option + " was terminated after " + duration_text(arguments_.command_timeout) +
                    " (--command-timeout)");
   }
@@ -285,12 +320,13 @@ class Renderer {
   std::vector<RenderTarget> targets_;
   Signals signals_{Signals::Heeded::kEnd};  // before the client, whose thread inherits the mask
   client::Client client_ = context_.connect();
-  FollowedSources sources_{client_, all_sources()};
+  FollowedSources sources_{client_, InstanceCache(cache_directory(arguments_, targets_.front())),
+                           context_.options.timeout};
   Retry write_retry_;
   Retry reload_retry_;
   bool exceeded_limit_ = false;  // in any template
   bool is_answered_ = true;
-  bool is_told_to_end_ = false;
+  int end_signal_ = 0;
 };
 
 int render_files(Context& context, const RenderArguments& arguments) {
@@ -325,9 +361,17 @@ void add_render_command(CLI::App& app, Chosen& chosen) {
       {{"nginx", Syntax::kNginx},
        {"haproxy", Syntax::kHaproxy},
        {"shell", Syntax::kShell},
+       {"env", Syntax::kEnv},
        {"json", Syntax::kJson}},
       "How to escape values (default: inferred from the names of FILE and TEMPLATE)");
   command->add_flag("--once", arguments->once, "Write the files once and exit");
+  CLI::Option* const cache_dir =
+      command
+          ->add_option("--cache-dir", arguments->cache_dir,
+                       "Directory for the last known instances (default: .FILE.cache next to the first FILE)")
+          ->type_name("DIR");
+  command->add_flag("--no-cache", arguments->no_cache, "Do not keep the last known instances across restarts")
+      ->excludes(cache_dir);
   add_duration(*command, "--quiet-time", arguments->quiet_time, Zero::kAllowed,
                "Write the files once nothing has changed for this long (default: 200ms)");
   add_duration(*command, "--max-delay", arguments->max_delay, Zero::kAllowed,

@@ -1,7 +1,10 @@
 #include "cli/render/rendered_file.h"
 
+#include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include <cerrno>
 #include <system_error>
 
 #include "base/read_file.h"
@@ -11,6 +14,8 @@
 namespace holdfast::cli {
 
 namespace {
+
+constexpr const char* kReloadMarkerSuffix = ".reload";
 
 /// A file that the proxy may not read would be worse than an old one.
 client::Result<void> give_access(NewFile& candidate, const std::filesystem::path& path) {
@@ -56,6 +61,30 @@ client::Result<bool> update_file(const std::filesystem::path& path, const std::s
       .and_then([&] { return check(candidate.temporary_name()); })
       .and_then([&] { return candidate.commit(); })
       .map([] { return true; });
+}
+
+client::Result<void> set_reload_marker(const std::filesystem::path& path) {
+  const std::filesystem::path marker = hidden_sibling(path, kReloadMarkerSuffix);
+  const int descriptor = open(marker.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+  if (descriptor >= 0) {
+    close(descriptor);
+  } else if (const int error = errno; error != EEXIST) {
+    return invalid("cannot create " + marker.string() + ": " + std::generic_category().message(error));
+  }
+  return {};
+}
+
+bool has_reload_marker(const std::filesystem::path& path) {
+  return access(hidden_sibling(path, kReloadMarkerSuffix).c_str(), F_OK) == 0;
+}
+
+void clear_reload_marker(const std::filesystem::path& path) {
+  unlink(hidden_sibling(path, kReloadMarkerSuffix).c_str());
+}
+
+std::filesystem::path hidden_sibling(const std::filesystem::path& path, const std::string& suffix) {
+  const auto file = file_behind(path);
+  return file ? file->parent_path() / ("." + file->filename().string() + suffix) : std::filesystem::path();
 }
 
 }  // namespace holdfast::cli

@@ -20,4 +20,14 @@ using CheckCandidate = std::function<client::Result<void>(const std::string& can
 client::Result<bool> update_file(const std::filesystem::path& path, const std::string& content,
                                  const CheckCandidate& check);
 
+/// A marker file, .NAME.reload next to the file, records that the file has not been reloaded since it was
+/// replaced. Set it before the replacement, which also makes the marker durable.
+/// Errors: kInvalidArgument.
+client::Result<void> set_reload_marker(const std::filesystem::path& path);
+bool has_reload_marker(const std::filesystem::path& path);
+void clear_reload_marker(const std::filesystem::path& path);
+
+/// The path .NAME`suffix` next to file_behind(path). Empty if that fails.
+std::filesystem::path hidden_sibling(const std::filesystem::path& path, const std::string& suffix);
+
 }  // namespace holdfast::cli

@@ -1,11 +1,12 @@
 #include "cli/render/syntax.h"
 
 #include <algorithm>
-#include <cctype>
 #include <utility>
 
 #include "base/text.h"
 #include "cli/input_file.h"
+#include "cli/render/escaping.h"
+#include "cli/render/shell_quoting.h"
 
 namespace holdfast::cli {
 
@@ -13,26 +14,12 @@ namespace {
 
 using Escaped = client::Result<std::string>;  // an error is the end of a sentence about the value
 
-bool is_one_of(char byte, std::string_view bytes) { return bytes.find(byte) != std::string_view::npos; }
-bool has_any(std::string_view text, std::string_view bytes) {
-  return text.find_first_of(bytes) != std::string_view::npos;
-}
-bool is_name_byte(char byte) { return std::isalnum(static_cast<unsigned char>(byte)) != 0 || byte == '_'; }
-bool is_word_of(std::string_view text, std::string_view marks) {
-  return !text.empty() && std::all_of(text.begin(), text.end(), [marks](char byte) {
-    return is_name_byte(byte) || is_one_of(byte, marks);
-  });
-}
-
 /// Where the program that reads the file is after the bytes so far.
 struct Place {
-  /// What is open, the innermost last: quotes, '#' for a comment, '{' for "${"; of a shell also '`', '(' for
-  /// "$(", and '$' for "$'".
-  std::string open = {};
-  char previous = 0;  ///< 0 if it was escaped
+  std::string open = {};  ///< the innermost last: a quote, '#' for a comment, or '{' for "${"
+  char previous = 0;      ///< 0 if it was escaped
   bool begins_word = true;
   bool follows_variable = false;
-  bool follows_here_document = false;
 
   char innermost() const { return open.empty() ? '\0' : open.back(); }
   bool follows_backslash() const { return previous == '\\'; }
@@ -60,29 +47,6 @@ void read_haproxy(Place& place, char byte) {
   }
 }
 
-void read_shell(Place& place, char byte) {
-  const char inner = place.innermost();
-  const bool is_code = inner == 0 || inner == '(';
-  if (is_one_of(inner, "'$`")) {
-    if (byte == (inner == '`' ? '`' : '\'')) place.open.pop_back();
-  } else if (byte == '`' || (byte == '(' && place.previous == '$')) {
-    place.open += byte;
-  } else if (inner == '"') {
-    if (byte == '"') place.open.pop_back();
-  } else if (byte == '"' || byte == '\'') {
-    place.open += byte == '\'' && place.previous == '$' ? '$' : byte;
-  } else if (is_code && byte == '#' && place.begins_word) {
-    place.open += byte;
-  } else if (is_code && byte == '(' && (inner == '(' || place.previous == '(')) {
-    place.open += byte;
-  } else if (byte == ')' && inner == '(') {
-    place.open.pop_back();
-  } else if (byte == '<' && place.previous == '<') {
-    place.follows_here_document = true;
-  }
-  place.begins_word = is_one_of(byte, " \t\n;&|(") || (byte == ')' && inner == 0);
-}
-
 void read_byte(Place& place, Syntax syntax, char byte) {
   if (place.innermost() == '#') {
     if (byte != '\n') return;
@@ -90,7 +54,7 @@ void read_byte(Place& place, Syntax syntax, char byte) {
   }
   if (place.follows_backslash()) {
     place.previous = 0;
-    place.begins_word = place.begins_word && byte == '\n' && syntax == Syntax::kShell;
+    place.begins_word = false;
     return;
   }
   const bool is_literal = place.innermost() == '\'' && syntax != Syntax::kNginx;
@@ -99,33 +63,15 @@ void read_byte(Place& place, Syntax syntax, char byte) {
     place.previous = byte;
     return;
   }
-  if (byte == '{' && place.previous == '$' && !is_one_of(place.innermost(), "`$")) {
+  if (byte == '{' && place.previous == '$') {
     place.open += byte;
   } else if (byte == '}' && place.innermost() == '{') {
     place.open.pop_back();
   } else if (byte != '\\' || is_literal) {
-    (syntax == Syntax::kNginx     ? read_nginx
-     : syntax == Syntax::kHaproxy ? read_haproxy
-                                  : read_shell)(place, byte);
+    (syntax == Syntax::kNginx ? read_nginx : read_haproxy)(place, byte);
   }
   place.follows_variable = !is_literal && (byte == '$' || (place.follows_variable && is_name_byte(byte)));
   place.previous = is_literal || place.innermost() == '#' ? '\0' : byte;
-}
-
-std::string with_backslashes(std::string_view value, std::string_view special) {
-  std::string text;
-  for (const char byte : value) {
-    if (is_one_of(byte, special)) text += '\\';
-    text += byte;
-  }
-  return text;
-}
-
-/// For a shell and haproxy, in whose single quotes nothing is special but their end.
-std::string in_single_quotes(std::string_view value, char quote) {
-  std::string text;
-  for (const char byte : value) text += byte == '\'' ? std::string("'\\''") : std::string(1, byte);
-  return quote == '\'' ? text : "'" + text + "'";
 }
 
 /// `next`, here and below: the byte after the value; a line end at the end of the file.
@@ -152,14 +98,7 @@ Escaped for_haproxy(std::string_view value, const Place& place, char next) {
     return invalid("is empty, and haproxy ignores the rest of the line after an empty word");
   if (quote == '"') return with_backslashes(value, "\\\"$");
   return value.empty() || is_word_of(value, ".:/@+,=-[]") ? std::string(value)
-                                                          : in_single_quotes(value, quote);
-}
-
-Escaped for_shell(std::string_view value, const Place& place) {
-  if (place.follows_here_document)
-    return invalid("comes after a here-document (<<): assign it to a variable earlier in the file");
-  if (place.innermost() == '"') return with_backslashes(value, "\\\"$`");
-  return is_word_of(value, ".:/@+-") ? std::string(value) : in_single_quotes(value, place.innermost());
+                                                          : in_single_quotes(value, quote, R"('\'')");
 }
 
 Escaped for_json(const Piece& value, const Place& place) {
@@ -172,29 +111,47 @@ Escaped for_json(const Piece& value, const Place& place) {
   return place.open.empty() && value.kind == Piece::Kind::kText ? '"' + text + '"' : text;
 }
 
-Escaped escape_at(const Piece& value, Syntax syntax, const Place& place, char next) {
-  if (place.follows_backslash())
-    return invalid("directly follows a backslash, which would break its quoting");
-  if (syntax == Syntax::kJson) return for_json(value, place);
-  if (value.text.find('\0') != std::string::npos)
-    return invalid("contains a NUL byte, which only JSON can represent");
-  if (place.innermost() == '#') {
-    if (has_any(value.text, "\r\n")) return invalid("contains a newline, which would end the comment");
-    return value.text;
+/// Follows the output in one syntax, and escapes a value for the current position.
+class Escaper {
+ public:
+  explicit Escaper(Syntax syntax) : syntax_(syntax) {}
+
+  void read(char byte) {
+    if (syntax_ == Syntax::kShell) return shell_.read(byte);
+    if (syntax_ == Syntax::kEnv) return env_file_.read(byte);
+    read_byte(place_, syntax_, byte);
   }
-  if (place.follows_variable)
-    return invalid("would become part of the preceding variable's name: write that variable as ${name}");
-  if (has_any(place.open, "{(`$")) return invalid("is inside a substitution: assign it to a variable first");
-  if (syntax == Syntax::kShell) return for_shell(value.text, place);
-  return (syntax == Syntax::kNginx ? for_nginx : for_haproxy)(value.text, place, next);
-}
+
+  Escaped escape(const Piece& value, char next) const {
+    if (place_.follows_backslash()) return invalid(kFollowsBackslash);
+    if (syntax_ == Syntax::kJson) return for_json(value, place_);
+    if (value.text.find('\0') != std::string::npos)
+      return invalid("contains a NUL byte, which only JSON can represent");
+    if (syntax_ == Syntax::kShell) return shell_.escape(value.text);
+    if (syntax_ == Syntax::kEnv) return env_file_.escape(value.text);
+    if (place_.innermost() == '#') {
+      if (has_any(value.text, "\r\n")) return invalid(kEndsComment);
+      return value.text;
+    }
+    if (place_.follows_variable) return invalid(kExtendsVariable);
+    if (has_any(place_.open, "{")) return invalid(kInsideSubstitution);
+    return (syntax_ == Syntax::kNginx ? for_nginx : for_haproxy)(value.text, place_, next);
+  }
+
+ private:
+  const Syntax syntax_;
+  Place place_;  ///< for nginx, HAProxy and JSON
+  ShellQuoting shell_;
+  EnvFileQuoting env_file_;
+};
 
 }  // namespace
 
 std::optional<Syntax> syntax_of_path(std::string_view path) {
   if (path.ends_with(".mustache")) path = path.substr(0, path.rfind('.'));
   if (path.ends_with(".json")) return Syntax::kJson;
-  if (path.ends_with(".sh") || path.ends_with(".env")) return Syntax::kShell;
+  if (path.ends_with(".sh")) return Syntax::kShell;
+  if (path.ends_with(".env")) return Syntax::kEnv;
   for (; !path.empty(); path.remove_suffix(1)) {
     if (path.ends_with("nginx")) return Syntax::kNginx;
     if (path.ends_with("haproxy")) return Syntax::kHaproxy;
@@ -204,7 +161,7 @@ std::optional<Syntax> syntax_of_path(std::string_view path) {
 
 client::Result<std::string> join_escaped(const std::vector<Piece>& pieces, Syntax syntax) {
   std::string file;
-  Place place;
+  Escaper escaper(syntax);
   auto next = pieces.begin();  // the first piece after the current one that is not empty
   for (auto piece = pieces.begin(); piece != pieces.end(); ++piece) {
     Escaped text = piece->text;
@@ -215,10 +172,10 @@ client::Result<std::string> join_escaped(const std::vector<Piece>& pieces, Synta
       const char byte = next == pieces.end()                   ? '\n'
                         : next->kind == Piece::Kind::kVerbatim ? next->text[0]
                                                                : 'x';
-      text = escape_at(*piece, syntax, place, byte);
+      text = escaper.escape(*piece, byte);
       if (!text) return invalid(piece->origin + " " + text.error().message);
     }
-    for (const char byte : *text) read_byte(place, syntax, byte);
+    for (const char byte : *text) escaper.read(byte);
     file += *text;
   }
   return file;

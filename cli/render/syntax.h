@@ -10,7 +10,8 @@
 /// Puts values into the text of a file so that each stays one value for the program that reads it.
 namespace holdfast::cli {
 
-enum class Syntax { kNginx, kHaproxy, kShell, kJson };
+/// kEnv: a file of variables that both a shell and systemd read.
+enum class Syntax { kNginx, kHaproxy, kShell, kEnv, kJson };
 
 /// By its ending, else by "nginx" or "haproxy" in it; the last of these counts.
 std::optional<Syntax> syntax_of_path(std::string_view path);

@@ -5,47 +5,17 @@
 #include <string_view>
 #include <utility>
 
-#include "base/limits.h"
 #include "base/text.h"
 #include "cli/input_file.h"
 #include "cli/output.h"
 #include "cli/quoted_text.h"
+#include "cli/render/expansion.h"
+#include "cli/render/json_path.h"
 #include "cli/render/mustache.h"
 
 namespace holdfast::cli {
 
 namespace {
-
-using Node = Template::Node;
-using Scopes = std::vector<const Scope*>;
-
-// Nested sections multiply the work and the output, however short the template is. A step is one visit of a
-// node, or kBytesPerStep of memory that the expansion allocates.
-constexpr std::size_t kMaxRenderedBytes = 64 * limits::kMiB;
-constexpr std::size_t kMaxRenderSteps = 10'000'000;
-constexpr std::size_t kBytesPerStep = 64;
-
-std::string tag_text(const Node& node) { return "{{" + excerpt(node.text, 0, 80) + "}}"; }
-
-/// The innermost scope that has the name counts. Returns null if no scope has it.
-const Field* look_up(const Scopes& scopes, std::string_view name) {
-  for (auto scope = scopes.rbegin(); scope != scopes.rend(); ++scope) {
-    if (const Field* const field = find_field(**scope, name)) return field;
-  }
-  return nullptr;
-}
-
-/// The scope in the section of a value that is not a list. The value is available as {{.}}.
-Scope scope_of_value(const Field& value) { return {Field{".", value.kind, value.text}}; }
-
-std::size_t memory_of(const Field& field) {
-  std::size_t bytes = field.text.size();
-  for (const Scope& item : field.items) {
-    bytes += sizeof(Scope) + item.capacity() * sizeof(Field);
-    for (const Field& child : item) bytes += memory_of(child);
-  }
-  return bytes;
-}
 
 std::string advice_on(const std::string& name, const Scopes& scopes) {
   if (name.starts_with('#') || name.starts_with('^')) return "put a space between { and the section tag";
@@ -56,193 +26,167 @@ std::string advice_on(const std::string& name, const Scopes& scopes) {
     }
   }
   if (const auto meant = closest(name, names)) return "did you mean " + *meant + "?";
-  names.insert(names.end(), {"service NAME", "key KEY", "keys PREFIX"});
+  names.insert(names.end(), {"service NAME", "services", "key KEY", "keys PREFIX", "env NAME", "eq A B"});
   return "the available names are " + joined(names, ", ");
 }
 
-/// Makes the pieces of a file. A line with nothing but blanks, comments and the tags of sections is left out.
-class Expansion {
- public:
-  explicit Expansion(const Answers& answers) : answers_(answers) {}
-
-  client::Result<void> add(const std::vector<Node>& nodes) {
-    ++steps_;
-    for (const Node& node : nodes) {
-      steps_ += 1 + node.text.size() / kBytesPerStep;
-      if (node.kind == Node::Kind::kText) {
-        add_text(node.text);
-      } else if (node.kind == Node::Kind::kComment) {
-        line_has_tag_ = true;
-      } else if (auto added = add_tag(node); !added) {
-        return added;
-      }
-      if (auto within = check_limits(); !within) return within;
+/// In {{#x}}{{.}}{{/x}}{{^x}}default{{/x}}, exactly one of the two sections must be rendered, also if x is
+/// false. Pairs each inverted section with a sibling section of the same name, preferring its neighbours.
+void pair_defaults(std::vector<Template::Node>& nodes) {
+  using Kind = Template::Node::Kind;
+  std::vector<bool> is_paired(nodes.size());
+  for (const std::size_t reach : {std::size_t{1}, std::size_t{2}, nodes.size()}) {
+    std::map<std::string_view, std::size_t> unpaired;
+    for (std::size_t index = 0; index < nodes.size(); ++index) {
+      Template::Node& node = nodes[index];
+      if (is_paired[index] || (node.kind != Kind::kSection && node.kind != Kind::kInverted)) continue;
+      const std::size_t other = std::exchange(unpaired.try_emplace(node.text, index).first->second, index);
+      if (is_paired[other] || nodes[other].kind == node.kind || index - other > reach) continue;
+      node.prints_value = nodes[other].prints_value = node.prints_value || nodes[other].prints_value;
+      is_paired[index] = is_paired[other] = true;
     }
-    return check_limits();
+  }
+}
+
+}  // namespace
+
+/// Resolves every name against sample data, and records what the expansion needs to know about each node.
+class Template::Checker {
+ public:
+  explicit Checker(Template& checked) : template_(checked) {}
+
+  client::Result<void> check(std::vector<Node>& nodes) {
+    for (Node& node : nodes) {
+      if (node.kind == Node::Kind::kText || node.kind == Node::Kind::kComment) continue;
+      const auto sample = resolve(node);
+      if (!sample) return tl::unexpected(sample.error());
+      const bool is_value = node.kind == Node::Kind::kEscaped || node.kind == Node::Kind::kUnescaped;
+      auto checked = is_value ? check_value(node, *sample) : check_section(node, *sample);
+      if (!checked) return checked;
+    }
+    pair_defaults(nodes);
+    return {};
   }
 
-  std::vector<Piece> finish() && {
-    end_line();
-    return std::move(pieces_);
+  /// Call it after check(). All sections with the same tag must skip the same instances, so that
+  /// {{^service web}} is rendered whenever {{#service web}} is not.
+  void mark_endpoint_sources(std::vector<Node>& nodes) const {
+    for (Node& node : nodes) {
+      if (node.source) node.source->needs_endpoint = endpoint_sources_.contains(node.text);
+      mark_endpoint_sources(node.children);
+    }
   }
 
  private:
-  client::Result<void> check_limits() const {
-    if (steps_ <= kMaxRenderSteps && output_bytes_ <= kMaxRenderedBytes) return {};
-    const std::string what = steps_ > kMaxRenderSteps
-                                 ? "rendering takes more than " + std::to_string(kMaxRenderSteps) + " steps"
-                                 : "the output is larger than " + size_text(kMaxRenderedBytes);
-    return tl::unexpected(
-        client::Error{client::Errc::kLimitExceeded,
-                      error_at(tag_line_, what).message +
-                          "; nest fewer lists in each other, or select fewer keys or instances"});
+  static tl::unexpected<client::Error> reject(const Node& node, const std::string& why) {
+    return tl::unexpected(error_at(node.line, node.quoted() + " " + why));
   }
 
-  void add_piece(Piece piece) {
-    steps_ += 1 + (sizeof(Piece) + piece.text.size() + piece.origin.size()) / kBytesPerStep;
-    output_bytes_ += piece.text.size();
-    pieces_.push_back(std::move(piece));
-  }
-
-  /// Only the first and the last line of the text can share a line with a tag.
-  void add_text(std::string_view text) {
-    const std::size_t first_end = text.find('\n');
-    if (first_end == std::string_view::npos) return add_to_line(text);
-    const std::size_t last_end = text.rfind('\n');
-    add_to_line(text.substr(0, first_end + 1));
-    end_line();
-    add_to_line(text.substr(first_end + 1, last_end - first_end));
-    end_line();
-    add_to_line(text.substr(last_end + 1));
-  }
-
-  void add_to_line(std::string_view text) {
-    if (text.empty()) return;
-    add_piece({Piece::Kind::kVerbatim, std::string(text)});
-    line_has_content_ = line_has_content_ || !trimmed(text).empty();
-  }
-
-  void end_line() {
-    if (line_has_tag_ && !line_has_content_) pieces_.resize(line_begin_);
-    line_begin_ = pieces_.size();
-    line_has_tag_ = line_has_content_ = false;
-  }
-
-  const Field& field_of(const Node& node) {
-    if (!node.source) {
-      const Field* const field = look_up(scopes_, node.text);
-      return field != nullptr ? *field : missing_field();
+  /// Returns: a sample of the tag's value.
+  client::Result<Field> resolve(Node& node) {
+    auto source = parse_source(node.text);
+    if (!source) return reject(node, source.error().message);
+    node.source = *std::move(source);
+    if (node.source) return add_source(node, *node.source);
+    if (const Field* const field = look_up(scopes_, node.text)) {
+      // meta.NAME is absent from the sample, but its value can be JSON.
+      return field->kind == Field::Kind::kMissing ? setting_field("", "") : *field;
     }
-    const auto [cached, is_new] = sources_.try_emplace(node.text);
-    if (is_new) {
-      cached->second = value_of(*node.source, answers_);
-      steps_ += memory_of(cached->second) / kBytesPerStep;
-    }
-    return cached->second;
+    auto sample = sample_of_json_path(scopes_, node.text);
+    if (!sample) return reject(node, "is unknown: " + advice_on(node.text, scopes_));
+    node.is_json_path = true;
+    return *std::move(sample);
   }
 
-  client::Result<void> add_tag(const Node& node) {
-    tag_line_ = node.line;
-    const Field& field = field_of(node);
-    if (node.kind == Node::Kind::kEscaped || node.kind == Node::Kind::kUnescaped)
-      return add_value(node, field);
-    line_has_tag_ = true;
-    if (field.is_set() != (node.kind == Node::Kind::kSection)) return {};
-    if (!field.is_set()) return add_section(node, {});
-    if (field.kind != Field::Kind::kList) {
-      steps_ += field.text.size() / kBytesPerStep;
-      return add_section(node, scope_of_value(field));
+  client::Result<Field> add_source(Node& node, const Source& source) {
+    for (const Source::Operand& operand : source.operands) {
+      node.operands.push_back(
+          {operand.is_literal ? Node::Kind::kText : Node::Kind::kUnescaped, operand.text, node.line});
     }
-    for (const Scope& item : field.items) {
-      if (auto added = add_section(node, item); !added) return added;
+    if (auto checked = check(node.operands); !checked) {
+      checked.error().message += "; in " + node.quoted() + ", put literal text in double quotes";
+      return tl::unexpected(checked.error());
     }
+    if (source.operands.empty()) template_.fixed_queries_.merge(queries_of(source, {}));
+    if (source.kind == Source::Kind::kServices || (!source.operands.empty() && !node.is_comparison()))
+      template_.has_computed_queries_ = true;
+    return sample_of(source);
+  }
+
+  client::Result<void> check_value(const Node& node, const Field& sample) {
+    if (sample.kind == Field::Kind::kList)
+      return reject(node, "is a list: use it as a section, with # and /");
+    if (node.kind == Node::Kind::kEscaped) template_.needs_syntax_ = true;
+    mark_printing_sections(node.text);
+    if (node.text == "endpoint") require_endpoint();
     return {};
   }
 
-  client::Result<void> add_section(const Node& node, const Scope& scope) {
+  client::Result<void> check_section(Node& node, const Field& sample) {
+    const Scope scope = node.kind == Node::Kind::kInverted || node.is_comparison() ? Scope{}
+                        : sample.items.empty()                                     ? scope_of_value(sample)
+                                                                                   : sample.items.front();
     scopes_.push_back(&scope);
-    auto added = add(node.children);
+    sections_.push_back(&node);
+    auto checked = check(node.children);
+    sections_.pop_back();
     scopes_.pop_back();
-    line_has_tag_ = true;
-    return added;
+    return checked;
   }
 
-  client::Result<void> add_value(const Node& node, const Field& field) {
-    std::string origin = tag_text(node);
-    if (!node.source) {
-      if (const Field* const key = look_up(scopes_, "key"))
-        origin += " of the key " + exact(abbreviated(key->text));
-      if (const Field* const id = look_up(scopes_, "id"))
-        origin += " of the instance " + exact(abbreviated(id->text));
+  void mark_printing_sections(std::string_view name) {
+    for (std::size_t depth = sections_.size(); depth-- > 0;) {
+      Node& section = *sections_[depth];
+      const bool is_own = name == "." ? find_field(*scopes_[depth], name) != nullptr : name == section.text;
+      if (!is_own || section.kind != Node::Kind::kSection) continue;
+      section.prints_value = true;
+      name = section.text;  // an enclosing section may test the same value
     }
-    origin = error_at(node.line, origin).message;
-    if (field.kind == Field::Kind::kMissing)
-      return invalid(origin + " does not exist: set it, or wrap the tag in a section of the same name");
-    const Piece::Kind kind = node.kind == Node::Kind::kUnescaped  ? Piece::Kind::kVerbatim
-                             : field.kind == Field::Kind::kNumber ? Piece::Kind::kNumber
-                                                                  : Piece::Kind::kText;
-    add_piece({kind, field.text, std::move(origin)});
-    line_has_content_ = true;
-    return {};
   }
 
-  const Answers& answers_;
-  std::map<std::string_view, Field> sources_;  // by the text of the tag
+  /// Unless the template tests {{#port}} or {{#address}} itself.
+  void require_endpoint() {
+    for (auto open = sections_.rbegin(); open != sections_.rend(); ++open) {
+      Node& section = **open;
+      if (section.text == "port" || section.text == "address") return;
+      if (section.kind != Node::Kind::kSection || !section.source) continue;
+      if (section.source->kind != Source::Kind::kService && section.source->kind != Source::Kind::kServices)
+        continue;
+      endpoint_sources_.insert(section.text);
+      return;
+    }
+  }
+
+  Template& template_;
   Scopes scopes_;
-  std::vector<Piece> pieces_;
-  std::size_t steps_ = 0;
-  std::size_t output_bytes_ = 0;
-  std::size_t tag_line_ = 1;
-  std::size_t line_begin_ = 0;  ///< in pieces_
-  bool line_has_tag_ = false;
-  bool line_has_content_ = false;
+  std::vector<Node*> sections_;             ///< one for each of scopes_
+  std::set<std::string> endpoint_sources_;  ///< the tags of the sections that print {{endpoint}}
 };
 
-}  // namespace
+std::string Template::Node::quoted() const { return "{{" + excerpt(text, 0, 80) + "}}"; }
 
 client::Result<Template> Template::parse(const std::string& text) {
   auto nodes = parse_mustache(text);
   if (!nodes) return tl::unexpected(nodes.error());
   Template parsed;
   parsed.nodes_ = *std::move(nodes);
-  Scopes scopes;
-  if (const auto checked = parsed.check(parsed.nodes_, scopes); !checked)
-    return tl::unexpected(checked.error());
+  Checker checker(parsed);
+  if (const auto checked = checker.check(parsed.nodes_); !checked) return tl::unexpected(checked.error());
+  checker.mark_endpoint_sources(parsed.nodes_);
   return parsed;
 }
 
-client::Result<void> Template::check(std::vector<Node>& nodes, Scopes& scopes) {
-  for (Node& node : nodes) {
-    if (node.kind == Node::Kind::kText || node.kind == Node::Kind::kComment) continue;
-    const auto refuse = [&node](const std::string& why) {
-      return tl::unexpected(error_at(node.line, tag_text(node) + " " + why));
-    };
-    const auto source = parse_source(node.text);
-    if (!source) return refuse(source.error().message);
-    node.source = *source;
-    if (node.source) sources_.push_back(*node.source);
-    const Field sample = node.source ? sample_of(*node.source) : Field{};
-    const Field* const field = node.source ? &sample : look_up(scopes, node.text);
-    if (field == nullptr) return refuse("is unknown: " + advice_on(node.text, scopes));
-    if (node.kind == Node::Kind::kEscaped || node.kind == Node::Kind::kUnescaped) {
-      if (field->kind == Field::Kind::kList) return refuse("is a list: use it as a section, with # and /");
-      needs_syntax_ = needs_syntax_ || node.kind == Node::Kind::kEscaped;
-      continue;
-    }
-    const Scope scope = node.kind == Node::Kind::kInverted  ? Scope{}
-                        : field->kind == Field::Kind::kList ? field->items.front()
-                                                            : scope_of_value(*field);
-    scopes.push_back(&scope);
-    if (auto checked = check(node.children, scopes); !checked) return checked;
-    scopes.pop_back();
-  }
-  return {};
+Queries Template::queries(const Answers& answers) const {
+  Queries all = fixed_queries_;
+  if (has_computed_queries_) all.merge(discover_queries(nodes_, answers));
+  return all;
 }
 
-client::Result<std::string> Template::render(const Answers& answers, Syntax syntax) const {
-  Expansion expansion(answers);
-  if (const auto added = expansion.add(nodes_); !added) return tl::unexpected(added.error());
-  return join_escaped(std::move(expansion).finish(), syntax);
+client::Result<std::string> Template::render(const Answers& answers, Syntax syntax,
+                                             Warnings& warnings) const {
+  return expand(nodes_, answers, warnings).and_then([syntax](const std::vector<Piece>& pieces) {
+    return join_escaped(pieces, syntax);
+  });
 }
 
 }  // namespace holdfast::cli

@@ -1,56 +1,48 @@
 #pragma once
 
+#include <compare>
 #include <map>
-#include <optional>
+#include <set>
 #include <string>
-#include <string_view>
 #include <vector>
 
-#include "holdfast/result.h"
+#include "cli/render/field.h"
+#include "cli/render/source.h"
 #include "holdfast/types.h"
 
-/// The names that a template can use, and their values: docs/RENDER.md.
+/// The data that a source needs from the cluster, and the fields that it provides: docs/RENDER.md.
 namespace holdfast::cli {
 
-/// What a tag asks the cluster for: "service web tag=blue", "key app/color", "keys app/".
-struct Source {
-  enum class Kind { kService, kKey, kPrefix };
-  Kind kind = Kind::kService;
+/// One thing to read from the cluster and to watch.
+struct Query {
+  enum class Kind { kRoutableInstances, kListedInstances, kServiceNames, kKey, kPrefix };
+  Kind kind = Kind::kKey;
   std::string name = {};
-  client::ResolveOptions filter = {};
+  friend std::strong_ordering operator<=>(const Query&, const Query&) = default;
+};
+using Queries = std::set<Query>;
+
+struct ServiceAnswer {
+  std::vector<client::Instance> routable = {};
+  /// In any state of health. Filled for kListedInstances, and for all services by kServiceNames.
+  std::vector<client::Instance> listed = {};
 };
 
-/// Returns: nullopt if the tag names no source. Errors: kInvalidArgument, the end of a sentence.
-client::Result<std::optional<Source>> parse_source(std::string_view tag);
-
-/// What the sources have answered.
 struct Answers {
-  std::map<std::string, std::vector<client::Instance>> services = {};
+  Queries queries = {};  ///< the queries that were answered
+  std::set<std::string> service_names = {};
+  std::map<std::string, ServiceAnswer> services = {};
   std::map<std::string, std::string> keys = {};  ///< all of one revision
 };
 
-struct Field;
-/// The names within one turn of a section.
-using Scope = std::vector<Field>;
+/// Messages about instances that were left out.
+using Warnings = std::set<std::string>;
 
-struct Field {
-  enum class Kind { kMissing, kText, kNumber, kList };
-  std::string name = {};
-  Kind kind = Kind::kMissing;
-  std::string text = {};
-  std::vector<Scope> items = {};
-
-  /// Whether a section is shown: not for what is missing, empty, the number 0 or false.
-  bool is_set() const;
-};
-
-/// Stands for a key, tag, port or metadata entry that does not exist.
-const Field& missing_field();
-
-Field value_of(const Source& source, const Answers& answers);
-/// With one item in each list, and so with every name that can stand in its section.
+/// The queries that value_of() needs. For `services` they depend on the names that `answers` has so far.
+Queries queries_of(const Source& source, const Answers& answers);
+/// Requires: `source` is not kEquals, and a computed name is already in `source.name`.
+Field value_of(const Source& source, const Answers& answers, Warnings& warnings);
+/// A value with one item in each list, and therefore with every name that the source's section can use.
 Field sample_of(const Source& source);
-/// Also "meta.NAME", "ports.NAME" and "tags.NAME". Returns: null if the scope has no such name.
-const Field* find_field(const Scope& scope, std::string_view name);
 
 }  // namespace holdfast::cli

@@ -142,6 +142,7 @@ TEST_CASE("dotenv files of other programs are read") {
   CHECK_THAT(message(read_dotenv("A=1\nB")), Contains("line 2") && Contains("\"B\""));
   CHECK_THAT(message(read_dotenv("A=1\nA=2")), Contains("line 2") && Contains("line 1"));
   CHECK_THAT(message(read_dotenv("A='x\n\n")), Contains("line 1") && Contains("closing '"));
+  CHECK(value(read_dotenv(R"(A='it'"'"'s')")).values.at("A") == "it's");
   CHECK_THAT(message(read_dotenv("A='x'y")), Contains("after the closing quote"));
   CHECK_THAT(message(read_dotenv("A=\u201Cx\u201D")), Contains("\u201C"));
 }

@@ -37,6 +37,9 @@ class InFolder(SingleNode):
         self.assertEqual(done.status, 0, done)
         return self.file.read_bytes()
 
+    def follow(self, template, *options):
+        return self.spawn("render", self.pair(template), "--syntax", "shell", "--quiet-time", "10ms", *options)
+
     def register(self, service, name, *options, address="127.0.0.1:1"):
         self.ok("register", service, "--id", name, "--address", address, "--no-lease", *options)
 
@@ -174,6 +177,7 @@ class Escaping(InFolder):
                                          ("haproxy", "a X", b"b\nc", "newline"), ("haproxy", "a X", b"%[env(HOME)]", "contains a %"),
                                          ("haproxy", "a X check", b"", "is empty"), ("haproxy", 'a "X" check', b"", "is empty"),
                                          ("shell", "a=X", b"\0", "NUL byte"), ("shell", 'a="$(b X)"', b"c", "substitution"),
+                                         ("shell", 'a="$(case b in *) echo X;; esac)"', b"c; d", "substitution"),
                                          ("shell", "a=`b X`", b"c", "substitution"), ("shell", "a=${b:-X}", b"c", "substitution"),
                                          ("shell", "cat <<END\nX\nEND", b"$(a)", "after a here-document"), ("shell", "a=\\X", b"b c", "backslash"),
                                          ("json", "X", b"\xff", "not valid UTF-8")):
@@ -225,9 +229,6 @@ class Files(InFolder):
 
 
 class Following(InFolder):
-    def follow(self, template, *options):
-        return self.spawn("render", self.pair(template), "--syntax", "shell", "--quiet-time", "10ms", *options)
-
     def test_changes_during_a_reload_make_one_more_for_all_files(self):
         gate = self.dir / "gate"
         os.mkfifo(gate)
@@ -268,11 +269,14 @@ class Following(InFolder):
     def test_a_broken_check_does_not_empty_the_file(self):
         for name in "abc":
             self.register("sick", name)
+        self.register("sick", "never-passed", "--health", "critical")
+        self.register("sick", "strict", "--strict-health")
+        self.ok("mark", "sick", "strict", "critical")
         running = self.follow("{{#service sick}}{{id}}{{/service sick}}")
-        for name, health, content in (("a", "critical", "bc"), ("b", "critical", "abc"), ("a", "passing", "ac")):
+        for name, health, content in (("a", "critical", "bc"), ("b", "critical", "c"), ("c", "critical", "abc"), ("a", "passing", "a")):
             self.ok("mark", "sick", name, health)
             self.await_content(content)
-        self.assertRegex(running.errors(), "service sick: .*ignoring health checks.*\n.*service sick: using its healthy instances")
+        self.assertRegex(running.errors(), "service sick: .*failing open.*\n.*service sick: using its healthy instances")
 
     def test_instances_that_all_went_with_their_leases_stay_until_one_is_listed(self):
         owner = self.spawn("register", "cut", "--id", "a", "--address", "127.0.0.1:1", "--ttl", "1m")
