@@ -235,7 +235,8 @@ class EnvFiles(InFolder):
     def test_systemd_reads_an_export_and_import_reads_a_rendered_file(self):
         if not os.path.exists(SYSTEMD_GENERATOR):
             self.skipTest("systemd is not installed")
-        variables = self.put_variables("round/", [value for value in self.VALUES + DOLLARS + self.MULTILINE if value not in (b"\x1b[2J", b"\r\n")])
+        not_text = (b"\x1b[2J", b"\r\n")
+        variables = self.put_variables("round/", [value for value in self.VALUES + DOLLARS + self.MULTILINE if value not in not_text])
         self.ok("export", "round/", "--format", "dotenv", "--output", self.file)
         self.assert_read_alike(self.file.read_bytes(), variables)
         self.ok("render", self.pair("{{#keys round/}}\n{{name}}={{value}}\n{{/keys round/}}\n", "app.env"), "--once")
