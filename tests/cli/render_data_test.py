@@ -1,7 +1,7 @@
 """holdfast render: the templates that users of consul-template and confd write, and the state that survives a restart."""
 import json
 import os
-import shlex
+import re
 import signal
 import subprocess
 from unittest import mock
@@ -194,7 +194,9 @@ class EnvFiles(InFolder):
         (self.dir / "environment.d").mkdir(exist_ok=True)
         (self.dir / "environment.d/app.conf").write_bytes(text)
         printed = subprocess.check_output([SYSTEMD_GENERATOR], env={"XDG_CONFIG_HOME": self.dir, "HOME": self.dir})
-        return dict(shlex.split(line)[0].split("=", 1) for line in printed.decode().splitlines() if line.startswith(("V", "ADMIN")))
+        controls = {b"n": b"\n", b"r": b"\r", b"t": b"\t", b"033": b"\x1b"}
+        return {name: re.sub(rb"\\(033|.)", lambda escape: controls.get(escape[1], escape[1]), value)
+                for name, _, value in re.findall(rb'(?m)^(V\d+|ADMIN)=("?)(.*)\2$', printed)}
 
     def read_by_shell(self, text):
         printed = subprocess.check_output(["sh", "-a"], input=text + b"\nenv -0", env={})
@@ -207,13 +209,11 @@ class EnvFiles(InFolder):
 
     def assert_read_alike(self, text, expected):
         self.assertEqual(self.read_by_shell(text), expected)
-        # The generator prints control characters as C escapes.
-        escapes = str.maketrans({"\n": "\\n", "\r": "\\r", "\t": "\\t", "\x1b": "\\033"})
         by_systemd = self.read_by_systemd(text)
-        self.assertEqual(set(by_systemd), {name.decode() for name in expected})
+        self.assertEqual(set(by_systemd), set(expected))
         for name, value in expected.items():
             if b"$" not in value:
-                self.assertEqual(by_systemd[name.decode()], value.decode().translate(escapes))
+                self.assertEqual(by_systemd[name], value)
 
     def test_systemd_and_a_shell_read_the_value_that_was_put(self):
         if not os.path.exists(SYSTEMD_GENERATOR):
