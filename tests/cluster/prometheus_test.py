@@ -142,9 +142,9 @@ class WithPrometheus(unittest.TestCase):
     def await_targets(self, job, *ids):
         eventually(lambda: self.discovered(job) == set(ids), f"the job {job} scrapes {ids}", limit=60)
 
-    def failed_refreshes(self):
+    def metric(self, name):
         with urllib.request.urlopen(f"http://{self.prometheus}/metrics", timeout=20) as page:
-            return int(re.search(r"(?m)^prometheus_sd_http_failures_total (\d+)", page.read().decode()).group(1))
+            return sum(map(int, re.findall(rf"(?m)^{name}\b\S* (\d+)", page.read().decode())))
 
     def test_prometheus_scrapes_what_is_registered_and_keeps_it_without_a_majority(self):
         exporter = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Figures)
@@ -156,11 +156,11 @@ class WithPrometheus(unittest.TestCase):
         self.start_prometheus(member)
         series = eventually(lambda: self.query("query?query=answer", "result"), "Prometheus has scraped the instance", limit=60)
         self.assertEqual([one["metric"] for one in series], [{"__name__": "answer", "job": "services", "service": "web", "instance": "web-1"}])
-        before = self.failed_refreshes()
+        before = self.metric("prometheus_sd_http_failures_total")
         self.cluster.kill("n2")
         self.cluster.kill("n3")
         self.assertEqual(fetch(member, "/prometheus/sd?service=web")[0], 503)
-        eventually(lambda: self.failed_refreshes() > before, "Prometheus was refused")
+        eventually(lambda: self.metric("prometheus_sd_http_failures_total") > before, "Prometheus was refused")
         self.assertEqual(self.discovered("services"), {"web-1"})
 
     def test_a_load_balancer_leaves_no_stale_target_while_a_member_is_down(self):
@@ -179,7 +179,7 @@ class WithPrometheus(unittest.TestCase):
         urls = [{"url": f"http://{cluster.endpoint(name)}/prometheus/sd", "refresh_interval": "1s"} for name in cluster.names]
         self.start_prometheus(self.start_load_balancer(), f"  - {json.dumps({'job_name': 'url_per_member', 'http_sd_configs': urls})}\n")
         self.await_targets("services", "a")
-        eventually(lambda: len(self.query("targets", "activeTargets")) == 2, "both jobs have a target")
+        eventually(lambda: self.metric("prometheus_sd_discovered_targets") == 1 + len(urls), "every URL has returned the instance")
 
         cluster.kill(failing, signal.SIGSTOP)
         replace("a", "b")

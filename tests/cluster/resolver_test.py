@@ -109,7 +109,7 @@ class OneMember(WithServices):
             self.cluster.ok("mark", "db", name, "critical")
         ignored = self.cluster.run("resolve", "db", "--one", "--zone", "eu")
         self.assertEqual(ignored.json["endpoint"], "[::1]:5432")
-        self.assertIn(b"ignoring health checks", ignored.err)
+        self.assertIn(b"failing open", ignored.err)
         self.assertEqual(self.cluster.run("resolve", "db", "--one", "--healthy").status, 1)
         self.cluster.ok("mark", "db", "d", "passing")
         self.assertEqual(self.one("db", "--healthy"), "d")
