@@ -44,7 +44,7 @@ Result<void> check_instance_address(std::string_view address) {
     return fail(Errc::kInvalidArgument, "the address contains whitespace or a control character at byte " +
                                             std::to_string(at + 1) + "; use a host name or an IP address");
   }
-  if (address.find_first_of(":[]") == std::string_view::npos || is_ipv6_literal(address)) return {};
+  if (address.find_first_of(":[]/,") == std::string_view::npos || is_ipv6_literal(address)) return {};
   return fail(Errc::kInvalidArgument, "the address \"" + abbreviated(address, 80) +
                                           "\" is not a host name or an IP address; put the port in its own "
                                           "field, and write an IPv6 address without brackets");

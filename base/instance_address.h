@@ -7,8 +7,8 @@
 namespace holdfast {
 
 /// Checks that the address of a service instance can be followed by ":PORT" in a proxy's configuration.
-/// Errors: kInvalidArgument for whitespace, control characters, brackets, and a colon outside an IPv6
-/// address.
+/// Errors: kInvalidArgument for whitespace, control characters, brackets, a slash, a comma, and a colon
+/// outside an IPv6 address.
 Result<void> check_instance_address(std::string_view address);
 
 /// Instances that were stored by 0.3.0 or earlier may have an invalid address.

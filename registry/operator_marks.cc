@@ -93,7 +93,7 @@ std::vector<std::string> OperatorMarks::lost_together(const std::string& service
   }
   std::vector<std::string> ids;
   for (auto next = first; next != end; ++next) {
-    if (next->second.time > before) ids.push_back(next->first.second);
+    if (next->second.time > before && !flags_.contains(next->first)) ids.push_back(next->first.second);
   }
   return ids;
 }

@@ -47,7 +47,9 @@ InstancesInUse KnownInstances::in_use(const client::ResolveOptions& filter) cons
   if (listed_.empty()) {
     for (const std::string& id : lost_) {
       const auto found = gone_by_id_.find(id);
-      if (found != gone_by_id_.end()) used.instances.push_back(found->second->instance);
+      // A strict instance may be a primary that has been replaced since its lease expired.
+      if (found == gone_by_id_.end() || found->second->instance->strict_health) continue;
+      used.instances.push_back(found->second->instance);
     }
   }
   HealthCount count;

@@ -14,8 +14,8 @@ TEST_CASE("host names and IP addresses are valid instance addresses") {
 }
 
 TEST_CASE("an instance address with a port, whitespace or a control character is rejected") {
-  for (const char* address :
-       {"127.0.0.3:81", "db:5432", "[::1]", "[::1]:80", "http://db", "fe80::1%eth0:80", "::g"}) {
+  for (const char* address : {"127.0.0.3:81", "db:5432", "[::1]", "[::1]:80", "http://db", "fe80::1%eth0:80",
+                              "::g", "10.0.0.1/8", "a,b"}) {
     CHECK_THAT(check_instance_address(address).error().message, Catch::Contains("port in its own field"));
   }
   for (const char* address :

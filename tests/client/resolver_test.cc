@@ -158,6 +158,13 @@ TEST_CASE("instances that all went with their leases stay in use until one is li
   CHECK(known.in_use({}).basis == Basis::kHealth);
 }
 
+TEST_CASE("a strict instance is never a last known instance") {
+  KnownInstances known;
+  known.apply(coming({{.id = "a", .strict_health = true}, {.id = "b"}}), kOrigin);
+  known.apply(whole({.lost = {"a", "b"}}), kOrigin);
+  CHECK(ids_of(known.in_use({}).instances) == "b");
+}
+
 TEST_CASE("another cluster's lost ids bring back no instance") {
   KnownInstances known;
   known.apply(coming({{.id = "a"}}), kOrigin);

@@ -111,7 +111,7 @@ class Routing(unittest.TestCase):
             return self.cluster.ok("resolve", self.service)["instances"][0]["unchecked"], self.metric("holdfast_service_instances_unchecked")
         self.cluster.ok("register", self.service, "--id", "a", "--address", self.cluster.endpoints, "--no-lease", "--check", "tcp")
         self.assertEqual(unchecked(), (True, 1))
-        self.assertIn(b"holdfast check", self.cluster.run("resolve", self.service, text=True).stdout)
+        self.assertIn(b"holdfast check", self.cluster.run("resolve", self.service, text=True).out)
         self.cluster.spawn("check", self.service)
         eventually(lambda: unchecked() == (False, 0), "the daemon checks the instance")
 

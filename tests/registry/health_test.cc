@@ -359,6 +359,11 @@ TEST_CASE_METHOD(CheckedService, "an empty service names the instances that went
     put(instance("c", {}, LeaseId(4)));
     CHECK(table.lost("web").empty());
   }
+  SECTION("except those in maintenance") {
+    end_lease(LeaseId(2));
+    REQUIRE(table.set_maintenance("web", "a", true, next(), changes));
+    CHECK(table.lost("web") == Ids{"b"});
+  }
   SECTION("none, if the last one was deregistered") {
     REQUIRE(table.remove("web", "b", LeaseId(GENERATE(0, 2)), next(), changes));
     CHECK(table.lost("web").empty());
