@@ -36,8 +36,11 @@ bool FollowedServices::take_change() {
   if (!all_watch_) return changed;
   auto next = all_watch_->next(milliseconds(0));
   if (next && !*next) return changed;
-  if (next) apply(**std::move(next));
-  if (!next) all_watch_.reset();
+  if (next) {
+    apply(**std::move(next));
+  } else {
+    all_watch_.reset();
+  }
   return true;
 }
 
