@@ -24,6 +24,7 @@ void CheckedInstance::next() {
   world_.after(milliseconds(falls_silent ? random_.between(300, 1500) : random_.between(10, 150)), [this] {
     if (finishing_) return;
     busy_ = true;
+    if (is_returning_ && random_.chance(90)) return add(registered_at_);
     if (!is_registered_ || random_.chance(4)) return begin_again();
     if (instance_.lease && !lease_.id()) return come_back();
     if (random_.chance(6)) return add();
@@ -49,7 +50,7 @@ void CheckedInstance::begin_again() {
   instance_.check.kind = random_.chance(60) ? Kind::kTtl : Kind::kTcp;
   instance_.check.interval = milliseconds(random_.between(150, 600));
   if (random_.chance(85)) instance_.check.remove_after = milliseconds(random_.between(100, 500));
-  is_registered_ = false;
+  is_registered_ = is_returning_ = false;
   if (random_.chance(35)) return add();
   const auto add_under = [this](Result<LeaseId> lease) {
     if (!lease) return again();
@@ -72,8 +73,9 @@ void CheckedInstance::come_back() {
 
 void CheckedInstance::add(Revision earlier) {
   run(state::RegisterInstance{kCheckedService, instance_, earlier, !instance_.lease},
-      [this](const state::Reply& reply) {
+      [this, earlier](const state::Reply& reply) {
         is_registered_ = reply.has_value();
+        is_returning_ = earlier && !reply && reply.error().code == Errc::kNotHolder;
         if (reply) registered_at_ = std::get<state::Done>(*reply).revision;
       });
 }

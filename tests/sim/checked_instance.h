@@ -36,6 +36,7 @@ class CheckedInstance final : public Actor {
   registry::Instance instance_;  // its lease: the one that it registers under
   Revision registered_at_;
   bool is_registered_ = false;
+  bool is_returning_ = false;  // it waits for the instance under another lease to be removed
   bool busy_ = false;
   bool finishing_ = false;
 };
