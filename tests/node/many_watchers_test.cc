@@ -64,7 +64,7 @@ TEST_CASE_METHOD(WatchedService, "service watchers of any speed receive only wha
       view = {hub.open_registry(random.chance(50) ? "web" : "", sink)};
     } else {
       const RegistryBatch batch = hub.take_registry(view.watch, random.between(1, 1000));
-      for (const auto& [key, revision, instance] : batch.changes) {
+      for (const auto& [key, revision, instance, unroutable] : batch.changes) {
         if (instance) REQUIRE(std::exchange(view.versions[key.second], revision) < revision);
         if (!instance) REQUIRE(view.versions.erase(key.second) == 1);
       }
