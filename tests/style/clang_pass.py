@@ -22,7 +22,8 @@ import join_sources  # noqa: E402
 
 FLAGS = ["-std=c++20", "-Wall", "-Wextra", "-Werror", "-Wno-pragma-once-outside-header", "-Wno-unused-const-variable",
          "-Wno-unused-function", "-DASIO_STANDALONE", "-DASIO_SEPARATE_COMPILATION", "-DASIO_NO_DEPRECATED",
-         "-DSPDLOG_COMPILED_LIB", "-DSPDLOG_FMT_EXTERNAL", '-DHOLDFAST_VERSION="0"', '-DHOLDFASTD=""']
+         "-DSPDLOG_COMPILED_LIB", "-DSPDLOG_FMT_EXTERNAL", '-DHOLDFAST_VERSION="0"', '-DHOLDFASTD=""',
+         "-DHAVE_STDBOOL_H"]  # without it, ldns redefines bool for the rest of its batch
 # What a folder's own build defines.
 DEFINED = {
     "tests/sim": ["-DHOLDFAST_SIMULATION", '-DHOLDFAST_SOURCE_DIR=""', '-DHOLDFAST_SIM_PROGRAM=""', '-DHOLDFASTD_PROGRAM=""',
