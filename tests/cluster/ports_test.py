@@ -1,4 +1,5 @@
 """Where a member listens: several addresses for clients, one of its own for probes; and which web pages may call it."""
+import contextlib
 import http.client
 import re
 import socket
@@ -22,6 +23,17 @@ def ask(address, path, body=None, headers=()):
         link.close()
 
 
+def accepted(address):
+    """Returns a connection that the member has accepted, or None if the member refused it."""
+    link = socket.create_connection(address.split(":"), timeout=10)
+    with contextlib.suppress(ConnectionError):
+        link.sendall(b"GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n")
+        if link.recv(4096):
+            return link
+    link.close()
+    return None
+
+
 class Listening(unittest.TestCase):
     def test_clients_are_served_at_every_address_and_share_one_limit(self):
         second = f"127.0.0.2:{free_ports(1)[0]}"
@@ -33,8 +45,7 @@ class Listening(unittest.TestCase):
             self.assertEqual(cluster.ok("get", "a", endpoints=second)["entries"][0]["value"], "1")
             self.assertIn(f"listen={first},{second}", cluster.log("n1"))
             self.assertEqual(cluster.ok("status")["members"][0]["endpoint"], first)
-            with socket.create_connection(("127.0.0.1", cluster.client_ports["n1"])), \
-                    socket.create_connection(second.split(":")):
+            with eventually(lambda: accepted(first), "a connection"), eventually(lambda: accepted(second), "a connection"):
                 self.assertNotEqual(cluster.run("get", "a", options=("--timeout", "1s")).status, 0)
                 self.assertIn("event=connection_refused", cluster.log("n1"))
 
