@@ -11,6 +11,11 @@ bool needs_checkpoint(const raft::FollowerStatus& follower) {
   return follower.pace == raft::Pace::kNeedsSnapshot;
 }
 
+/// Such a follower needs a newer checkpoint if the log was compacted beyond the copy during the transfer.
+bool has_installed(const raft::FollowerStatus& follower, const std::optional<SnapshotFile>& copy) {
+  return copy && follower.match >= copy->index;
+}
+
 }  // namespace
 
 SnapshotSender::SnapshotSender(Options options, SnapshotStore& store, LogSink& logging, Describe describe,
@@ -39,7 +44,7 @@ void SnapshotSender::run(Instant now, const std::vector<raft::FollowerStatus>& f
 void SnapshotSender::end_those_done(const std::vector<raft::FollowerStatus>& followers) {
   const auto still_needs = [&](MemberId member) {
     return std::any_of(followers.begin(), followers.end(), [&](const raft::FollowerStatus& follower) {
-      return follower.id == member && needs_checkpoint(follower);
+      return follower.id == member && needs_checkpoint(follower) && !has_installed(follower, file_);
     });
   };
   for (auto i = transfers_.begin(); i != transfers_.end();) {
@@ -61,7 +66,7 @@ void SnapshotSender::begin(Instant now, const std::vector<raft::FollowerStatus>&
       if (now < rests->second) continue;
       resting_.erase(rests);
     }
-    if (follower.last_heard + options_.silence < now) {
+    if (follower.last_heard + options_.silence < now || has_installed(follower, file_)) {
       waiting_ = true;
       continue;
     }

@@ -34,6 +34,8 @@ TEST_CASE("no seed breaks a promise") {
   }
 }
 
+// Seed 8: the leader compacted its log beyond a snapshot that was being sent. The follower installed the
+// snapshot and needed a newer one, but the leader waited ten minutes for the first transfer to end.
 TEST_CASE("no promise is broken when checkpoints delay writes and the memory quota rejects them") {
   for (std::uint64_t seed = 1; seed <= kSeeds / 15; ++seed) {
     INFO("seed " << seed);
