@@ -108,7 +108,8 @@ class Routing(unittest.TestCase):
 
     def test_an_instance_without_a_check_daemon_is_shown_as_unchecked(self):
         def unchecked():
-            return self.cluster.ok("resolve", self.service)["instances"][0]["unchecked"], self.metric("holdfast_service_instances_unchecked")
+            instance = self.cluster.ok("resolve", self.service)["instances"][0]
+            return instance["unchecked"], self.metric("holdfast_service_instances_unchecked")
         self.cluster.ok("register", self.service, "--id", "a", "--address", self.cluster.endpoints, "--no-lease", "--check", "tcp")
         self.assertEqual(unchecked(), (True, 1))
         self.assertIn(b"holdfast check", self.cluster.run("resolve", self.service, text=True).out)

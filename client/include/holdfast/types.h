@@ -145,11 +145,9 @@ struct Instance {
   HealthCheck check = {};
   std::chrono::sys_time<milliseconds> health_since = {};  ///< set by the service, as the next
   bool removed = false;                                   ///< critical for longer than its check allows
-  /// The instance receives no traffic while it is critical, even if no other instance is available.
-  bool strict_health = false;
-  bool has_passed = true;  ///< set by the service: false until the instance first passes or warns
-  bool unchecked =
-      false;  ///< set by resolve(): the instance has no lease, and no `holdfast check` is running
+  bool strict_health = false;  ///< it receives no traffic while it is critical, even if all instances are
+  bool has_passed = true;      ///< set by the service: false until the instance first passes or warns
+  bool unchecked = false;      ///< set by resolve(): it has no lease, and no `holdfast check` is running
   friend bool operator==(const Instance&, const Instance&) = default;
 };
 struct ResolveOptions {
