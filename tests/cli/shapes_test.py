@@ -184,7 +184,8 @@ class Registry(SingleNode):
         self.assertEqual(first, {"id": "web-1", "address": "10.0.0.1", "port": 8080, "tags": ["blue", "eu"],
                                  "metadata": {"zone": "a", "note": "x=y"}, "weight": 1, "health": "passing",
                                  "maintenance": False, "lease": registered["lease"], "ports": {}, "zone": "", "version": "",
-                                 "note": "", "removed": False, "check": None})
+                                 "note": "", "removed": False, "check": None, "strict_health": False, "has_passed": True,
+                                 "unchecked": False})
         self.assertEqual((second["tags"], second["metadata"]), (["green"], {}))
         for words, expected in ((["--tag", "blue"], ["web-1"]), (["--tag", "blue", "--tag", "green"], []),
                                 (["--healthy"], ["web-1", "web-2"])):
