@@ -39,7 +39,7 @@ TEST_CASE_METHOD(WatchedService,
   CHECK(hub.take_registry(watch, 10'000).changes.size() == 3);
   CHECK(hub.take_registry(watch, 1).changes.size() == 1);
   CHECK(hub.take_registry(watch, kUnlimited).changes.size() == 26);
-  for (int i = 10; i < 40; ++i) hub.on_events(place(std::to_string(i), 4000).events);
+  for (int i = 10; i < 40; ++i) hub.on_events(place(std::to_string(i), 4001).events);
   const RegistryBatch changed = hub.take_registry(watch, 10'000);
   CHECK(changed.changes.size() == 3);
   CHECK_FALSE(changed.complete);
