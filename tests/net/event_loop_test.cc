@@ -50,7 +50,7 @@ TEST_CASE("a delay that an asio handler asks for after a long sleep counts from 
   CHECK(loop.now() - asked_at >= milliseconds(20));
 }
 
-// A request used to wait for 64 slices of other work at each of its steps.
+// Otherwise a request waits for 64 slices of other work at each of its steps.
 TEST_CASE("KJ's events run between the slices of work that keeps posting itself") {
   EventLoop loop;
   int slices = 0;
@@ -65,7 +65,7 @@ TEST_CASE("KJ's events run between the slices of work that keeps posting itself"
   CHECK(slices <= 3);
 }
 
-// A slice used to run after every 64 events, however many events the slices had left waiting.
+// Otherwise slices create events faster than KJ runs them, and requests wait behind the backlog.
 TEST_CASE("KJ works off a backlog of events before the next slice") {
   EventLoop loop;
   int slices = 0;

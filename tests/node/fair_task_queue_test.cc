@@ -114,7 +114,7 @@ TEST_CASE("an owner's small tasks are done together, up to their cost") {
   CHECK(order == "aaabbbaab");
 }
 
-// The clock used to jump to the finish time of the running task, which put a new task behind all of these.
+// A clock that jumps to the running task's finish time would put a new task behind all of these.
 TEST_CASE("a cheap task passes the expensive tasks of many owners") {
   Turns loop;
   node::FairTaskQueue queue(loop);
