@@ -33,7 +33,15 @@ struct Acquire {
 struct Acquired {
   Token token;
   std::size_t position = 0;
+  LeaseId outer_lease = {};  ///< not zero: a nested reader got no claim, and uses this lease's token
   friend bool operator==(const Acquired&, const Acquired&) = default;
+};
+
+/// Turns an exclusive hold into a shared hold with a new token.
+struct Downgrade {
+  std::string lock;
+  LeaseId lease;
+  Token token;  ///< of the exclusive hold
 };
 
 /// An operator takes a lock from its holders.
@@ -44,8 +52,8 @@ struct Unlock {
   Eviction eviction = {};
 };
 
-/// A waiter whose time is over, for the leader to propose its removal. Without a lease: a delay, and the
-/// ticket is the token of the holder that was lost.
+/// A waiter whose time is over, for the leader to propose its removal. Without a lease: a delay or a minimum
+/// hold time, and the ticket is the token of the former holder.
 struct OverdueWaiter {
   std::string lock;
   LeaseId lease;

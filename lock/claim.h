@@ -31,12 +31,16 @@ constexpr std::chrono::hours kLongestDelay{24};
 
 /// What a claim says beside its mode.
 struct Terms {
-  std::uint32_t permits = 0;  ///< of kPermit: so many may hold the lock
+  std::uint32_t permits = 0;  ///< of kPermit: while it holds the lock, at most so many may
   milliseconds delay{0};      ///< if its lease ends while it holds, its place stays empty for so long
   std::string once = {};      ///< names a run, which is granted to one claim only: lock/runs.h
   std::string value = {};     ///< of kCandidate
   /// Of a waiter: leases whose locks are not released before this claim is over. For lock/cycles.h.
   std::vector<LeaseId> around = {};
+  /// Of a waiter: the leases of the holds that this request is nested in. See lock/nesting.h.
+  std::vector<LeaseId> inside = {};
+  /// The place stays taken for this long after Holder::since, even if the claim ends earlier.
+  milliseconds at_least{0};
   friend bool operator==(const Terms&, const Terms&) = default;
 };
 
@@ -54,12 +58,12 @@ using Ticket = std::uint64_t;
 using ClaimKey = std::pair<std::string, std::uint64_t>;
 
 struct Holder {
-  LeaseId lease;  ///< zero: it was lost, and its delay is not over
+  LeaseId lease;  ///< zero: a former holder, whose delay or minimum hold time is not over
   Token token;
   Mode mode = Mode::kExclusive;
   std::string owner;  ///< a label for people
   std::uint64_t attempt = 0;
-  ClusterTime since{0};  ///< its grant, or its loss
+  ClusterTime since{0};  ///< its grant; of a former holder, the end of its hold
   Terms terms = {};
   bool is_joint = false;   ///< it holds other locks under the same token
   WallTime since_wall{0};  ///< zero: not known
@@ -67,7 +71,7 @@ struct Holder {
   bool is_asked_to_resign = false;
   std::string successor = {};  ///< that it is asked to resign for; empty: the next in the queue
   Eviction eviction = {};
-  ClusterTime free_at{0};  ///< of one that was lost
+  ClusterTime free_at{0};  ///< of a former holder: the end of its lock delay
   friend bool operator==(const Holder&, const Holder&) = default;
 };
 
@@ -91,6 +95,11 @@ struct Waiter {
 milliseconds age_of(const auto& claim, ClusterTime now, WallTime wall) {
   const milliseconds by_the_wall = claim.since_wall > WallTime(0) ? wall - claim.since_wall : milliseconds(0);
   return std::max({now - claim.since, by_the_wall, milliseconds(0)});
+}
+
+/// The part of the minimum hold time that is still to come. A leader change does not extend it.
+inline milliseconds minimum_hold_left(const Holder& holder, ClusterTime now, WallTime wall) {
+  return std::max(holder.terms.at_least - age_of(holder, now, wall), milliseconds(0));
 }
 
 /// The waiters of one lock, in order of ticket. Joining, leaving at the front and asking for a position never

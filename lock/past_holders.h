@@ -29,6 +29,7 @@ struct PastHolder {
   WallTime ended{0};
   Ending ending = Ending::kReleased;
   Eviction eviction = {};
+  std::string once = {};  ///< the name of its run
   friend bool operator==(const PastHolder&, const PastHolder&) = default;
 };
 

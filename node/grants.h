@@ -19,6 +19,7 @@ namespace holdfast::node {
 struct Grant {
   Token token;
   Revision revision;
+  LeaseId outer_lease = {};  ///< see lock::Acquired
 };
 
 class Grants {

@@ -309,7 +309,7 @@ interface Locks {
   # Answered when the lock is granted, refused, or the wait is over. Asking again for the same (lock, lease), on any
   # node, meets the same claim. The caller cancels what it no longer wants: a closed connection cancels nothing.
   acquire @0 (call :Call, acquire :Acquire) -> (outcome :Outcome(Grant));
-  # Idempotent; if the grant came first, it is released.
+  # Idempotent; if the grant came first, it is released and its minimum hold time is cleared.
   cancel @1 (call :Call, lock :Text, lease :UInt64, attempt :UInt64) -> (outcome :Outcome(Done));
   # successor: a leader's release elects the waiting candidate with that owner or value, if there is one.
   release @2 (call :Call, lock :Text, token :UInt64, successor :Text) -> (outcome :Outcome(Done));
@@ -330,6 +330,8 @@ interface Locks {
   # By an operator: the holders' leases are renewed no more, and the lock is free when they have ended, or atOnce.
   # token 0: all holders. by: a label for people, beside the user's name.
   unlock @8 (call :Call, lock :Text, token :UInt64, atOnce :Bool, by :Text, why :Text) -> (outcome :Outcome(Done));
+  # Atomically turns the lease's exclusive hold into a shared hold with a new token. Idempotent.
+  downgrade @9 (call :Call, lock :Text, lease :UInt64, token :UInt64) -> (outcome :Outcome(Grant));
 
   struct Acquire {
     lock @0 :Text; lease @1 :UInt64; mode @2 :Mode; owner @3 :Text;
@@ -342,21 +344,30 @@ interface Locks {
     once @11 :Text;                                     # names a run, which is granted once in 30 days
     value @12 :Text;                                    # of the mode candidate
     around @13 :List(UInt64);                           # leases whose locks are not released before this claim is over
+    inside @14 :List(UInt64);                           # leases of the holds that this request is nested in: LOCKS.md
+    atLeastMs @15 :UInt64;                              # minimum hold time, counted from the grant
+    actualMode @16 :Mode;                               # of the mode withMinimumHold
   }
   # exclusiveOnTerms: exclusive, for a request with also, delayMs or once. A member that does not know these fields would
   # ignore them, but refuses this mode.
-  enum Mode { exclusive @0; shared @1; permit @2; candidate @3; exclusiveOnTerms @4; }
-  struct Grant { token @0 :UInt64; revision @1 :UInt64; }
+  # withMinimumHold: the same precaution for a request with atLeastMs. The mode is then in actualMode.
+  enum Mode { exclusive @0; shared @1; permit @2; candidate @3; exclusiveOnTerms @4; withMinimumHold @5; }
+  struct Grant {
+    token @0 :UInt64; revision @1 :UInt64;
+    outerLease @2 :UInt64;                              # not 0: a nested reader uses this lease's hold, and must not release it
+  }
   struct LockList { locks @0 :List(Lock); revision @1 :UInt64; page @2 :PageEnd; }
   struct Lock {
     lock @0 :Text; holders @1 :List(Holder); queue @2 :List(Waiter);
-    permits @3 :UInt32;                                 # of a semaphore
+    permits @3 :UInt32;                                 # of a semaphore: the smallest number that a holder named
     delayMs @4 :UInt64;                                 # what is left of the delay after a holder was lost
+    atLeastMs @5 :UInt64; atLeastOwner @6 :Text;        # what is left of a former holder's minimum hold time
   }
   struct Holder {
     token @0 :UInt64; lease @1 :UInt64; mode @2 :Mode; owner @3 :Text; heldMs @4 :UInt64;
     value @5 :Text; askedToResign @6 :Bool; successor @7 :Text;
     unlockedBy @8 :Text; unlockedWhy @9 :Text;
+    atLeastMs @10 :UInt64;                              # what is left of its minimum hold time
   }
   struct Waiter { position @0 :UInt64; lease @1 :UInt64; mode @2 :Mode; owner @3 :Text; waitingMs @4 :UInt64; value @5 :Text; }
   struct Checked { holds @0 :Bool; revision @1 :UInt64; }
@@ -371,6 +382,7 @@ interface Locks {
     token @0 :UInt64; mode @1 :Mode; owner @2 :Text; waitedMs @3 :UInt64; heldMs @4 :UInt64;
     endedMs @5 :UInt64;                                 # Unix time
     ending @6 :Ending; unlockedBy @7 :Text; unlockedWhy @8 :Text;
+    once @9 :Text;                                      # the name of its run
   }
   enum Ending { released @0; lost @1; freed @2; }       # lost: with its lease. freed: by unlock, atOnce
   # Programs that wait for each other: each for that of the next, and the last for that of the first.

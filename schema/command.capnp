@@ -49,6 +49,8 @@ struct Command {
     expireChecks @40 :Void;
     # From feature level 10 on.
     registerWithRouting @41 :RegisterWithRouting;
+    acquireExtended @42 :AcquireExtended;
+    downgrade @43 :Downgrade;
   }
   wallTimeMs @23 :UInt64;          # Unix time by the leader's clock, from feature level 5 on: for people only
   byClient @31 :Bool;              # from feature level 7 on: rights are checked. Not set in the members' own commands
@@ -135,6 +137,8 @@ struct AcquireOnTerms {
   value @5 :Text;
   around @6 :List(UInt64);
 }
+struct AcquireExtended { terms @0 :AcquireOnTerms; inside @1 :List(UInt64); atLeastMs @2 :UInt64; }
+struct Downgrade { lock @0 :Text; lease @1 :UInt64; token @2 :UInt64; }
 struct Succession { lock @0 :Text; token @1 :UInt64; successor @2 :Text; }
 struct Proclaim { lock @0 :Text; token @1 :UInt64; value @2 :Text; }
 struct Unlock { lock @0 :Text; token @1 :UInt64; atOnce @2 :Bool; by @3 :Text; why @4 :Text; }
@@ -172,6 +176,7 @@ struct StoredReply {
     lock :group { lockRevision @5 :UInt64; token @6 :UInt64; position @7 :UInt64; }
     error :group { code @8 :UInt16; message @9 :Text; errorRevision @10 :UInt64; }
     transacted @12 :Transacted;
+    nestedLock :group { nestedRevision @13 :UInt64; outerToken @14 :UInt64; outerLease @15 :UInt64; }  # from feature level 10 on
   }
 }
 struct Transacted {

@@ -35,6 +35,10 @@ Record read_acquire(auto in) {
   return acquire;
 }
 
+void write_leases(const auto& leases, auto out) {
+  for (unsigned i = 0; i < out.size(); ++i) out.set(i, number_of(leases[i]));
+}
+
 /// What came with feature level 8. What is empty takes no room.
 template <typename Record>
 void write_terms(const Record& acquire, auto out) {
@@ -45,9 +49,8 @@ void write_terms(const Record& acquire, auto out) {
   out.setDelayMs(count_of(terms.delay));
   if (!terms.once.empty()) out.setOnce(as_text(terms.once));
   if (!terms.value.empty()) out.setValue(as_text(terms.value));
-  if (terms.around.empty()) return;
-  auto around = out.initAround(static_cast<unsigned>(terms.around.size()));
-  for (unsigned i = 0; i < around.size(); ++i) around.set(i, number_of(terms.around[i]));
+  if (!terms.around.empty())
+    write_leases(terms.around, out.initAround(static_cast<unsigned>(terms.around.size())));
 }
 
 void read_terms(auto in, auto& acquire) {
@@ -60,12 +63,30 @@ void read_terms(auto in, auto& acquire) {
   for (const std::uint64_t lease : in.getAround()) acquire.terms.around.emplace_back(lease);
 }
 
+/// The terms of feature level 10.
+void write_extended_terms(const auto& terms, auto out) {
+  out.setAtLeastMs(count_of(terms.at_least));
+  if (!terms.inside.empty())
+    write_leases(terms.inside, out.initInside(static_cast<unsigned>(terms.inside.size())));
+}
+
+void read_extended_terms(auto in, auto& terms) {
+  terms.at_least = time_of(in.getAtLeastMs());
+  if (!in.hasInside()) return;
+  for (const std::uint64_t lease : in.getInside()) terms.inside.emplace_back(lease);
+}
+
 /// The API's Acquire, which an older member refuses if it would overlook something that counts.
 template <typename Record>
 void write_lock_request(const Record& acquire, auto out) {
   write_acquire(acquire, out);
   write_terms(acquire, out);
+  write_extended_terms(acquire.terms, out);
   using Mode = decltype(out.getMode());
+  if (out.getAtLeastMs() != 0) {
+    out.setActualMode(out.getMode());
+    out.setMode(Mode::WITH_MINIMUM_HOLD);
+  }
   const bool has_terms = out.hasAlso() || out.hasOnce() || out.getDelayMs() != 0;
   if (has_terms && out.getMode() == Mode::EXCLUSIVE) out.setMode(Mode::EXCLUSIVE_ON_TERMS);
 }
@@ -74,8 +95,22 @@ template <typename Record>
 Record read_lock_request(auto in) {
   auto acquire = read_acquire<Record>(in);
   read_terms(in, acquire);
-  if (in.getMode() == decltype(in.getMode())::EXCLUSIVE_ON_TERMS) acquire.mode = {};
+  read_extended_terms(in, acquire.terms);
+  using Mode = decltype(in.getMode());
+  const Mode mode = in.getMode() == Mode::WITH_MINIMUM_HOLD ? in.getActualMode() : in.getMode();
+  acquire.mode = enum_of<decltype(acquire.mode)>(mode == Mode::EXCLUSIVE_ON_TERMS ? Mode::EXCLUSIVE : mode);
   return acquire;
+}
+
+void write_downgrade(const auto& record, auto out) {
+  out.setLock(as_text(record.lock));
+  out.setLease(number_of(record.lease));
+  out.setToken(record.token.value());
+}
+
+template <typename Record>
+Record read_downgrade(auto in) {
+  return {string_of(in.getLock()), LeaseId(in.getLease()), Token(in.getToken())};
 }
 
 /// Of a release or a request to resign.

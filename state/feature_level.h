@@ -25,6 +25,8 @@ constexpr std::uint16_t kUsers = 7;          ///< users and roles; commands say 
 constexpr std::uint16_t kLockModes = 8;      ///< modes and terms of locks, elections, unlock, past holders
 constexpr std::uint16_t kHealth = 9;         ///< checks and details of instances, instances without a lease
 constexpr std::uint16_t kRouting = 10;       ///< strict health, instances that never passed, the removal rule
+/// Nested locks, downgrade, minimum hold time, mixed numbers of permits, one owner per lease.
+constexpr std::uint16_t kLockNesting = kRouting;
 }  // namespace level
 
 /// The highest level that this version understands.
