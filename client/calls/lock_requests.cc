@@ -31,8 +31,13 @@ std::string mode_name(Locks::Mode mode) {
 std::vector<client::LockInfo> read_locks(capnp::List<Locks::Lock>::Reader list) {
   std::vector<client::LockInfo> locks;
   for (const auto lock : list) {
-    client::LockInfo& info = locks.emplace_back(
-        client::LockInfo{string_of(lock.getLock()), {}, {}, lock.getPermits(), time_of(lock.getDelayMs())});
+    client::LockInfo& info = locks.emplace_back(client::LockInfo{string_of(lock.getLock()),
+                                                                 {},
+                                                                 {},
+                                                                 lock.getPermits(),
+                                                                 time_of(lock.getDelayMs()),
+                                                                 time_of(lock.getAtLeastMs()),
+                                                                 string_of(lock.getAtLeastOwner())});
     for (const auto holder : lock.getHolders()) {
       info.holders.push_back({holder.getToken(),
                               {holder.getLease()},
@@ -43,7 +48,8 @@ std::vector<client::LockInfo> read_locks(capnp::List<Locks::Lock>::Reader list) 
                               holder.getAskedToResign(),
                               string_of(holder.getSuccessor()),
                               string_of(holder.getUnlockedBy()),
-                              string_of(holder.getUnlockedWhy())});
+                              string_of(holder.getUnlockedWhy()),
+                              time_of(holder.getAtLeastMs())});
     }
     for (const auto waiter : lock.getQueue()) {
       info.queue.push_back({waiter.getPosition(),
@@ -60,11 +66,11 @@ std::vector<client::LockInfo> read_locks(capnp::List<Locks::Lock>::Reader list) 
 client::LockReport read_report(Locks::Report::Reader in) {
   client::LockReport report{read_locks(in.getLocks()), {}, {}, in.getDigest()};
   for (const auto past : in.getPast()) {
-    report.past.push_back({past.getToken(), mode_name(past.getMode()), string_of(past.getOwner()),
-                           time_of(past.getWaitedMs()), time_of(past.getHeldMs()),
-                           std::chrono::sys_time<milliseconds>(time_of(past.getEndedMs())),
-                           enum_of<client::PastHolder::Ending>(past.getEnding()),
-                           string_of(past.getUnlockedBy()), string_of(past.getUnlockedWhy())});
+    report.past.push_back(
+        {past.getToken(), mode_name(past.getMode()), string_of(past.getOwner()), time_of(past.getWaitedMs()),
+         time_of(past.getHeldMs()), std::chrono::sys_time<milliseconds>(time_of(past.getEndedMs())),
+         enum_of<client::PastHolder::Ending>(past.getEnding()), string_of(past.getUnlockedBy()),
+         string_of(past.getUnlockedWhy()), string_of(past.getOnce())});
   }
   for (const auto cycle : in.getCycles()) {
     std::vector<client::Blocked>& waits = report.cycles.emplace_back();

@@ -18,7 +18,7 @@ struct LockOptions {
   std::optional<milliseconds> wait = {};  ///< in the queue; none: as long as it takes
   milliseconds ttl =
       std::chrono::seconds(10);  ///< of the lease the lock is held under, kept alive by the client
-  std::string owner = {};        ///< a label for people
+  std::string owner = {};        ///< a label for people; empty: "HOST:PID"
   /// Asked on the calling thread at least five times a second while lock() blocks; false gives up waiting, as
   /// Client::cancel_waiting_locks() does (kCancelled). For programs of one thread that heed signals.
   std::function<bool()> keep_waiting = {};
@@ -32,16 +32,20 @@ struct LockOptions {
   std::function<void(const std::optional<Error>&)> on_outage = {};
 
   bool shared = false;        ///< beside others who share it, in the queue's order
-  std::uint32_t permits = 0;  ///< a semaphore: so many may hold it. All who use it name the same number
+  std::uint32_t permits = 0;  ///< a semaphore: at most this many holders. The smallest number applies
   /// Further locks, in the same mode: all of them under one token, and none before.
   std::vector<std::string> also = {};
   /// If this thread holds the lock already, through this client, it gets another guard with the same token.
-  /// The lock is released with the last one.
+  /// The lock is released with the last one. If only `shared` guards of an exclusive lock remain, the lock is
+  /// downgraded to a shared lock with a new token.
   bool reentrant = false;
   /// If this holder is lost, nobody gets its place for so long. Never after a release.
   milliseconds lock_delay{0};
   /// Names a run, such as a day's: one claim in 30 days is granted under that name, the others get kLockHeld.
   std::string once = {};
+  /// The minimum hold time: the lock stays taken for this long after the grant, even if it is released or its
+  /// lease expires earlier. Zero: none. Not for campaign(). Errors: kNotEnabled below feature level 10.
+  milliseconds at_least{0};
 };
 
 /// The leases of the `holdfast lock` commands that this process runs under, the innermost first:
@@ -59,8 +63,12 @@ class [[nodiscard]] Lock {
   ~Lock();
 
   const std::string& name() const;
+  /// The fencing token. A downgrade gives the remaining read guards a new, higher token.
   std::uint64_t token() const;
   LeaseId lease() const;
+  /// True for a shared lock that uses the hold of an enclosing `holdfast lock`. lease() and token() are those
+  /// of the outer hold. This guard never renews or releases that hold, and is lost when the hold ends.
+  bool is_nested() const;
   /// True while no other can hold the lock: now is before (send time of the last acknowledged keepalive) +
   /// TTL, less a margin for clocks that run apart.
   bool is_safe() const;
@@ -71,6 +79,9 @@ class [[nodiscard]] Lock {
 
   /// Releases and ends the lease. Errors: kNotHolder if it was lost before; kUnknown.
   Result<void> release();
+  /// Like release(), but also clears the minimum hold time. Use it if the work never started. A `once` run
+  /// stays used. Of a reentrant lock's guards, only the last one can clear the minimum hold time.
+  Result<void> cancel();
 
  private:
   friend class Client;

@@ -34,6 +34,7 @@ struct PastHolder {
   Ending ending = Ending::kReleased;
   std::string unlocked_by = {};  ///< empty: it was not
   std::string unlocked_why = {};
+  std::string once = {};  ///< the name of its run, if it had one
 };
 
 /// One waiter of a cycle.

@@ -8,20 +8,12 @@
 #include <vector>
 
 #include "holdfast/cluster_types.h"
+#include "holdfast/lease_id.h"
+#include "holdfast/lock_types.h"
 
 namespace holdfast::client {
 
 using std::chrono::milliseconds;
-
-/// A lease's number; 16 hexadecimal digits where people see it. Zero: none.
-struct LeaseId {
-  std::uint64_t value = 0;
-  explicit operator bool() const { return value != 0; }
-  friend auto operator<=>(const LeaseId&, const LeaseId&) = default;
-};
-std::string to_string(LeaseId lease);
-/// Returns: nullopt if the text is not 1 to 16 hexadecimal digits.
-std::optional<LeaseId> parse_lease(const std::string& text);
 
 // --- Configuration
 
@@ -165,36 +157,6 @@ struct ResolveOptions {
 struct ServiceInfo {
   std::string name;
   std::uint64_t instances = 0;
-};
-
-// --- Locks
-
-struct LockHolder {
-  std::uint64_t token = 0;
-  LeaseId lease;
-  std::string mode;  ///< exclusive, shared, permit or candidate
-  std::string owner;
-  milliseconds held{0};
-  std::string value = {};  ///< of a leader
-  bool asked_to_resign = false;
-  std::string successor = {};    ///< that it is asked to resign for; empty: the next
-  std::string unlocked_by = {};  ///< the operator; it holds the lock until its lease has run out
-  std::string unlocked_why = {};
-};
-struct LockWaiter {
-  std::uint64_t position = 0;
-  LeaseId lease;
-  std::string mode;
-  std::string owner;
-  milliseconds waiting{0};
-  std::string value = {};  ///< of a candidate
-};
-struct LockInfo {
-  std::string lock;
-  std::vector<LockHolder> holders;
-  std::vector<LockWaiter> queue;
-  std::uint32_t permits = 0;  ///< of a semaphore
-  milliseconds delay{0};      ///< what is left of it, after a holder was lost
 };
 
 }  // namespace holdfast::client
