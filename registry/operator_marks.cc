@@ -10,6 +10,8 @@ namespace holdfast::registry {
 
 namespace {
 
+using Cause = Departure::Cause;
+
 bool is_over(ClusterTime since, ClusterTime now) { return now - since >= OperatorMarks::kKept; }
 bool is_over(const MaintenanceFlag& flag, ClusterTime now) {
   return flag.absent_since && is_over(*flag.absent_since, now);
@@ -56,7 +58,7 @@ bool OperatorMarks::appear(const InstanceKey& instance, ClusterTime now) {
 void OperatorMarks::disappear(const InstanceKey& instance, Revision deregistered, ClusterTime now,
                               bool is_lost, bool has_passed) {
   if (flags_.contains(instance)) put_flag(instance, MaintenanceFlag{now});
-  Departure departure{now, deregistered, is_lost, has_passed};
+  Departure departure{now, deregistered, is_lost ? Cause::kLost : Cause::kDeregistered, has_passed};
   const auto before = departures_.find(instance);
   if (before != departures_.end()) {
     if (!deregistered) departure.deregistered = before->second.deregistered;
@@ -67,15 +69,25 @@ void OperatorMarks::disappear(const InstanceKey& instance, Revision deregistered
   forget_old_departures(now);
 }
 
+void OperatorMarks::deregister_lost(const InstanceKey& instance, Revision revision) {
+  Departure& departure = departures_.at(instance);
+  departure_changes_.touch(instance, &departure);
+  departure.deregistered = revision;
+  departure.cause = Cause::kLostThenDeregistered;
+}
+
+bool OperatorMarks::is_lost(const InstanceKey& instance) const {
+  const auto found = departures_.find(instance);
+  return found != departures_.end() && found->second.cause == Cause::kLost;
+}
+
 bool OperatorMarks::was_there(const InstanceKey& instance, ClusterTime now) const {
   const auto found = departures_.find(instance);
   return found != departures_.end() && !is_over(found->second.time, now);
 }
 
 bool OperatorMarks::had_passed(const InstanceKey& instance, ClusterTime now) const {
-  if (!was_there(instance, now)) return false;
-  const Departure& departure = departures_.find(instance)->second;
-  return departure.is_lost && departure.has_passed;
+  return was_there(instance, now) && is_lost(instance) && departures_.at(instance).has_passed;
 }
 
 bool OperatorMarks::is_deregistered_after(const InstanceKey& instance, Revision registered,
@@ -89,11 +101,14 @@ std::vector<std::string> OperatorMarks::lost_together(const std::string& service
   ClusterTime before = ClusterTime::min();
   for (; end != departures_.end() && end->first.first == service; ++end) {
     const Departure& departure = end->second;
-    before = std::max(before, departure.is_lost ? departure.time - kLostTogether : departure.time);
+    const bool left_with_lease = departure.cause != Cause::kDeregistered;
+    before = std::max(before, left_with_lease ? departure.time - kLostTogether : departure.time);
   }
   std::vector<std::string> ids;
   for (auto next = first; next != end; ++next) {
-    if (next->second.time > before && !flags_.contains(next->first)) ids.push_back(next->first.second);
+    const auto& [key, departure] = *next;
+    if (departure.cause == Cause::kLost && departure.time > before && !flags_.contains(key))
+      ids.push_back(key.second);
   }
   return ids;
 }

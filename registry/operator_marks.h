@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
@@ -26,9 +27,16 @@ struct MaintenanceFlag {
 
 /// An instance was there.
 struct Departure {
-  ClusterTime time{0};     ///< of the last time that it went
-  Revision deregistered;   ///< the last time that an operator removed it; 0: none did
-  bool is_lost = false;    ///< it went with its lease, the last time; known from level::kHealth on
+  /// Stored: DO NOT CHANGE THE NUMBERS.
+  enum class Cause : std::uint8_t {
+    kDeregistered = 0,          ///< below level::kHealth, any cause
+    kLost = 1,                  ///< its lease ended
+    kLostThenDeregistered = 2,  ///< from level::kRouting on
+  };
+
+  ClusterTime time{0};    ///< of the last time that it went
+  Revision deregistered;  ///< the last time that an operator removed it; 0: none did
+  Cause cause = Cause::kDeregistered;
   bool has_passed = true;  ///< Instance::has_passed, the last time
   friend bool operator==(const Departure&, const Departure&) = default;
 };
@@ -55,13 +63,18 @@ class OperatorMarks {
   /// It is gone. `deregistered`: the revision, if an operator removed it.
   void disappear(const InstanceKey& instance, Revision deregistered, ClusterTime now, bool is_lost = false,
                  bool has_passed = true);
+  /// An operator deregisters an instance after its lease has ended. Requires: is_lost().
+  void deregister_lost(const InstanceKey& instance, Revision revision);
 
+  /// Whether the instance last left the registry with its lease, and has not been deregistered since.
+  bool is_lost(const InstanceKey& instance) const;
   bool was_there(const InstanceKey& instance, ClusterTime now) const;
   /// Whether the instance had passed when it lost its lease.
   bool had_passed(const InstanceKey& instance, ClusterTime now) const;
   bool is_deregistered_after(const InstanceKey& instance, Revision registered, ClusterTime now) const;
   /// The ids of the service's instances that went with their leases: after the last one that was
-  /// deregistered, and at most kLostTogether before the last of all.
+  /// deregistered, and at most kLostTogether before the last of all. Omits those that an operator has put in
+  /// maintenance or has deregistered since.
   std::vector<std::string> lost_together(const std::string& service) const;
 
   const Flags& flags() const { return flags_; }

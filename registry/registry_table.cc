@@ -103,11 +103,21 @@ bool RegistryTable::inherits_passing(const InstanceKey& key, const Instance& nex
   return is_same_process && present->has_passed;
 }
 
+bool RegistryTable::is_lost(const InstanceKey& key, const Moment& at) const {
+  return at.has_routing && !instances_.contains(key) && marks_.is_lost(key);
+}
+
 Result<void> RegistryTable::remove(std::string_view service, std::string_view id, LeaseId lease,
                                    const Moment& at, std::vector<Change>& changes) {
+  const InstanceKey key(service, id);
   const bool by_operator = !lease;
   // A flag of an instance that is away is all there is to remove.
-  const bool was_flagged = by_operator && marks_.clear_maintenance(InstanceKey(service, id), at.time);
+  const bool was_flagged = by_operator && marks_.clear_maintenance(key, at.time);
+  if (by_operator && is_lost(key, at)) {
+    marks_.deregister_lost(key, at.revision);
+    changes.push_back(removal_of(key, at.revision));
+    return {};
+  }
   const auto found = registered(service, id, lease);
   if (!found) return was_flagged ? Result<void>() : fail(found.error());
   erase(*found, by_operator ? Ending::kByOperator : Ending::kByOwner, at, changes);
@@ -118,11 +128,14 @@ Result<void> RegistryTable::set_maintenance(std::string_view service, std::strin
                                             const Moment& at, std::vector<Change>& changes) {
   const InstanceKey key(service, id);
   const auto found = registered(service, id);
+  const bool toggles_lost = is_lost(key, at) && marks_.flags().contains(key) != maintenance;
   const bool was_flagged = !maintenance && marks_.clear_maintenance(key, at.time);
-  if (!found && !was_flagged && !marks_.was_there(key, at.time)) return fail(found.error());
+  if (!found && !was_flagged && !is_lost(key, at) && !marks_.was_there(key, at.time))
+    return fail(found.error());
   if (maintenance && at.is_lasting) {
     if (auto set = marks_.set_maintenance(key, found.has_value(), at.time); !set) return set;
   }
+  if (toggles_lost) changes.push_back(removal_of(key, at.revision));
   if (!found) return {};
   Instance next = (*found)->second;
   next.maintenance = maintenance;

@@ -19,7 +19,8 @@
 /// Which instances of which services there are. An instance lives as long as its lease, if it has one.
 namespace holdfast::registry {
 
-/// One change as a watcher sees it; a removal carries only the id and the revision.
+/// One change as a watcher sees it; a removal carries only the id and the revision. An operator's command for
+/// a lost instance is reported as another removal, because it can change RegistryTable::lost().
 struct Change {
   bool removed = false;
   std::string service;
@@ -65,7 +66,8 @@ class RegistryTable {
   void put(std::string_view service, Instance instance, const Moment& at, std::vector<Change>& changes,
            bool is_returning = false);
   /// `lease` none: by an operator. That also ends the maintenance, and the owner cannot register it again by
-  /// itself (OperatorMarks::is_deregistered_after).
+  /// itself (OperatorMarks::is_deregistered_after). From level::kRouting on, an operator can also remove an
+  /// instance whose lease has ended.
   /// Errors: kServiceNotFound, kInstanceNotFound; kNotHolder if `lease` is given and is not the instance's: a
   /// process that was replaced does not remove its successor.
   Result<void> remove(std::string_view service, std::string_view id, LeaseId lease, const Moment& at,
@@ -122,6 +124,8 @@ class RegistryTable {
   Result<Table::iterator> registered(std::string_view service, std::string_view id);
   /// As that; also kNotHolder, if `lease` is given and is not the instance's.
   Result<Table::iterator> registered(std::string_view service, std::string_view id, LeaseId lease);
+  /// Whether the instance is absent because its lease ended. Always false below level::kRouting.
+  bool is_lost(const InstanceKey& key, const Moment& at) const;
   bool inherits_passing(const InstanceKey& key, const Instance& next, bool is_returning,
                         ClusterTime now) const;
   enum class Ending { kByOwner, kByOperator, kWithLease };

@@ -345,8 +345,8 @@ void add_cells(Row& row, const HistoryMarks::Mark& mark) { add(row, cell(mark.ti
 void add_cells(Row& row, const registry::MaintenanceFlag& flag) { add(row, cell(flag.absent_since)); }
 
 void add_cells(Row& row, const registry::Departure& departure) {
-  add(row, cell(departure.time), cell(departure.deregistered.value()), cell(std::uint64_t{departure.is_lost}),
-      cell(std::uint64_t{!departure.has_passed}));
+  add(row, cell(departure.time), cell(departure.deregistered.value()),
+      cell(static_cast<std::uint64_t>(departure.cause)), cell(std::uint64_t{!departure.has_passed}));
 }
 
 void add_cells(Row& row, const auth::User& user) {
@@ -510,7 +510,8 @@ registry::MaintenanceFlag read_flag(RowReader& row) { return {read_optional_time
 
 registry::Departure read_departure(RowReader& row) {
   const ClusterTime time = row.time();
-  return {time, Revision(row.number()), row.number() != 0, row.number() == 0};
+  return {time, Revision(row.number()), static_cast<registry::Departure::Cause>(row.number()),
+          row.number() == 0};
 }
 
 auth::User read_user(RowReader& row) {

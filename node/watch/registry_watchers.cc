@@ -166,6 +166,9 @@ void RegistryWatchers::replacing(const state::Machine& next) {
       mark(next.registry(), key, instance.mod_revision, instance.removed);
     }
   }
+  for (auto& [topic, watched] : by_topic_) {
+    if (machine_.registry().lost(topic.service) != next.registry().lost(topic.service)) notify_all(watched);
+  }
 }
 
 void RegistryWatchers::mark(const registry::RegistryTable& table, const registry::InstanceKey& instance,
@@ -176,6 +179,8 @@ void RegistryWatchers::mark(const registry::RegistryTable& table, const registry
     if (found == by_topic_.end()) continue;
     topic.routable ? mark_routable(found->second, table, instance, revision)
                    : record(found->second, instance, revision, removed);
+    // A change to an instance that no watcher knows can still change the lost instances of an empty service.
+    if (!topic.service.empty() && !table.services().contains(topic.service)) notify_all(found->second);
   }
 }
 
@@ -186,9 +191,6 @@ void RegistryWatchers::mark_routable(Watched& watched, const registry::RegistryT
   const HealthCount health = table.health(service);
   const registry::Instance* const changed = table.find(service, id);
   record(watched, instance, revision, changed == nullptr || changed->removed || !health.is_in_use(*changed));
-  // The watchers may never have known the last instance, but its removal gives the service its lost
-  // instances.
-  if (health.all() == 0) std::ranges::for_each(watched.watchers, notify_);
   if (std::exchange(watched.was_failing_open, health.ignores_health()) == health.ignores_health()) return;
   for (const registry::Instance* const other : table.resolve(service, {})) {
     if (is_critical(*other)) record(watched, {service, other->id}, revision, !health.is_in_use(*other));
@@ -197,7 +199,11 @@ void RegistryWatchers::mark_routable(Watched& watched, const registry::RegistryT
 
 void RegistryWatchers::record(Watched& watched, const registry::InstanceKey& instance, Revision revision,
                               bool removed) {
-  if (!watched.log.record(instance, revision, removed) || std::exchange(watched.all_notified, true)) return;
+  if (watched.log.record(instance, revision, removed)) notify_all(watched);
+}
+
+void RegistryWatchers::notify_all(Watched& watched) {
+  if (std::exchange(watched.all_notified, true)) return;
   for (const WatchId id : watched.watchers) notify_(id);
 }
 

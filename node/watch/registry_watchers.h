@@ -62,6 +62,7 @@ class RegistryWatchers {
   void mark_routable(Watched& watched, const registry::RegistryTable& table,
                      const registry::InstanceKey& instance, Revision revision);
   void record(Watched& watched, const registry::InstanceKey& instance, Revision revision, bool removed);
+  void notify_all(Watched& watched);
 
   const state::Machine& machine_;
   Notify notify_;

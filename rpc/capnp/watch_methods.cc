@@ -9,6 +9,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/digest.h"
 #include "net/capnp/call_pipeline.h"
 #include "rpc/capnp/api_call.h"
 #include "rpc/capnp/api_method.h"
@@ -147,7 +148,7 @@ class InstancesStream final : public WatchStream {
   bool next() override;
 
   bool told_complete_ = false;  // by the last call
-  bool told_lost_ = false;      // the last batch had lost instances
+  Digest sent_lost_;            // of the lost instances in the last call
 };
 
 bool KeysStream::next() {
@@ -199,9 +200,11 @@ bool InstancesStream::next() {
     end<schema::Registry::Watcher>(*batch.ended);
     return true;
   }
-  const bool is_newly_lost = !std::exchange(told_lost_, !batch.lost.empty()) && told_lost_;
+  Digest lost;
+  for (const std::string& id : batch.lost) lost.add(id);
+  const bool lost_changed = std::exchange(sent_lost_, lost).value() != lost.value();
   // A service without instances is told once, too.
-  if (batch.changes.empty() && !is_newly_lost && (told_complete_ || !batch.complete)) return false;
+  if (batch.changes.empty() && !lost_changed && (told_complete_ || !batch.complete)) return false;
   const auto event =
       encode_event(*context().instance_events.share({std::move(batch.changes), std::move(batch.lost)}));
   auto params = event->call.params().getAs<schema::Registry::Watcher::ChangesParams>();

@@ -78,6 +78,9 @@ class Routing(unittest.TestCase):
                          ([(True, False)], "unavailable"))
         self.post("leases/revoke", lease=leases[1])
         self.assertIn("serving", next(events)["lost"])
+        self.post("registry/deregister", service=self.service, id="serving")
+        withdrawn = next(events)
+        self.assertEqual((withdrawn["changes"], withdrawn["lost"], withdrawn["complete"]), ([], ["starting"], True))
 
     def test_a_routable_watch_needs_a_service(self):
         self.assertEqual(bulk.post(self.cluster.endpoints, "registry/watch", {"routable": True})[0], 400)

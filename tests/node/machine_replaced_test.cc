@@ -217,5 +217,27 @@ TEST_CASE_METHOD(Fixture, "a registry watcher is told who was removed, listed ag
   CHECK(batch.lost.size() == (is_lost ? 4 : 0));
 }
 
+TEST_CASE_METHOD(Fixture, "a registry watcher is notified when a snapshot deregisters a lost instance") {
+  both(state::RaiseFeatureLevel{state::level::kRouting});
+  state::RegisterInstance wish{"web", {}};
+  wish.instance.lease =
+      std::get<state::LeaseGranted>(*both(state::GrantLease{milliseconds(1000)}).reply).lease;
+  for (const char* id : {"a", "b"}) {
+    wish.instance.id = id;
+    both(wish);
+  }
+  both(state::EndLeases{{wish.instance.lease}});
+  const WatchId watch = hub.open_registry("web", sink);
+  loop.run();
+  CHECK(hub.take_registry(watch, 9999).lost == Keys{"a", "b"});
+  const int notified = sink.told;
+
+  only_leader(state::DeregisterInstance{"web", "a", {}});
+  install();
+  loop.run();
+  CHECK(sink.told == notified + 1);
+  CHECK(hub.take_registry(watch, 9999).lost == Keys{"b"});
+}
+
 }  // namespace
 }  // namespace holdfast::node

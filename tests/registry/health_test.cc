@@ -267,6 +267,15 @@ TEST_CASE_METHOD(CheckedService, "an identical registration is no change from le
   CHECK(changes.size() == 1);
 }
 
+TEST_CASE_METHOD(CheckedService, "registering again restarts a ttl check only for an instance with a lease") {
+  has_routing = GENERATE(false, true);
+  const Instance same = instance("a", kTtl, LeaseId(GENERATE(0, 1)));
+  put(same);
+  now = seconds(4);
+  put(same);
+  CHECK(deadline() == (same.lease ? seconds(14) : seconds(10)));
+}
+
 TEST_CASE_METHOD(CheckedService, "below level 10 every instance counts as having passed") {
   has_routing = false;
   put(starting("a"));
@@ -373,6 +382,46 @@ TEST_CASE_METHOD(CheckedService, "an empty service names the instances that went
     end_lease(LeaseId(2));
     CHECK(table.lost("web").empty());
   }
+}
+
+TEST_CASE_METHOD(CheckedService, "maintenance of a lost instance is a change from level 10 on") {
+  has_routing = GENERATE(false, true);
+  put_all({"a", "b"}, {});
+  end_lease(kOwn);
+  for (const bool is_on : {true, false}) {
+    REQUIRE(table.set_maintenance("web", "a", is_on, next(), changes));
+    CHECK(changes.empty() != has_routing);
+    CHECK(table.lost("web") == (is_on ? Ids{"b"} : Ids{"a", "b"}));
+    REQUIRE(table.set_maintenance("web", "a", is_on, next(), changes));
+    CHECK(changes.empty());
+  }
+  now = OperatorMarks::kKept;
+  CHECK(table.set_maintenance("web", "a", true, next(), changes).has_value() == has_routing);
+}
+
+TEST_CASE_METHOD(CheckedService, "an operator can deregister a lost instance from level 10 on") {
+  has_routing = GENERATE(false, true);
+  put_all({"a", "b"}, {});
+  const Revision registered = revision;
+  put(instance("c", {}, LeaseId(2)));
+  end_lease(kOwn);
+  CHECK_FALSE(table.remove("web", "a", kOwn, next(), changes));
+  const bool is_flagged = GENERATE(false, true);
+  if (is_flagged) REQUIRE(table.set_maintenance("web", "a", true, next(), changes));
+  const bool is_empty = GENERATE(false, true);
+  if (is_empty) end_lease(LeaseId(2));
+
+  now = seconds(30);
+  CHECK(table.remove("web", "a", {}, next(), changes).has_value() == (has_routing || is_flagged));
+  CHECK(changes.empty() != has_routing);
+  CHECK(table.marks().is_deregistered_after({"web", "a"}, registered, now) == has_routing);
+  CHECK_FALSE(table.remove("web", "a", {}, next(), changes));
+  end_lease(LeaseId(2));
+  CHECK(table.lost("web") == (has_routing ? Ids{"b", "c"} : Ids{"a", "b", "c"}));
+
+  put(instance("a", {}, LeaseId(3)));
+  end_lease(LeaseId(3));
+  CHECK(table.lost("web") == Ids{"a", "b", "c"});
 }
 
 TEST_CASE_METHOD(CheckedService, "a service is found in any letter case while it has a listed instance") {

@@ -57,9 +57,19 @@ void HealthChecker::check(const state::Command& command, const state::Applied& a
   if (applied.reply) {
     if (const auto* wish = std::get_if<state::RegisterInstance>(&operation))
       registered(*wish, applied, machine);
-    if (const auto* wish = std::get_if<state::DeregisterInstance>(&operation))
+    if (const auto* wish = std::get_if<state::DeregisterInstance>(&operation)) {
       instances_.erase({wish->service, wish->id});
+      if (has_routing_) lost_after_passing_.erase({wish->service, wish->id});
+    }
     if (std::holds_alternative<state::ExpireChecks>(operation)) expired(applied, machine.time());
+  }
+  if (const auto* remove = std::get_if<state::DeregisterInstance>(&operation); remove && !remove->lease)
+    check_lost({remove->service, remove->id}, true, applied, machine.registry());
+  if (const auto* set = std::get_if<state::SetMaintenance>(&operation))
+    check_lost({set->service, set->id}, set->maintenance, applied, machine.registry());
+  for (const state::Event& event : applied.events) {
+    if (const auto* change = std::get_if<registry::Change>(&event))
+      lost_[change->service] = machine.registry().lost(change->service);
   }
   compare(machine);
   if (!applied.events.empty()) check_routing(machine.registry());
@@ -208,6 +218,18 @@ void HealthChecker::check_routing(const registry::RegistryTable& table) {
     if (table.health(key.first).is_in_use(*stored) != is_routable)
       fail(key, is_routable ? "receives no traffic" : "receives traffic that it cannot serve");
   }
+}
+
+/// After an operator's command for the instance. `is_withdrawn`: the command is meant to stop its traffic.
+void HealthChecker::check_lost(const InstanceKey& key, bool is_withdrawn, const state::Applied& applied,
+                               const registry::RegistryTable& table) {
+  const std::vector<std::string> lost = table.lost(key.first);
+  const auto before = std::exchange(lost_.try_emplace(key.first, lost).first->second, lost);
+  if (!has_routing_) return;
+  if (is_withdrawn && std::ranges::count(lost, key.second) > 0)
+    fail(key, "is still a last known instance after an operator withdrew it");
+  if (lost != before && applied.events.empty())
+    fail(key, "changes the last known instances without an event");
 }
 
 HealthChecker::Counts HealthChecker::count(const std::string& service) const {

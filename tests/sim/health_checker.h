@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "registry/instance.h"
 #include "state/command.h"
@@ -47,6 +48,8 @@ class HealthChecker {
   void removed(const registry::InstanceKey& key, registry::Instance& instance, ClusterTime now);
   void compare(const state::Machine& machine);
   void check_routing(const registry::RegistryTable& table);
+  void check_lost(const registry::InstanceKey& key, bool is_withdrawn, const state::Applied& applied,
+                  const registry::RegistryTable& table);
   Counts count(const std::string& service) const;
   bool is_spared(const std::string& service) const;
   void fail(const registry::InstanceKey& key, const std::string& what);
@@ -58,6 +61,8 @@ class HealthChecker {
   Revision revision_;                                   // before the command that is being checked
   bool has_routing_ = false;                            // the cluster is at level::kRouting
   std::map<registry::InstanceKey, Instant> mark_sent_;  // the last one that was acknowledged
+  /// By service: the last known instances after the latest command that could change them.
+  std::map<std::string, std::vector<std::string>> lost_;
 };
 
 }  // namespace holdfast::sim
