@@ -18,6 +18,11 @@ struct ServiceRecord {
   std::vector<SharedInstance> listed = {};
   std::vector<SharedInstance> gone = {};  ///< in the order in which they went
   std::vector<std::string> lost = {};     ///< as in schema/api.capnp
+
+  bool operator==(const ServiceRecord& other) const {
+    return cluster == other.cluster && are_equal(listed, other.listed) && are_equal(gone, other.gone) &&
+           lost == other.lost;
+  }
 };
 
 struct InstancesInUse {

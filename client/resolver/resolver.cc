@@ -52,6 +52,7 @@ class ResolverState {
     auto cached = read_cache_file(options_.cache_file, service_);
     if (!cached) return fail(std::move(cached.error()));
     known_ = KnownInstances(cached->record, now());
+    saved_ = cached->record;
     current_at_ = now() - std::clamp(wall_time() - cached->current_at, milliseconds(0),
                                      milliseconds(std::chrono::years(100)));
     use(known_.in_use(options_.filter));
@@ -114,19 +115,17 @@ class ResolverState {
 
   /// Writes the cache file until close(), and a last time then. A write that fails is tried again later.
   void keep_cache() {
-    Instant saved_at = Instant::min();
     std::unique_lock guard(mutex_);
     for (bool is_last = false; !is_last;) {
       changed_.wait_for(guard, kCacheRefresh, [this] { return is_unsaved_ || is_closed_; });
       is_last = is_closed_;
-      if (!has_heard_ || (!is_unsaved_ && current_at_ == saved_at)) continue;
+      if (!has_heard_) continue;
       is_unsaved_ = false;
       const Instant current_at = current_at_;
       guard.unlock();
-      const CachedService cached{record(), wall_time() - std::chrono::ceil<milliseconds>(now() - current_at)};
-      saved_at = write_cache_file(options_.cache_file, service_, cached) ? current_at : Instant::min();
+      const bool was_outdated = update_cache(current_at);
       guard.lock();
-      changed_.wait_for(guard, kBetweenCacheWrites, [this] { return is_closed_; });
+      if (was_outdated) changed_.wait_for(guard, kBetweenCacheWrites, [this] { return is_closed_; });
     }
   }
 
@@ -169,12 +168,28 @@ class ResolverState {
     return known_.record();
   }
 
+  /// Returns: false if the file needed no write.
+  bool update_cache(Instant current_at) {
+    CachedService cached{record(), wall_time() - std::chrono::ceil<milliseconds>(now() - current_at)};
+    // The timestamp matters only to a resolver that can open from the file.
+    if (saved_ == cached.record && (saved_at_ == current_at || !options_.open_from_cache)) return false;
+    if (write_cache_file(options_.cache_file, service_, cached)) {
+      saved_ = std::move(cached.record);
+      saved_at_ = current_at;
+    }
+    return true;
+  }
+
   const std::string service_;
   const client::ResolverOptions options_;
   OwnerProcess owner_;
 
   std::mutex known_mutex_;  // of its own, so that pick() does not wait while a list is gone through
   KnownInstances known_;
+
+  // The content of the cache file. Only the thread that writes the file uses these after load_cache().
+  std::optional<ServiceRecord> saved_;
+  Instant saved_at_ = Instant::min();
 
   std::recursive_mutex callback_mutex_;  // on_change may destroy its resolver
   bool is_silenced_ = false;
