@@ -12,7 +12,6 @@ namespace {
 
 bool is_false_or_zero(std::string_view text) {
   const auto lower = [](unsigned char letter) { return std::tolower(letter); };
-  text = trimmed(text);
   return text == "0" || std::ranges::equal(text, std::string_view("false"), {}, lower);
 }
 
@@ -22,7 +21,12 @@ bool Field::is_set(bool is_printed) const {
   if (kind == Kind::kList) return !items.empty();
   if (kind == Kind::kJson) return !trimmed(std::string_view(text).substr(1, text.size() - 2)).empty();
   const bool can_be_false = is_setting ? !is_printed : kind == Kind::kNumber;
-  return !text.empty() && !(can_be_false && is_false_or_zero(text));
+  return !text.empty() && !(can_be_false && is_false_or_zero(content()));
+}
+
+std::string_view Field::content() const {
+  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
+  return trimmed(std::string_view(text).substr(text.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0));
 }
 
 Field text_field(const char* name, std::string text) { return {name, Field::Kind::kText, std::move(text)}; }

@@ -32,6 +32,8 @@ struct Field {
 
   /// Whether a section is rendered. A setting of false or 0 counts as set if the section prints it.
   bool is_set(bool is_printed) const;
+  /// `text` without a byte order mark and surrounding whitespace, which editors add to a file.
+  std::string_view content() const;
 };
 
 Field text_field(const char* name, std::string text);

@@ -6,6 +6,8 @@ namespace holdfast::cli {
 
 namespace {
 
+constexpr std::chrono::seconds kPollInterval{1};
+
 std::string remark_on(const client::Resolution& resolution) {
   if (resolution.instances.empty()) return "no instance is available";
   switch (resolution.basis) {
@@ -33,6 +35,7 @@ bool FollowedServices::take_change() {
     service.instances.reset();
     changed = true;
   }
+  if (readable_ && BootClock::now() >= next_poll_) changed = poll_readable().value_or(true) || changed;
   if (!all_watch_) return changed;
   auto next = all_watch_->next(milliseconds(0));
   if (next && !*next) return changed;
@@ -45,13 +48,19 @@ bool FollowedServices::take_change() {
 }
 
 client::Result<void> FollowedServices::read(Answers& answers) {
+  denied_.clear();
   for (const auto& [kind, name] : answers.queries) {
     if (kind != Query::Kind::kRoutableInstances && kind != Query::Kind::kListedInstances) continue;
     const bool is_listed = kind == Query::Kind::kListedInstances;
     auto instances = is_listed ? read_listed(name) : read_routable(name);
-    if (!instances) return tl::unexpected(instances.error());
     ServiceAnswer& answer = answers.services[name];
-    (is_listed ? answer.listed : answer.routable) = *std::move(instances);
+    if (instances) {
+      (is_listed ? answer.listed : answer.routable) = *std::move(instances);
+    } else if (instances.error().code == client::Errc::kPermissionDenied) {
+      denied_.emplace(name, instances.error());
+    } else {
+      return tl::unexpected(instances.error());
+    }
   }
   if (answers.queries.contains({Query::Kind::kServiceNames})) {
     if (auto done = read_all_services(answers); !done) return done;
@@ -72,10 +81,17 @@ void FollowedServices::retain(const Queries& queries) {
     }
     service = routable_.erase(service);  // first, because a resolver writes its file when it is destroyed
     cache_.remove(name);
+    denied_.erase(name);
   }
   std::erase_if(listed_, [&](const auto& service) {
-    return !queries.contains({Query::Kind::kListedInstances, service.first});
+    return !queries.contains({Query::Kind::kListedInstances, service.first}) &&
+           !(readable_ && readable_->contains(service.first));
   });
+}
+
+client::Result<void> FollowedServices::check_access() const {
+  if (denied_.empty()) return {};
+  return tl::unexpected(denied_.begin()->second);
 }
 
 client::Result<std::vector<client::Instance>> FollowedServices::read_routable(const std::string& name) {
@@ -115,18 +131,19 @@ client::Result<std::vector<client::Instance>> FollowedServices::read_listed(cons
 }
 
 client::Result<void> FollowedServices::read_all_services(Answers& answers) {
-  if (!all_watch_) {
-    auto started = client_.watch_services();
-    if (!started) return tl::unexpected(started.error());
-    auto first = started->next(timeout_);
-    if (!first) return tl::unexpected(first.error());
-    if (!*first) {
-      return tl::unexpected(
-          client::Error{client::Errc::kUnavailable, "the list of services did not arrive in time"});
-    }
-    all_services_.clear();
-    apply(**std::move(first));
-    all_watch_ = *std::move(started);
+  if (!denied_.empty()) {
+    // The user's permissions have changed since the services were listed.
+    all_watch_.reset();
+    readable_.reset();
+  }
+  if (!all_watch_ && !is_polling_) {
+    auto started = watch_all_services();
+    if (!started && started.error().code != client::Errc::kPermissionDenied) return started;
+    is_polling_ = !started;
+    if (is_polling_) complain("{{#services}} lists only the services that this user may read");
+  }
+  if (is_polling_) {
+    if (auto done = read_readable_services(); !done) return done;
   }
   if (!names_) names_ = cache_.load_service_names();
   // A service that is not listed is dropped once its resolver confirms that no last known instances apply.
@@ -142,6 +159,45 @@ client::Result<void> FollowedServices::read_all_services(Answers& answers) {
   if (std::exchange(*names_, answers.service_names) != answers.service_names)
     cache_.save_service_names(answers.service_names);
   return {};
+}
+
+client::Result<void> FollowedServices::watch_all_services() {
+  auto started = client_.watch_services();
+  if (!started) return tl::unexpected(started.error());
+  auto first = started->next(timeout_);
+  if (!first) return tl::unexpected(first.error());
+  if (!*first) {
+    return tl::unexpected(
+        client::Error{client::Errc::kUnavailable, "the list of services did not arrive in time"});
+  }
+  all_services_.clear();
+  apply(**std::move(first));
+  all_watch_ = *std::move(started);
+  return {};
+}
+
+client::Result<void> FollowedServices::read_readable_services() {
+  if (!readable_) {
+    if (const auto polled = poll_readable(); !polled) return tl::unexpected(polled.error());
+  }
+  all_services_.clear();
+  for (const std::string& name : *readable_) {
+    auto instances = read_listed(name);
+    if (!instances && instances.error().code != client::Errc::kPermissionDenied)
+      return tl::unexpected(instances.error());
+    if (instances && !instances->empty()) all_services_[name] = *std::move(instances);
+  }
+  return {};
+}
+
+client::Result<bool> FollowedServices::poll_readable() {
+  const auto before = std::exchange(readable_, std::nullopt);
+  const auto services = client_.services();
+  if (!services) return tl::unexpected(services.error());
+  readable_.emplace();
+  for (const client::ServiceInfo& service : *services) readable_->insert(service.name);
+  next_poll_ = BootClock::now() + kPollInterval;
+  return readable_ != before;
 }
 
 void FollowedServices::apply(std::vector<client::ServiceInstances> changed) {

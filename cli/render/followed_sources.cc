@@ -31,7 +31,7 @@ client::Result<Answers> FollowedSources::read(const std::function<Queries(const 
     // Until the answers are complete, it is not known which of the earlier queries are still needed.
     if (!is_complete) queries.insert(queries_.begin(), queries_.end());
     follow(std::move(queries));
-    if (is_complete) return answers;
+    if (is_complete) return services_.check_access().map([&] { return std::move(answers); });
   }
 }
 

@@ -17,17 +17,10 @@ namespace {
 constexpr std::size_t kMaxJsonListItems = 100'000;
 constexpr std::string_view kValuePath = "value.";
 
-std::string_view json_text_of(const Field& field) {
-  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
-  std::string_view text = field.text;
-  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
-  return trimmed(text);
-}
-
 bool is_json_container(std::string_view json) { return json.starts_with('{') || json.starts_with('['); }
 
 bool holds_json_container(const Field& field) {
-  return (field.kind == Field::Kind::kJson || field.is_setting) && is_json_container(json_text_of(field));
+  return (field.kind == Field::Kind::kJson || field.is_setting) && is_json_container(field.content());
 }
 
 using VisitMember = std::function<void(const std::string& name, std::string_view json)>;
@@ -123,7 +116,7 @@ client::Result<Field> follow_json_path(const Scopes& scopes, std::string_view na
     return Field{};
   if (root == nullptr || !holds_json_container(*root) || !is_utf8(root->text))
     return invalid("reads a value that is not a JSON object or array");
-  return descend(json_text_of(*root), name.substr(name.find('.') + 1), work);
+  return descend(root->content(), name.substr(name.find('.') + 1), work);
 }
 
 bool is_json_array(const Field& field) {

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "cli/input_file.h"
 #include "cli/output.h"
+#include "cli/render/source.h"
 
 namespace holdfast::cli {
 namespace {
@@ -90,7 +91,7 @@ class MustacheParser {
 
   client::Result<void> close_section(std::string_view name) {
     if (open_.size() == 1) return wrong("Unopened section \"" + abbreviated(name) + "\"");
-    if (open_.back().text != name) return unclosed_section();
+    if (normalized_tag(open_.back().text) != normalized_tag(name)) return unclosed_section();
     Node section = std::move(open_.back());
     open_.pop_back();
     open_.back().children.push_back(std::move(section));

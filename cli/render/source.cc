@@ -125,4 +125,22 @@ client::Result<std::optional<Source>> parse_source(std::string_view tag) {
   return add_filters(source, {word, words->end()}).map([&] { return std::optional(std::move(source)); });
 }
 
+std::string normalized_tag(std::string_view tag) {
+  std::string normalized;
+  for (std::string_view rest = trimmed(tag); !rest.empty();) {
+    std::string_view after = trimmed(rest);
+    if (after.size() < rest.size()) {
+      if (!normalized.ends_with(" (") && !after.starts_with(')')) normalized += ' ';
+    } else if (rest.front() == '"') {
+      if (!take_quoted(after)) return normalized.append(rest);
+      normalized += rest.substr(0, rest.size() - after.size());
+    } else {
+      normalized += rest.front();
+      after.remove_prefix(1);
+    }
+    rest = after;
+  }
+  return normalized;
+}
+
 }  // namespace holdfast::cli

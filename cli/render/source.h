@@ -31,4 +31,7 @@ struct Source {
 /// Returns: nullopt if the tag has no keyword. Errors: kInvalidArgument, a phrase that follows the tag.
 client::Result<std::optional<Source>> parse_source(std::string_view tag);
 
+/// The tag with one space between its words and none just inside parentheses. Quoted text is unchanged.
+std::string normalized_tag(std::string_view tag);
+
 }  // namespace holdfast::cli

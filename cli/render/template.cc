@@ -87,7 +87,10 @@ class Template::Checker {
     auto source = parse_source(node.text);
     if (!source) return reject(node, source.error().message);
     node.source = *std::move(source);
-    if (node.source) return add_source(node, *node.source);
+    if (node.source) {
+      node.text = normalized_tag(node.text);  // sections of the same source are matched by their text
+      return add_source(node, *node.source);
+    }
     if (const Field* const field = look_up(scopes_, node.text)) {
       // meta.NAME is absent from the sample, but its value can be JSON.
       return field->kind == Field::Kind::kMissing ? setting_field("", "") : *field;

@@ -114,9 +114,9 @@ class UseCases(InFolder):
 
 
 class Restarts(InFolder):
-    def start_leased(self, service):
+    def start_leased(self, service, name="a"):
         """Registers an instance. Returns: a function that ends its lease without deregistering it."""
-        owner = self.spawn("register", service, "--id", "a", "--address", "127.0.0.1:1", "--tag", service, "--ttl", "1m")
+        owner = self.spawn("register", service, "--id", name, "--address", "127.0.0.1:1", "--tag", service, "--ttl", "1m")
         lease = owner.json()["lease"]
 
         def lose_lease():
@@ -146,6 +146,30 @@ class Restarts(InFolder):
         running.send(signal.SIGTERM)
         self.assertEqual(running.end(), 0)
         self.assertEqual(self.rendered(template), b"all:a .")
+
+    def test_an_operator_can_stop_the_traffic_to_a_last_known_instance(self):
+        leases = [self.start_leased("out", name) for name in "ab"]
+        running = self.follow("{{#services tag=out}}{{name}}:{{#instances}}{{id}}{{/instances}}{{/services tag=out}}.")
+        self.await_content("out:ab.")
+        for lose_lease in leases:
+            lose_lease()
+        self.await_message(running, "service out: the leases of all instances expired")
+        self.await_content("out:ab.")
+        for line, content in (("maintenance out a on", "out:b."), ("maintenance out a off", "out:ab."),
+                              ("deregister out b", "out:a."), ("deregister out a", ".")):
+            self.ok(*line.split())
+            self.await_content(content)
+
+    def test_a_cache_file_is_written_only_when_the_instances_change(self):
+        def file_after_a_run():
+            self.rendered("{{#service steady}}{{id}}{{/service steady}}")
+            path, = (self.dir / ".out.cache").iterdir()
+            return path.read_bytes()
+        self.register("steady", "a", "--tag", "t", "--meta", "k=v", "--check", "ttl=1h")
+        first = file_after_a_run()  # contains the time of the write
+        self.assertEqual(file_after_a_run(), first)
+        self.register("steady", "b")
+        self.assertNotEqual(file_after_a_run(), first)
 
     def test_the_cache_is_not_used_while_the_cluster_is_unavailable(self):
         self.register("cached", "a")

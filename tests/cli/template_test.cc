@@ -44,6 +44,18 @@ TEST_CASE("a template supports Mustache's tags and other delimiters") {
   CHECK(value(render("a\n\n {{# keys k }} \n \n{{name}}\n\n  {{/ keys k }}\nb")) == "a\n\n \n0\n\n \n1\n\nb");
 }
 
+TEST_CASE("whitespace between the words of a tag is not significant") {
+  for (const char* text :
+       {R"({{#key "k0"}}{{.}}{{/ key  "k0" }})", "{{#key k0}}{{.}}{{/key \t\r\n k0}}",
+        "{{#key  k0}}{{key   k0}}{{/key k0}}{{^key k0}}default{{/key  k0}}",
+        "{{#eq ( key  k0 ) 0}}0{{/eq (key k0)  0}}", R"({{^key "a\"  b"  }}0{{/key  "a\"  b"}})"}) {
+    CAPTURE(text);
+    CHECK(value(render_with("0", text)) == "0");
+  }
+  for (const char* text : {R"({{#key "a  b"}}{{/key "a b"}})", "{{#key a}}{{/keya}}"})
+    CHECK_THAT(message(render(text)), Contains("Unclosed section"));
+}
+
 TEST_CASE("a syntax error in a template is reported with its line") {
   CHECK_THAT(message(render("\n{{/a}}")), Contains("line 2: Unopened section"));
   CHECK_THAT(message(render("{{!\n}}{{#key a}}\n")), Contains("line 2: Unclosed section"));
@@ -76,10 +88,11 @@ TEST_CASE("a template is parsed and rendered in linear time") {
 
 TEST_CASE("a key that is false or 0 hides its section, unless the section prints the key") {
   const std::string on_or_off = "{{#key k0}}on{{/key k0}}{{^key k0}}off{{/key k0}}";
-  for (const char* content : {"false", "False", "FALSE\n", "0", ""}) {
+  for (const char* content :
+       {"false", "False", "FALSE\n", "0", "", " \tfalse \r\n", "\uFEFFfalse", "\uFEFF 0\r\n"}) {
     CHECK(value(render_with(content, on_or_off)) == "off");
   }
-  for (const char* content : {"true", "falsehood", "10"})
+  for (const char* content : {"true", "\uFEFFtrue", "falsehood", "10"})
     CHECK(value(render_with(content, on_or_off)) == "on");
   for (const auto& [text, expected] : std::map<std::string, std::string>{
            {"{{#key k0}}{{.}}{{/key k0}}{{^key k0}}true{{/key k0}}", "false"},

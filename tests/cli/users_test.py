@@ -116,6 +116,35 @@ class Enabled(unittest.TestCase):
         cluster.ok_as(dan, "put", "dan/a", "1", "--lease", lease)
         cluster.ok_as(dan, "lease", "revoke", lease)
 
+    def test_render_lists_the_services_that_the_user_may_read(self):
+        cluster, file = self.cluster, self.cluster.dir / "listed"
+        cluster.add_user("ren", "read services:ren-a", "read service:ren-b")
+        ren = cluster.issue("ren")
+
+        def register(service, name):
+            cluster.ok("register", service, "--id", name, "--address", "h:1", "--no-lease")
+
+        def await_content(content):
+            eventually(lambda: file.read_text() == content, f"the file contains {content!r}")
+        for service in ("ren-a1", "ren-b", "ren-c"):
+            register(service, "x")
+        template = cluster.file("listed.mustache", "{{#services}}{{{name}}}:{{#instances}}{{{id}}}{{/instances}} {{/services}}")
+        cluster.ok("render", f"{template}:{file}", "--once")  # root leaves every service in the cache
+        running = cluster.spawn_as(ren, "render", f"{template}:{file}", "--quiet-time", "10ms")
+        await_content("ren-a1:x ren-b:x ")
+        self.assertIn("only the services that this user may read", running.errors())
+        register("ren-a2", "x")
+        register("ren-b", "y")
+        await_content("ren-a1:x ren-a2:x ren-b:xy ")
+        cluster.ok("role", "revoke", "ren", "read", "service:ren-b")
+        cluster.ok("deregister", "ren-a1", "x")
+        await_content("ren-a2:x ")
+
+        named = cluster.file("named.mustache", "{{#services}}{{/services}}{{#service ren-b}}{{/service ren-b}}")
+        done = cluster.run_as(ren, "render", f"{named}:-", "--once")
+        self.assertEqual(done.status, 1, done)
+        self.assertIn(b"lacks the permission read service:ren-b", done.err)
+
     def test_watches_and_queued_claims_end_with_the_right(self):
         keys, services, claim, _ = self.hold_and_wait(self.team("eva"), "eva")
         self.cluster.ok("role", "revoke", "eva", "read", "keys:eva")
