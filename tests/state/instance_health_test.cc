@@ -164,4 +164,19 @@ TEST_CASE_METHOD(WithChecks, "a checkpoint and a backup keep who is removed or l
   if (!is_backup) check_equal(later.machine, machine);
 }
 
+TEST_CASE_METHOD(ClusterOfOne, "a checkpoint keeps the deregistration of a lost instance") {
+  apply(RaiseFeatureLevel{level::kRouting});
+  const LeaseId lease = grant();
+  for (const char* id : {"a", "b"}) register_instance("web", id, lease);
+  apply(EndLeases{{lease}});
+  CheckpointDisk disk;
+  take_checkpoint(machine, disk, 1, [] {});
+  REQUIRE(apply(DeregisterInstance{"web", "a", {}}).reply);
+  take_checkpoint(machine, disk, 1, [] {});
+  Machine later;
+  disk.load_into(later);
+  CHECK(later.registry().marks().departures() == machine.registry().marks().departures());
+  CHECK(later.registry().lost("web") == std::vector<std::string>{"b"});
+}
+
 }  // namespace holdfast::state
