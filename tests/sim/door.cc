@@ -72,24 +72,24 @@ void keep_alive(const Surroundings& world, node::Node& node, Duration timeout, L
   node.keep_alive({lease}, timeout, std::move(answered));
 }
 
-void acquire_and_wait(const Attempt& attempt, const lock::Acquire& acquire,
-                      Callback<void(Result<Token>)> done) {
+void acquire_and_wait(const Attempt& attempt, lock::Acquire acquire,
+                      Callback<void(Result<node::Grant>)> done) {
   node::Node& node = attempt.node;
+  if (node.machine().feature_level() < state::level::kLockNesting) acquire.terms.inside.clear();
   auto answered = [&node, acquire, done = std::move(done)](state::Reply reply) mutable {
     if (!reply) return done(fail(reply.error()));
+    const auto& [revision, acquired] = std::get<state::LockAnswer>(*reply);
+    if (acquired.outer_lease) return done(node::Grant{acquired.token, revision, acquired.outer_lease});
     if (!node.is_leader()) return done(fail(Errc::kNotLeader, "it no longer leads"));
     const lock::Lock* lock = node.machine().locks().find(acquire.lock);
     if (lock) {
       for (const auto& [token, holder] : lock->holders) {
-        if (holder.lease == acquire.lease && holder.attempt == acquire.attempt) return done(token);
+        if (holder.lease == acquire.lease && holder.attempt == acquire.attempt)
+          return done(node::Grant{token, revision});
       }
       for (const auto& [ticket, waiter] : lock->queue.waiters()) {
         if (waiter.lease != acquire.lease || waiter.attempt != acquire.attempt) continue;
-        node.grants().await(acquire.lock, acquire.lease, acquire.attempt,
-                            [done = std::move(done)](Result<node::Grant> grant) mutable {
-                              if (!grant) return done(fail(grant.error()));
-                              done(grant->token);
-                            });
+        node.grants().await(acquire.lock, acquire.lease, acquire.attempt, std::move(done));
         return;
       }
     }

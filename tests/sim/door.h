@@ -33,7 +33,7 @@ void keep_alive(const Surroundings& world, node::Node& node, Duration timeout, L
                 Callback<void(Result<Kept>)> done);
 
 /// A queued claim is waited for where it was made.
-void acquire_and_wait(const Attempt& attempt, const lock::Acquire& acquire,
-                      Callback<void(Result<Token>)> done);
+void acquire_and_wait(const Attempt& attempt, lock::Acquire acquire,
+                      Callback<void(Result<node::Grant>)> done);
 
 }  // namespace holdfast::sim

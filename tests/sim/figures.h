@@ -40,9 +40,16 @@ enum class Figure : std::size_t {
   kPermits,         ///< a permit beside another
   kSeveralLocks,    ///< a further lock under the same token
   kSuccessor,       ///< a candidate was elected out of turn, as its predecessor's release said
-  kDelayed,         ///< the delay after a lost holder ended
+  kDelayed,         ///< a lock delay began after a holder was lost
   kUnlocked,        ///< an operator took a lock away
   kRunRefused,      ///< a waiter left because another had made its run
+  kOvertaken,       ///< a nested waiter passed a multi-lock claim
+  kNestedReader,    ///< a reader received the token of its outer hold
+  kDowngraded,      ///< a writer became a reader
+  kMixedPermits,    ///< a permit was requested with a different number than another claim's
+  kSecondOwner,     ///< an acquire was rejected because its lease had another owner's claim
+  kMinimumHold,     ///< a hold ended before its minimum hold time, and its place stayed taken
+  kHoldCleared,     ///< a cancel or an immediate unlock ended a hold before that time
   kUnmarked,        ///< an instance became critical for want of a mark
   kUnlisted,        ///< one was removed, critical for too long
   kSpared,          ///< one stayed beyond its time, because its service had too few healthy instances
@@ -54,21 +61,24 @@ enum class Figure : std::size_t {
   kReturned,        ///< a process that had passed registered again as critical after it lost its lease
   kUpgraded,        ///< a cluster that ran at level::kHealth was upgraded
 };
-constexpr std::size_t kFigures = 44;
+constexpr std::size_t kFigures = 51;
 
 using Figures = std::array<std::uint64_t, kFigures>;
 
 /// As a line of figures shows it: "rolled_back".
 constexpr std::string_view name_of(Figure figure) {
   constexpr std::string_view kNames[kFigures] = {
-      "compacted",       "images",         "added",         "promoted",      "removed",       "replaced",
-      "leader_removed",  "rolled_back",    "handed_over",   "wiped",         "ended",         "put_back",
-      "disks_exchanged", "cloned",         "low_leases",    "history_ended", "watch_ended",   "lone_copies",
-      "limited",         "restored",       "past_reads",    "transactions",  "allowed",       "denied",
-      "denied_at_apply", "watches_denied", "claims_denied", "shared",        "permits",       "several_locks",
-      "successors",      "delays",         "unlocked",      "runs_refused",  "unmarked",      "unlisted",
-      "spared",          "listed_again",   "marks_refused", "failed_open",   "failed_closed", "identical",
-      "returned",        "upgraded"};
+      "compacted",      "images",         "added",           "promoted",      "removed",
+      "replaced",       "leader_removed", "rolled_back",     "handed_over",   "wiped",
+      "ended",          "put_back",       "disks_exchanged", "cloned",        "low_leases",
+      "history_ended",  "watch_ended",    "lone_copies",     "limited",       "restored",
+      "past_reads",     "transactions",   "allowed",         "denied",        "denied_at_apply",
+      "watches_denied", "claims_denied",  "shared",          "permits",       "several_locks",
+      "successors",     "delays",         "unlocked",        "runs_refused",  "overtaken",
+      "nested_readers", "downgrades",     "mixed_permits",   "second_owners", "minimum_holds",
+      "holds_cleared",  "unmarked",       "unlisted",        "spared",        "listed_again",
+      "marks_refused",  "failed_open",    "failed_closed",   "identical",     "returned",
+      "upgraded"};
   return kNames[static_cast<std::size_t>(figure)];
 }
 

@@ -26,6 +26,10 @@ std::string_view name_of(Invariant invariant) {
       return "all or none";
     case Invariant::kLockDelay:
       return "lock delay";
+    case Invariant::kMinimumHold:
+      return "minimum hold time";
+    case Invariant::kNoDeadlock:
+      return "no avoidable deadlock";
     case Invariant::kLeaseLowerBound:
       return "lease lower bound";
     case Invariant::kDeadLease:

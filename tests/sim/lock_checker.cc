@@ -32,6 +32,21 @@ std::set<std::string> locks_claimed_with(const lock::LockTable& table, const std
   return names;
 }
 
+/// Returns: the claim that an acquire requests, without the enclosing leases that must be ignored.
+LockModel::Claim claim_requested_by(const state::Command& command, const state::Machine& machine) {
+  const auto* const acquire = std::get_if<lock::Acquire>(&command.operation);
+  if (acquire == nullptr) return {};
+  LockModel::Claim claim{acquire->lease, acquire->mode, acquire->owner, acquire->terms, {acquire->lock}};
+  claim.locks.insert(acquire->also.begin(), acquire->also.end());
+  const UserId user = command.author ? command.author->user : UserId();
+  std::erase_if(claim.terms.inside, [&](LeaseId outer) {
+    if (!machine.leases().is_live(outer)) return true;
+    const UserId owner = machine.leases().find(outer)->owner;
+    return owner && owner != user;
+  });
+  return claim;
+}
+
 }  // namespace
 
 void LockChecker::begin_with(const state::Machine& machine, Token last_token) {
@@ -39,52 +54,107 @@ void LockChecker::begin_with(const state::Machine& machine, Token last_token) {
   last_token_ = last_token;
   for (const auto& [key, run] : table.runs().all()) runs_.insert(key);
   for (const auto& [name, stored] : table.all()) {
-    Lock& lock = locks_[name];
+    const auto claim_of = [&table, &lock_name = name](const auto& one) {
+      Claim claim{one.lease, one.mode, one.owner, one.terms, {}, {one.since, one.since_wall}};
+      if (one.lease) claim.locks = locks_claimed_with(table, lock_name, one.lease);
+      return claim;
+    };
+    Lock& lock = model_.locks[name];
     for (const auto& [token, one] : stored.holders) {
-      lock.holders[token] = {one.lease,     token,
-                             one.mode,      one.owner,
-                             one.terms,     locks_claimed_with(table, name, one.lease),
-                             one.successor, !one.eviction.by.empty()};
+      Claim& holder = lock.holders[token] = claim_of(one);
+      holder.successor = one.successor;
+      holder.is_unlocked = !one.eviction.by.empty();
     }
-    for (const auto& [token, one] : stored.lost)
-      lock.lost[token] = {{}, token, one.mode, one.owner, one.terms, {}, "", false, one.free_at};
-    for (const auto& [ticket, one] : stored.queue.waiters()) {
-      lock.queue.push_back(
-          {one.lease, {}, one.mode, one.owner, one.terms, locks_claimed_with(table, name, one.lease)});
-    }
+    for (const auto& [token, one] : stored.lost) (lock.reserved[token] = claim_of(one)).free_at = one.free_at;
+    for (const auto& [ticket, one] : stored.queue.waiters()) lock.queue.push_back(claim_of(one));
   }
 }
 
 void LockChecker::check(const state::Command& command, const state::Applied& applied,
                         const state::Machine& machine) {
+  if (!applied.fresh) return;
+  now_ = {machine.time(), machine.wall_time()};
+  has_nesting_ = machine.feature_level() >= state::level::kLockNesting;
+  requested_ = claim_requested_by(command, machine);
   last_granted_ = {};
   successor_.clear();
+  if (requested_.lease) check_response(command, applied);
   bool has_changes = false;
   for (const state::Event& event : applied.events) {
     const auto* const change = std::get_if<lock::Change>(&event);
     if (change != nullptr) follow(*change, command, machine);
     has_changes |= change != nullptr;
   }
+  if (applied.reply) check_effect(command);
   if (!has_changes) return;
-  for (const auto& [name, lock] : locks_) {
+  for (const auto& [name, lock] : model_.locks) {
     check_whole(name, lock);
     check_served(name, lock, machine);
+  }
+}
+
+void LockChecker::check_response(const state::Command& command, const state::Applied& applied) {
+  const std::string& name = std::get<lock::Acquire>(command.operation).lock;
+  const state::Reply& reply = applied.reply;
+  const bool is_busy = !reply && reply.error().code == Errc::kLockHeld;
+  const bool is_rejected = !reply && reply.error().code == Errc::kInvalidArgument;
+  if (!reply && !is_busy && !is_rejected) return;
+  if (!has_nesting_ && (!requested_.terms.inside.empty() || requested_.terms.at_least > milliseconds(0)))
+    verdict_.fail(Invariant::kStateMachineSafety, "terms of a later feature level are applied to " + name);
+  if (const Claim* const own = model_.at(name).claim_of(requested_.lease)) {
+    if (!has_nesting_ || own->owner == requested_.owner) return;
+    verdict_.count(Figure::kSecondOwner);
+    if (!is_rejected) verdict_.fail(Invariant::kMutualExclusion, "two owners share one claim on " + name);
+    return;
+  }
+  check_nested_reader(reply ? std::get<state::LockAnswer>(*reply).acquired : lock::Acquired(),
+                      !applied.events.empty());
+  if (requested_.mode == lock::Mode::kPermit) check_permits(name, is_rejected);
+  if (is_busy && requested_.terms.once.empty() && model_.must_be_granted(requested_))
+    verdict_.fail(Invariant::kQueueOrder, "a try fails although it could hold " + name);
+}
+
+void LockChecker::check_nested_reader(const lock::Acquired& acquired, bool has_events) {
+  const std::string& name = *requested_.locks.begin();
+  if (acquired.outer_lease) {
+    verdict_.count(Figure::kNestedReader);
+    const Token token = model_.token_for_nested_reader(requested_, acquired.outer_lease);
+    if (!token || token != acquired.token || has_events)
+      verdict_.fail(Invariant::kMutualExclusion, "a reader of " + name + " uses a hold that it may not use");
+    return;
+  }
+  for (const LeaseId outer : requested_.terms.inside) {
+    if (model_.token_for_nested_reader(requested_, outer))
+      verdict_.fail(Invariant::kNoDeadlock, "a nested reader of " + name + " does not get the outer token");
+  }
+}
+
+/// The workload does not mix permits with other modes on one lock.
+void LockChecker::check_permits(const std::string& name, bool is_rejected) {
+  const Lock& lock = model_.at(name);
+  bool is_mixed = false;
+  const auto compare = [&](const Claim& other) {
+    is_mixed |= other.terms.permits != requested_.terms.permits;
+  };
+  for (const auto& [token, holder] : lock.holders) compare(holder);
+  for (const auto& [token, former] : lock.reserved) compare(former);
+  for (const Claim& waiter : lock.queue) compare(waiter);
+  if (is_mixed && has_nesting_) verdict_.count(Figure::kMixedPermits);
+  if (is_rejected != (is_mixed && !has_nesting_)) {
+    verdict_.fail(Invariant::kStateMachineSafety, "a permit of " + name +
+                                                      (is_rejected ? " is rejected" : " is accepted") +
+                                                      " against the rule of the feature level");
   }
 }
 
 void LockChecker::follow(const lock::Change& change, const state::Command& command,
                          const state::Machine& machine) {
   using enum lock::ChangeType;
-  Lock& lock = locks_[change.lock];
+  Lock& lock = model_.locks[change.lock];
   const auto waiter = find_waiter(lock.queue, change.lease);
   const bool waits = waiter != lock.queue.end();
-  const auto* const wish = std::get_if<lock::Acquire>(&command.operation);
-  Claim asked;
-  if (wish != nullptr) {
-    asked = {wish->lease, {}, wish->mode, wish->owner, wish->terms, {wish->also.begin(), wish->also.end()}};
-    asked.locks.insert(wish->lock);
-    if (change.lock != wish->lock) asked.terms.once.clear();
-  }
+  Claim asked = requested_;
+  if (asked.lease && change.lock != std::get<lock::Acquire>(command.operation).lock) asked.terms.once.clear();
   switch (change.type) {
     case kQueued:
       if (waits) verdict_.fail(Invariant::kQueueOrder, "queued twice at " + change.lock);
@@ -92,7 +162,7 @@ void LockChecker::follow(const lock::Change& change, const state::Command& comma
     case kGranted:
       return granted(change, waits ? *waiter : asked, machine);
     case kReleased:
-      return released(change, command, machine.time());
+      return released(change, command);
     case kAskedToResign:
       lock.holders[change.token].successor = std::get<state::AskToResign>(command.operation).successor;
       return;
@@ -101,11 +171,7 @@ void LockChecker::follow(const lock::Change& change, const state::Command& comma
       lock.holders[change.token].is_unlocked = true;
       return;
     case kDelayEnded:
-      verdict_.count(Figure::kDelayed);
-      if (lock.lost[change.token].free_at > machine.time() && !frees_at_once(command))
-        verdict_.fail(Invariant::kLockDelay, "the delay of " + change.lock + " ends early");
-      lock.lost.erase(change.token);
-      return;
+      return reservation_ended(change, command);
     case kProclaimed:
       return;
     case kAlreadyRun:
@@ -120,76 +186,150 @@ void LockChecker::follow(const lock::Change& change, const state::Command& comma
     return verdict_.fail(Invariant::kQueueOrder,
                          "one leaves the queue of " + change.lock + " that is not in it");
   // A wait that a newer attempt takes over keeps its place.
-  wish != nullptr ? static_cast<void>(*waiter = asked) : static_cast<void>(lock.queue.erase(waiter));
-}
-
-bool LockChecker::Lock::has_room_for(const Claim& claim) const {
-  std::size_t places = 1;
-  if (claim.mode == lock::Mode::kPermit) places = claim.terms.permits;
-  if (claim.mode == lock::Mode::kShared) places = SIZE_MAX;
-  const auto is_alike = [&claim](const auto& one) {
-    return one.second.mode == claim.mode && one.second.terms.permits == claim.terms.permits;
-  };
-  return holders.size() + lost.size() < places && std::all_of(holders.begin(), holders.end(), is_alike) &&
-         std::all_of(lost.begin(), lost.end(), is_alike);
+  const bool is_taken_over = change.type == kCancelled && change.lease == asked.lease;
+  is_taken_over ? static_cast<void>(*waiter = asked) : static_cast<void>(lock.queue.erase(waiter));
 }
 
 void LockChecker::granted(const lock::Change& change, Claim claim, const state::Machine& machine) {
   const std::string& name = change.lock;
-  Lock& lock = locks_[name];
-  if (!lock.has_room_for(claim)) {
-    const bool is_for_the_delay = Lock{lock.holders, {}, {}}.has_room_for(claim);
-    verdict_.fail(is_for_the_delay ? Invariant::kLockDelay : Invariant::kMutualExclusion,
-                  is_for_the_delay ? name + " is granted during its delay" : "too many hold " + name);
-  }
+  Lock& lock = model_.locks[name];
+  const auto writer = downgrading_.extract(name);
+  if (writer && writer.mapped().lease != change.lease)
+    return verdict_.fail(Invariant::kMutualExclusion, name + " is granted in the middle of a downgrade");
+  if (writer) claim = writer.mapped();
+  if (claim.lease != change.lease)
+    return verdict_.fail(Invariant::kQueueOrder, name + " is granted to a lease that did not request it");
   const bool is_part = claim.locks.size() > 1 && change.token == last_token_ && change.lease == last_granted_;
+  check_room(name, claim);
   if (change.token <= last_token_ && !is_part)
     verdict_.fail(Invariant::kTokenOrder, "the tokens do not increase at " + name);
-  if (!lock.queue.empty() && lock.queue.front().lease != change.lease) {
-    const bool is_named =
-        claim.mode == lock::Mode::kCandidate && !successor_.empty() && claim.owner == successor_;
-    is_named ? verdict_.count(Figure::kSuccessor)
-             : verdict_.fail(Invariant::kQueueOrder, "somebody overtook the first waiter of " + name);
-  }
+  if (!is_part) writer ? verdict_.count(Figure::kDowngraded) : check_turn(claim);
   if (!machine.leases().is_live(change.lease))
     verdict_.fail(Invariant::kDeadLease, "a dead lease was granted " + name);
-  if (!claim.terms.once.empty() && !runs_.emplace(name, claim.terms.once).second)
+  if (!writer && !claim.terms.once.empty() && !runs_.emplace(name, claim.terms.once).second)
     verdict_.fail(Invariant::kExactlyOnce, "run " + claim.terms.once + " of " + name + " is made twice");
   if (!lock.holders.empty())
     verdict_.count(claim.mode == lock::Mode::kShared ? Figure::kShared : Figure::kPermits);
   if (is_part) verdict_.count(Figure::kSeveralLocks);
   if (const auto waiter = find_waiter(lock.queue, change.lease); waiter != lock.queue.end())
     lock.queue.erase(waiter);
-  claim.token = change.token;
+  claim.since = now_;
   lock.holders[change.token] = std::move(claim);
   last_token_ = std::max(last_token_, change.token);
   last_granted_ = change.lease;
 }
 
-void LockChecker::released(const lock::Change& change, const state::Command& command, ClusterTime now) {
-  Lock& lock = locks_[change.lock];
+void LockChecker::check_room(const std::string& name, const Claim& claim) {
+  const Lock& lock = model_.at(name);
+  if (lock.has_room_for(claim)) return;
+  if (!Lock{lock.holders, {}, {}}.has_room_for(claim))
+    return verdict_.fail(Invariant::kMutualExclusion, "too many hold " + name);
+  for (const auto& [token, former] : lock.reserved) {
+    if (former.terms.at_least > milliseconds(0))
+      return verdict_.fail(Invariant::kMinimumHold, name + " is granted during a minimum hold time");
+  }
+  verdict_.fail(Invariant::kLockDelay, name + " is granted during its delay");
+}
+
+/// Requires: the claim has not been granted any of its locks yet.
+void LockChecker::check_turn(const Claim& claim) {
+  for (const std::string& name : claim.locks) {
+    if (model_.at(name).is_first(claim)) continue;
+    if (claim.mode == lock::Mode::kCandidate && !successor_.empty() && claim.owner == successor_) {
+      verdict_.count(Figure::kSuccessor);
+    } else if (model_.may_overtake(claim, name)) {
+      verdict_.count(Figure::kOvertaken);
+    } else {
+      verdict_.fail(Invariant::kQueueOrder, "somebody overtook the first waiter of " + name);
+    }
+  }
+}
+
+void LockChecker::released(const lock::Change& change, const state::Command& command) {
+  Lock& lock = model_.locks[change.lock];
   const auto row = lock.holders.extract(change.token);
   if (row.empty() || row.mapped().lease != change.lease)
     return verdict_.fail(Invariant::kMutualExclusion, "released by another than the holder: " + change.lock);
   Claim& holder = row.mapped();
-  const auto* const release = std::get_if<state::ReleaseLock>(&command.operation);
-  if (release != nullptr) successor_ = release->successor.empty() ? holder.successor : release->successor;
+  holder.restart_minimum_hold(now_);
+  const bool has_minimum_hold = holder.terms.at_least > milliseconds(0);
   if (frees_at_once(command)) freed_.insert(change.token);
-  if (release != nullptr || is_one_of<state::CancelAcquire>(command) || frees_at_once(command)) return;
-  if (!is_one_of<state::RevokeLease, state::EndLeases>(command))
+  if (frees_at_once(command) || is_one_of<state::CancelAcquire>(command)) {
+    if (has_minimum_hold) verdict_.count(Figure::kHoldCleared);
+    return;
+  }
+  if (const auto* const downgrade = std::get_if<lock::Downgrade>(&command.operation)) {
+    if (downgrade->token != change.token || holder.mode != lock::Mode::kExclusive || !has_nesting_)
+      verdict_.fail(Invariant::kMutualExclusion,
+                    "a downgrade ends a hold that it may not end: " + change.lock);
+    holder.mode = lock::Mode::kShared;
+    downgrading_[change.lock] = holder;
+    return;
+  }
+  if (const auto* const release = std::get_if<state::ReleaseLock>(&command.operation)) {
+    successor_ = release->successor.empty() ? holder.successor : release->successor;
+  } else if (!is_one_of<state::RevokeLease, state::EndLeases>(command)) {
     verdict_.fail(Invariant::kMutualExclusion, change.lock + " is taken from a holder that may be at work");
-  if (holder.is_unlocked && is_one_of<state::RevokeLease>(command))
+  } else if (holder.is_unlocked && is_one_of<state::RevokeLease>(command)) {
     verdict_.fail(Invariant::kLeaseLowerBound,
                   change.lock + " was unlocked, and is free before its lease has run out");
-  holder.free_at = now + holder.terms.delay;
-  if (holder.terms.delay > milliseconds(0)) lock.lost[change.token] = holder;
+  } else {
+    holder.free_at = now_.cluster + holder.terms.delay;
+  }
+  const bool has_delay = holder.free_at > now_.cluster;
+  if (has_delay) verdict_.count(Figure::kDelayed);
+  if (has_minimum_hold) verdict_.count(Figure::kMinimumHold);
+  if (has_minimum_hold || has_delay) lock.reserved[change.token] = holder;
+}
+
+void LockChecker::reservation_ended(const lock::Change& change, const state::Command& command) {
+  const auto row = model_.locks[change.lock].reserved.extract(change.token);
+  if (row.empty())
+    return verdict_.fail(Invariant::kMinimumHold, change.lock + " stayed taken after its hold had ended");
+  const Claim& former = row.mapped();
+  if (frees_at_once(command)) return;
+  if (former.free_at > now_.cluster)
+    verdict_.fail(Invariant::kLockDelay, "the delay of " + change.lock + " ends early");
+  if (former.minimum_hold_left(now_) > milliseconds(0))
+    verdict_.fail(Invariant::kMinimumHold, "the minimum hold time of " + change.lock + " ends early");
+}
+
+/// Requires: the command succeeded.
+void LockChecker::check_effect(const state::Command& command) {
+  if (const auto* const downgrade = std::get_if<lock::Downgrade>(&command.operation))
+    check_downgraded(*downgrade);
+  if (frees_at_once(command)) {
+    const auto& unlock = std::get<lock::Unlock>(command.operation);
+    if (!unlock.token && !model_.at(unlock.lock).reserved.empty())
+      verdict_.fail(Invariant::kMinimumHold, unlock.lock + " stays taken after an immediate unlock");
+  }
+  const auto* const time_out = std::get_if<state::TimeOutWaiters>(&command.operation);
+  if (time_out == nullptr) return;
+  for (const lock::OverdueWaiter& overdue : time_out->waiters) {
+    const auto& reserved = model_.at(overdue.lock).reserved;
+    const auto former = reserved.find(Token(overdue.ticket));
+    if (overdue.lease || former == reserved.end()) continue;
+    if (former->second.free_at <= now_.cluster && former->second.minimum_hold_left(now_) == milliseconds(0))
+      verdict_.fail(Invariant::kMinimumHold, overdue.lock + " stays taken although its time is over");
+  }
+}
+
+void LockChecker::check_downgraded(const lock::Downgrade& downgrade) {
+  const auto& holders = model_.at(downgrade.lock).holders;
+  const bool is_reader = std::any_of(holders.begin(), holders.end(), [&](const auto& row) {
+    return row.second.lease == downgrade.lease && row.second.mode == lock::Mode::kShared;
+  });
+  if (!is_reader || !downgrading_.empty() || holders.contains(downgrade.token)) {
+    verdict_.fail(Invariant::kMutualExclusion,
+                  "a downgrade does not replace the write token of " + downgrade.lock + " with a read token");
+  }
 }
 
 /// A claim holds all its locks or none.
 void LockChecker::check_whole(const std::string& name, const Lock& lock) {
   for (const auto& [token, holder] : lock.holders) {
     for (const std::string& other : holder.locks) {
-      if (locks_.contains(other) && locks_.at(other).holders.contains(token)) continue;
+      if (model_.at(other).holders.contains(token)) continue;
       verdict_.fail(Invariant::kAllOrNone, "a claim holds " + name + " without " + other);
     }
   }
@@ -197,14 +337,14 @@ void LockChecker::check_whole(const std::string& name, const Lock& lock) {
 
 /// Nobody waits who could hold.
 void LockChecker::check_served(const std::string& name, const Lock& lock, const state::Machine& machine) {
-  if (lock.queue.empty() || !machine.leases().is_live(lock.queue.front().lease)) return;
-  const Claim& first = lock.queue.front();
-  const auto could_hold = [&](const std::string& one) {
-    const Lock& other = locks_.at(one);
-    return !other.queue.empty() && other.queue.front().lease == first.lease && other.has_room_for(first);
-  };
-  if (std::all_of(first.locks.begin(), first.locks.end(), could_hold))
-    verdict_.fail(Invariant::kQueueOrder, "the first waiter of " + name + " could hold it, and waits");
+  for (const Claim& waiter : lock.queue) {
+    if (!machine.leases().is_live(waiter.lease) || !model_.must_be_granted(waiter)) continue;
+    if (waiter.terms.inside.empty()) {
+      verdict_.fail(Invariant::kQueueOrder, "the first waiter of " + name + " could hold it, and waits");
+    } else {
+      verdict_.fail(Invariant::kNoDeadlock, "a nested waiter could hold " + name + ", and waits");
+    }
+  }
 }
 
 }  // namespace holdfast::sim

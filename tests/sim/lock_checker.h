@@ -1,18 +1,18 @@
 #pragma once
 
-#include <deque>
 #include <map>
 #include <set>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "state/machine.h"
+#include "tests/sim/lock_model.h"
 #include "tests/sim/verdict.h"
 
 namespace holdfast::sim {
 
-/// Who holds and who waits, by the committed commands and their events alone; every grant is held against it.
+/// Keeps a LockModel up to date from the committed commands and their events alone, and checks every grant
+/// and every response to an acquire against the model.
 class LockChecker {
  public:
   explicit LockChecker(Verdict& verdict) : verdict_(verdict) {}
@@ -25,39 +25,40 @@ class LockChecker {
   bool was_freed(Token token) const { return freed_.contains(token); }
 
  private:
-  struct Claim {
-    LeaseId lease;
-    Token token;
-    lock::Mode mode = lock::Mode::kExclusive;
-    std::string owner;
-    lock::Terms terms;
-    std::set<std::string> locks;
-    std::string successor = {};
-    bool is_unlocked = false;
-    ClusterTime free_at{0};
-  };
-  struct Lock {
-    std::map<Token, Claim> holders;
-    std::map<Token, Claim> lost;
-    std::deque<Claim> queue;
+  using Claim = LockModel::Claim;
+  using Lock = LockModel::Lock;
 
-    bool has_room_for(const Claim& claim) const;
-  };
+  // The response, against the model before the command.
+  void check_response(const state::Command& command, const state::Applied& applied);
+  void check_nested_reader(const lock::Acquired& acquired, bool has_events);
+  void check_permits(const std::string& name, bool is_rejected);
 
+  // The events.
   void follow(const lock::Change& change, const state::Command& command, const state::Machine& machine);
   void granted(const lock::Change& change, Claim claim, const state::Machine& machine);
-  void released(const lock::Change& change, const state::Command& command, ClusterTime now);
+  void check_room(const std::string& name, const Claim& claim);
+  void check_turn(const Claim& claim);
+  void released(const lock::Change& change, const state::Command& command);
+  void reservation_ended(const lock::Change& change, const state::Command& command);
+
+  // The model after the command.
+  void check_effect(const state::Command& command);
+  void check_downgraded(const lock::Downgrade& downgrade);
   void check_whole(const std::string& name, const Lock& lock);
   void check_served(const std::string& name, const Lock& lock, const state::Machine& machine);
 
   Verdict& verdict_;
-  std::map<std::string, Lock> locks_;
+  LockModel model_;
   std::set<std::pair<std::string, std::string>> runs_;
   std::set<Token> freed_;
   Token last_token_;
   // Of the command that is being checked.
+  LockModel::Time now_;
+  bool has_nesting_ = false;  // the feature level is at least level::kLockNesting
+  Claim requested_;           // no lease: the command is not an acquire
   LeaseId last_granted_;
   std::string successor_;
+  std::map<std::string, Claim> downgrading_;  // by lock: released as a writer, not yet granted as a reader
 };
 
 }  // namespace holdfast::sim

@@ -13,6 +13,9 @@ std::string locker_name(std::uint64_t number) { return "locker" + std::to_string
 /// Of a world's lockers of other kinds than the first.
 constexpr std::uint64_t kMostWithModes = 6;
 
+constexpr std::uint64_t kTables = 3;
+std::string table_name(std::uint64_t number) { return "table" + std::to_string(number % kTables); }
+
 }  // namespace
 
 Locker::Locker(Surroundings surroundings, Random random, int number, Kind kind)
@@ -27,6 +30,8 @@ Locker::Locker(Surroundings surroundings, Random random, int number, Kind kind)
   } else {
     lease_.emplace(surroundings, caller_, random.fork());
   }
+  if (kind == Kind::kOuter)
+    inner_ = std::make_unique<Locker>(surroundings, random.fork(), number, Kind::kInner);
 }
 
 void Locker::start() {
@@ -34,8 +39,20 @@ void Locker::start() {
   next();
 }
 
+void Locker::finish() {
+  finishing_ = true;
+  if (inner_) inner_->finish();
+}
+
+void Locker::run_inside(const lock::Acquire& outer) {
+  outer_ = outer;
+  busy_ = true;
+  with_lease();
+}
+
 void Locker::next() {
   busy_ = false;
+  if (kind_ == Kind::kInner) return;
   world_.after(milliseconds(random_.between(1, 200)), [this] {
     if (finishing_) return;
     busy_ = true;
@@ -64,29 +81,33 @@ void Locker::acquire() {
   Request request{repeat(), milliseconds(random_.between(500, 3000)), true};
   // A waiting call has no time of its own; the client leaves a member that no longer answers.
   request.attempt = milliseconds(random_.between(300, 2000));
-  caller_.call<Token>(
+  caller_.call<node::Grant>(
       request,
-      [wish = wish_](const Attempt& attempt, Callback<void(Result<Token>)> done) {
+      [wish = wish_](const Attempt& attempt, Callback<void(Result<node::Grant>)> done) {
         acquire_and_wait(attempt, wish, std::move(done));
       },
-      [this](Result<Token> token) {
-        if (!token) return cancel();
-        granted(*token);
+      [this](Result<node::Grant> grant) {
+        if (!grant) return cancel();
+        // A nested reader has nothing to release.
+        grant->outer_lease ? revoke(false) : granted(grant->token);
       });
 }
 
 void Locker::draw_terms() {
   if (random_.chance(30)) wish_.terms.delay = milliseconds(random_.between(50, 600));
+  const bool nests = kind_ == Kind::kOuter || kind_ == Kind::kInner;
+  if (kind_ != Kind::kCandidates && random_.chance(nests ? 5 : 25))
+    wish_.terms.at_least = milliseconds(random_.between(50, 700));
   if (kind_ == Kind::kReadersAndWriters) {
-    const std::uint64_t first = random_.below(3);
-    wish_.lock = "table" + std::to_string(first);
-    if (random_.chance(60)) wish_.mode = lock::Mode::kShared;
-    for (std::uint64_t more = random_.below(3); more > 0; --more)
-      wish_.also.push_back("table" + std::to_string((first + more) % 3));
+    draw_tables();
+  } else if (kind_ == Kind::kOuter) {
+    draw_outer_tables();
+  } else if (kind_ == Kind::kInner) {
+    draw_inner_tables();
   } else if (kind_ == Kind::kPermits) {
     wish_.lock = "pool";
     wish_.mode = lock::Mode::kPermit;
-    wish_.terms.permits = random_.chance(90) ? 2 : 3;
+    wish_.terms.permits = random_.chance(60) ? 2 : static_cast<std::uint32_t>(random_.between(1, 4));
   } else if (kind_ == Kind::kCandidates) {
     wish_.lock = "leader";
     wish_.mode = lock::Mode::kCandidate;
@@ -99,12 +120,43 @@ void Locker::draw_terms() {
   world_.after(milliseconds(random_.between(1, 400)), [this] { meddle(); });
 }
 
+void Locker::draw_tables() {
+  const std::uint64_t first = random_.below(kTables);
+  wish_.lock = table_name(first);
+  if (random_.chance(60)) wish_.mode = lock::Mode::kShared;
+  for (std::uint64_t more = random_.below(kTables); more > 0; --more)
+    wish_.also.push_back(table_name(first + more));
+}
+
+/// Mostly in one order: the outer hold is on the first table, and multi-lock claims wait for that table.
+void Locker::draw_outer_tables() {
+  if (random_.chance(25)) return draw_tables();
+  wish_.lock = table_name(0);
+  if (random_.chance(50)) wish_.mode = lock::Mode::kShared;
+  if (random_.chance(45)) wish_.also = {table_name(random_.between(1, 2))};
+}
+
+void Locker::draw_inner_tables() {
+  wish_.terms.inside = {outer_.lease};
+  const bool reads_outer_lock = random_.chance(20);
+  if (reads_outer_lock || random_.chance(25)) wish_.mode = lock::Mode::kShared;
+  wish_.lock = reads_outer_lock ? outer_.lock : table_name(random_.between(1, 2));
+  const std::string other = table_name(random_.between(1, 2));
+  if (other != wish_.lock && random_.chance(25)) wish_.also = {other};
+}
+
 /// What others than the holder do. It may meet any holder, or none.
 void Locker::meddle() {
   const auto ignore = [](const state::Reply&) {};
   const Duration patience = milliseconds(500);
   if (finishing_) return;
   if (random_.chance(10)) return say(lock::Unlock{wish_.lock, {}, random_.chance(30)}, patience, ignore);
+  if (random_.chance(10)) {
+    lock::Acquire second = wish_;
+    second.owner += ", second thread";
+    second.attempt += random_.below(2);
+    return say(std::move(second), patience, ignore);
+  }
   if (kind_ != Kind::kCandidates) return;
   if (held_) return say(state::Proclaim{wish_.lock, held_, "second value"}, patience, ignore);
   if (random_.chance(50))
@@ -136,9 +188,19 @@ void Locker::hold(Token token) {
     long_enough = 4 * Duration(ttl_);
     lease().cut_off(long_enough);
   }
-  world_.after(long_enough, [this, token] {
-    if (held_ == token) release(token);
-  });
+  if (inner_ && inner_->idle() && !finishing_ && random_.chance(80)) inner_->run_inside(wish_);
+  world_.after(long_enough, [this, token] { end_hold(token); });
+}
+
+void Locker::end_hold(Token token) {
+  if (held_ != token) return;
+  if (inner_ && !inner_->idle()) return world_.after(milliseconds(20), [this, token] { end_hold(token); });
+  if (kind_ == Kind::kExclusive) return release(token);
+  if (wish_.mode == lock::Mode::kExclusive && random_.chance(30)) return downgrade(token);
+  if (wish_.terms.at_least == milliseconds(0) || random_.chance(50)) return release(token);
+  // The command could not be started, or the lease ends without a release.
+  let_go();
+  random_.chance(50) ? cancel() : revoke(false);
 }
 
 void Locker::let_go() {
@@ -154,6 +216,16 @@ void Locker::say(Operation operation, Duration total, std::function<void(const s
         attempt.node.propose(operation, attempt.stamp, attempt.timeout, std::move(answered));
       },
       std::move(done));
+}
+
+void Locker::downgrade(Token token) {
+  let_go();
+  say(lock::Downgrade{wish_.lock, wish_.lease, token}, std::chrono::seconds(3),
+      [this](const state::Reply& reply) {
+        if (!reply) return cancel();
+        wish_.mode = lock::Mode::kShared;
+        granted(std::get<state::LockAnswer>(*reply).acquired.token);
+      });
 }
 
 void Locker::release(Token token) {

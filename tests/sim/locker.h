@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -20,13 +21,16 @@ class Locker final : public Actor {
     kPermits,
     kCandidates,  ///< who also proclaim, hand over, and ask each other to resign
     kRuns,        ///< that are made once
+    kOuter,       ///< readers and writers that run a kInner locker during some of their holds
+    kInner,       ///< requests a lock inside the hold of its kOuter locker
   };
 
-  /// All kinds but the first have delays at times, and unlock each other.
+  /// All kinds but the first also use lock delays and minimum hold times, unlock each other, and send
+  /// requests under a second owner. Writers downgrade.
   Locker(Surroundings surroundings, Random random, int number, Kind kind = Kind::kExclusive);
   void start() override;
-  void finish() override { finishing_ = true; }
-  bool idle() const override { return !busy_; }
+  void finish() override;
+  bool idle() const override { return !busy_ && (!inner_ || inner_->idle()); }
   void abandon() override { session_ ? session_->abandon() : lease().drop(); }
 
  private:
@@ -36,10 +40,16 @@ class Locker final : public Actor {
   void with_lease();
   void acquire();
   void draw_terms();
+  void draw_tables();
+  void draw_outer_tables();
+  void draw_inner_tables();
+  void run_inside(const lock::Acquire& outer);
   void meddle();
   void granted(Token token);
   void hold(Token token);
+  void end_hold(Token token);
   void let_go();
+  void downgrade(Token token);
   void release(Token token);
   void cancel();
   void revoke(bool acknowledged);
@@ -56,6 +66,8 @@ class Locker final : public Actor {
   milliseconds ttl_;
   std::optional<Session> session_;
   std::optional<KeptLease> lease_;
+  std::unique_ptr<Locker> inner_;  // of kOuter
+  lock::Acquire outer_;            // of kInner: the request of the enclosing hold
   lock::Acquire wish_;
   std::uint64_t attempts_ = 0;
   Token held_;  // none: it does not believe that it holds anything

@@ -135,6 +135,15 @@ const std::vector<SeededBug>& seeded_bugs() {
       {"lost_lock_has_no_delay", "the next one follows a lost holder at once", 200},
       {"revoke_cuts_an_unlock_short", "an unlocked holder's revoke frees the lock while it may be at work",
        400},
+      {"unrelated_waiter_overtakes", "a waiter passes a multi-lock claim that its outer hold does not block",
+       400},
+      {"overtaker_ignores_holders", "a nested waiter that skips the queue is granted a held lock", 400},
+      {"downgrade_lets_a_writer_in", "a waiting writer is granted the lock in the middle of a downgrade",
+       200},
+      {"downgrade_keeps_the_token", "the write token stays valid after a downgrade", 200},
+      {"release_ends_the_minimum_hold", "a release frees the lock before its minimum hold time is over", 200},
+      {"lost_lease_ends_the_minimum_hold", "the minimum hold time ends with the holder's lease", 200},
+      {"permit_ignores_smaller_numbers", "a permit is granted beyond the number that a holder named", 200},
       // auth
       {"token_outlives_its_user", "a user that was removed goes on with its token", 200},
       // rpc

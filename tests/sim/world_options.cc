@@ -175,6 +175,17 @@ void draw_checks(std::uint64_t seed, WorldOptions& options) {
   options.upgrade_after = options.trouble * 2 / 3;
 }
 
+/// Some of the worlds without lock modes and checks have nested locks.
+void draw_nesting(std::uint64_t seed, WorldOptions& options) {
+  Random random(seed ^ 0x2e572e572e57);  // its own: all other worlds stay as they are
+  if (options.lockers_with_modes.empty() && options.checked_instances == 0 && random.chance(20))
+    options.lockers_with_modes.assign(random.between(4, 5), Locker::Kind::kOuter);
+  // The rules for locks depend on the feature level. A backup may need the newest level.
+  if (options.lockers_with_modes.empty() || options.old_cluster != 0 || !random.chance(15)) return;
+  options.node.feature_level = state::level::kHealth;
+  options.upgrade_after = options.trouble / 2;
+}
+
 }  // namespace
 
 WorldOptions draw_options(std::uint64_t seed) {
@@ -212,6 +223,7 @@ WorldOptions draw_options(std::uint64_t seed) {
   draw_users(seed, options);
   draw_lock_modes(seed, options);
   draw_checks(seed, options);
+  draw_nesting(seed, options);
   if (random.chance(50)) options.node.raft.commit_news_delay = milliseconds(random.between(1, 100));
   return options;
 }

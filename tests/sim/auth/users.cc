@@ -324,6 +324,10 @@ class User final : public Client {
     wish.owner = name_;
     wish.queue = true;
     wish.attempt = ++shared_->numbers;
+    if (random_.chance(30)) {
+      wish.mode = lock::Mode::kShared;
+      wish.terms.inside = {any_lease(), any_lease()};  // often those of other users
+    }
     ask({rpc::AcquireLock{wish}, needs_of(wish), {}}, [this, lock = wish.lock](const Answered& answer) {
       if (answer && random_.chance(50)) write(state::ReleaseLock{lock, std::get<node::Grant>(*answer).token});
     });
