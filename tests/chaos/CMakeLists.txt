@@ -20,7 +20,13 @@ if(TARGET holdfastd)
   # TLS, as all seeds that are divisible by 3.
   add_test(NAME "chaos: members come and go under load"
            COMMAND holdfast-chaos --seconds 14 --seed 3 --quiet --faults add_member,remove_member,replace_member)
-  # The same with readers that may be told what is old: were it not found, the run above would show nothing.
+  # Passes only if holds of every kind were recorded.
+  add_test(NAME "chaos: every lock mode under faults"
+           COMMAND holdfast-chaos --seconds 11 --seed 5 --quiet --faults pause_holder,kill_leader,isolate_leader)
+  set_tests_properties("chaos: every lock mode under faults"
+                       PROPERTIES LABELS chaos TIMEOUT 180 RUN_SERIAL ON PASS_REGULAR_EXPRESSION
+                                  "candidate:.*downgraded:.*exclusive:.*minimum_hold:.*multi_lock:.*overtaking:.*permit:.*shared:.*verdict=good")
+  # Readers that may be told what is old: were it not found, the runs above would show nothing.
   add_test(NAME "chaos: stale reads are found"
            COMMAND holdfast-chaos --seconds 3 --seed 1 --quiet --faults leader_mute,isolate_leader --stale-reads
                    --forget)

@@ -4,6 +4,7 @@
 #include <map>
 #include <unordered_map>
 
+#include "tests/chaos/lock_mode_audit.h"
 #include "tests/chaos/lock_model.h"
 #include "tests/chaos/register_model.h"
 #include "tests/chaos/watch_audit.h"
@@ -236,7 +237,7 @@ void check_real_time(const std::vector<Record>& history, Judgement& judgement) {
       if (one.revision > revisions.back().number) {
         judgement.breaches.push_back("revisions: newer than the store they were read from: " + show(one));
       }
-    } else if (one.kind == Kind::kGrant) {
+    } else if (one.kind == Kind::kGrant || one.kind == Kind::kClaim) {
       tokens.push_back({&one, one.token, true});
     }
   }
@@ -257,6 +258,7 @@ Judgement judge(const std::vector<Record>& history, std::uint64_t most_steps) {
   }
   check_keys(history, most_steps, judgement);
   check_locks(history, most_steps, judgement);
+  check_lock_modes(history, judgement);
   check_real_time(history, judgement);
   check_watches(history, judgement);
   return judgement;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,7 @@ struct Judgement {
   std::uint64_t events = 0;           ///< changes that watchers saw
   std::uint64_t grants = 0;           ///< of locks
   std::uint64_t steps = 0;            ///< of all searches for a linear order
+  std::map<std::string, std::uint64_t> holds;  ///< by their hold_kind
 
   bool good() const { return breaches.empty(); }
 };
@@ -24,6 +26,7 @@ struct Judgement {
 ///  - each key and each lock is linearizable; an undecided search counts as a breach;
 ///  - revisions and tokens follow real time over all keys and locks;
 ///  - queued claims on a lock are granted in the order of the queue, as far as it was seen;
+///  - no hold in any mode conflicts with an earlier one (lock_mode_audit.h);
 ///  - every watcher saw every change once and in order; every acknowledged write and everything that was read
 ///    is among them, and nothing that nobody wrote or that was said to have failed;
 ///  - no lease ended before its time, and what hung on one that did is gone;

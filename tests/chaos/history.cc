@@ -8,8 +8,9 @@ namespace holdfast::chaos {
 
 namespace {
 
-constexpr std::array<std::string_view, 12> kKinds = {"put",  "delete", "get",   "grant", "release", "hold",
-                                                     "look", "lease",  "event", "fault", "breach",  "final"};
+constexpr std::array<std::string_view, 13> kKinds = {"put",   "delete", "get",   "grant", "release",
+                                                     "hold",  "look",   "lease", "claim", "event",
+                                                     "fault", "breach", "final"};
 constexpr std::array<std::string_view, 4> kAnswers = {"done", "mismatch", "failed", "unknown"};
 
 template <typename Enum, std::size_t N>
@@ -53,6 +54,8 @@ std::string to_line(const Record& record) {
   add(object, "lease", record.lease);
   add(object, "until", record.until);
   add(object, "waiting", record.waiting);
+  add(object, "permits", record.permits);
+  add(object, "write_token", record.write_token);
   return object.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
@@ -83,6 +86,8 @@ Result<Record> from_line(const std::string& line) {
     read(object, "lease", record.lease);
     read(object, "until", record.until);
     read(object, "waiting", record.waiting);
+    read(object, "permits", record.permits);
+    read(object, "write_token", record.write_token);
   } catch (const nlohmann::json::exception& error) {
     return fail(Errc::kInvalidArgument, std::string(error.what()) + ": " + line);
   }

@@ -23,6 +23,7 @@ enum class Kind {
   kLook,     ///< the holders and the queue of a lock
   kLease,    ///< until when a lease was sure to live, and the key attached to it; without
              ///< `until`: its holder began to revoke it
+  kClaim,    ///< a hold in any mode, on one of its locks; `value` is its hold_kind
   kEvent,    ///< a watcher saw a change
   kFault,    ///< what was done to the cluster; judged by nobody
   kBreach,   ///< a client was told what it never may be told; `value` says what
@@ -53,8 +54,10 @@ struct Record {
   std::uint64_t create_revision = 0;
   std::uint64_t token = 0;  ///< grant, release, hold, look (the holder's, 0: nobody)
   std::uint64_t lease = 0;
-  std::int64_t until = 0;              ///< hold, lease: safe until then; grant: how long it wanted to wait
+  std::int64_t until = 0;              ///< hold, lease, claim: safe until then; grant: the end of its wait
   std::vector<std::uint64_t> waiting;  ///< look: leases in the queue, in order
+  std::uint32_t permits = 0;           ///< claim: the number that it named
+  std::uint64_t write_token = 0;       ///< claim: the token that was downgraded to this one
 };
 
 /// A history in a file, written while it happens. Thread: any.

@@ -32,10 +32,12 @@ enum : std::uint32_t {
   kLookers = 600,
   kEtcdWriters = 700,
   kEtcdWatchers = 800,
-  kStates = 900
+  kStates = 900,
+  kModeLockers = 1000
 };
 
 constexpr std::size_t kLockProcessCount = 2;
+constexpr std::size_t kModeLockerCount = 3;
 constexpr std::size_t kLeaserCount = 2;
 constexpr std::size_t kEtcdWatcherCount = 2;
 constexpr milliseconds kToStart{20'000};
@@ -134,6 +136,9 @@ class Run {
     }
     for (std::uint32_t i = 0; i < options_.lockers; ++i) {
       workers.run([this, job = job(kLockers + i, i, stop_working_)] { take_locks(job, options_.locks); });
+    }
+    for (std::uint32_t i = 0; i < kModeLockerCount; ++i) {
+      workers.run([job = job(kModeLockers + i, i, stop_working_)] { use_lock_modes(job); });
     }
     for (std::uint32_t i = 0; i < kLeaserCount; ++i) {
       workers.run([job = job(kLeasers + i, i, stop_working_)] { keep_leases(job); });
@@ -305,13 +310,15 @@ int work_on_locks(const std::string& history, const LockWork& work) {
   auto file = HistoryFile::create(history);
   if (!file) return 1;
   Stop stop;
-  std::thread worker([&] {
+  Workload workers(stop);
+  workers.run([&] {
     take_locks({work.client, work.endpoints, **file, stop, work.seed, work.certs}, work.locks);
+  });
+  workers.run([&] {
+    use_lock_modes({kModeLockers + work.client, work.endpoints, **file, stop, work.seed + 1, work.certs});
   });
   int number = 0;
   sigwait(&ends, &number);
-  stop.set();
-  worker.join();
   return 0;
 }
 
@@ -323,9 +330,13 @@ std::string summary(const RunReport& report) {
     count += times;
     kinds += (kinds.empty() ? "" : ",") + name + ":" + std::to_string(times);
   }
+  std::string holds;
+  for (const auto& [kind, times] : judgement.holds)
+    holds += (holds.empty() ? " (" : ",") + kind + ":" + std::to_string(times);
+  if (!holds.empty()) holds += ")";
   return "operations=" + std::to_string(judgement.operations) +
          " unknown=" + std::to_string(judgement.unknown) + " grants=" + std::to_string(judgement.grants) +
-         " watched=" + std::to_string(judgement.events) + " faults=" + std::to_string(count) +
+         holds + " watched=" + std::to_string(judgement.events) + " faults=" + std::to_string(count) +
          (count > 0 ? " (" + kinds + ")" : "") + " breaches=" + std::to_string(judgement.breaches.size()) +
          " verdict=" + (judgement.good() ? "good" : "BAD");
 }

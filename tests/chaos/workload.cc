@@ -13,47 +13,8 @@ using client::Error;
 std::string key_name(std::uint64_t number) { return kPrefix + "k" + std::to_string(number); }
 std::string lock_name(std::uint64_t number) { return "lock" + std::to_string(number); }
 
-/// What a client's error says about the effect of its call. Whatever nobody may be told here becomes a
-/// breach.
-Answer judged(const Error& error, const Job& job, const std::string& what) {
-  switch (error.code) {
-    case Errc::kUnknown:
-      return Answer::kUnknown;
-    case Errc::kRevisionMismatch:
-    case Errc::kNotHolder:
-      return Answer::kMismatch;
-    case Errc::kUnavailable:
-    case Errc::kOverloaded:
-    case Errc::kLockHeld:
-    case Errc::kWaitTimedOut:
-    case Errc::kCancelled:
-    case Errc::kLeaseNotFound:
-      return Answer::kFailed;
-    default:
-      break;
-  }
-  Record breach;
-  breach.kind = Kind::kBreach;
-  breach.client = job.client;
-  breach.call = breach.end = clock_now();
-  breach.value = what + ": " + std::string(client::name_of(error.code)) + ": " + error.message;
-  job.history.add(breach);
-  return Answer::kUnknown;
-}
-
 bool may_be_tried_again(const Error& error) {
   return error.code == Errc::kUnavailable || error.code == Errc::kOverloaded;
-}
-
-/// A client of its own for each job; some give up soon, some are patient, some have no session.
-client::Options options_of(const Job& job, Random& random) {
-  client::Options options;
-  options.endpoints = job.endpoints;
-  options.tls.certs = job.certs;
-  options.connect_timeout = milliseconds(500);
-  options.call_timeout = milliseconds(random.between(600, 4000));
-  options.session_ttl = random.chance(50) ? milliseconds(random.between(3000, 10'000)) : milliseconds(0);
-  return options;
 }
 
 /// One client that works on keys.
@@ -331,6 +292,43 @@ class Leaser {
 };
 
 }  // namespace
+
+/// breach.
+Answer judged(const Error& error, const Job& job, const std::string& what) {
+  switch (error.code) {
+    case Errc::kUnknown:
+      return Answer::kUnknown;
+    case Errc::kRevisionMismatch:
+    case Errc::kNotHolder:
+      return Answer::kMismatch;
+    case Errc::kUnavailable:
+    case Errc::kOverloaded:
+    case Errc::kLockHeld:
+    case Errc::kWaitTimedOut:
+    case Errc::kCancelled:
+    case Errc::kLeaseNotFound:
+      return Answer::kFailed;
+    default:
+      break;
+  }
+  Record breach;
+  breach.kind = Kind::kBreach;
+  breach.client = job.client;
+  breach.call = breach.end = clock_now();
+  breach.value = what + ": " + std::string(client::name_of(error.code)) + ": " + error.message;
+  job.history.add(breach);
+  return Answer::kUnknown;
+}
+
+client::Options options_of(const Job& job, Random& random) {
+  client::Options options;
+  options.endpoints = job.endpoints;
+  options.tls.certs = job.certs;
+  options.connect_timeout = milliseconds(500);
+  options.call_timeout = milliseconds(random.between(600, 4000));
+  options.session_ttl = random.chance(50) ? milliseconds(random.between(3000, 10'000)) : milliseconds(0);
+  return options;
+}
 
 void write_keys(const Job& job, std::size_t keys) { Writer(job, keys).work(); }
 void take_locks(const Job& job, std::size_t locks) { Locker(job, locks).work(); }

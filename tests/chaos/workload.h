@@ -31,10 +31,19 @@ struct Job {
 constexpr milliseconds kLockTtl{1500};
 constexpr milliseconds kLeaseTtl{1500};
 
+/// What a client's error says about the effect of its call. An error that no call may return here is recorded
+/// as a breach.
+Answer judged(const client::Error& error, const Job& job, const std::string& what);
+/// A client of its own for each job; some give up soon, some are patient, some have no session.
+client::Options options_of(const Job& job, Random& random);
+
 /// Puts, gets, compare-and-swaps and deletes on a few keys; some with sessions, some without.
 void write_keys(const Job& job, std::size_t keys);
 /// Takes locks, holds them for a moment, and releases them.
 void take_locks(const Job& job, std::size_t locks);
+/// Uses shared locks, downgrades, permits, nested and multi-lock claims, elections and minimum hold times.
+/// Defined in lock_mode_workload.cc.
+void use_lock_modes(const Job& job);
 /// Asks who holds the locks and who waits.
 void look_at_locks(const Job& job, std::size_t locks);
 /// Keeps leases alive with a key attached to each, and lets them go.

@@ -2,6 +2,7 @@
 
 #include "tests/chaos/audit.h"
 #include "tests/chaos/history.h"
+#include "tests/chaos/lock_mode_audit.h"
 
 namespace holdfast::chaos {
 
@@ -71,6 +72,16 @@ Record grant(const std::string& lock, std::uint64_t token, std::uint64_t lease, 
   one.call = call;
   one.end = call + 10;
   return one;
+}
+/// Granted at `granted`, and certain to keep its place until `until`.
+Record claim(const char* kind, std::uint64_t token, std::int64_t granted, std::int64_t until,
+             std::uint32_t permits = 0) {
+  Record one = grant("l", token, token, granted - 10);
+  one.kind = Kind::kClaim;
+  one.value = kind;
+  one.until = until;
+  one.permits = permits;
+  return *from_line(to_line(one));
 }
 Record release(const Record& grant, std::int64_t call) {
   Record one = grant;
@@ -243,6 +254,43 @@ TEST_CASE("who stands in the queue is served before those behind him and those t
   CHECK(judge(in_turn(grant("l", 2, 99, 40), late)).breaches == std::vector<std::string>{});
   late.until = 300;
   CHECK(has_breach(in_turn(grant("l", 2, 99, 40), late), "queue:"));
+}
+
+TEST_CASE("holds in conflicting modes are found") {
+  using namespace hold_kind;
+  CHECK(judge({claim(kShared, 1, 20, 90), claim(kShared, 2, 40, 60), claim(kExclusive, 3, 95, 99)}).good());
+  CHECK(has_breach({claim(kShared, 1, 20, 90), claim(kShared, 2, 40, 60), claim(kExclusive, 3, 70, 99)},
+                   "modes:"));
+  for (const char* first : {kExclusive, kCandidate, kMultiLock, kOvertaking, kMinimumHold}) {
+    INFO(first);
+    CHECK(has_breach({claim(first, 1, 20, 90), claim(first, 2, 40, 60)}, "modes:"));
+    CHECK(has_breach({claim(first, 1, 20, 90), claim(kShared, 2, 40, 60)}, "modes:"));
+  }
+  CHECK(has_breach({claim(kShared, 2, 20, 30), claim(kShared, 1, 60, 70)}, "tokens in real time"));
+}
+
+TEST_CASE("more permits than the smallest number of any holder are found") {
+  const auto holders = [](std::uint32_t first, std::uint32_t last) {
+    using hold_kind::kPermit;
+    return std::vector{claim(kPermit, 1, 20, 90, first), claim(kPermit, 2, 40, 90, 3),
+                       claim(kPermit, 3, 60, 90, last)};
+  };
+  CHECK(judge(holders(3, 4)).good());
+  CHECK(has_breach(holders(2, 3), "modes:"));
+  CHECK(has_breach(holders(3, 2), "modes:"));
+}
+
+TEST_CASE("a downgrade that keeps its token or lets a writer in is found") {
+  const auto downgraded_to = [](std::uint64_t token) {
+    Record reader = claim(hold_kind::kDowngraded, token, 60, 90);
+    reader.call = 15;
+    reader.write_token = 1;
+    return *from_line(to_line(reader));
+  };
+  const Record writer = claim(hold_kind::kExclusive, 1, 20, 30);
+  CHECK(judge({writer, downgraded_to(2), claim(hold_kind::kShared, 3, 70, 80)}).good());
+  CHECK(has_breach({writer, downgraded_to(1)}, "downgrade:"));
+  CHECK(has_breach({writer, claim(hold_kind::kExclusive, 2, 40, 50), downgraded_to(3)}, "downgrade:"));
 }
 
 TEST_CASE("a grant that nobody was told of is known by the look that saw it") {
