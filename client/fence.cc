@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "client/open_fences.h"
 
 namespace holdfast::client {
 
@@ -68,12 +69,19 @@ bool write_highest(int descriptor, std::uint64_t token) {
 
 Result<Fence> Fence::enter(const std::string& file, std::uint64_t token) {
   if (token == 0) return unusable_fence(file, "0 is not a valid fencing token");
-  Fence fence(::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0666));
-  if (fence.descriptor_ < 0) return fence_failed(file, "open");
-  while (::flock(fence.descriptor_, LOCK_EX) != 0) {
+  const auto use = sdk::OpenFences::of_this_process().open(file, token);
+  if (!use) return fence_failed(file, "open");
+  Fence fence(use->id);
+  if (use->outer_token == token) return fence;
+  if (use->outer_token && token > *use->outer_token) {
+    return unusable_fence(file, "this thread is already inside with the older token " +
+                                    std::to_string(*use->outer_token) +
+                                    ", so waiting would deadlock; destroy that Fence first");
+  }
+  while (::flock(use->descriptor, LOCK_EX) != 0) {
     if (errno != EINTR) return fence_failed(file, "lock");
   }
-  const Result<std::uint64_t> highest = read_highest(fence.descriptor_, file);
+  const Result<std::uint64_t> highest = read_highest(use->descriptor, file);
   if (!highest) return tl::unexpected(highest.error());
   if (token < *highest) {
     return tl::unexpected(Error{Errc::kNotHolder, "fence " + file + ": token " + std::to_string(token) +
@@ -83,21 +91,21 @@ Result<Fence> Fence::enter(const std::string& file, std::uint64_t token) {
   if (*highest == 0 && !sync_directory_of(file))
     return fence_failed(file, "sync the directory that contains");
   // Also if the token is there already: the process that wrote it may have ended before it had synced.
-  if ((token > *highest && !write_highest(fence.descriptor_, token)) || ::fdatasync(fence.descriptor_) != 0) {
+  if ((token > *highest && !write_highest(use->descriptor, token)) || ::fdatasync(use->descriptor) != 0) {
     return fence_failed(file, "write");
   }
   return fence;
 }
 
-Fence::Fence(Fence&& other) noexcept : descriptor_(std::exchange(other.descriptor_, -1)) {}
+Fence::Fence(Fence&& other) noexcept : id_(std::exchange(other.id_, 0)) {}
 
 Fence& Fence::operator=(Fence&& other) noexcept {
-  const Fence former(std::exchange(descriptor_, std::exchange(other.descriptor_, -1)));
+  const Fence former(std::exchange(id_, std::exchange(other.id_, 0)));
   return *this;
 }
 
 Fence::~Fence() {
-  if (descriptor_ >= 0) ::close(descriptor_);
+  if (id_ != 0) sdk::OpenFences::of_this_process().close(id_);
 }
 
 }  // namespace holdfast::client

@@ -1,6 +1,9 @@
 #include "client/owner_process.h"
 
 #include <pthread.h>
+#include <unistd.h>
+
+#include <array>
 
 #include "base/check.h"
 
@@ -30,6 +33,18 @@ void OwnerProcess::claim() {
 bool OwnerProcess::is_forked() const {
   const std::uint64_t owner = owner_;
   return owner != kNobody && owner != this_process;
+}
+
+std::uint64_t number_of_this_thread() {
+  static std::atomic<std::uint64_t> last{0};
+  thread_local const std::uint64_t number = ++last;
+  return number;
+}
+
+std::string host_and_pid() {
+  std::array<char, 128> host{};
+  const bool has_host = ::gethostname(host.data(), host.size() - 1) == 0;
+  return (has_host ? std::string(host.data()) + ":" : "") + std::to_string(::getpid());
 }
 
 }  // namespace holdfast::sdk

@@ -16,18 +16,19 @@ class [[nodiscard]] Fence {
  public:
   /// Waits while another thread or process is inside. Makes the file if it is missing; a higher token is
   /// durable in it before this returns.
-  /// Errors: kNotHolder (a higher token was here); kInvalidArgument (the token is zero, or the file cannot be
-  /// used or has something else in it).
+  /// A thread that is already inside can enter again with the same token. A forked child is not inside.
+  /// Errors: kNotHolder (a higher token was here); kInvalidArgument (the token is zero, the file cannot be
+  /// used or has something else in it, or this thread is inside with a lower token).
   static Result<Fence> enter(const std::string& file, std::uint64_t token);
 
   Fence(Fence&& other) noexcept;
   Fence& operator=(Fence&& other) noexcept;
-  /// Lets the next one in.
+  /// Lets the next one in, once all of the thread's nested Fences are destroyed.
   ~Fence();
 
  private:
-  explicit Fence(int descriptor) : descriptor_(descriptor) {}
-  int descriptor_;
+  explicit Fence(std::uint64_t id) : id_(id) {}
+  std::uint64_t id_;
 };
 
 }  // namespace holdfast::client
