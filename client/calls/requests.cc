@@ -1,5 +1,6 @@
 #include "client/calls/requests.h"
 
+#include <memory>
 #include <utility>
 
 #include "client/calls/wire.h"
@@ -52,15 +53,56 @@ kj::Promise<Result<void>> revoke_lease(Caller& caller, LeaseId lease, Instant de
 
 kj::Promise<Result<void>> cancel_claim(Caller& caller, Claim claim, Instant deadline) {
   return without_value(caller.call<Nothing>(
-      {"cancel the wait for \"" + claim.lock + "\"", session::Repeat::kHarmless, deadline},
+      {"cancel the claim on \"" + claim.lock + "\"", session::Repeat::kHarmless, deadline},
       [claim](const Attempt& attempt) {
         auto request = attempt.link.locks().cancelRequest();
         attempt.fill(request.initCall());
-        request.setLock(claim.lock);
+        request.setLock(as_text(claim.lock));
         request.setLease(claim.lease.value());
         request.setAttempt(claim.attempt);
         return ask_for_outcome<Nothing>(kj::mv(request), [](schema::Done::Reader) { return Nothing{}; });
       }));
+}
+
+kj::Promise<Result<void>> release_claim(Caller& caller, Release release, Instant deadline,
+                                        std::function<bool()> is_safe) {
+  Request about{"release \"" + release.lock + "\"", session::Repeat::kHarmless, deadline, true};
+  auto ask = [release = std::move(release), is_safe = std::move(is_safe)](const Attempt& attempt) {
+    auto request = attempt.link.locks().releaseRequest();
+    attempt.fill(request.initCall());
+    request.setLock(as_text(release.lock));
+    request.setToken(release.token.value());
+    if (!release.successor.empty()) request.setSuccessor(as_text(release.successor));
+    return ask_for_outcome<Nothing>(kj::mv(request), [](schema::Done::Reader) { return Nothing{}; })
+        .then([is_safe, repeated = attempt.repeated](Result<Nothing> result) -> Result<Nothing> {
+          if (!result && result.error().code == Errc::kNotHolder && repeated && is_safe()) return Nothing{};
+          return result;
+        });
+  };
+  return without_value(caller.call<Nothing>(std::move(about), std::move(ask)));
+}
+
+kj::Promise<Result<Token>> downgrade_claim(Caller& caller, const Claim& claim, Token token,
+                                           Instant deadline) {
+  const auto repeated = std::make_shared<bool>(false);  // owners: the attempts and the continuation
+  const auto ask = [claim, token, repeated](const Attempt& attempt) {
+    *repeated = attempt.repeated;
+    auto request = attempt.link.locks().downgradeRequest();
+    attempt.fill(request.initCall());
+    request.setLock(as_text(claim.lock));
+    request.setLease(claim.lease.value());
+    request.setToken(token.value());
+    return ask_for_outcome<Token>(kj::mv(request),
+                                  [](schema::Locks::Grant::Reader grant) { return Token(grant.getToken()); });
+  };
+  return caller
+      .call<Token>({"downgrade \"" + claim.lock + "\"", session::Repeat::kHarmless, deadline, true}, ask)
+      .then([repeated](Result<Token> shared) {
+        // An earlier attempt can still arrive after the feature level has risen.
+        if (!shared && shared.error().code == Errc::kNotEnabled && *repeated)
+          shared.error().code = Errc::kUnknown;
+        return shared;
+      });
 }
 
 }  // namespace holdfast::sdk

@@ -2,6 +2,7 @@
 
 #include <kj/async.h>
 
+#include <functional>
 #include <string>
 
 #include "base/ids.h"
@@ -32,5 +33,17 @@ struct Claim {
   std::uint64_t attempt = 0;
 };
 kj::Promise<Result<void>> cancel_claim(Caller& caller, Claim claim, Instant deadline);
+struct Release {
+  std::string lock;
+  Token token;
+  std::string successor;  ///< of a leader; empty: the next candidate
+};
+/// If a retry finds the hold gone while `is_safe` is true, an earlier attempt released it, and the call
+/// succeeds. Errors: kNotHolder, kUnavailable, kUnknown.
+kj::Promise<Result<void>> release_claim(Caller& caller, Release release, Instant deadline,
+                                        std::function<bool()> is_safe);
+/// Returns: the token of the shared hold. `token` is that of the exclusive hold.
+/// Errors: kNotHolder; kNotEnabled, only if no attempt can have taken effect; kUnavailable, kUnknown.
+kj::Promise<Result<Token>> downgrade_claim(Caller& caller, const Claim& claim, Token token, Instant deadline);
 
 }  // namespace holdfast::sdk

@@ -33,7 +33,7 @@ class Lock::Impl {
   const sdk::HeldLock& held() const { return held_; }
   /// Other guards of a reentrant lock may keep its lease after this one's release.
   Duration safe_for() const { return released_ ? Duration(0) : held_.lease->safe_for(); }
-  Result<void> release(std::string successor = {});
+  Result<void> release(sdk::ReleaseOptions options = {});
   Result<void> proclaim(std::string value);
 
  private:

@@ -12,6 +12,7 @@
 #include "client/clock.h"
 #include "client/held/guards.h"
 #include "client/held/lock_claim.h"
+#include "client/owner_process.h"
 #include "client/runtime.h"
 #include "holdfast/election.h"
 
@@ -25,13 +26,6 @@ constexpr std::size_t kMostOuterLeases = 16;
 
 milliseconds in_ms(Duration duration) { return std::chrono::duration_cast<milliseconds>(duration); }
 
-/// Unlike its id, never that of a thread that has ended.
-std::uint64_t number_of_this_thread() {
-  static std::atomic<std::uint64_t> last{0};
-  thread_local const std::uint64_t number = ++last;
-  return number;
-}
-
 tl::unexpected<Error> wrong_options(const std::string& name, const std::string& why) {
   return tl::unexpected(Error{Errc::kInvalidArgument, "lock \"" + name + "\": " + why});
 }
@@ -44,6 +38,7 @@ kj::Promise<holdfast::Result<sdk::HeldLock>> begin_claim(sdk::Engine& engine, st
       return engine.find<sdk::LockClaim>(*own)->enter_again(number, wish);
     }
   }
+  if (wish.options.owner.empty()) wish.options.owner = engine.default_owner();
   return engine.make<sdk::LockClaim>(number, std::move(wish)).acquire();
 }
 
@@ -66,13 +61,16 @@ Result<Lock> Client::lock(std::string name, LockOptions options) {
     return wrong_options(name, "the options shared and permits cannot be combined");
   if (options.reentrant && !options.once.empty())
     return wrong_options(name, "the options once and reentrant cannot be combined");
+  if (options.at_least < milliseconds(0))
+    return wrong_options(name, "the option at_least cannot be negative");
   return Lock::Impl::acquire(impl_->runtime, {std::move(name), std::move(options)});
 }
 
 Result<Leadership> Client::campaign(std::string name, std::string value, LockOptions options,
                                     std::function<void()> on_asked_to_resign) {
-  if (options.shared || options.permits != 0 || options.reentrant) {
-    return wrong_options(name, "an election candidate cannot use the options shared, permits or reentrant");
+  if (options.shared || options.permits != 0 || options.reentrant || options.at_least != milliseconds(0)) {
+    return wrong_options(
+        name, "an election candidate cannot use the options shared, permits, reentrant or at_least");
   }
   options.outlast_outages = true;
   return Lock::Impl::acquire(impl_->runtime, {std::move(name), std::move(options), std::move(value),
@@ -86,8 +84,9 @@ Result<Lock> Lock::Impl::acquire(std::shared_ptr<sdk::Runtime> runtime, sdk::Loc
     return tl::unexpected(std::move(*refused));
   }
   const auto keep_waiting = wish.options.keep_waiting;
-  wish.thread = number_of_this_thread();
+  wish.thread = sdk::number_of_this_thread();
   for (const LeaseId lease : outer_leases()) wish.around.emplace_back(lease.value);
+  wish.inside = wish.around;
   auto number = std::make_shared<std::atomic<std::uint64_t>>(0);  // owners: this call and the task's start
   const auto awaited =
       runtime->launch<sdk::HeldLock>([wish = std::move(wish), number](sdk::Engine& engine) mutable {
@@ -112,7 +111,8 @@ Result<Lock> Lock::Impl::acquire(std::shared_ptr<sdk::Runtime> runtime, sdk::Loc
     return Lock(std::make_unique<Impl>(runtime, std::move(granted)));
   });
   if (thrown) {
-    std::rethrow_exception(thrown);  // a lock that was granted meanwhile is released
+    if (held) static_cast<void>(held->cancel());  // granted in the meantime, but the work never starts
+    std::rethrow_exception(thrown);
   }
   return held;
 }
@@ -140,20 +140,20 @@ Lock::Impl::~Impl() {
   }
   runtime_->post([number = held_.number, guard = held_.guard](sdk::Engine& engine) {
     if (auto* claim = engine.find<sdk::LockClaim>(number)) {
-      engine.spawn(claim->release(guard, "").ignoreResult());
+      engine.spawn(claim->release(guard, {}).ignoreResult());
     }
   });
 }
 
-Result<void> Lock::Impl::release(std::string successor) {
+Result<void> Lock::Impl::release(sdk::ReleaseOptions options) {
   if (released_.exchange(true)) {
     return tl::unexpected(Error{Errc::kNotHolder, "lock \"" + held_.name + "\" was already released"});
   }
   return runtime_->run<void>(
       [number = held_.number, guard = held_.guard,
-       successor = std::move(successor)](sdk::Engine& engine) -> kj::Promise<holdfast::Result<void>> {
+       options = std::move(options)](sdk::Engine& engine) -> kj::Promise<holdfast::Result<void>> {
         if (auto* claim = engine.find<sdk::LockClaim>(number)) {
-          return claim->release(guard, successor);
+          return claim->release(guard, options);
         }
         return holdfast::Result<void>(fail(holdfast::Errc::kNotHolder, "the lock is not held"));
       },
@@ -161,23 +161,24 @@ Result<void> Lock::Impl::release(std::string successor) {
 }
 
 Result<void> Lock::Impl::proclaim(std::string value) {
-  const auto start = [name = held_.name, token = held_.token, value = std::move(value)](sdk::Engine& engine) {
-    return sdk::proclaim(engine, name, token, value);
-  };
+  const auto start = [name = held_.name, token = held_.token(), value = std::move(value)](
+                         sdk::Engine& engine) { return sdk::proclaim(engine, name, token, value); };
   return runtime_->run<std::uint64_t>(start, holdfast::Errc::kUnknown).map([](std::uint64_t) {});
 }
 
 const std::string& Lock::name() const { return impl_->held().name; }
-std::uint64_t Lock::token() const { return impl_->held().token.value(); }
+std::uint64_t Lock::token() const { return impl_->held().token().value(); }
 LeaseId Lock::lease() const { return {impl_->held().lease->lease().value()}; }
+bool Lock::is_nested() const { return impl_->held().is_nested; }
 bool Lock::is_safe() const { return impl_->safe_for() > Duration(0); }
 milliseconds Lock::safe_for() const { return in_ms(impl_->safe_for()); }
 bool Lock::wait_lost(milliseconds limit) const {
   return impl_->held().lease->wait_lost(sdk::clamp_limit(limit));
 }
 Result<void> Lock::release() { return impl_->release(); }
+Result<void> Lock::cancel() { return impl_->release({.cancel = true}); }
 
 Result<void> Leadership::proclaim(std::string value) { return impl_->proclaim(std::move(value)); }
-Result<void> Leadership::hand_to(std::string successor) { return impl_->release(std::move(successor)); }
+Result<void> Leadership::hand_to(std::string successor) { return impl_->release({std::move(successor)}); }
 
 }  // namespace holdfast::client

@@ -10,32 +10,11 @@
 #include "client/calls/requests.h"
 #include "client/calls/wire.h"
 #include "client/clock.h"
-#include "schema/lock.h"
 
 namespace holdfast::sdk {
 
 namespace {
 
-/// As write_lock_request() takes it.
-struct AcquireRecord {
-  struct Terms {
-    std::uint32_t permits;
-    milliseconds delay;
-    std::string once;
-    std::string value;
-    std::vector<LeaseId> around;
-  };
-
-  std::string lock;
-  LeaseId lease;
-  schema::Locks::Mode mode;
-  std::string owner;
-  bool queue;
-  std::optional<milliseconds> wait;
-  std::uint64_t attempt;
-  std::vector<std::string> also;
-  Terms terms;
-};
 using session::Decision;
 using session::Outcome;
 using session::Repeat;
@@ -49,25 +28,8 @@ constexpr milliseconds kDuringOutage{500};
 constexpr milliseconds kBetweenLooks{100};
 /// A leader that may not read its lock may get that right.
 constexpr milliseconds kAfterRefusedLook{5000};
-constexpr std::size_t kMostOwnLeasesAround = 16;
 
 bool may_pass(Errc code) { return is_unknown(code) || is_safe_to_retry(code); }
-
-schema::Locks::Mode mode_of(const LockWish& wish) {
-  using Mode = schema::Locks::Mode;
-  if (wish.value) return Mode::CANDIDATE;
-  if (wish.options.permits != 0) return Mode::PERMIT;
-  return wish.options.shared ? Mode::SHARED : Mode::EXCLUSIVE;
-}
-
-LockWish with_leases_around(LockWish wish, const HeldLocks& held) {
-  if (!wish.options.queue) {
-    wish.around.clear();
-    return wish;
-  }
-  for (const LeaseId lease : held.around(wish.claim(), kMostOwnLeasesAround)) wish.around.push_back(lease);
-  return wish;
-}
 
 bool is_asked_to_resign(const client::LockReport& report, Token token) {
   if (report.locks.empty() || report.locks.front().holders.empty()) return false;
@@ -77,16 +39,10 @@ bool is_asked_to_resign(const client::LockReport& report, Token token) {
 
 }  // namespace
 
-HeldLocks::Claim LockWish::claim() const {
-  HeldLocks::Claim made{thread, options.also};
-  made.locks.push_back(name);
-  return made;
-}
-
 LockClaim::LockClaim(Engine& engine, std::uint64_t number, LockWish wish)
     : engine_(engine),
       number_(number),
-      wish_(with_leases_around(std::move(wish), engine.held_locks())),
+      wish_(with_own_leases(std::move(wish), engine.held_locks())),
       deadline_(!options_.queue ? engine.call_deadline()
                 : options_.wait ? now() + clamp_limit(*options_.wait)
                                 : kNever) {}
@@ -168,12 +124,12 @@ kj::Promise<Error> LockClaim::all_refuse() {
 kj::Promise<Result<HeldLock>> LockClaim::try_once() {
   Request about{"lock \"" + name_ + "\"", Repeat::kHarmless, deadline_, true};
   return engine_.caller()
-      .call<Token>(std::move(about), [this](const Attempt& attempt) { return ask(attempt); })
-      .then([this](Result<Token> token) -> kj::Promise<Held> {
-        if (!token) {
-          return Held(fail(std::move(token.error())));
+      .call<LockGrant>(std::move(about), [this](const Attempt& attempt) { return ask(attempt); })
+      .then([this](Result<LockGrant> grant) -> kj::Promise<Held> {
+        if (!grant) {
+          return Held(fail(std::move(grant.error())));
         }
-        return granted(*token);
+        return granted(*grant);
       });
 }
 
@@ -194,7 +150,7 @@ kj::Promise<Result<HeldLock>> LockClaim::queue() {
 
 kj::Promise<Result<HeldLock>> LockClaim::wait_over(kj::Own<Link> link) {
   struct Ended {
-    Result<Token> outcome;
+    Result<LockGrant> outcome;
     bool silent = false;
   };
   Link& used = *link;
@@ -205,7 +161,7 @@ kj::Promise<Result<HeldLock>> LockClaim::wait_over(kj::Own<Link> link) {
       kj::evalNow([this, &used]() {
         return send(ask(Attempt{used, engine_.login().token(), engine_.options().call_timeout, {}, asked_}));
       })
-          .then([](Result<Token> outcome) { return Ended{std::move(outcome)}; },
+          .then([](Result<LockGrant> outcome) { return Ended{std::move(outcome)}; },
                 [](kj::Exception&& exception) {
                   return Ended{fail(Errc::kUnknown, exception.getDescription().cStr()), true};
                 })
@@ -222,29 +178,16 @@ kj::Promise<Result<HeldLock>> LockClaim::wait_over(kj::Own<Link> link) {
   });
 }
 
-Exchange<Token> LockClaim::ask(const Attempt& attempt) {
+Exchange<LockGrant> LockClaim::ask(const Attempt& attempt) {
   asked_ = true;
-  auto request = attempt.link.locks().acquireRequest();
-  attempt.fill(request.initCall());
-  AcquireRecord wish{
-      name_,
-      lease_,
-      mode_of(wish_),
-      options_.owner,
-      options_.queue,
-      {},
-      number_,
-      options_.also,
-      {options_.permits, options_.lock_delay, options_.once, wish_.value.value_or(""), wish_.around}};
+  std::optional<milliseconds> wait;
   if (options_.queue && deadline_ != kNever) {
-    wish.wait = std::chrono::duration_cast<milliseconds>(deadline_ - now());
+    wait = std::chrono::duration_cast<milliseconds>(deadline_ - now());
   }
-  write_lock_request(wish, request.initAcquire());
-  return ask_for_outcome<Token>(kj::mv(request),
-                                [](schema::Locks::Grant::Reader grant) { return Token(grant.getToken()); });
+  return ask_for_lock(attempt, wish_, lease_, number_, wait);
 }
 
-kj::Promise<Result<HeldLock>> LockClaim::after_attempt(Link& link, Result<Token> outcome, bool silent) {
+kj::Promise<Result<HeldLock>> LockClaim::after_attempt(Link& link, Result<LockGrant> outcome, bool silent) {
   if (outcome) {
     return granted(*outcome);
   }
@@ -327,31 +270,50 @@ void LockClaim::tell_outage(std::optional<client::Error> why) {
   }
 }
 
-kj::Promise<Result<HeldLock>> LockClaim::granted(Token token, bool is_renewed) {
+kj::Promise<Result<HeldLock>> LockClaim::granted(LockGrant grant, bool is_renewed) {
+  if (grant.outer_lease) return granted_nested(grant);
   // After an outage, the grant can arrive before the first renewal. The caller should not start its work
   // with a lease that is about to run out.
   if (lease_state_->safe_for() <= (is_renewed ? milliseconds(0) : options_.ttl / 3)) {
     // The grant proves that the lease lived then; a keepalive must say that it lives on.
-    return engine_.keeper().confirmed(lease_).then([this, token](bool lives) -> kj::Promise<Held> {
+    return engine_.keeper().confirmed(lease_).then([this, grant](bool lives) -> kj::Promise<Held> {
       if (!lives) {
         return Held(fail(
             named(Errc::kLeaseNotFound, "the lease expired or was revoked just as the lock was granted")));
       }
-      return granted(token, true);
+      return granted(grant, true);
     });
   }
+  engine_.keeper().insist(lease_);
+  return start_holding(grant.token);
+}
+
+kj::Promise<Result<HeldLock>> LockClaim::granted_nested(LockGrant grant) {
+  release_remote_claim(false);
+  lease_ = LeaseId();
+  outer_ = std::make_unique<OuterHold>(engine_, wish_.claim().locks, grant.token, grant.outer_lease);
+  return outer_->refresh().then([this, grant](Result<void> confirmed) -> Held {
+    // If the outer hold has just ended, kLeaseNotFound makes the claim start again with a new lease.
+    if (!confirmed) return fail(named(confirmed.error().code, confirmed.error().message));
+    lease_state_ = outer_->state();
+    following_outer_ =
+        outer_->follow().then([this](Error why) { lease_lost(std::move(why)); }).eagerlyEvaluate(nullptr);
+    return start_holding(grant.token);
+  });
+}
+
+Result<HeldLock> LockClaim::start_holding(Token token) {
   outage_ended();
   state_ = State::kHeld;
   token_ = token;
-  engine_.keeper().insist(lease_);
   HeldLocks::Claim claim = wish_.claim();
-  claim.lease = lease_;
+  claim.lease = lease_state_->lease();
   engine_.held_locks().add(number_, std::move(claim));
-  guards_.emplace(number_, options_.on_lost);
+  guards_.emplace(number_, Guard{options_.on_lost, options_.shared});
   if (wish_.on_asked_to_resign) {
     listening_ = listen_for_resignation(0).eagerlyEvaluate(nullptr);
   }
-  return Held(HeldLock{number_, number_, name_, token, lease_state_});
+  return HeldLock{number_, number_, name_, token, lease_state_, !lease_};
 }
 
 Result<HeldLock> LockClaim::enter_again(std::uint64_t guard, const LockWish& wish) {
@@ -360,14 +322,25 @@ Result<HeldLock> LockClaim::enter_again(std::uint64_t guard, const LockWish& wis
   const auto is_held = [&held](const std::string& lock) {
     return std::find(held.begin(), held.end(), lock) != held.end();
   };
-  const bool has_mode = options_.permits == wish.options.permits && (!options_.shared || wish.options.shared);
+  const bool is_shared = options_.shared || downgrade_ != Downgrade::kNone;
+  const bool has_mode = options_.permits == wish.options.permits && (!is_shared || wish.options.shared);
   if (!has_mode || !std::all_of(asked.begin(), asked.end(), is_held)) {
     return fail(named(Errc::kInvalidArgument,
                       "this thread already holds the lock in another mode, or without some of the requested "
                       "locks, so waiting would deadlock; release the lock first"));
   }
-  guards_.emplace(guard, wish.options.on_lost);
-  return HeldLock{number_, guard, wish.name, token_, lease_state_};
+  if (wish.options.at_least > options_.at_least) {
+    return fail(
+        named(Errc::kInvalidArgument,
+              "a reentrant request cannot extend the minimum hold time; set at_least in the first request"));
+  }
+  guards_.emplace(guard, Guard{wish.options.on_lost, wish.options.shared});
+  HeldLock entered{number_, guard, wish.name, token_, lease_state_, !lease_};
+  if (wish_.is_exclusive() && wish.options.shared) {
+    if (!read_token_) read_token_ = std::make_shared<std::atomic<Token>>(token_);
+    entered.read_token = read_token_;
+  }
+  return entered;
 }
 
 kj::Promise<void> LockClaim::listen_for_resignation(std::uint64_t seen) {
@@ -392,57 +365,101 @@ bool LockClaim::stop_holding() {
   return std::exchange(state_, State::kOver) == State::kHeld;
 }
 
-kj::Promise<Result<void>> LockClaim::release(std::uint64_t guard, const std::string& successor) {
+kj::Promise<Result<void>> LockClaim::release(std::uint64_t guard, ReleaseOptions options) {
   guards_.erase(guard);
   if (!guards_.empty() && state_ == State::kHeld) {
-    return Result<void>();
+    return needs_downgrade() ? downgrade() : Result<void>();
   }
   if (!stop_holding()) {
-    if (guards_.empty()) {
-      engine_.discard(number_);
-    }
+    if (guards_.empty()) discard();
     return Result<void>(fail(named(Errc::kNotHolder, "the lock was lost before it was released")));
   }
-  Request about{"release \"" + name_ + "\"", Repeat::kHarmless, engine_.call_deadline(), true};
-  auto answer =
-      engine_.caller().call<std::uint64_t>(std::move(about), [this, successor](const Attempt& attempt) {
-        auto request = attempt.link.locks().releaseRequest();
-        attempt.fill(request.initCall());
-        request.setLock(as_text(name_));
-        request.setToken(token_.value());
-        if (!successor.empty()) {
-          request.setSuccessor(as_text(successor));
-        }
-        return ask_for_outcome<std::uint64_t>(kj::mv(request),
-                                              [](schema::Done::Reader done) { return done.getRevision(); })
-            .then([this, repeated = attempt.repeated](Result<std::uint64_t> result) -> Result<std::uint64_t> {
-              // Nobody else can have ended this grant while its lease was safe: an earlier attempt did.
-              bool ours =
-                  !result && result.error().code == Errc::kNotHolder && repeated && lease_state_->is_safe();
-              return ours ? Result<std::uint64_t>(0) : result;
-            });
-      });
-  return answer.then([this](Result<std::uint64_t> result) { return released(std::move(result)); });
+  return end_hold(releasing_.emplace(std::move(options))).then([this](Result<void> result) {
+    releasing_.reset();
+    lease_state_->suspend();
+    release_remote_claim(false);
+    discard();
+    return result;
+  });
 }
 
-Result<void> LockClaim::released(Result<std::uint64_t> answer) {
-  lease_state_->suspend();
-  release_remote_claim(false);
-  engine_.discard(number_);
-  if (!answer) {
-    return fail(std::move(answer.error()));
+bool LockClaim::needs_downgrade() const {
+  return wish_.is_exclusive() && downgrade_ == Downgrade::kNone &&
+         std::all_of(guards_.begin(), guards_.end(),
+                     [](const auto& guard) { return guard.second.is_reader; });
+}
+
+kj::Promise<Result<void>> LockClaim::downgrade() {
+  const bool is_retry = std::exchange(downgrade_, Downgrade::kUncertain) == Downgrade::kUncertain;
+  return downgrade_claim(engine_.caller(), remote_claim(), token_, engine_.call_deadline())
+      .then([&engine = engine_, number = number_, is_retry](Result<Token> token) {
+        // Another thread may have released the last read guard in the meantime.
+        auto* const claim = engine.find<LockClaim>(number);
+        const bool is_held = claim != nullptr && claim->state_ == State::kHeld;
+        return is_held ? claim->downgraded(std::move(token), is_retry) : Result<void>();
+      });
+}
+
+Result<void> LockClaim::downgraded(Result<Token> token, bool is_retry) {
+  if (token) {
+    downgrade_ = Downgrade::kDone;
+    token_ = *token;
+    read_token_->store(token_);
+    return {};
   }
-  return {};
+  const Errc code = token.error().code;
+  if (code == Errc::kNotEnabled) {
+    if (!is_retry) downgrade_ = Downgrade::kNone;
+    return {};
+  }
+  if (code == Errc::kNotHolder || code == Errc::kLeaseNotFound) {
+    lease_lost({Errc::kLeaseNotFound, "the lock was lost before it was downgraded", {}});
+    return fail(Errc::kNotHolder, token.error().message);
+  }
+  if (may_pass(code)) {
+    const auto retry = [this] {
+      if (state_ == State::kHeld) engine_.spawn(downgrade().ignoreResult());
+    };
+    retrying_downgrade_ =
+        engine_.loop().timer().afterDelay(delay(kDuringOutage)).then(retry).eagerlyEvaluate(nullptr);
+  }
+  return fail(std::move(token.error()));
+}
+
+kj::Promise<Result<void>> LockClaim::end_hold(const ReleaseOptions& options) {
+  if (!lease_) return Result<void>();  // the hold belongs to the enclosing command
+  const Instant deadline = engine_.call_deadline();
+  if (options.cancel) return cancel_claim(engine_.caller(), remote_claim(), deadline);
+  if (downgrade_ != Downgrade::kUncertain) return send_release(options.successor, deadline);
+  // A release needs the current token, and repeating the downgrade returns it.
+  return downgrade_claim(engine_.caller(), remote_claim(), token_, deadline)
+      .then([this, deadline](const Result<Token>& token) {
+        token_ = token.value_or(token_);
+        return send_release("", deadline);
+      });
+}
+
+kj::Promise<Result<void>> LockClaim::send_release(const std::string& successor, Instant deadline) {
+  return release_claim(engine_.caller(), {name_, token_, successor}, deadline,
+                       [this] { return lease_state_->is_safe(); });
 }
 
 void LockClaim::close() {
   if (state_ == State::kWaiting) {
     cancel_wait();
     leave_nothing();
-  } else if (stop_holding()) {
+  } else if (stop_holding() || releasing_) {
     lease_state_->lose({Errc::kCancelled, "the client was closed", {}});
-    release_remote_claim(false);
+    // Revoking the lease without a release would start the lock delay.
+    is_closed_ = true;
+    engine_.remote_release(end_hold(releasing_.value_or(ReleaseOptions())).then([this](const Result<void>&) {
+      release_remote_claim(false);
+    }));
   }
+}
+
+void LockClaim::discard() {
+  if (!is_closed_) engine_.discard(number_);
 }
 
 void LockClaim::cancel_wait() {
@@ -464,9 +481,10 @@ void LockClaim::lease_lost(Error why) {
   lease_state_->lose(why);
   release_remote_claim(false);
   for (const auto& guard : guards_) {
-    if (guard.second) {
-      engine_.notify(
-          [on_lost = guard.second, told = to_public(named(why.code, why.message))]() { on_lost(told); });
+    if (guard.second.on_lost) {
+      engine_.notify([on_lost = guard.second.on_lost, told = to_public(named(why.code, why.message))]() {
+        on_lost(told);
+      });
     }
   }
 }
@@ -489,10 +507,11 @@ void LockClaim::leave_nothing() {
 }
 
 void LockClaim::release_remote_claim(bool cancel) {
+  if (!lease_) return;
   engine_.keeper().drop(lease_);
   // From the last keepalive on the lease has its TTL; then it ends by itself, and all that hangs on it.
   Instant over = now() + std::max<Duration>(options_.ttl, engine_.options().call_timeout);
-  Claim claim{name_, lease_, number_};
+  const Claim claim = remote_claim();
   auto& caller = engine_.caller();
   kj::Promise<void> cancelled = kj::READY_NOW;
   if (cancel) {

@@ -2,6 +2,7 @@
 
 #include <kj/async.h>
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
@@ -11,31 +12,32 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "client/calls/requests.h"
 #include "client/held/lease_state.h"
+#include "client/held/lock_request.h"
+#include "client/held/outer_hold.h"
 #include "client/link/engine.h"
 #include "client/session/retry.h"
 #include "holdfast/lock.h"
 
 namespace holdfast::sdk {
 
-/// A call of lock() or campaign().
-struct LockWish {
-  std::string name;
-  client::LockOptions options;
-  std::optional<std::string> value = {};  ///< of a candidate
-  std::function<void()> on_asked_to_resign = {};
-  std::uint64_t thread = 0;
-  std::vector<LeaseId> around = {};
-
-  HeldLocks::Claim claim() const;
-};
-
 struct HeldLock {
   std::uint64_t number = 0;  ///< of the claim's task
   std::uint64_t guard = 0;   ///< a reentrant claim has several
   std::string name;
-  Token token;
+  Token granted_token;
   std::shared_ptr<LeaseState> lease;  // owners: the claim and the guard that the user holds
+  bool is_nested = false;
+  /// Only for a read guard of an exclusive claim, whose token changes with a downgrade.
+  std::shared_ptr<const std::atomic<Token>> read_token = {};  // owners: the claim and its read guards
+
+  Token token() const { return read_token ? read_token->load() : granted_token; }
+};
+
+struct ReleaseOptions {
+  std::string successor = {};  ///< of a leader
+  bool cancel = false;         ///< also clears the minimum hold time
 };
 
 /// One wish to have a lock, under a lease of its own, from asking until release.
@@ -46,7 +48,10 @@ struct HeldLock {
 /// A connection that breaks while it waits changes nothing: it asks again for the same (lock, lease) and
 /// meets its own place in the queue. A lease that ends while it waits costs the place: it begins anew. What
 /// is given up leaves nothing behind: the claim is cancelled and the lease revoked, until a member says so or
-/// the lease is over anyway. Thread: the I/O thread.
+/// the lease is over anyway.
+///
+/// A nested reader revokes its own lease when it is granted, and follows an OuterHold instead.
+/// Thread: the I/O thread.
 class LockClaim final : public Task {
  public:
   LockClaim(Engine& engine, std::uint64_t number, LockWish wish);
@@ -57,9 +62,9 @@ class LockClaim final : public Task {
   /// Another guard, for the thread that holds it. Errors: kInvalidArgument, if it wishes for more than it
   /// has.
   Result<HeldLock> enter_again(std::uint64_t guard, const LockWish& wish);
-  /// With the last guard: releases, ends the lease, and discards the claim.
-  /// Errors: kNotHolder, kUnavailable, kUnknown.
-  kj::Promise<Result<void>> release(std::uint64_t guard, const std::string& successor);
+  /// With the last guard: releases, ends the lease, and discards the claim. With the last write guard:
+  /// downgrades. Errors: kNotHolder, kUnavailable, kUnknown.
+  kj::Promise<Result<void>> release(std::uint64_t guard, ReleaseOptions options);
 
   void close() override;
   void cancel_wait() override;
@@ -67,20 +72,33 @@ class LockClaim final : public Task {
  private:
   using Held = Result<HeldLock>;
   enum class State { kWaiting, kHeld, kOver };
+  /// A claim that is or may be downgraded accepts no write guard.
+  enum class Downgrade { kNone, kUncertain, kDone };
+  struct Guard {
+    std::function<void(const client::Error&)> on_lost;
+    bool is_reader;
+  };
 
   kj::Promise<Held> with_new_lease();
   kj::Promise<Error> all_refuse();
   kj::Promise<Held> queue();
   kj::Promise<Held> wait_over(kj::Own<Link> link);
-  Exchange<Token> ask(const Attempt& attempt);
-  kj::Promise<Held> after_attempt(Link& link, Result<Token> outcome, bool silent);
-  kj::Promise<Held> granted(Token token, bool is_renewed = false);
+  Exchange<LockGrant> ask(const Attempt& attempt);
+  kj::Promise<Held> after_attempt(Link& link, Result<LockGrant> outcome, bool silent);
+  kj::Promise<Held> granted(LockGrant grant, bool is_renewed = false);
+  kj::Promise<Held> granted_nested(LockGrant grant);
+  Held start_holding(Token token);
   kj::Promise<Held> try_once();
   kj::Promise<Held> after(Duration pause, kj::Promise<Held> (LockClaim::*step)());
   kj::Promise<void> listen_for_resignation(std::uint64_t seen);
   /// Returns: whether it was held.
   bool stop_holding();
-  Result<void> released(Result<std::uint64_t> answer);
+  bool needs_downgrade() const;
+  kj::Promise<Result<void>> downgrade();
+  Result<void> downgraded(Result<Token> token, bool is_retry);
+  /// Releases or cancels the claim in the cluster, without revoking the lease.
+  kj::Promise<Result<void>> end_hold(const ReleaseOptions& options);
+  kj::Promise<Result<void>> send_release(const std::string& successor, Instant deadline);
 
   /// Until when a member has to be reached.
   Instant reach_deadline() const;
@@ -91,9 +109,11 @@ class LockClaim final : public Task {
   bool time_is_over() const;
   void lease_lost(Error why);
   void forget_lease();
+  void discard();
   void abandon();
   void leave_nothing();
   void release_remote_claim(bool cancel);
+  Claim remote_claim() const { return {name_, lease_, number_}; }
   Error named(Errc code, const std::string& message) const;
 
   Engine& engine_;
@@ -105,10 +125,15 @@ class LockClaim final : public Task {
 
   State state_ = State::kWaiting;
   bool asked_ = false;  ///< under the present lease: there may be a claim
-  LeaseId lease_;
+  LeaseId lease_;       ///< the claim's own lease; none for a nested reader
   Token token_;
-  std::shared_ptr<LeaseState> lease_state_;                                    // owners: see HeldLock
-  std::map<std::uint64_t, std::function<void(const client::Error&)>> guards_;  ///< with their on_lost
+  std::shared_ptr<LeaseState> lease_state_;  // owners: see HeldLock
+  std::map<std::uint64_t, Guard> guards_;
+  Downgrade downgrade_ = Downgrade::kNone;
+  std::shared_ptr<std::atomic<Token>> read_token_;  // owners: see HeldLock
+  std::unique_ptr<OuterHold> outer_;                ///< of a nested reader
+  std::optional<ReleaseOptions> releasing_;         ///< while the last guard's release is in progress
+  bool is_closed_ = false;  ///< the release that close() started uses the claim until the engine ends
   /// Since the cluster was last seen to be in order.
   std::optional<session::Retry> trouble_;
   bool in_outage_ = false;  ///< which the wait outlasts, and the user was told of
@@ -116,6 +141,8 @@ class LockClaim final : public Task {
   kj::Own<kj::PromiseFulfiller<void>> lost_;
   kj::Promise<void> reached_again_ = nullptr;
   kj::Promise<void> listening_ = nullptr;
+  kj::Promise<void> following_outer_ = nullptr;
+  kj::Promise<void> retrying_downgrade_ = nullptr;
 };
 
 }  // namespace holdfast::sdk

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <string>
 #include <utility>
 
 #include "base/random.h"
@@ -15,6 +16,7 @@
 #include "client/held/lease_keeper.h"
 #include "client/link/channel.h"
 #include "client/link/leader_finder.h"
+#include "client/owner_process.h"
 #include "client/wait_rows.h"
 #include "holdfast/client.h"
 #include "net/encryption.h"
@@ -54,6 +56,8 @@ class Engine final : private kj::TaskSet::ErrorHandler {
   const client::Options& options() const { return options_; }
   /// Of every connection to a member.
   const net::Encryption& encryption() const { return encryption_; }
+  /// The owner of locks whose options name none.
+  const std::string& default_owner() const { return default_owner_; }
   Instant call_deadline() const;
   /// A number for the next task; also the number of a wish to have a lock, so no earlier run of the program
   /// may have used it.
@@ -94,6 +98,7 @@ class Engine final : private kj::TaskSet::ErrorHandler {
   net::EventLoop& loop_;
   const client::Options& options_;
   const net::Encryption encryption_;
+  const std::string default_owner_ = host_and_pid();
   Wakeups wakeups_;
   Channel calls_;
   Channel keepalives_;

@@ -380,6 +380,10 @@ class LocksServer final : public schema::Locks::Server {
         refuse(c, Error{Errc::kLeaseNotFound, "no such lease", {}});
         return kj::READY_NOW;
       }
+      if (wish.getMode() == schema::Locks::Mode::WITH_MINIMUM_HOLD) {  // as release 0.3.0 does
+        refuse(c, Error{Errc::kInvalidArgument, "the lock's mode is unknown", {}});
+        return kj::READY_NOW;
+      }
       auto& claims = world.locks[text(wish.getLock())];
       auto claim = std::find_if(claims.begin(), claims.end(),
                                 [&](const Claim& other) { return other.lease == wish.getLease(); });
@@ -427,6 +431,14 @@ class LocksServer final : public schema::Locks::Server {
       visit.world().drop_claim(name, 0, token);
       c.getResults().initOutcome().initOk();
       return kj::READY_NOW;
+    });
+  }
+  kj::Promise<void> downgrade(DowngradeContext context) override {
+    return run(visit_, "locks.downgrade", context, [visit = visit_](DowngradeContext& c) {
+      Claim& holder = visit.world().locks[text(c.getParams().getLock())].at(0);
+      if (holder.token == c.getParams().getToken()) holder.token = ++visit.world().next_token;
+      c.getResults().initOutcome().initOk().setToken(holder.token);
+      return kj::Promise<void>(kj::READY_NOW);
     });
   }
   kj::Promise<void> show(ShowContext context) override {

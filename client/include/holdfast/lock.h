@@ -49,7 +49,8 @@ struct LockOptions {
 };
 
 /// The leases of the `holdfast lock` commands that this process runs under, the innermost first:
-/// HOLDFAST_LEASE and HOLDFAST_OUTER_LEASES. A wait carries them, so that a cycle of waits can be named.
+/// HOLDFAST_LEASE and HOLDFAST_OUTER_LEASES. Every lock request carries them, for nested locks and deadlock
+/// reports.
 std::vector<LeaseId> outer_leases();
 
 /// A held lock. Releasing is the destructor's work too; a process that dies releases by its lease's end.

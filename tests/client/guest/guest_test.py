@@ -14,6 +14,7 @@ class Guest(unittest.TestCase):
         cls.cluster = Cluster(members=1)
         cls.cluster.__enter__()
         cls.addClassCleanup(cls.cluster.close)
+        eventually(lambda: "event=feature_level level=10" in cls.cluster.log("n1"), "the feature level has risen")
 
     def start(self, what, endpoint=None):
         return self.cluster.spawn_program("library_guest", what, endpoint or self.cluster.endpoints)
@@ -27,10 +28,31 @@ class Guest(unittest.TestCase):
     def end_lease(self, lock):
         self.cluster.ok("lease", "revoke", self.cluster.ok("locks", lock)["locks"][0]["holders"][0]["lease"])
 
-    def test_locks_and_elections_by_several_threads(self):
-        for what in ("count-by-thread", "lose-all-guards", "hand-over", "name-a-cycle", "outlive-the-client"):
+    def run_lock_programs(self, *programs):
+        for what in programs:
             with self.subTest(what):
                 self.expect_success(self.cluster.spawn_program("library_locks", what, self.cluster.endpoints))
+
+    def test_locks_and_elections_by_several_threads(self):
+        self.run_lock_programs("count-by-thread", "lose-all-guards", "hand-over", "name-a-cycle", "outlive-the-client")
+
+    def test_the_default_owner_is_the_host_and_pid(self):
+        self.run_lock_programs("default-owner")
+
+    def test_destroying_a_client_before_its_guard_is_a_clean_release(self):
+        self.run_lock_programs("close-before-guard")
+
+    def test_a_minimum_hold_time_survives_a_release_but_not_a_cancel(self):
+        self.run_lock_programs("minimum-hold")
+
+    def test_only_the_thread_that_blocks_a_multi_lock_claim_overtakes_it(self):
+        self.run_lock_programs("overtake")
+
+    def test_releasing_the_last_write_guard_downgrades_the_lock(self):
+        self.run_lock_programs("downgrade")
+
+    def test_a_nested_reader_follows_the_enclosing_hold(self):
+        self.run_lock_programs("nested-reader", "second-reader-of-a-thread", "lose-nested-reader", "outlive-outer-holder")
 
     def test_a_program_that_calls_exit_when_its_lock_is_lost_ends(self):
         program = self.start("exit-when-lost")

@@ -1,0 +1,44 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "client/calls/call.h"
+#include "client/calls/exchange.h"
+#include "client/held/held_locks.h"
+#include "holdfast/lock.h"
+
+namespace holdfast::sdk {
+
+/// A call of lock() or campaign().
+struct LockWish {
+  std::string name;
+  client::LockOptions options;
+  std::optional<std::string> value = {};  ///< of a candidate
+  std::function<void()> on_asked_to_resign = {};
+  std::uint64_t thread = 0;
+  std::vector<LeaseId> around = {};  ///< only for deadlock reports, so it may list unrelated threads' leases
+  std::vector<LeaseId> inside = {};  ///< the holds that enclose this call, which affect when it is granted
+
+  HeldLocks::Claim claim() const;
+  bool is_exclusive() const { return !value && !options.shared && options.permits == 0; }
+};
+
+/// Adds the leases of the client's own locks to `around` and `inside`.
+LockWish with_own_leases(LockWish request, const HeldLocks& held);
+
+struct LockGrant {
+  Token token;
+  LeaseId outer_lease;  ///< not zero: the request was granted as a nested reader of this lease's hold
+};
+
+/// One attempt to acquire the lock under `lease`. `number` identifies the claim across attempts, and `wait`
+/// limits the time in the queue.
+Exchange<LockGrant> ask_for_lock(const Attempt& attempt, const LockWish& request, LeaseId lease,
+                                 std::uint64_t number, std::optional<milliseconds> wait);
+
+}  // namespace holdfast::sdk
