@@ -33,6 +33,7 @@ struct RegisterArguments {
   bool no_lease = false;
   std::string check_command = {};
   milliseconds check_ttl{0};
+  bool signal_command_only = false;
 
   milliseconds lease_ttl() const { return ttl.value_or(client::RegisterOptions().ttl); }
 };
@@ -173,6 +174,7 @@ int register_with_command(Context& context, const RegisterArguments& arguments, 
   Output output(context.output.format());  // if it is closed, the exit status is COMMAND's all the same
   if (lease && output.format() == Format::kJson) show_registered(output, arguments, lease);
   Launch launch{context.command, context.exports(), signals.original_mask()};
+  launch.signal_command_only = arguments.signal_command_only;
   launch.exports.insert(launch.exports.end(), {{"HOLDFAST_SERVICE", arguments.service},
                                                {"HOLDFAST_INSTANCE", arguments.instance.id},
                                                {"HOLDFAST_LEASE", lease_text(lease)}});
@@ -219,6 +221,8 @@ std::string contradiction(const Context& context, const RegisterArguments& argum
     return "--check-port " + check.port + " is not a named port; add --port " + check.port + "=NUMBER";
   }
   if (arguments.drain > milliseconds(0) && context.command.empty()) return "--drain needs a COMMAND after --";
+  if (arguments.signal_command_only && context.command.empty())
+    return "--signal-command-only needs a COMMAND after --";
   return "";
 }
 
@@ -378,6 +382,8 @@ void add_register_command(CLI::App& app, Chosen& chosen) {
   add_duration(*command, "--drain", arguments->drain, Zero::kAllowed,
                "Time to wait between deregistering the instance and forwarding the signal to COMMAND. A "
                "second signal ends the wait (default: 0)");
+  command->add_flag("--signal-command-only", arguments->signal_command_only,
+                    "Forward signals to COMMAND's main process only, not to its process group");
   add_duration(*command, "--ttl", arguments->ttl, Zero::kRefused,
                "Lease TTL: how long the instance stays registered if this process dies (default: 10s)");
   choose(command, chosen, arguments, run_register);

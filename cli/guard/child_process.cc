@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "cli/command.h"
+#include "cli/guard/executable.h"
 
 namespace holdfast::cli {
 
@@ -51,8 +52,8 @@ std::vector<std::string> environment_of(const Launch& launch) {
   _exit(kNotRun);
 }
 
-tl::unexpected<int> not_run(const Launch& launch, int error) {
-  complain("cannot run " + launch.words.front() + ": " + std::strerror(error));
+tl::unexpected<int> not_run(const std::string& program, int error) {
+  complain("cannot run " + program + ": " + std::strerror(error));
   return tl::unexpected(error == ENOENT ? kNotFound : kNotRun);
 }
 
@@ -73,7 +74,8 @@ tl::expected<pid_t, int> spawn(Launch launch) {
   const std::vector<char*> words = pointers(launch.words);
   const std::vector<char*> variables = pointers(environment);
   std::array<int, 2> ends{};
-  if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0) return not_run(launch, errno);
+  if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0)
+    return not_run(launch.words.front(), errno);
   const pid_t process = fork();
   int error = process < 0 ? errno : 0;
   close(ends[process == 0 ? 0 : 1]);
@@ -88,7 +90,12 @@ tl::expected<pid_t, int> spawn(Launch launch) {
   close(ends[0]);
   if (may_run && error == 0) return process;
   if (process > 0) waitpid(process, nullptr, 0);
-  return error == 0 ? tl::unexpected(kNotRun) : not_run(launch, error);
+  return error == 0 ? tl::unexpected(kNotRun) : not_run(launch.words.front(), error);
+}
+
+tl::expected<void, int> check_executable(const std::string& program) {
+  if (const int error = exec_error(program); error != 0) return not_run(program, error);
+  return {};
 }
 
 int exit_status_of(int wait_status) {
@@ -96,7 +103,7 @@ int exit_status_of(int wait_status) {
 }
 
 tl::expected<ChildProcess, int> ChildProcess::start(Launch launch, Rest rest) {
-  ChildProcess child(rest);
+  ChildProcess child(rest, launch.signal_command_only);
   const pid_t shared_group = getpgrp();
   const bool is_shared = has_terminal();
   launch.has_own_group = !is_shared;
@@ -114,7 +121,8 @@ std::optional<int> ChildProcess::collect() {
     status_ = exit_status_of(how);
     // What a command leaves behind that ended by itself is no part of it.
     awaits_rest_ = WIFSIGNALED(how) || is_told_to_end_ || rest_ == Rest::kAlways;
-    if (awaits_rest_) terminate_rest(is_told_to_end_ || comes_from_keys(WTERMSIG(how)));
+    const bool group_knows = !signal_command_only_ && (is_told_to_end_ || comes_from_keys(WTERMSIG(how)));
+    if (awaits_rest_) terminate_rest(group_knows);
   }
   return awaits_rest_ && has_rest() ? std::nullopt : status_;
 }
@@ -144,12 +152,12 @@ void ChildProcess::pass_on(Signal signal) {
   const bool shares_group = group_ != process_ && getpgid(process_) == group_;
   if (signal.is_from_terminal && shares_group) return;
   is_told_to_end_ = is_told_to_end_ || ends;
-  if (ends) signal_group(signal.number);
-  if (ends || signal.number == SIGCONT) {
-    signal_group(SIGCONT);  // one that is stopped gets to see the other
+  if (signal.number == SIGCONT || (ends && !signal_command_only_)) {
+    signal_group(signal.number);
   } else {
     kill(process_, signal.number);
   }
+  if (ends) signal_group(SIGCONT);  // one that is stopped gets to see the other
 }
 
 void ChildProcess::signal_group(int signal) const {

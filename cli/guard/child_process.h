@@ -22,6 +22,7 @@ struct Launch {
   std::vector<std::pair<std::string, std::string>> exports;  ///< added to the environment
   std::optional<sigset_t> mask = {};                         ///< none: this thread's
   bool has_own_group = false;
+  bool signal_command_only = false;  ///< see ChildProcess::pass_on()
   /// Asked when its process exists, and has run nothing of the program yet.
   std::function<bool(pid_t)> may_run = {};
 };
@@ -29,6 +30,8 @@ struct Launch {
 /// Errors: the exit status that shells have, 127 not found or 126 not run; the reason is on stderr, unless
 /// may_run refused.
 tl::expected<pid_t, int> spawn(Launch launch);
+/// Checks that spawn() could start the program, without starting it. Errors: as spawn().
+tl::expected<void, int> check_executable(const std::string& program);
 /// Of what waitpid() says: 128 + N for signal N.
 int exit_status_of(int wait_status);
 
@@ -52,18 +55,21 @@ class ChildProcess {
   /// if it ended by a signal or was told to, the rest too.
   std::optional<int> collect();
   /// Signals that tell to end or to go on are for its processes in its group, others for the first process.
-  /// Once that has ended, a signal that tells to end is for the rest.
+  /// Once that has ended, a signal that tells to end is for the rest. With Launch::signal_command_only, the
+  /// other processes get no termination signal until the first process has exited.
   void pass_on(Signal signal);
   /// See Descendants::end().
-  void end(BootClock::time_point kill_at) const { descendants_.end(process_, kill_at); }
+  void end(const Descendants::Deadline& kill_at) const { descendants_.end(process_, kill_at); }
 
  private:
-  explicit ChildProcess(Rest rest) : rest_(rest) {}
+  ChildProcess(Rest rest, bool signal_command_only)
+      : rest_(rest), signal_command_only_(signal_command_only) {}
   void signal_group(int signal) const;
   void terminate_rest(bool group_knows) const;
   bool has_rest() const;
 
   Rest rest_;
+  bool signal_command_only_;
   Descendants descendants_;
   pid_t process_ = -1;
   pid_t group_ = -1;  ///< in which it began

@@ -27,6 +27,7 @@ namespace {
 /// Between two rounds of SIGKILL. It doubles: what is still there then cannot be killed, or takes its time.
 constexpr milliseconds kFirstPause{5};
 constexpr milliseconds kLongestPause{500};
+constexpr milliseconds kDeadlinePollInterval{50};
 
 /// Returns: nullopt for what is no process, or has ended meanwhile.
 std::optional<Process> read_process(const std::filesystem::path& directory) {
@@ -97,7 +98,7 @@ std::vector<Process> Descendants::list() const {
   }
 }
 
-void Descendants::end(pid_t command, BootClock::time_point kill_at) const {
+void Descendants::end(pid_t command, const Deadline& kill_at) const {
   const auto all_ended = [this] {
     while (waitpid(-1, nullptr, WNOHANG) > 0) {
     }
@@ -106,9 +107,10 @@ void Descendants::end(pid_t command, BootClock::time_point kill_at) const {
   signal_all(command, SIGTERM);
   signal_all(command, SIGCONT);
   while (!all_ended()) {
-    const milliseconds rest = kill_at - BootClock::now();
+    const BootClock::time_point deadline = kill_at();  // before now(): it can block
+    const milliseconds rest = deadline - BootClock::now();
     if (rest <= milliseconds(0)) break;
-    wait_for_child(std::min(rest, kLongestPause));
+    wait_for_child(std::min(rest, kDeadlinePollInterval));
   }
   bool told = false;
   for (milliseconds pause = kFirstPause; !all_ended(); pause = std::min(2 * pause, kLongestPause)) {

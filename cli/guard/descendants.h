@@ -2,9 +2,10 @@
 
 #include <sys/types.h>
 
+#include <functional>
+#include <set>
 #include <vector>
 
-#include <set>
 #include "cli/guard/boot_clock.h"
 
 namespace holdfast::cli {
@@ -18,6 +19,9 @@ struct Process {
 /// Everything that this process starts from here on, whatever session or process group it moves to.
 class Descendants {
  public:
+  /// Polled during the grace period, so the deadline can move.
+  using Deadline = std::function<BootClock::time_point()>;
+
   /// Makes this process a subreaper: a process that loses its parent stays a descendant.
   Descendants();
 
@@ -27,7 +31,7 @@ class Descendants {
   /// SIGTERM at once, SIGKILL from `kill_at` on. Returns when nothing is left. What it may not signal (a
   /// setuid program) is named on stderr and waited for. Without /proc, as in some chroots, it knows only
   /// `command`, and the group that this leads. Requires: SIGCHLD is blocked.
-  void end(pid_t command, BootClock::time_point kill_at) const;
+  void end(pid_t command, const Deadline& kill_at) const;
 
  private:
   /// Returns: a process that may not be signalled, or 0.

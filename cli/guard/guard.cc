@@ -27,6 +27,8 @@ namespace {
 constexpr const char* kGuardName = "command-guard";
 /// What a command gets to end in when its lease is already over.
 constexpr milliseconds kGraceAfterLoss{200};
+/// How far one confirmation of the token extends the grace period: long enough for the next confirmation.
+constexpr milliseconds kGraceAfterConfirmation{500};
 
 /// When a command is ended whose lease is not renewed. A renewal comes every third of the TTL, so the first
 /// is reached only when renewals have been failing.
@@ -129,8 +131,8 @@ tl::expected<int, GuardFailure> run_guard(Signals& signals, const std::function<
     _exit(work(guard));
   }
   if (const auto status = wait_for_guard(process, ends[0], record, signals)) return *status;
-  if (record.command != 0) descendants.end(record.command, record.kill_at);
-  return tl::unexpected(GuardFailure{record.lease});
+  if (record.command != 0) descendants.end(record.command, [&record] { return record.kill_at.load(); });
+  return tl::unexpected(GuardFailure{record.command != 0, record.lease_to_revoke});
 }
 
 std::optional<Signal> Guard::next_signal() {
@@ -141,46 +143,56 @@ std::optional<Signal> Guard::next_signal() {
   return std::nullopt;
 }
 
-bool Guard::is_end_asked() {
-  while (const auto signal = next_signal()) is_end_asked_ = is_end_asked_ || tells_to_end(signal->number);
-  return is_end_asked_ || wrapper_gone_at_;
+std::optional<int> Guard::termination_signal() {
+  while (const auto signal = next_signal()) {
+    if (!termination_signal_ && tells_to_end(signal->number)) termination_signal_ = signal->number;
+  }
+  return wrapper_gone_at_ ? SIGKILL : termination_signal_;
 }
 
-Guard::End Guard::run(Launch launch, ChildProcess::Rest rest, const client::Lock& lock, const LockNews& news,
-                      milliseconds ttl) {
+Guard::End Guard::run(Launch launch, ChildProcess::Rest rest, const GuardedLock& held) {
+  const client::Lock& lock = held.lock;
   bool is_safe = true;
   launch.mask = signals_.original_mask();
   launch.may_run = [&](pid_t process) {
     setsid();  // only here: COMMAND inherits the session that has the terminal
-    record_deadline(lock.safe_for(), ttl);
-    record_.lease = lock.lease();
+    record_deadline(lock.safe_for(), held.ttl);
+    if (held.may_revoke) record_.lease_to_revoke = lock.lease();
     record_.command = process;
     send(wrapper_, "", 1, MSG_NOSIGNAL);  // wakes it, to see the deadline
     is_safe = lock.is_safe();
     return is_safe;
   };
   auto command = ChildProcess::start(std::move(launch), rest);
-  const End end = command ? watch(*command, lock, news, ttl)
+  const End end = command ? watch(*command, held)
                           : End{is_safe ? End::Cause::kNotStarted : End::Cause::kLost, command.error()};
   record_.command = 0;
   return end;
 }
 
-Guard::End Guard::watch(ChildProcess& command, const client::Lock& lock, const LockNews& news,
-                        milliseconds ttl) {
+Guard::End Guard::watch(ChildProcess& command, const GuardedLock& held) {
+  const LockNews& news = held.news;
+  const milliseconds ttl = held.ttl;
   while (true) {
     signals_.take_child();
     const std::optional<int> status = command.collect();
     while (const auto signal = next_signal()) command.pass_on(*signal);
     if (news.asked_to_resign.take()) {
-      complain("the leader of " + lock.name() + " was asked to resign; sending SIGTERM to its command");
+      complain("the leader of " + held.lock.name() + " was asked to resign; sending SIGTERM to its command");
       command.pass_on({SIGTERM});
     }
-    const milliseconds left = lock.safe_for();
+    const milliseconds left = held.lock.safe_for();
     if (status && left > milliseconds(0)) return {End::Cause::kFinished, *status};
+    // Derived from the last renewal. A loss sets safe_for() to zero, but does not make the lease expire
+    // sooner.
+    const BootClock::time_point before_expiry = record_.kill_at;
     const BootClock::time_point kill_at = record_deadline(left, ttl);
     if (left <= terminate_lead(ttl) || wrapper_gone_at_) {
-      command.end(kill_at);
+      if (left > milliseconds(0)) {
+        command.end([kill_at] { return kill_at; });
+      } else {
+        end_after_loss(command, held, before_expiry);
+      }
       return {wrapper_gone_at_ ? End::Cause::kWrapperKilled : End::Cause::kLost};
     }
     // Often enough that the wrapper sees each renewal long before it would act.
@@ -190,13 +202,33 @@ Guard::End Guard::watch(ChildProcess& command, const client::Lock& lock, const L
   }
 }
 
+void Guard::end_after_loss(const ChildProcess& command, const GuardedLock& held,
+                           BootClock::time_point latest) {
+  BootClock::time_point kill_at = record_.kill_at;
+  bool is_confirmed = true;
+  command.end([&] {
+    const BootClock::time_point asked = BootClock::now();
+    // The request blocks, so it is sent only if it returns before the lease could expire.
+    if (!is_confirmed || asked + kConfirmationTimeout > latest) return kill_at;
+    is_confirmed = held.is_token_confirmed();
+    kill_at = is_confirmed ? std::min(asked + kGraceAfterConfirmation, latest)
+                           : std::min(asked + kGraceAfterLoss, kill_at);
+    record_kill_at(kill_at, held.ttl);
+    return kill_at;
+  });
+}
+
 BootClock::time_point Guard::record_deadline(milliseconds safe_for, milliseconds ttl) {
   const milliseconds lead = kill_lead(ttl);
   const BootClock::time_point kill_at =
       BootClock::now() + (safe_for > lead ? safe_for - lead : kGraceAfterLoss);
-  record_.kill_at = kill_at;
-  record_.overdue_at = kill_at + lead / 2;
+  record_kill_at(kill_at, ttl);
   return kill_at;
+}
+
+void Guard::record_kill_at(BootClock::time_point kill_at, milliseconds ttl) {
+  record_.kill_at = kill_at;
+  record_.overdue_at = kill_at + kill_lead(ttl) / 2;
 }
 
 void Guard::detach(int status) const {

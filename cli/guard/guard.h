@@ -45,13 +45,26 @@ struct LockNews {
   Notice asked_to_resign;
 };
 
+/// The time limit for GuardedLock::is_token_confirmed.
+constexpr milliseconds kConfirmationTimeout{200};
+
+/// The lock under which COMMAND runs.
+struct GuardedLock {
+  const client::Lock& lock;
+  const LockNews& news;
+  milliseconds ttl;  ///< of lock.lease()
+  bool may_revoke;   ///< the wrapper may revoke that lease if the guard fails
+  /// Asks the cluster whether the token still holds the lock. False if there is no response in time.
+  std::function<bool()> is_token_confirmed;
+};
+
 /// The guard's side.
 class Guard {
  public:
   /// What the guard keeps up to date in memory that both processes share: a stopped wrapper reads no
   /// messages.
   struct Record {
-    std::atomic<client::LeaseId> lease;
+    std::atomic<client::LeaseId> lease_to_revoke;
     std::atomic<pid_t> command = 0;  ///< 0: nothing runs that depends on the lock
     std::atomic<BootClock::time_point> kill_at;
     std::atomic<BootClock::time_point> overdue_at;  ///< if COMMAND runs then, the guard has failed
@@ -64,13 +77,12 @@ class Guard {
   Guard(int wrapper, Record& record, Signals& signals)
       : wrapper_(wrapper), record_(record), signals_(signals) {}
 
-  /// Before COMMAND runs: a signal tells to end, or the wrapper is gone. Other signals are dropped.
-  bool is_end_asked();
-  /// Runs COMMAND for as long as `lock`, with a lease of `ttl`, is safe. A leader that is asked to resign
-  /// gets SIGTERM. When it returns nothing of it runs, except for what `rest` leaves of one that ended by
-  /// itself.
-  End run(Launch launch, ChildProcess::Rest rest, const client::Lock& lock, const LockNews& news,
-          milliseconds ttl);
+  /// Before COMMAND runs. Returns: the first termination signal, or SIGKILL if the wrapper is gone. Other
+  /// signals are dropped.
+  std::optional<int> termination_signal();
+  /// Runs COMMAND for as long as the lock is safe. A leader that is asked to resign gets SIGTERM. When it
+  /// returns nothing of it runs, except for what `rest` leaves of one that ended by itself.
+  End run(Launch launch, ChildProcess::Rest rest, const GuardedLock& held);
   /// When the wrapper was found to be gone.
   std::optional<BootClock::time_point> wrapper_gone_at() const { return wrapper_gone_at_; }
   /// Lets the wrapper end with `status` while this process goes on, without the caller's files and pipes.
@@ -79,21 +91,26 @@ class Guard {
   bool wait_until(BootClock::time_point time);
 
  private:
-  End watch(ChildProcess& command, const client::Lock& lock, const LockNews& news, milliseconds ttl);
+  End watch(ChildProcess& command, const GuardedLock& held);
+  /// Terminates COMMAND after the lock was reported lost. The grace period is extended while the cluster
+  /// confirms the token, as it does after `unlock`, but never beyond `latest`.
+  void end_after_loss(const ChildProcess& command, const GuardedLock& held, BootClock::time_point latest);
   /// Returns: when what is told to end at this moment is to be killed.
   BootClock::time_point record_deadline(milliseconds safe_for, milliseconds ttl);
+  void record_kill_at(BootClock::time_point kill_at, milliseconds ttl);
   std::optional<Signal> next_signal();
 
   const int wrapper_;
   Record& record_;
   Signals& signals_;
-  bool is_end_asked_ = false;
+  std::optional<int> termination_signal_;
   std::optional<BootClock::time_point> wrapper_gone_at_;
 };
 
 /// The guard was killed or stood still. Nothing of COMMAND runs.
 struct GuardFailure {
-  client::LeaseId lease;  ///< under which COMMAND ran; none: it was not started
+  bool was_command_running = false;
+  client::LeaseId lease_to_revoke;  ///< none: COMMAND was not started, or the lease must stay
 };
 
 /// Runs `work` in a new process, the guard; this one is the wrapper. Returns: the exit status of `work`.

@@ -7,6 +7,7 @@
 #include "cli/arguments.h"
 #include "cli/command.h"
 #include "cli/guard/boot_clock.h"
+#include "cli/locks/election_tokens.h"
 #include "cli/locks/holding.h"
 #include "cli/quoted_text.h"
 
@@ -59,15 +60,16 @@ int run_observe(Context& context, const ElectionArguments& arguments) {
 }
 
 int run_proclaim(Context& context, const ElectionArguments& arguments) {
-  if (arguments.token == 0)
+  const std::uint64_t token = arguments.token != 0 ? arguments.token : inherited_token(arguments.name);
+  if (token == 0)
     return wrong_usage(
         "proclaim requires the leader's token: run it from the COMMAND of holdfast elect, or pass --token");
-  const auto done = context.connect().proclaim(arguments.name, arguments.token, arguments.value);
+  const auto done = context.connect().proclaim(arguments.name, token, arguments.value);
   if (!done) return fail(done.error());
   context.output.show(
       [] { return std::string(); },
       [&] {
-        return Json{{"election", arguments.name}, {"value", arguments.value}, {"token", arguments.token}};
+        return Json{{"election", arguments.name}, {"value", arguments.value}, {"token", token}};
       });
   return kDone;
 }
@@ -134,7 +136,8 @@ void add_election_commands(CLI::App& app, Chosen& chosen) {
   CLI::App* proclaim =
       add("proclaim", "Update the leader's value, usually from the COMMAND of holdfast elect", run_proclaim);
   proclaim->add_option("VALUE", arguments->value)->required();
-  add_number(*proclaim, "--token", arguments->token, "The leader's fencing token")->envname("HOLDFAST_TOKEN");
+  add_number(*proclaim, "--token", arguments->token,
+             "The leader's fencing token (default: that of the enclosing holdfast elect, or HOLDFAST_TOKEN)");
   CLI::App* resign =
       add("resign", "Ask an election's leader to resign, and print the next leader's value", run_resign);
   resign

@@ -12,11 +12,20 @@
 #include "base/text.h"
 #include "cli/arguments.h"
 #include "cli/guard/guard.h"
+#include "cli/locks/election_tokens.h"
+#include "cli/locks/lease_hold.h"
 #include "cli/quoted_text.h"
 
 namespace holdfast::cli {
 
 namespace {
+
+struct HeldLock {
+  client::Lock lock;
+  milliseconds ttl;  ///< of lock.lease()
+  /// Set if the cluster cannot store the minimum hold time: see lease_hold.h.
+  std::optional<BootClock::time_point> taken_until = {};
+};
 
 /// Reads the lock without its queue, which may be long. A member older than 0.3.0 can only return both.
 client::Result<std::vector<client::LockInfo>> holders_of(client::Client& client, const std::string& name) {
@@ -28,8 +37,14 @@ client::Result<std::vector<client::LockInfo>> holders_of(client::Client& client,
 
 std::string describe_holder(client::Client& client, const std::string& name) {
   const auto locks = holders_of(client, name);
-  if (!locks || locks->empty() || locks->front().holders.empty()) return "";
-  const client::LockHolder& holder = locks->front().holders.front();
+  if (!locks || locks->empty()) return "";
+  const client::LockInfo& lock = locks->front();
+  if (lock.holders.empty()) {
+    if (lock.at_least == milliseconds(0)) return "";
+    return "kept for the minimum hold time of '" + lock.at_least_owner + "'; " + about(lock.at_least) +
+           " left";
+  }
+  const client::LockHolder& holder = lock.holders.front();
   return "held by '" + holder.owner + "' with token " + std::to_string(holder.token);
 }
 
@@ -45,12 +60,15 @@ int not_acquired(client::Client& client, const LockArguments& arguments, const c
                (holder.empty() ? "" : ": it is " + holder));
       return arguments.busy_status;
     }
-    case client::Errc::kCancelled:
-      complain("lock " + arguments.name + " was not acquired: the wait was interrupted by a signal");
-      return kRefused;
     default:
       return fail(error);
   }
+}
+
+/// Returns: the exit status of a process that this signal terminates.
+int interrupted(const LockArguments& arguments, int signal) {
+  complain("lock " + arguments.name + " was not acquired: the wait was interrupted by a signal");
+  return 128 + signal;
 }
 
 /// The locks that it asks for and that a `holdfast lock` around this process holds. None if no member says.
@@ -90,8 +108,8 @@ std::string describe_unlock(Context context, const client::Lock& lock) {
 }
 
 /// Releases. Returns: `status`, or what went wrong if that matters more.
-int release(client::Lock& lock, const LockArguments& arguments, int status, bool has_command) {
-  const auto released = lock.release();
+int release(HeldLock& held, const LockArguments& arguments, int status, bool has_command) {
+  const auto released = held.lock.release();
   if (released) return status;
   if (released.error().code == client::Errc::kNotHolder ||
       released.error().code == client::Errc::kLeaseNotFound) {
@@ -100,7 +118,7 @@ int release(client::Lock& lock, const LockArguments& arguments, int status, bool
   }
   const int failure = fail(released.error());
   complain("lock " + arguments.name + " will be released when its lease expires, within " +
-           duration_text(arguments.lease_ttl()));
+           duration_text(held.ttl));
   return has_command ? status : failure;
 }
 
@@ -131,15 +149,12 @@ class WaitNotice {
   std::optional<client::Client> client_;  ///< none: there is nothing to tell, or nobody
 };
 
-client::Result<client::Lock> acquire(Context& context, client::Client& client, const LockArguments& arguments,
-                                     const LockNews& news, const std::function<bool()>& is_end_asked) {
-  WaitNotice notice(context, arguments);
+client::LockOptions lock_options(const Context& context, const LockArguments& arguments,
+                                 const LockNews& news) {
   client::LockOptions options;
-  // To wait for the command around this one would be to wait for ever.
-  const std::vector<std::string> own = held_around(client, arguments);
-  options.queue = !arguments.try_once && own.empty();
+  options.queue = !arguments.try_once;
   options.wait = arguments.wait;
-  options.ttl = arguments.lease_ttl();
+  options.ttl = arguments.ttl;
   options.owner = arguments.owner;
   options.on_lost = [&news](const client::Error&) { news.lost.notify(); };
   options.shared = arguments.shared;
@@ -147,28 +162,64 @@ client::Result<client::Lock> acquire(Context& context, client::Client& client, c
   options.also = arguments.also;
   options.lock_delay = arguments.lock_delay;
   options.once = arguments.once;
-  options.keep_waiting = [&] {
-    if (!arguments.try_once) notice.update();
-    return !is_end_asked();
-  };
+  options.at_least = arguments.at_least;
   options.outlast_outages = !context.options.has_timeout;
   options.on_outage = [name = arguments.name](const std::optional<client::Error>& why) {
     complain((why ? why->message : "lock \"" + name + "\": the cluster is available again") +
              "; still waiting");
   };
-  auto lock =
-      arguments.value
-          ? client
-                .campaign(arguments.name, *arguments.value, std::move(options),
-                          [&news] { news.asked_to_resign.notify(); })
-                .map([](client::Leadership leadership) { return client::Lock(std::move(leadership)); })
-          : client.lock(arguments.name, std::move(options));
-  if (lock || own.empty() || lock.error().code != client::Errc::kLockHeld) return lock;
+  return options;
+}
+
+client::Result<HeldLock> campaign(client::Client& client, const std::string& name, const std::string& value,
+                                  const client::LockOptions& options, const LockNews& news) {
+  auto leadership = client.campaign(name, value, options, [&news] { news.asked_to_resign.notify(); });
+  if (!leadership) return tl::unexpected(leadership.error());
+  return HeldLock{client::Lock(*std::move(leadership)), options.ttl};
+}
+
+client::Result<HeldLock> lock_with_long_lease(client::Client& client, const std::string& name,
+                                              const client::LockOptions& given, milliseconds waited) {
+  const client::LockOptions options = with_minimum_hold_as_ttl(given, waited);
+  auto lock = client.lock(name, options);
+  if (!lock) return tl::unexpected(lock.error());
+  const auto taken_until = start_minimum_hold(client, *lock, given.at_least);
+  if (!taken_until) return tl::unexpected(taken_until.error());
+  return HeldLock{*std::move(lock), options.ttl, *taken_until};
+}
+
+client::Result<HeldLock> request_lock(client::Client& client, const std::string& name,
+                                      const client::LockOptions& options) {
+  const BootClock::time_point start = BootClock::now();
+  auto lock = client.lock(name, options);
+  if (!lock && lock.error().code == client::Errc::kNotEnabled && options.at_least > milliseconds(0))
+    return lock_with_long_lease(client, name, options, BootClock::now() - start);
+  if (!lock) return tl::unexpected(lock.error());
+  if (!lock->is_nested()) return HeldLock{*std::move(lock), options.ttl};
+  const auto outer_lease = client.show_lease(lock->lease());
+  if (!outer_lease) return tl::unexpected(outer_lease.error());
+  return HeldLock{*std::move(lock), outer_lease->ttl};
+}
+
+client::Result<HeldLock> acquire(Context& context, client::Client& client, const LockArguments& arguments,
+                                 const LockNews& news, const std::function<bool()>& is_end_asked) {
+  WaitNotice notice(context, arguments);
+  client::LockOptions options = lock_options(context, arguments, news);
+  // To wait for the command around this one would be to wait for ever.
+  const std::vector<std::string> own = held_around(client, arguments);
+  if (!own.empty()) options.queue = false;
+  options.keep_waiting = [&] {
+    if (!arguments.try_once) notice.update();
+    return !is_end_asked();
+  };
+  auto held = arguments.value ? campaign(client, arguments.name, *arguments.value, options, news)
+                              : request_lock(client, arguments.name, options);
+  if (held || own.empty() || held.error().code != client::Errc::kLockHeld) return held;
   return tl::unexpected(
       client::Error{client::Errc::kLockHeld,
                     "lock " + own.front() +
                         " is held by an enclosing holdfast command, so waiting for it would deadlock: " +
-                        lock.error().message});
+                        held.error().message});
 }
 
 void show_held(Output& output, const client::Lock& lock) {
@@ -210,45 +261,57 @@ void hold(const client::Lock& lock, const LockNews& news, const Signals& signals
   }
 }
 
-int lock_alone(Context& context, const LockArguments& arguments) {
-  const Signals signals(Signals::Heeded::kEnd);
+int lock_alone(Context& context, const LockArguments& arguments, Signals& signals) {
   const LockNews news;
   client::Client client = context.connect();
-  auto lock = acquire(context, client, arguments, news,
+  auto held = acquire(context, client, arguments, news,
                       [&] { return wait_readable(std::array{signals.descriptor()}, milliseconds(0))[0]; });
-  if (!lock) return not_acquired(client, arguments, lock.error());
-  show_held(context.output, *lock);
-  if (context.output.is_complete()) hold(*lock, news, signals);
-  if (lock->is_safe()) return release(*lock, arguments, kDone, false);
-  complain("lock " + arguments.name + " was lost" + describe_unlock(context, *lock));
+  if (!held) {
+    const std::optional<Signal> signal = signals.take();
+    return signal ? interrupted(arguments, signal->number) : not_acquired(client, arguments, held.error());
+  }
+  show_held(context.output, held->lock);
+  if (context.output.is_complete()) hold(held->lock, news, signals);
+  if (held->lock.is_safe()) return release(*held, arguments, kDone, false);
+  complain("lock " + arguments.name + " was lost" + describe_unlock(context, held->lock));
   return arguments.lost_status;
 }
 
-/// Leaves the lock taken until `time`, while the wrapper ends. As a rule its lease is left to end. If
-/// renewals have taken that further, the guard stays to release it. With a delay that is not its choice: a
-/// lease that ends begins the delay, which is to follow a loss and nothing else.
-/// Requires: the lease lasts until `time` at least.
-int leave_taken(Guard& guard, client::Client& client, const client::Lock& lock, BootClock::time_point time,
-                const LockArguments& arguments, const Guard::End& end) {
-  constexpr milliseconds kCloseEnough{500};
-  guard.detach(end.exit_status);
-  const auto lease = client.show_lease(lock.lease());
-  const bool releases = arguments.lock_delay > milliseconds(0)
-                            ? end.cause == Guard::End::Cause::kFinished
-                            : lease && BootClock::now() + lease->remaining > time + kCloseEnough;
-  if (releases && guard.wait_until(time)) return end.exit_status;
-  _exit(end.exit_status);  // the destructors would release it
-}
-
-Launch launch_under(const Context& context, const client::Lock& lock) {
+Launch launch_under(const Context& context, const LockArguments& arguments, const client::Lock& lock) {
   std::vector<std::string> outer;
-  for (const client::LeaseId lease : client::outer_leases()) outer.push_back(lease_text(lease));
+  for (const client::LeaseId lease : client::outer_leases()) {
+    if (lease != lock.lease()) outer.push_back(lease_text(lease));
+  }
   Launch launch{context.command, context.exports()};
+  launch.signal_command_only = arguments.signal_command_only;
   launch.exports.insert(launch.exports.end(), {{"HOLDFAST_LOCK", lock.name()},
                                                {"HOLDFAST_TOKEN", std::to_string(lock.token())},
                                                {"HOLDFAST_LEASE", lease_text(lock.lease())},
                                                {"HOLDFAST_OUTER_LEASES", joined(outer, ",")}});
+  if (arguments.value) launch.exports.push_back(elections_variable(lock.name(), lock.token()));
   return launch;
+}
+
+Guard::End run_command(Context context, const LockArguments& arguments, Guard& guard, const HeldLock& held,
+                       const LockNews& news) {
+  const client::Lock& lock = held.lock;
+  context.options.timeout = kConfirmationTimeout;
+  std::optional<client::Client> checker;  // connects only after a loss
+  const auto is_token_confirmed = [&] {
+    if (!checker) checker = context.connect();
+    return checker->check_lock(lock.name(), lock.token()).value_or(false);
+  };
+  const bool may_revoke = !lock.is_nested() && !held.taken_until;
+  // Nobody is elected while something of the old leader runs.
+  const auto rest = arguments.value ? ChildProcess::Rest::kAlways : ChildProcess::Rest::kDescendants;
+  return guard.run(launch_under(context, arguments, lock), rest,
+                   {lock, news, held.ttl, may_revoke, is_token_confirmed});
+}
+
+/// Releases the lock of a command that never started, and clears the minimum hold time. Returns: `status`.
+int cancel(client::Lock& lock, int status) {
+  if (const auto cancelled = lock.cancel(); !cancelled) fail(cancelled.error());
+  return status;
 }
 
 /// The guard's life.
@@ -256,48 +319,53 @@ int lock_and_run(Context& context, const LockArguments& arguments, Guard& guard)
   using Cause = Guard::End::Cause;
   const LockNews news;
   client::Client client = context.connect();
-  auto lock = acquire(context, client, arguments, news, [&guard] { return guard.is_end_asked(); });
-  if (!lock) return not_acquired(client, arguments, lock.error());
-  BootClock::time_point taken_until = BootClock::now() + arguments.at_least.value_or(milliseconds(0));
-  if (arguments.at_least) {
-    // The lease began before the wait.
-    if (const auto renewed = client.keep_alive({lock->lease()}); !renewed) return fail(renewed.error());
+  auto held =
+      acquire(context, client, arguments, news, [&guard] { return guard.termination_signal().has_value(); });
+  if (const std::optional<int> signal = guard.termination_signal()) {
+    const int status = interrupted(arguments, *signal);
+    return held ? cancel(held->lock, status) : status;
   }
-  if (guard.is_end_asked()) return not_acquired(client, arguments, {client::Errc::kCancelled, ""});
-  if (context.output.format() == Format::kJson) show_held(context.output, *lock);
+  if (!held) return not_acquired(client, arguments, held.error());
+  client::Lock& lock = held->lock;
+  if (context.output.format() == Format::kJson) show_held(context.output, lock);
 
-  // Nobody is elected while something of the old leader runs.
-  const auto rest = arguments.value ? ChildProcess::Rest::kAlways : ChildProcess::Rest::kDescendants;
-  const Guard::End end = guard.run(launch_under(context, *lock), rest, *lock, news, arguments.lease_ttl());
+  const Guard::End end = run_command(context, arguments, guard, *held, news);
+  if (end.cause == Cause::kNotStarted) return cancel(lock, end.exit_status);
+  const bool has_lock_delay = arguments.lock_delay > milliseconds(0);
   if (end.cause == Cause::kLost) {
-    complain("lock " + arguments.name + " was lost" + describe_unlock(context, *lock) +
+    complain("lock " + arguments.name + " was lost" + describe_unlock(context, lock) +
              "; the command was terminated");
     guard.detach(arguments.lost_status);  // telling a cluster that does not answer takes its time
     // The lease may have some time left, and a release would spare the delay.
-    if (arguments.lock_delay > milliseconds(0)) _exit(arguments.lost_status);
+    if (has_lock_delay) _exit(arguments.lost_status);
     return arguments.lost_status;
   }
-  if (end.cause == Cause::kWrapperKilled) {
+  BootClock::time_point taken_until = held->taken_until.value_or(BootClock::time_point());
+  if (const auto gone_at = guard.wrapper_gone_at(); gone_at && end.cause == Cause::kWrapperKilled) {
     complain("the process that held lock " + arguments.name + " was killed; its command was terminated");
-    taken_until = std::max(taken_until, *guard.wrapper_gone_at() + arguments.ttl);
+    if (!lock.is_nested()) taken_until = std::max(taken_until, *gone_at + arguments.ttl);
   }
-  if (end.cause != Cause::kNotStarted && BootClock::now() < taken_until) {
-    return leave_taken(guard, client, *lock, taken_until, arguments, end);
-  }
-  return release(*lock, arguments, end.exit_status, true);
+  if (BootClock::now() >= taken_until) return release(*held, arguments, end.exit_status, true);
+  leave_taken(guard, client, lock, taken_until, has_lock_delay, end);
+  return end.exit_status;
 }
 
-int lock_with_command(Context& context, const LockArguments& arguments) {
-  Signals signals(Signals::Heeded::kAll);
+int lock_with_command(Context& context, const LockArguments& arguments, Signals& signals) {
+  // With these options a grant makes other machines skip the job. Without them COMMAND may be missing until
+  // the lock is granted, for example because the current holder is building it.
+  if (!arguments.once.empty() || arguments.at_least > milliseconds(0)) {
+    if (const auto runs = check_executable(context.command.front()); !runs) return runs.error();
+  }
   const auto status =
       run_guard(signals, [&](Guard& guard) { return lock_and_run(context, arguments, guard); });
-  if (status) return signals.end_like_command(*status);
-  const client::LeaseId lease = status.error().lease;
+  if (status) return *status;
+  const GuardFailure& failure = status.error();
   complain("lock " + arguments.name + " was lost: its guard process was killed or stopped" +
-           (lease ? "; the command was terminated" : ""));
-  if (lease && !arguments.at_least) {
+           (failure.was_command_running ? "; the command was terminated" : ""));
+  if (failure.lease_to_revoke) {
     context.options.timeout = milliseconds(500);
-    static_cast<void>(context.connect().revoke_lease(lease));  // otherwise it ends by itself
+    static_cast<void>(
+        context.connect().revoke_lease(failure.lease_to_revoke));  // otherwise it ends by itself
   }
   return arguments.lost_status;
 }
@@ -334,12 +402,19 @@ void add_holding_options(CLI::App& command, LockArguments& arguments) {
                   "Exit status if the lock is lost (default: 1)");
   command.add_option("--owner", arguments.owner,
                      "Label that identifies the holder in holdfast locks (default: host:pid)");
+  command.add_flag("--signal-command-only", arguments.signal_command_only,
+                   "Forward signals to COMMAND's main process only, not to its process group");
 }
 
 int take_and_hold(Context& context, const LockArguments& given) {
   LockArguments arguments = given;
   if (arguments.owner.empty()) arguments.owner = label_of_this_process();
-  return context.command.empty() ? lock_alone(context, arguments) : lock_with_command(context, arguments);
+  const bool has_command = !context.command.empty();
+  if (arguments.signal_command_only && !has_command)
+    return wrong_usage("--signal-command-only needs a COMMAND after --");
+  Signals signals(has_command ? Signals::Heeded::kAll : Signals::Heeded::kEnd);
+  return signals.end_like_command(has_command ? lock_with_command(context, arguments, signals)
+                                              : lock_alone(context, arguments, signals));
 }
 
 }  // namespace holdfast::cli

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -19,7 +18,7 @@ struct LockArguments {
   bool try_once = false;
   std::optional<milliseconds> wait;
   milliseconds ttl = std::chrono::seconds(10);
-  std::optional<milliseconds> at_least;
+  milliseconds at_least{0};
   std::string owner;
   int busy_status = kRefused;
   int lost_status = kRefused;
@@ -28,9 +27,8 @@ struct LockArguments {
   std::vector<std::string> also;
   milliseconds lock_delay{0};
   std::string once;
+  bool signal_command_only = false;
   bool has_options = false;
-
-  milliseconds lease_ttl() const { return std::max(ttl, at_least.value_or(ttl)); }
 };
 
 /// Those that both commands have.

@@ -12,7 +12,7 @@ namespace {
 
 int run_lock(Context& context, const LockArguments& arguments) {
   if (!context.command.empty()) return take_and_hold(context, arguments);
-  if (arguments.at_least) return wrong_usage("--at-least needs a COMMAND after --");
+  if (arguments.at_least > milliseconds(0)) return wrong_usage("--at-least needs a COMMAND after --");
   if (!arguments.has_options &&
       std::set<std::string>{"list", "ls", "show", "status", "help"}.contains(arguments.name)) {
     const std::string meant = " a lock named \"" + arguments.name +
@@ -32,9 +32,9 @@ void add_mode_options(CLI::App& command, LockArguments& arguments) {
     if (arguments.permits == 0) refuse_word("--permits", text, "a number greater than 0");
   };
   command
-      .add_option_function<std::string>(
-          "--permits", read_permits,
-          "Use the lock as a semaphore with this many holders. All clients must pass the same number")
+      .add_option_function<std::string>("--permits", read_permits,
+                                        "Use the lock as a semaphore with this many holders. If clients "
+                                        "differ, the smallest number applies")
       ->type_name("NUMBER")
       ->excludes(shared);
   add_list(command, "--also", arguments.also,
@@ -69,8 +69,9 @@ void add_lock_command(CLI::App& app, Chosen& chosen) {
       "it started are terminated before another client can acquire the lock.");
   command->add_option("NAME", arguments->name)->required();
   add_holding_options(*command, *arguments);
-  add_duration(*command, "--at-least", arguments->at_least, Zero::kRefused,
-               "Hold the lock for at least this long after acquiring it, even if COMMAND exits earlier");
+  add_duration(
+      *command, "--at-least", arguments->at_least, Zero::kRefused,
+      "Keep the lock taken for this long after the grant, even if COMMAND exits or is killed earlier");
   add_mode_options(*command, *arguments);
   for (CLI::Option* option : command->get_options([](CLI::Option* one) { return one->nonpositional(); })) {
     option->each([arguments](const std::string&) { arguments->has_options = true; });

@@ -30,12 +30,27 @@ std::vector<std::string> notes_on(const client::LockInfo& lock, const auto& clai
   return {};
 }
 
+std::string minimum_hold_note(milliseconds left) { return "minimum hold time; " + about(left) + " left"; }
+
 std::string holder_note(const client::LockInfo& lock, const client::LockHolder& holder) {
   std::vector<std::string> notes = notes_on(lock, holder);
+  if (holder.at_least > milliseconds(0)) notes.push_back(minimum_hold_note(holder.at_least));
   if (holder.asked_to_resign)
     notes.push_back("asked to resign" + (holder.successor.empty() ? "" : " for " + holder.successor));
   if (!holder.unlocked_by.empty()) notes.push_back(unlock_text(holder));
   return joined(notes, "; ");
+}
+
+/// The first row is the heading. The last column is left out if it is empty in all other rows.
+std::string table_text(std::vector<std::vector<std::string>> rows) {
+  const bool has_last_column =
+      std::any_of(rows.begin() + 1, rows.end(), [](const auto& row) { return !row.back().empty(); });
+  for (std::vector<std::string>& row : rows) {
+    has_last_column ? static_cast<void>(row.back() = or_dash(row.back())) : row.pop_back();
+  }
+  Table table(rows.front());
+  for (auto row = rows.begin() + 1; row != rows.end(); ++row) table.add(std::move(*row));
+  return table.text();
 }
 
 std::string locks_text(const std::vector<client::LockInfo>& locks) {
@@ -44,6 +59,10 @@ std::string locks_text(const std::vector<client::LockInfo>& locks) {
     for (const client::LockHolder& holder : lock.holders) {
       rows.push_back({lock.lock, "holder", std::to_string(holder.token), or_dash(holder.owner),
                       about(holder.held), lease_text(holder.lease), holder_note(lock, holder)});
+    }
+    if (lock.at_least > milliseconds(0)) {
+      rows.push_back(
+          {lock.lock, "kept", "-", or_dash(lock.at_least_owner), "-", "-", minimum_hold_note(lock.at_least)});
     }
     if (lock.delay > milliseconds(0)) {
       rows.push_back(
@@ -54,14 +73,7 @@ std::string locks_text(const std::vector<client::LockInfo>& locks) {
                       about(waiter.waiting), lease_text(waiter.lease), joined(notes_on(lock, waiter), "; ")});
     }
   }
-  const bool has_notes =
-      std::any_of(rows.begin() + 1, rows.end(), [](const auto& row) { return !row.back().empty(); });
-  for (std::vector<std::string>& row : rows) {
-    has_notes ? static_cast<void>(row.back() = or_dash(row.back())) : row.pop_back();
-  }
-  Table table(rows.front());
-  for (auto row = rows.begin() + 1; row != rows.end(); ++row) table.add(std::move(*row));
-  return table.text();
+  return table_text(std::move(rows));
 }
 
 std::string cycles_text(const client::LockReport& report) {
@@ -83,13 +95,16 @@ std::string ending_name(client::PastHolder::Ending ending) {
 }
 
 std::string past_text(const std::vector<client::PastHolder>& past) {
-  Table table({"TOKEN", "OWNER", "MODE", "WAITED", "HELD", "UNTIL", "END"});
+  std::vector<std::vector<std::string>> rows{
+      {"TOKEN", "OWNER", "MODE", "WAITED", "HELD", "UNTIL", "END", "RUN"}};
   for (const client::PastHolder& holder : past) {
-    table.add({std::to_string(holder.token), or_dash(holder.owner), holder.mode, about(holder.waited),
-               about(holder.held), moment_text(holder.ended),
-               ending_name(holder.ending) + (holder.unlocked_by.empty() ? "" : "; " + unlock_text(holder))});
+    rows.push_back(
+        {std::to_string(holder.token), or_dash(holder.owner), holder.mode, about(holder.waited),
+         about(holder.held), moment_text(holder.ended),
+         ending_name(holder.ending) + (holder.unlocked_by.empty() ? "" : "; " + unlock_text(holder)),
+         holder.once});
   }
-  return table.text();
+  return table_text(std::move(rows));
 }
 
 // Of the names below, what only some locks have is there only for those.
@@ -108,6 +123,7 @@ Json holder_json(const client::LockHolder& holder) {
   if (holder.mode == "candidate") json["value"] = holder.value;
   if (holder.asked_to_resign) json["asked_to_resign"] = {{"successor", holder.successor}};
   add_unlock(holder, json);
+  if (holder.at_least > milliseconds(0)) json["at_least_ms"] = holder.at_least.count();
   return json;
 }
 
@@ -127,6 +143,10 @@ Json lock_json(const client::LockInfo& lock) {
                {"queue", list_json(lock.queue, waiter_json)}};
   if (lock.permits != 0) json["permits"] = lock.permits;
   if (lock.delay > milliseconds(0)) json["delay_ms"] = lock.delay.count();
+  if (lock.at_least > milliseconds(0)) {
+    json["at_least_ms"] = lock.at_least.count();
+    json["at_least_owner"] = lock.at_least_owner;
+  }
   return json;
 }
 
@@ -139,6 +159,7 @@ Json past_json(const client::PastHolder& holder) {
                {"ended", time_json(holder.ended)},
                {"ending", ending_name(holder.ending)}};
   add_unlock(holder, json);
+  if (!holder.once.empty()) json["once"] = holder.once;
   return json;
 }
 
@@ -263,8 +284,8 @@ void add_unlock_command(CLI::App& app, Chosen& chosen) {
                       "Label that identifies the caller, recorded with the user name (default: host:pid)");
   add_number(*command, "--token", arguments->options.token, "Unlock only the holder with this fencing token");
   command->add_flag("--now", arguments->options.now,
-                    "Release the lock immediately and cancel any lock delay. The previous holder's command "
-                    "may still be running");
+                    "Release the lock immediately and cancel any lock delay or minimum hold time. The "
+                    "previous holder's command may still be running");
   choose(command, chosen, arguments, run_unlock);
 }
 
