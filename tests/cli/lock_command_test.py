@@ -1,17 +1,44 @@
 """lock with COMMAND: what it is told, what is passed on, and that nothing of it outlives the lock."""
 import os
 import pathlib
+import shutil
 import signal
+import socket
 import subprocess
 import sys
 import time
 import unittest
 
-from cluster import BIN, eventually
+from cluster import BIN, PATIENCE, eventually, free_ports
 from single_node import SingleNode
 
 # Says its process group, ignores SIGTERM, and leaves a child behind that does the same.
 STUBBORN = "trap '' TERM; echo $$; (while :; do sleep 0.1; done) & while :; do sleep 0.1; done"
+# The worker prints the signals that it receives. The main process stops it with SIGUSR1, unless its argument is "leave".
+SERVER = """
+import os, signal, sys
+handled = {signal.SIGTERM, signal.SIGHUP, signal.SIGUSR1}
+signal.pthread_sigmask(signal.SIG_BLOCK, handled)
+worker = os.fork()
+if worker == 0:
+    print("ready", flush=True)
+    print(signal.sigwait(handled).name, flush=True)
+    sys.exit()
+signal.sigwait(handled)
+if sys.argv[1] != "leave":
+    os.kill(worker, signal.SIGUSR1)
+    os.wait()
+sys.exit(7)
+"""
+# Responds once the request body has arrived.
+WSGI_APP = """
+print("booted", flush=True)
+def app(environ, start_response):
+    print("serving", flush=True)
+    environ["wsgi.input"].read()
+    start_response("200 OK", [])
+    return [b"finished"]
+"""
 
 
 def group_is_gone(number):
@@ -189,34 +216,54 @@ class LockCommand(SingleNode):
         script.chmod(0o755)
         self.assertEqual(self.run_under("script", script, "a b").out, b"ran a b\n")
 
-    def test_at_least_lets_one_of_three_run_a_short_job(self):
-        runs = [self.run_under("cron", "echo", "ran", words=("--try", "--at-least", "1m", "--busy-status", "0")) for _ in range(3)]
-        self.assertEqual([(done.status, done.out) for done in runs], [(0, b"ran\n"), (0, b""), (0, b"")])
-        self.assertEqual(self.ok("lease", "show", self.holder("cron")["lease"])["ttl_ms"], 60_000)
-
-    def test_at_least_counts_from_the_grant_however_long_the_wait_or_the_lease(self):
-        for ttl in ("1s", "1h"):
-            first = self.spawn("lock", "least", stdin=subprocess.PIPE)
-            first.line()
-            second = self.spawn("lock", "least", "--at-least", "3s", "--ttl", ttl, "--", "true")
-            eventually(lambda: any(one["waiting_ms"] > 600 for one in self.ok("locks", "least")["locks"][0]["queue"]), "it has waited")
-            began = time.monotonic()
-            first.process.stdin.close()
-            self.assertEqual(second.end(), 0)
-            second.process.stdout.read()  # nothing keeps the pipe open
-            self.assertFalse(self.is_free("least"))
-            eventually(lambda: self.is_free("least"), "the time is over")
-            self.assertGreaterEqual(time.monotonic() - began, 3)
-
-    def test_at_least_adds_nothing_to_a_longer_command_or_one_that_cannot_run(self):
-        self.assertEqual(self.run_under("longer", "sleep", "0.3", words=("--at-least", "100ms")).status, 0)
-        self.assertTrue(self.is_free("longer"))
-        self.assertEqual(self.run_under("longer", "no-such-command", words=("--at-least", "1h")).status, 127)
-        self.assertTrue(self.is_free("longer"))
-
     def test_the_timeout_does_not_bound_the_command(self):
         done = self.cluster.run("lock", "long", "--", "sh", "-c", "sleep 1; exit 4", options=("--timeout", "300ms"), text=True)
         self.assertEqual(done.status, 4)
+
+
+class SignalCommandOnly(SingleNode):
+    WRAPPERS = (("lock", "only"), ("elect", "only", "value"), ("register", "only", "--id", "a", "--address", "127.0.0.1:80", "--no-wait"))
+
+    def start(self, wrapper, *command):
+        return self.spawn(*wrapper, "--signal-command-only", "--", *command, options=())
+
+    def test_a_signal_reaches_only_the_main_process(self):
+        for wrapper in self.WRAPPERS:
+            for number in (signal.SIGTERM, signal.SIGHUP):
+                server = self.start(wrapper, sys.executable, "-c", SERVER, "stop")
+                self.assertEqual(server.line(), "ready")
+                server.send(number)
+                self.assertEqual((server.line(), server.end()), ("SIGUSR1", 7), wrapper)
+
+    def test_a_request_to_resign_reaches_only_the_main_process(self):
+        server = self.start(self.WRAPPERS[1], sys.executable, "-c", SERVER, "stop")
+        self.assertEqual(server.line(), "ready")
+        self.ok("resign", "only")
+        self.assertEqual((server.line(), server.end()), ("SIGUSR1", 7))
+
+    def test_leftover_processes_are_terminated(self):
+        for wrapper in self.WRAPPERS:
+            server = self.start(wrapper, sys.executable, "-c", SERVER, "leave")
+            self.assertEqual(server.line(), "ready")
+            server.send(signal.SIGTERM)
+            self.assertEqual((server.line(), server.end()), ("SIGTERM", 7), wrapper)
+
+    @unittest.skipUnless(shutil.which("gunicorn"), "gunicorn is not installed: run scripts/deps --tests")
+    def test_gunicorn_finishes_a_request_during_a_reload(self):
+        (self.cluster.dir / "slow.py").write_text(WSGI_APP)
+        port, = free_ports(1)
+        server = self.start(("elect", "gunicorn", "value"), "gunicorn", "--bind", f"127.0.0.1:{port}", "--chdir", self.cluster.dir, "slow:app")
+        self.assertEqual(server.line(), "booted")
+        with socket.create_connection(("127.0.0.1", port), PATIENCE) as client:
+            client.sendall(b"POST / HTTP/1.0\r\nContent-Length: 1\r\n\r\n")
+            self.assertEqual(server.line(), "serving")
+            server.send(signal.SIGHUP)
+            self.assertEqual(server.line(), "booted")
+            client.sendall(b"x")
+            with client.makefile("rb") as response:
+                self.assertIn(b"finished", response.read())
+        self.ok("resign", "gunicorn")
+        self.assertEqual(server.end(), 0)
 
 
 class ClusterGone(SingleNode):

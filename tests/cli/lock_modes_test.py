@@ -1,29 +1,10 @@
 """Modes and terms of lock, unlock, and elections: what the page's examples do not show."""
 import signal
-import subprocess
 import time
 import unittest
 
+from claims import Claims
 from cluster import BIN, eventually
-from single_node import SingleNode
-
-
-class Claims(SingleNode):
-    def lock(self, name):
-        return (self.ok("locks", name)["locks"] or [{"holders": [], "queue": []}])[0]
-
-    def owners(self, name, place="holders"):
-        return [claim["owner"] for claim in self.lock(name)[place]]
-
-    def claim(self, owner, command, name, *words):
-        """Returns when it holds or waits. Without COMMAND it holds until its input is closed."""
-        running = self.spawn(command, name, "--owner", owner, *words, stdin=subprocess.PIPE)
-        eventually(lambda: owner in self.owners(name) + self.owners(name, "queue"), f"{owner} at {name}")
-        return running
-
-    def finish(self, running):
-        running.process.stdin.close()
-        self.assertEqual(running.end(), 0, running.errors())
 
 
 class Modes(Claims):
@@ -36,7 +17,7 @@ class Modes(Claims):
                 cancelled = self.claim("cancelled", "lock", name, *asked)
                 waiter = self.claim("second", "lock", name, *asked)
                 cancelled.send(signal.SIGTERM)
-                self.assertEqual(cancelled.end(), 1)
+                self.assertEqual(cancelled.end(), 143)
                 self.finish(holder)
                 self.assertEqual(waiter.json()["token"], self.lock(name)["holders"][0]["token"])
                 self.finish(waiter)
@@ -70,7 +51,9 @@ class Modes(Claims):
     def test_wrong_usage_is_said_before_anybody_is_asked(self):
         for words, said in ((["lock", "x", "--permits", "0"], "greater than 0"), (["lock", "x", "--permits", "2", "--shared"], "--shared"),
                             (["lock", "x", "--once", ""], "--once"), (["locks", "--past"], "NAME"), (["locks", "--holds", "1"], "NAME"),
-                            (["proclaim", "x", "value"], "--token"), (["elect", "x"], "VALUE")):
+                            (["proclaim", "x", "value"], "--token"), (["elect", "x"], "VALUE"),
+                            (["elect", "x", "value", "--signal-command-only"], "needs a COMMAND"),
+                            (["register", "x", "--id", "a", "--address", "h:1", "--signal-command-only"], "needs a COMMAND")):
             self.assert_refused(self.run_cli(*words), 2, said)
 
     def test_what_the_cluster_refuses_names_the_limit(self):
@@ -91,6 +74,23 @@ class Modes(Claims):
         self.finish(holder)
         self.assertEqual([machine.end() for machine in machines], [0, 9, 9])
         self.assertIn('already started by "m0"', machines[2].errors())
+
+    def test_the_smallest_number_of_permits_applies(self):
+        old = self.claim("old", "lock", "rolling", "--permits", "2")
+        for owner in ("new-1", "new-2", "new-3", "new-4"):
+            self.claim(owner, "lock", "rolling", "--permits", "3")
+        self.assertEqual((self.owners("rolling"), self.lock("rolling")["permits"]), (["old", "new-1"], 2))
+        self.finish(old)
+        self.assertEqual((self.owners("rolling"), self.owners("rolling", "queue")), (["new-1", "new-2", "new-3"], ["new-4"]))
+        self.assertEqual(self.run_cli("lock", "rolling", "--shared", "--busy-status", "9", "--try").status, 1)
+
+    def test_two_owners_cannot_hold_a_lock_under_one_lease(self):
+        lease = self.post("leases/grant", ttlMs=60_000)[1]["lease"]
+        first, retry, second = (self.post("locks/acquire", acquire={"lock": "threads", "lease": lease, "owner": owner})
+                                for owner in ("thread-1", "thread-1", "thread-2"))
+        self.assertEqual((first[0], retry[0], second[0]), (200, 200, 400), second)
+        self.assertEqual(retry[1]["token"], first[1]["token"])
+        self.assertEqual(self.owners("threads"), ["thread-1"])
 
     def test_a_watch_shows_each_new_state(self):
         watch = self.spawn("locks", "watched", "--watch")
@@ -139,6 +139,43 @@ class Losses(Claims):
         self.assertEqual(self.run_cli("locks", "stuck", "--holds", token).status, 1)
         self.assertRegex(self.cluster.log("n1"), rf'event=unlocked lock=stuck token={token} owner=old by=ana why="it hangs"')
 
+    def unlock_stubborn_command(self, name, ttl):
+        """Unlocks a holder whose command ignores SIGTERM. Returns the holder and the command's pid once SIGTERM has arrived."""
+        script = "trap 'echo terminated' TERM; echo $$; while :; do sleep 0.05; done"
+        holder = self.claim("old", "lock", name, "--ttl", ttl, "--", "sh", "-c", script)
+        holder.json()
+        pid = int(holder.line())
+        self.ok("unlock", name)
+        self.assertEqual(holder.line(), "terminated")
+        return holder, pid
+
+    def test_an_unlocked_command_may_clean_up_until_shortly_before_the_lease_expires(self):
+        holder, pid = self.unlock_stubborn_command("grace", "4s")
+        terminated = time.monotonic()
+        waiter = self.claim("new", "lock", "grace", "--", "test", "!", "-e", f"/proc/{pid}")
+        self.assertEqual(holder.end(), 1)
+        self.assertGreater(time.monotonic() - terminated, 1.2)
+        self.assertEqual(waiter.end(), 0)
+        self.assertIn("unlocked by", holder.errors())
+
+    def test_the_grace_period_ends_when_the_token_is_not_confirmed(self):
+        self.addCleanup(self.cluster.kill, "n1", signal.SIGCONT)
+        for name, end_confirmations in (("freed", lambda: self.ok("unlock", "freed", "--now")),
+                                        ("silent", lambda: self.cluster.kill("n1", signal.SIGSTOP))):
+            holder, _ = self.unlock_stubborn_command(name, "6s")  # the full grace period is 3.1 s
+            end_confirmations()
+            self.assertEqual(holder.end(1.8), 1)
+
+    def test_a_revoked_lease_and_unlock_now_allow_no_longer_grace_period(self):
+        script = "trap 'sleep 1; echo survived' TERM; echo ready; while :; do sleep 0.05; done"
+        revoked, freed = (self.claim("old", "lock", name, "--ttl", "4s", "--", "sh", "-c", script) for name in ("revoked", "forced"))
+        lease = revoked.json()["lease"]
+        self.assertEqual((revoked.line(), freed.json()["lock"], freed.line()), ("ready", "forced", "ready"))
+        self.ok("lease", "revoke", lease)
+        self.ok("unlock", "forced", "--now")
+        for holder in (revoked, freed):
+            self.assertEqual((holder.end(), holder.process.stdout.read()), (1, b""))
+
 
 class Elections(Claims):
     def test_observers_see_each_leader_and_its_value(self):
@@ -163,7 +200,11 @@ class Elections(Claims):
         self.assert_refused(self.run_cli("elect", "e5", "two", "--wait", "100ms"), 1, "within 100ms")
         cancelled = self.claim("cancelled", "elect", "e5", "two")
         cancelled.send(signal.SIGTERM)
-        self.assertEqual((cancelled.end(), self.owners("e5", "queue")), (1, []))
+        self.assertEqual((cancelled.end(), self.owners("e5", "queue")), (143, []))
+        for number in (signal.SIGTERM, signal.SIGHUP):
+            standby = self.claim("standby", "elect", "e5", "two", "--", "true")
+            standby.send(number)
+            self.assertEqual((standby.end(), self.owners("e5", "queue")), (128 + number, []))
 
     def test_the_successor_leads_only_when_all_of_the_old_command_has_ended(self):
         log = self.cluster.dir / "handover"

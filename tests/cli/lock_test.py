@@ -104,7 +104,7 @@ class Locking(SingleNode):
             waiter = self.spawn("lock", "given-up", stdin=subprocess.PIPE)
             self.await_queue("given-up", 1)
             waiter.send(number)
-            self.assertEqual(waiter.end(), 1)
+            self.assertEqual(waiter.end(), 128 + number)
             self.assertEqual(self.lock("given-up")["queue"], [])
 
     def test_a_killed_holder_is_released_by_the_end_of_its_lease(self):

@@ -5,9 +5,11 @@ from cluster import Cluster
 
 
 class SingleNode(unittest.TestCase):
+    server_options = ()
+
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(members=1)
+        cls.cluster = Cluster(members=1, options=cls.server_options)
         cls.cluster.__enter__()
         cls.addClassCleanup(cls.cluster.close)
 

@@ -144,7 +144,7 @@ class Terminal(SingleNode):
         session = self.start("holdfast", "lock", "queue", "--", "true")
         self.assertIn("the night shift", session.see("position 1"))
         session.type("\x03")
-        self.assertEqual(session.end(), 1)
+        self.assertEqual(session.end(), -signal.SIGINT)
         self.assertEqual(self.ok("locks", "queue")["locks"][0]["queue"], [])
 
     def test_without_a_command_ctrl_c_and_ctrl_d_end_the_lock(self):

@@ -38,6 +38,17 @@ class Failing(unittest.TestCase):
         self.assertEqual(self.cluster.ok("resign", "shop")["leader"]["value"], "two")
         self.assertEqual((first.end(), observer.json()["leader"]["value"]), (0, "two"))
 
+    def test_a_leader_change_neither_extends_nor_ends_a_minimum_hold(self):
+        before = time.monotonic()
+        self.cluster.ok("lock", "job", "--at-least", "6s", "--", "true")
+        after = time.monotonic()
+        waiter = self.claim("next", "lock", "job")
+        eventually(lambda: self.lock("job")["at_least_ms"] < 3500, "2.5 s of the minimum hold time have passed")
+        self.cluster.kill(self.cluster.leader())
+        self.assertIn("token", waiter.json())
+        self.assertGreater(time.monotonic() - before, 6)
+        self.assertLess(time.monotonic() - after, 8.4)
+
     def test_every_member_shows_the_queue_and_its_changes(self):
         holder = self.claim("a", "lock", "job")
         watches = [self.cluster.spawn("locks", "job", "--watch", endpoints=self.cluster.endpoint(name)) for name in ("n1", "n2", "n3")]

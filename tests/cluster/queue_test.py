@@ -37,7 +37,7 @@ class FairQueue(unittest.TestCase):
         with Cluster() as cluster:
             holder, waiters = self.line_up(cluster, ["a", "b", "c"])
             waiters[1].send(signal.SIGTERM)
-            self.assertEqual(waiters[1].end(), 1)
+            self.assertEqual(waiters[1].end(), 143)
             queue = cluster.ok("locks", "fair")["locks"][0]["queue"]
             self.assertEqual([(one["position"], one["owner"]) for one in queue], [(1, "a"), (2, "c")])
             del waiters[1]

@@ -1,0 +1,141 @@
+"""Scheduled jobs: --at-least and --once."""
+import signal
+import time
+import unittest
+
+from claims import Claims
+from cluster import BIN, eventually
+from guard_test import runs
+
+
+class Jobs(Claims):
+    def is_free(self, name):
+        return self.ok("locks", name)["locks"] == []
+
+    def script(self, name, text, mode=0o755):
+        path = self.cluster.dir / name
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(text)
+        path.chmod(mode)
+        return path
+
+    def check_one_of_three_runs(self, name):
+        job = ("--try", "--at-least", "1m", "--busy-status", "0", "--", "echo", "ran")
+        jobs = [self.run_cli("lock", name, "--owner", f"web-{number}", *job, text=True) for number in range(3)]
+        self.assertEqual([(done.status, done.out) for done in jobs], [(0, b"ran\n"), (0, b""), (0, b"")])
+
+    def check_it_counts_from_the_grant(self, name, ttl):
+        first = self.claim("first", "lock", name)
+        second = self.claim("second", "lock", name, "--at-least", "2s", "--ttl", ttl, "--", "true")
+        eventually(lambda: self.lock(name)["queue"][0]["waiting_ms"] > 600, "it has waited")
+        began = time.monotonic()
+        first.process.stdin.close()
+        self.assertEqual(second.end(), 0)
+        second.process.stdout.read()  # nothing keeps the pipe open
+        eventually(lambda: self.is_free(name), "the time is over")
+        self.assertGreaterEqual(time.monotonic() - began, 2)
+
+    def check_it_adds_nothing_to_a_longer_command_or_one_that_cannot_start(self, name):
+        self.ok("lock", name, "--at-least", "100ms", "--", "sleep", "0.3")
+        self.assertTrue(self.is_free(name))
+        script = self.script(name, "#!/bin/sh\n")
+        holder = self.claim("holder", "lock", name)
+        job = self.claim("job", "lock", name, "--at-least", "1h", "--", script)
+        script.unlink()
+        self.finish(holder)
+        self.assertEqual(job.end(), 127)
+        self.assertTrue(self.is_free(name))
+
+
+class MinimumHold(Jobs):
+    def test_one_of_three_machines_runs_a_short_job(self):
+        self.check_one_of_three_runs("cron")
+        lock = self.lock("cron")
+        self.assertEqual((lock["holders"], lock["at_least_owner"]), ([], "web-0"))
+        self.assertAlmostEqual(lock["at_least_ms"], 50_000, delta=10_000)
+        self.assert_refused(self.run_cli("lock", "cron", "--wait", "100ms"), 1, "minimum hold time", "web-0")
+        self.ok("unlock", "cron", "--now")
+        self.assertTrue(self.is_free("cron"))
+
+    def test_it_counts_from_the_grant(self):
+        self.check_it_counts_from_the_grant("least", "1h")
+
+    def test_it_adds_nothing_to_a_longer_command_or_one_that_cannot_start(self):
+        self.check_it_adds_nothing_to_a_longer_command_or_one_that_cannot_start("longer")
+
+    def test_it_leaves_no_process_behind(self):
+        done = self.run_cli("lock", "clean", "--at-least", "1m", "--ttl", "1h", "--", "sh", "-c", "echo $PPID", text=True)
+        self.assertFalse(runs(int(done.out)))
+        self.assertFalse(self.is_free("clean"))
+
+    def test_the_lease_keeps_its_ttl_so_the_holder_notices_unlock_now(self):
+        job = self.claim("job", "lock", "noticed", "--at-least", "1h", "--ttl", "1s", "--lost-status", "9", "--", "sleep", "60")
+        self.assertEqual(self.ok("lease", "show", job.json()["lease"])["ttl_ms"], 1000)
+        self.assertGreater(self.lock("noticed")["holders"][0]["at_least_ms"], 3_500_000)
+        self.ok("unlock", "noticed", "--now")
+        self.assertEqual(job.end(), 9)
+        self.assertTrue(self.is_free("noticed"))
+
+    def test_it_survives_a_killed_holder(self):
+        job = self.claim("killed", "lock", "survives", "--at-least", "1h", "--ttl", "1s", "--", "sh", "-c", "echo started; exec sleep 60")
+        self.assertEqual((job.json()["lock"], job.line()), ("survives", "started"))
+        job.send(signal.SIGKILL)
+        eventually(lambda: not self.owners("survives"), "the lease expires")
+        self.assertEqual(self.lock("survives")["at_least_owner"], "killed")
+        self.assertEqual(self.run_cli("lock", "survives", "--try", "--busy-status", "9").status, 9)
+
+    def test_it_is_available_over_http(self):
+        lease = self.post("leases/grant", ttlMs=60_000)[1]["lease"]
+        token = self.post("locks/acquire", acquire={"lock": "http", "lease": lease, "owner": "curl", "atLeastMs": 60_000})[1]["token"]
+        self.assertEqual(self.post("locks/release", lock="http", token=token)[0], 200)
+        lock, = self.post("locks/show", lock="http")[1]["locks"]
+        self.assertEqual((lock["holders"], lock["atLeastOwner"]), ([], "curl"))
+        self.assertAlmostEqual(lock["atLeastMs"], 50_000, delta=10_000)
+
+
+class MinimumHoldBelowLevel10(Jobs):
+    server_options = ("--hold-feature-level",)
+
+    def test_one_of_three_machines_runs_a_short_job_under_a_long_lease(self):
+        self.check_one_of_three_runs("cron")
+        self.assertEqual(self.ok("lease", "show", self.lock("cron")["holders"][0]["lease"])["ttl_ms"], 60_000)
+
+    def test_it_counts_from_the_grant_with_a_shorter_and_a_longer_ttl(self):
+        for ttl in ("1s", "1h"):
+            self.check_it_counts_from_the_grant("least", ttl)
+
+    def test_it_adds_nothing_to_a_longer_command_or_one_that_cannot_start(self):
+        self.check_it_adds_nothing_to_a_longer_command_or_one_that_cannot_start("longer")
+
+
+class Once(Jobs):
+    def run_with_path(self, path, *words):
+        running = self.cluster.spawn_program("/usr/bin/env", f"PATH={path}", BIN / "holdfast", "lock", *words)
+        return running.end(), running.errors()
+
+    def test_a_command_that_cannot_start_does_not_use_up_the_run(self):
+        directory = self.script("denied/job", "#!/bin/sh\n", 0o644).parent
+        path = f"/nonexistent:{directory}:/etc/passwd:{self.cluster.dir}"
+        for command, status in (("missing", 127), ("", 127), (directory / "missing", 127), ("job", 126), (directory / "job", 126),
+                                (directory, 126), ("/etc/passwd/job", 126),
+                                (self.script("no-interpreter", "#! /nonexistent/sh -e\n"), 127),
+                                (self.script("crlf", "#!/bin/sh\r\n"), 127)):
+            with self.subTest(command):
+                checked = self.run_with_path(path, "nightly", "--once", "monday", "--", command)
+                self.assertEqual(checked[0], status)
+                self.assertEqual(checked, self.run_with_path(path, "unchecked", "--", command))
+        allowed = self.script("allowed/job", "exit 7\n").parent
+        self.assertEqual(self.run_with_path(f"{path}:{allowed}", "nightly", "--once", "monday", "--", "job"), (7, ""))
+        self.assertEqual([past["once"] for past in self.ok("locks", "nightly", "--past")["past"]], ["monday"])
+        self.assertRegex(self.run_cli("locks", "nightly", "--past", text=True).out.decode(), r"END +RUN\n.*released +monday\n")
+
+    def test_without_once_the_command_may_appear_during_the_wait(self):
+        builder = self.claim("builder", "lock", "build")
+        user = self.claim("user", "lock", "build", "--", self.cluster.dir / "built")
+        self.script("built", "exit 7\n")
+        self.finish(builder)
+        self.assertEqual(user.end(), 7)
+
+
+if __name__ == "__main__":
+    unittest.main()
