@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -11,6 +12,20 @@
 
 /// What is asked of the lock table, and what comes of it.
 namespace holdfast::lock {
+
+/// "Is this lease live now?": asked again for every single grant.
+using IsLive = std::function<bool(LeaseId)>;
+
+/// What every transition needs to know of the command it is part of.
+struct ApplyContext {
+  Revision revision;
+  ClusterTime now{0};
+  const IsLive& is_live;
+  UserId user = {};          ///< who asks
+  bool keeps_past = false;   ///< and how long holders waited; an older version has no place for either
+  WallTime wall{0};          ///< zero: not known, or not kept
+  bool has_nesting = false;  ///< the rules of state::level::kLockNesting apply
+};
 
 /// Identity of a claim is (lock, lease): a client that asks again, after a failover say, meets its own claim.
 struct Acquire {

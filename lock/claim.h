@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -90,6 +89,12 @@ struct Waiter {
   friend bool operator==(const Waiter&, const Waiter&) = default;
 };
 
+/// Saturates: a wait of a million years is "as long as it takes", not a moment in the past.
+inline ClusterTime later(ClusterTime now, milliseconds wait) {
+  if (wait <= milliseconds::zero()) return now;
+  return wait > ClusterTime::max() - now ? ClusterTime::max() : now + wait;
+}
+
 /// How long a claim has held or waited, for people. A new leader counts cluster time on from the last
 /// command, which may be long ago; the clocks on the wall have not stood still meanwhile.
 milliseconds age_of(const auto& claim, ClusterTime now, WallTime wall) {
@@ -113,10 +118,10 @@ class Queue {
   /// Requires: the ticket is there.
   void erase(Ticket ticket);
 
-  bool empty() const { return order_.empty(); }
-  std::size_t size() const { return order_.size(); }
+  bool empty() const { return waiters_.empty(); }
+  std::size_t size() const { return waiters_.size(); }
   /// Requires: not empty.
-  Ticket front() const { return order_.front(); }
+  Ticket front() const { return waiters_.begin()->first; }
   /// Returns: null if unknown.
   const Waiter* find(Ticket ticket) const;
   Waiter* find(Ticket ticket);
@@ -125,13 +130,15 @@ class Queue {
   /// In order of position: the n-th has position n.
   const Waiters& waiters() const { return waiters_; }
 
-  friend bool operator==(const Queue&, const Queue&) = default;
+  friend bool operator==(const Queue& a, const Queue& b) { return a.waiters_ == b.waiters_; }
 
  private:
-  std::deque<Ticket>::const_iterator place_of(Ticket ticket) const;
+  std::vector<Ticket>::const_iterator place_of(Ticket ticket) const;
 
   Waiters waiters_;
-  std::deque<Ticket> order_;  // the keys of waiters_: knows positions
+  // The keys of waiters_, from first_ on, to compute positions. A deque would allocate even when empty.
+  std::vector<Ticket> order_;
+  std::ptrdiff_t first_ = 0;
 };
 
 /// Exists only while it is in use. It may have waiters and no holder: during a delay, or while its first
@@ -139,10 +146,12 @@ class Queue {
 struct Lock {
   std::map<Token, Holder> holders;
   Queue queue;
-  std::map<Token, Holder> lost = {};  ///< they keep others out as if they held it
+  std::map<Token, Holder> lost = {};  ///< former holders: they keep others out as if they held it
+  /// For each number of permits, how many of `holders` and `lost` named it.
+  std::map<std::uint32_t, std::size_t> permit_numbers = {};
 
   bool is_unused() const { return holders.empty() && queue.empty() && lost.empty(); }
-  /// Of a semaphore, as all its claims have it; else zero.
+  /// Of a semaphore: the smallest number that a holder named, or else the first waiter's. Otherwise zero.
   std::uint32_t permits() const;
   /// Such a claim can hold it beside those who do, whatever the queue says.
   bool admits(Mode mode, std::uint32_t of_permits) const;

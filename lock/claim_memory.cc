@@ -8,11 +8,11 @@ namespace {
 constexpr std::size_t kClaimBytes = 700;
 constexpr std::size_t kNestedWaitBytes = 96;
 constexpr std::size_t kRunBytes = 280;
-constexpr std::size_t kPastHolderBytes = 330;
+constexpr std::size_t kPastHolderBytes = 360;
 
 std::size_t claim_bytes(std::string_view lock, const std::string& owner, const Terms& terms) {
   return kClaimBytes + 3 * lock.size() + owner.size() + terms.once.size() + terms.value.size() +
-         terms.around.size() * (kNestedWaitBytes + lock.size());
+         (terms.around.size() + 2 * terms.inside.size()) * (kNestedWaitBytes + lock.size());
 }
 
 std::size_t eviction_bytes(const Eviction& eviction) { return eviction.by.size() + eviction.why.size(); }
@@ -33,7 +33,8 @@ std::size_t memory_bytes(const RunKey& key, const Run& run) {
 }
 
 std::size_t memory_bytes(const PastHolder& holder) {
-  return kPastHolderBytes + 2 * holder.lock.size() + holder.owner.size() + eviction_bytes(holder.eviction);
+  return kPastHolderBytes + 2 * holder.lock.size() + holder.owner.size() + holder.once.size() +
+         eviction_bytes(holder.eviction);
 }
 
 std::size_t memory_bytes(const Acquire& acquire) {

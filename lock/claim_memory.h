@@ -11,8 +11,8 @@
 /// Estimates of the memory that locks use, in bytes. See state/memory_use.h.
 namespace holdfast::lock {
 
-/// A lock without its claims. Most of this is the first block of its queue.
-constexpr std::size_t kLockMemoryBytes = 900;
+/// A lock without its claims.
+constexpr std::size_t kLockMemoryBytes = 450;
 
 std::size_t memory_bytes(std::string_view lock, const Holder& holder);
 std::size_t memory_bytes(std::string_view lock, const Waiter& waiter);

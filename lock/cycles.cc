@@ -3,9 +3,12 @@
 #include <algorithm>
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <set>
 #include <string_view>
 #include <utility>
+
+#include "lock/nesting.h"
 
 namespace holdfast::lock {
 
@@ -23,7 +26,7 @@ class WaitGraph {
   WaitGraph(const LockTable& locks, const std::set<std::string_view>& names) {
     for (const std::string_view name : names) {
       const auto& [stored_name, lock] = *locks.all().find(name);
-      if (!lock.queue.empty()) add(stored_name, lock);
+      if (!lock.queue.empty()) add(locks, stored_name, lock);
     }
     strike_out_what_can_end();
   }
@@ -59,22 +62,36 @@ class WaitGraph {
     bool can_end() const { return unfinished <= tolerated; }
   };
 
-  void add(const std::string& name, const Lock& lock) {
+  void add(const LockTable& locks, const std::string& name, const Lock& lock) {
     const Number holders = new_node();
-    const std::size_t permits = lock.permits();
+    const std::size_t permits = std::min(lock.permits(), lock.queue.waiters().begin()->second.terms.permits);
     nodes_[holders].tolerated = permits == 0 ? 0 : permits - 1;
     for (const auto& [token, holder] : lock.holders) {
       link(holders, {node_of(leases_, holder.lease), nullptr, &holder.owner});
     }
     const Waiter* ahead = nullptr;
+    const Waiter* last_joint = nullptr;
+    std::optional<Blockers> blockers;  // of last_joint
+    // A waiter that will overtake does not wait for the queue.
+    const auto will_overtake = [&](const Waiter& waiter) {
+      if (last_joint == nullptr || waiter.terms.inside.empty()) return false;
+      if (!blockers) blockers = find_blockers(locks, name, last_joint->ticket);
+      return blockers->includes_any(waiter.terms.inside);
+    };
     for (const auto& [ticket, waiter] : lock.queue.waiters()) {
       const Number wait = node_of(waits_, ticket);
       if (!lock.admits(waiter.mode, waiter.terms.permits) || permits != 0) link(wait, {holders, &name});
-      if (ahead != nullptr) link(wait, {waits_.at(ahead->ticket), &name, &ahead->owner});
+      if (ahead != nullptr && !will_overtake(waiter))
+        link(wait, {waits_.at(ahead->ticket), &name, &ahead->owner});
       ahead = &waiter;
+      if (waiter.is_joint) {
+        last_joint = &waiter;
+        blockers.reset();
+      }
       if (std::exchange(nodes_[wait].waiter, &waiter) != nullptr) continue;  // met at another of its locks
       link(node_of(leases_, waiter.lease), {wait});
       for (const LeaseId lease : waiter.terms.around) link(node_of(leases_, lease), {wait});
+      for (const LeaseId lease : waiter.terms.inside) link(node_of(leases_, lease), {wait});
     }
   }
 
@@ -136,9 +153,10 @@ void add_awaited(const LockTable& locks, LeaseId lease, std::vector<std::string_
       if (!claim.holds) names.push_back(name);
     }
   }
-  const auto& nested = locks.nested_waits();
-  for (auto next = nested.lower_bound({lease, {}}); next != nested.end() && next->first == lease; ++next)
-    names.push_back(next->second.first);
+  for (const WaitIndex::ByLease* const nested : {&locks.waits().around, &locks.waits().inside}) {
+    for (auto next = nested->lower_bound({lease, {}}); next != nested->end() && next->first == lease; ++next)
+      names.push_back(next->second.first);
+  }
 }
 
 /// The given locks, and every lock that their queues depend on.

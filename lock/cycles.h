@@ -20,7 +20,7 @@ struct Blocked {
 using Cycle = std::vector<Blocked>;
 
 /// The programs that wait for each other, one cycle of each tangle. A holder counts as unable to end while
-/// a claim waits that has its lease, or has it among Terms::around.
+/// a claim waits that has its lease, or has it among Terms::around or Terms::inside.
 /// `through`: only the cycles that include this lock. The cost then depends only on the locks that it waits
 /// for.
 std::vector<Cycle> find_cycles(const LockTable& locks, const std::string& through = {});

@@ -7,16 +7,12 @@
 
 #include "base/seeded_bug.h"
 #include "lock/claim_memory.h"
+#include "lock/nesting.h"
+#include "lock/rejections.h"
 
 namespace holdfast::lock {
 
 namespace {
-
-/// Saturates: a wait of a million years is "as long as it takes", not a moment in the past.
-ClusterTime later(ClusterTime now, milliseconds wait) {
-  if (wait <= milliseconds::zero()) return now;
-  return wait > ClusterTime::max() - now ? ClusterTime::max() : now + wait;
-}
 
 std::optional<ClusterTime> deadline_of(const Acquire& acquire, ClusterTime now) {
   if (!acquire.wait) return std::nullopt;
@@ -25,6 +21,7 @@ std::optional<ClusterTime> deadline_of(const Acquire& acquire, ClusterTime now) 
 
 /// In order, each once.
 std::vector<std::string> names_of(const Acquire& acquire) {
+  if (acquire.also.empty()) return {acquire.lock};
   std::vector<std::string> names = acquire.also;
   names.push_back(acquire.lock);
   std::sort(names.begin(), names.end());
@@ -57,53 +54,34 @@ Change change_of_waiter(ChangeType type, const std::string& lock, const Waiter& 
 }
 
 /// A claim that comes at this moment can hold it.
-bool is_open_to(const Lock& lock, const Acquire& acquire) {
-  const bool overtakes = HOLDFAST_SEEDED_BUG(reader_overtakes_a_writer) && acquire.mode == Mode::kShared;
-  return (lock.queue.empty() || overtakes) && lock.admits(acquire.mode, acquire.terms.permits);
+bool is_open_to(const LockTable& locks, const std::string& name, const Lock& lock, const Acquire& acquire) {
+  const bool fits = lock.admits(acquire.mode, acquire.terms.permits);
+  if (lock.queue.empty()) return fits;
+  if (HOLDFAST_SEEDED_BUG(reader_overtakes_a_writer) && acquire.mode == Mode::kShared) return fits;
+  return (fits || HOLDFAST_SEEDED_BUG(overtaker_ignores_holders)) &&
+         may_overtake(locks, name, acquire.terms.inside);
+}
+
+bool accepts_permits(const Lock& lock, std::uint32_t permits, const LockTable::Moment& moment) {
+  return lock.permits() == permits || (moment.has_nesting && lock.permits() != 0 && permits != 0);
+}
+
+bool is_other_owner(const std::string& owner, const Acquire& acquire, const LockTable::Moment& moment) {
+  return moment.has_nesting && !owner.empty() && !acquire.owner.empty() && owner != acquire.owner;
+}
+
+/// The part of the minimum hold time that outlasts a hold with this ending.
+milliseconds hold_after(const Holder& holder, Ending ending, const LockTable::Moment& moment) {
+  if (HOLDFAST_SEEDED_BUG(release_ends_the_minimum_hold) && ending == Ending::kReleased) return {};
+  if (HOLDFAST_SEEDED_BUG(lost_lease_ends_the_minimum_hold) && ending == Ending::kLost) return {};
+  return ending == Ending::kFreed ? milliseconds(0) : minimum_hold_left(holder, moment.now, moment.wall);
 }
 
 /// Of a holder or a waiter.
 bool has_terms_of(const auto& claim, const Acquire& acquire) {
   return claim.mode == acquire.mode && claim.terms.permits == acquire.terms.permits &&
-         claim.terms.delay == acquire.terms.delay && claim.terms.once == acquire.terms.once;
-}
-
-tl::unexpected<Error> busy(const std::string& name, const Lock& lock) {
-  std::string why;
-  if (!lock.holders.empty()) {
-    const Holder& holder = lock.holders.begin()->second;
-    why = "is held by \"" + holder.owner + "\" with token " + std::to_string(holder.token.value());
-    if (lock.holders.size() > 1) why += " and by " + std::to_string(lock.holders.size() - 1) + " more";
-  } else if (!lock.lost.empty()) {
-    why = "is unavailable during its lock delay: the previous holder \"" + lock.lost.begin()->second.owner +
-          "\" lost the lock";
-  } else {
-    why = "is not held";
-  }
-  if (!lock.queue.empty())
-    why += ", and \"" + lock.queue.find(lock.queue.front())->owner + "\" is next in the queue";
-  return fail(Errc::kLockHeld, "lock \"" + name + "\" " + why);
-}
-
-tl::unexpected<Error> other_permits(const std::string& name, std::uint32_t has, std::uint32_t asked) {
-  const auto text = [](std::uint32_t permits) {
-    return permits == 0 ? std::string("no permits") : std::to_string(permits) + " permits";
-  };
-  return fail(Errc::kInvalidArgument,
-              "lock \"" + name + "\" is in use with " + text(has) + ", but this request specifies " +
-                  text(asked) + "; use the same number, or wait until the lock has no holders or waiters");
-}
-
-tl::unexpected<Error> other_terms(const Acquire& acquire) {
-  return fail(Errc::kInvalidArgument,
-              "the lease already holds or is waiting for lock \"" + acquire.lock +
-                  "\", or a lock requested with it, with a different mode, options or set of locks; release "
-                  "or cancel that request first, or use another lease");
-}
-
-tl::unexpected<Error> outdated(const Acquire& acquire) {
-  return fail(Errc::kCancelled, "attempt " + std::to_string(acquire.attempt) + " to acquire lock \"" +
-                                    acquire.lock + "\" was replaced by a newer attempt with the same lease");
+         claim.terms.delay == acquire.terms.delay && claim.terms.once == acquire.terms.once &&
+         claim.terms.at_least == acquire.terms.at_least;
 }
 
 }  // namespace
@@ -117,13 +95,16 @@ Result<Acquired> LockTable::acquire(const Acquire& acquire, Ticket ticket, const
   if (const Run* const run = runs_.find(acquire.lock, acquire.terms.once, moment.now)) {
     return fail(already_run(acquire.lock, acquire.terms.once, run->owner));
   }
+  if (const Holder* const outer = find_outer_hold(*this, acquire))
+    return Acquired{outer->token, 0, outer->lease};
   bool must_wait = false;
   for (const std::string& name : names) {
     const Lock* const lock = find(name);
     if (lock == nullptr) continue;
-    if (lock->permits() != acquire.terms.permits)
+    if (!accepts_permits(*lock, acquire.terms.permits, moment))
       return other_permits(name, lock->permits(), acquire.terms.permits);
-    if (is_open_to(*lock, acquire) || (HOLDFAST_SEEDED_BUG(grant_a_held_lock) && !acquire.queue)) continue;
+    if (is_open_to(*this, name, *lock, acquire) || (HOLDFAST_SEEDED_BUG(grant_a_held_lock) && !acquire.queue))
+      continue;
     if (!acquire.queue) return busy(name, *lock);
     must_wait = true;
   }
@@ -139,7 +120,19 @@ Result<Acquired> LockTable::acquire(const Acquire& acquire, Ticket ticket, const
     waiter_changes_.touch({name, ticket}, nullptr);
     load_waiter(name, std::move(waiter));
   }
-  return Acquired{Token(), find(acquire.lock)->queue.size()};
+  const std::size_t position = find(acquire.lock)->queue.size();
+  break_deadlock(acquire, ticket, moment, changes);
+  return Acquired{Token(), position};
+}
+
+/// Only a new nested waiter can close a cycle of waits. Any nested waiter in the cycle may be the one that
+/// can overtake.
+void LockTable::break_deadlock(const Acquire& acquire, Ticket ticket, const Moment& moment,
+                               std::vector<Change>& changes) {
+  if (acquire.terms.inside.empty() || waits_.joint.empty()) return;
+  const Blockers blockers = find_blockers(*this, acquire.lock, ticket);
+  if (!blockers.includes_any(acquire.terms.inside)) return;
+  advance({blockers.nested_queues.begin(), blockers.nested_queues.end()}, moment, changes);
 }
 
 Result<Acquired> LockTable::acquire_again(const Acquire& acquire, const Names& names, const Moment& moment,
@@ -149,6 +142,7 @@ Result<Acquired> LockTable::acquire_again(const Acquire& acquire, const Names& n
   const Lock& lock = locks_.at(acquire.lock);
   if (own->holds) {
     const Holder& holder = lock.holders.at(Token(own->number));
+    if (is_other_owner(holder.owner, acquire, moment)) return other_owner(acquire, holder.owner);
     if (acquire.attempt < holder.attempt) return outdated(acquire);
     if (!has_terms_of(holder, acquire)) return other_terms(acquire);
     if (acquire.attempt > holder.attempt) {
@@ -160,13 +154,17 @@ Result<Acquired> LockTable::acquire_again(const Acquire& acquire, const Names& n
   }
   const Waiter* const waiter = lock.queue.find(own->number);
   INVARIANT(waiter, "a lease lists a ticket that waits for nothing");
+  if (is_other_owner(waiter->owner, acquire, moment)) return other_owner(acquire, waiter->owner);
   if (!acquire.queue) return busy(acquire.lock, lock);
   if (acquire.attempt < waiter->attempt) return outdated(acquire);
   if (!has_terms_of(*waiter, acquire)) return other_terms(acquire);
+  const Ticket ticket = own->number;
+  const std::size_t position = lock.queue.position(ticket);
   if (acquire.attempt > waiter->attempt) {
-    for (const std::string& name : names) take_over(acquire, name, own->number, moment, changes);
+    for (const std::string& name : names) take_over(acquire, name, ticket, moment, changes);
+    break_deadlock(acquire, ticket, moment, changes);
   }
-  return Acquired{Token(), lock.queue.position(own->number)};
+  return Acquired{Token(), position};
 }
 
 void LockTable::take_over(const Acquire& acquire, const std::string& lock, Ticket ticket,
@@ -190,6 +188,9 @@ void LockTable::cancel(std::string_view name, LeaseId lease, std::uint64_t attem
   if (own->holds) {
     const Token token(own->number);
     if (HOLDFAST_SEEDED_BUG(cancel_keeps_the_grant) || find_holder(name, token)->attempt != attempt) return;
+    // The client did not use the lock, so other clients must not skip their run.
+    for (const std::string& one : locks_of(name, *own))
+      update_holder(one, token, [](Holder& held) { held.terms.at_least = {}; });
     advance(end_hold(name, token, Ending::kReleased, moment, changes), moment, changes);
   } else if (find(name)->queue.find(own->number)->attempt == attempt) {
     advance(end_wait(name, own->number, ChangeType::kCancelled, moment, changes), moment, changes);
@@ -219,12 +220,7 @@ Result<void> LockTable::release(std::string_view name, Token token, const Moment
 void LockTable::time_out(const OverdueWaiter& overdue, const Moment& moment, std::vector<Change>& changes) {
   const Lock* const lock = find(overdue.lock);
   if (lock == nullptr) return;
-  if (!overdue.lease) {
-    const auto lost = lock->lost.find(Token(overdue.ticket));
-    if (lost == lock->lost.end() || lost->second.free_at > moment.now) return;
-    end_delay(overdue.lock, lost->first, moment, changes);
-    return advance({overdue.lock}, moment, changes);
-  }
+  if (!overdue.lease) return time_out_former_holder(overdue.lock, Token(overdue.ticket), moment, changes);
   const Waiter* const waiter = lock->queue.find(overdue.ticket);
   if (waiter == nullptr || waiter->lease != overdue.lease) return;
   if (!waiter->deadline || *waiter->deadline > moment.now) return;
@@ -251,7 +247,11 @@ void LockTable::advance(Names locks, const Moment& moment, std::vector<Change>& 
     const auto lock = locks_.find(locks[next]);
     if (lock == locks_.end()) continue;
     while (!lock->second.queue.empty()) {
-      const Names moved = serve_first(lock->first, lock->second, moment, changes);
+      const Queue& queue = lock->second.queue;
+      const Ticket first =
+          HOLDFAST_SEEDED_BUG(queue_is_a_stack) ? queue.waiters().rbegin()->first : queue.front();
+      Names moved = serve(lock->first, lock->second, first, moment, changes);
+      if (moved.empty()) moved = serve_overtakers(lock->first, lock->second, moment, changes);
       if (moved.empty()) break;
       std::remove_copy(moved.begin(), moved.end(), std::back_inserter(locks), lock->first);
     }
@@ -259,35 +259,43 @@ void LockTable::advance(Names locks, const Moment& moment, std::vector<Change>& 
   }
 }
 
-LockTable::Names LockTable::serve_first(const std::string& name, const Lock& lock, const Moment& moment,
-                                        std::vector<Change>& changes) {
-  const Ticket first =
-      HOLDFAST_SEEDED_BUG(queue_is_a_stack) ? lock.queue.waiters().rbegin()->first : lock.queue.front();
-  const Waiter& waiter = *lock.queue.find(first);
+LockTable::Names LockTable::serve_overtakers(const std::string& name, const Lock& lock, const Moment& moment,
+                                             std::vector<Change>& changes) {
+  Names moved;
+  for (const Ticket ticket : find_overtakers(*this, name)) {
+    for (std::string& one : serve(name, lock, ticket, moment, changes)) moved.push_back(std::move(one));
+  }
+  return moved;
+}
+
+LockTable::Names LockTable::serve(const std::string& name, const Lock& lock, Ticket ticket,
+                                  const Moment& moment, std::vector<Change>& changes) {
+  const Waiter& waiter = *lock.queue.find(ticket);
   const Run* const run = runs_.find(name, waiter.terms.once, moment.now);
   if (run != nullptr && !HOLDFAST_SEEDED_BUG(waiter_makes_a_run_again)) {
     const std::string once = waiter.terms.once;
     const std::size_t before = changes.size();
-    Names left = end_wait(name, first, ChangeType::kAlreadyRun, moment, changes);
+    Names left = end_wait(name, ticket, ChangeType::kAlreadyRun, moment, changes);
     for (std::size_t i = before; i < changes.size(); ++i)
       std::tie(changes[i].by, changes[i].text) = std::tie(run->owner, once);
     return left;
   }
   if (!lock.admits(waiter.mode, waiter.terms.permits)) return {};
   if (!moment.is_live(waiter.lease) && !HOLDFAST_SEEDED_BUG(grant_without_looking_at_the_lease)) {
-    return end_wait(name, first, ChangeType::kLeaseEnded, moment, changes);
+    return end_wait(name, ticket, ChangeType::kLeaseEnded, moment, changes);
   }
   Names all =
-      HOLDFAST_SEEDED_BUG(several_locks_granted_in_part) ? Names{name} : locks_of(name, {false, first});
+      HOLDFAST_SEEDED_BUG(several_locks_granted_in_part) ? Names{name} : locks_of(name, {false, ticket});
   for (const std::string& other_name : all) {
     if (other_name == name) continue;
     const Lock& other = locks_.at(other_name);
-    if (other.queue.front() != first || !other.admits(waiter.mode, waiter.terms.permits)) return {};
+    if (!other.admits(waiter.mode, waiter.terms.permits)) return {};
+    if (other.queue.front() != ticket && !may_overtake(*this, other_name, waiter.terms.inside)) return {};
     // Its run may be one of that lock, which is on the list of advance() and will send it away.
-    if (runs_.find(other_name, other.queue.find(first)->terms.once, moment.now) != nullptr) return {};
+    if (runs_.find(other_name, other.queue.find(ticket)->terms.once, moment.now) != nullptr) return {};
   }
   const Token token = next_token(changes);
-  for (const std::string& one : all) grant(one, take_from_queue(one, first), token, moment, changes);
+  for (const std::string& one : all) grant(one, take_from_queue(one, ticket), token, moment, changes);
   return all;
 }
 
@@ -301,8 +309,9 @@ void LockTable::grant(const std::string& lock, Waiter waiter, Token token, const
   changes.push_back(change_of_waiter(ChangeType::kGranted, lock, waiter, moment));
   changes.back().token = token;
   if (!waiter.terms.once.empty()) runs_.add({lock, waiter.terms.once}, {waiter.owner, moment.now});
-  waiter.terms.around.clear();
-  holder_changes_.touch({lock, token.value()}, nullptr);
+  waiter.terms.around = {};
+  waiter.terms.inside = {};
+  holder_changes_.touch({token, lock}, nullptr);
   load_holder(lock, Holder{waiter.lease, token, waiter.mode, std::move(waiter.owner), waiter.attempt,
                            moment.now, std::move(waiter.terms), waiter.is_joint, moment.wall,
                            moment.keeps_past ? changes.back().lasted : milliseconds(0)});
@@ -312,28 +321,22 @@ LockTable::Names LockTable::end_hold(std::string_view of, Token token, Ending en
                                      std::vector<Change>& changes) {
   Names names = locks_of(of, {true, token.value()});
   for (const std::string& name : names) {
-    Lock& lock = locks_.at(name);
-    auto row = lock.holders.extract(token);
-    INVARIANT(!row.empty(), "a token was released that holds nothing");
-    Holder& holder = row.mapped();
-    claim_bytes_ -= lock::memory_bytes(name, holder);
-    if (lock.holders.empty()) --held_;
-    forget_claim(name, holder.lease);
-    changes.push_back(change_of(ChangeType::kReleased, name, holder, moment));
-    if (moment.keeps_past) {
-      past_.add({name, token, holder.mode, holder.owner, holder.waited, changes.back().lasted, moment.wall,
-                 ending, holder.eviction});
-    }
-    if (ending != Ending::kLost || holder.terms.delay <= milliseconds(0) ||
-        HOLDFAST_SEEDED_BUG(lost_lock_has_no_delay)) {
-      holder_changes_.touch_erased({name, token.value()}, holder);
+    Holder holder = unload_holder(name, token);
+    record_end(name, holder, ending, moment, changes);
+    const bool has_delay = ending == Ending::kLost && !HOLDFAST_SEEDED_BUG(lost_lock_has_no_delay);
+    const milliseconds delay = has_delay ? holder.terms.delay : milliseconds(0);
+    const milliseconds hold = hold_after(holder, ending, moment);
+    if (delay <= milliseconds(0) && hold <= milliseconds(0)) {
+      holder_changes_.touch_erased({token, name}, holder);
       continue;
     }
-    holder_changes_.touch({name, token.value()}, &holder);
+    holder_changes_.touch({token, name}, &holder);
     holder.lease = {};
     holder.since = moment.now;
     holder.since_wall = moment.wall;
-    holder.free_at = later(moment.now, holder.terms.delay);
+    holder.terms.delay = delay;
+    holder.terms.at_least = hold;
+    holder.free_at = later(moment.now, delay);
     load_holder(name, std::move(holder));
   }
   return names;
@@ -347,13 +350,12 @@ LockTable::Names LockTable::end_wait(std::string_view of, Ticket ticket, ChangeT
   return names;
 }
 
-void LockTable::end_delay(const std::string& name, Token token, const Moment& moment,
-                          std::vector<Change>& changes) {
-  const auto row = locks_.at(name).lost.extract(token);
-  holder_changes_.touch_erased({name, token.value()}, row.mapped());
-  claim_bytes_ -= lock::memory_bytes(name, row.mapped());
-  deadlines_.erase({row.mapped().free_at, name, Claim{true, token.value()}});
-  changes.push_back(change_of(ChangeType::kDelayEnded, name, row.mapped(), moment));
+void LockTable::record_end(const std::string& name, const Holder& holder, Ending ending, const Moment& moment,
+                           std::vector<Change>& changes) {
+  changes.push_back(change_of(ChangeType::kReleased, name, holder, moment));
+  if (!moment.keeps_past) return;
+  past_.add({name, holder.token, holder.mode, holder.owner, holder.waited, changes.back().lasted, moment.wall,
+             ending, holder.eviction, moment.has_nesting ? holder.terms.once : std::string()});
 }
 
 Waiter LockTable::take_from_queue(const std::string& name, Ticket ticket) {

@@ -19,15 +19,15 @@
 #include "lock/claim.h"
 #include "lock/past_holders.h"
 #include "lock/runs.h"
+#include "lock/wait_index.h"
 
 /// Named locks, held under leases. The queue of a lock is strictly in commit order. When a claim goes, the
 /// same command grants the lock to the first waiters, as far as they fit beside its holders: nobody barges
-/// in, and only those are woken.
+/// in, and only those are woken. lock/nesting.h has the exception for nested requests.
 ///
-///     (nothing) --acquire: it fits, and nobody waits--> held --release | cancel--> (nothing)
+///     (nothing) --acquire: it fits, and nobody waits--> held --release | cancel | lease ends--> (nothing)
 ///         |                                             ^  |
-///         +--acquire, queue--> waiting --first, fits----+  +--lease ends--> lost --delay is over-->
-///         (nothing)
+///         +--acquire, queue--> waiting --first, fits----+  +--with a delay or a minimum hold time--> lost
 ///                                 +--cancel | wait over | lease ends | its run was made--> (nothing)
 ///
 /// A claim on several locks is in each under one ticket or token, and takes every step in all of them.
@@ -36,8 +36,8 @@ namespace holdfast::lock {
 class LockTable {
  public:
   using Table = std::map<std::string, Lock, std::less<>>;
-  /// "Is this lease live now?": asked again for every single grant.
-  using IsLive = std::function<bool(LeaseId)>;
+  using IsLive = lock::IsLive;
+  using Moment = ApplyContext;
 
   /// Where a lease's claim on one lock is found.
   struct Claim {
@@ -47,31 +47,18 @@ class LockTable {
   };
   using Claims = std::map<std::string, Claim, std::less<>>;
 
-  /// What every transition needs to know of the command it is part of.
-  struct Moment {
-    Revision revision;
-    ClusterTime now{0};
-    const IsLive& is_live;
-    UserId user = {};         ///< who asks
-    bool keeps_past = false;  ///< and how long holders waited; an older version has no place for either
-    WallTime wall{0};         ///< zero: not known, or not kept
-  };
-
   /// Asks for a lock. Asking again for the same (lock, lease):
-  ///   - the same attempt: the holder's token, or the waiter's position, and nothing changed (its deadline
-  ///     neither);
-  ///   - a newer attempt: takes the claim over with its place or token. A waiter also takes the new owner,
-  ///     value and deadline, and the older attempt hears kCancelled;
-  ///   - an older attempt: kCancelled, nothing changed;
-  ///   - a try while the lease waits: kLockHeld, and the wait goes on undisturbed.
+  ///   - the same attempt: the holder's token, or the waiter's position, and nothing changes;
+  ///   - a newer attempt: takes the claim over with its place or token. A waiter also takes the new value and
+  ///     deadline, and the older attempt gets kCancelled;
+  ///   - an older attempt: kCancelled. A try while the lease waits: kLockHeld. Nothing changes.
   /// Requires: the lease is live; `ticket` is new and above all others.
-  /// Errors: kLockHeld (a try, or its run was made; says by whom), kCancelled, kInvalidArgument (the lock has
-  /// another number of permits, or the lease has a claim on it with other terms).
+  /// Errors: kLockHeld (a try, or its run was made; says by whom), kCancelled, kInvalidArgument (permits
+  /// are mixed with other modes, or the lease has a claim on the lock with other terms or another owner).
   Result<Acquired> acquire(const Acquire& acquire, Ticket ticket, const Moment& moment,
                            std::vector<Change>& changes);
-  /// Ends the claim of exactly that attempt: leaves the queue, or releases if it was granted meanwhile. A
-  /// claim of another attempt, or none, is left alone; never an error. It cannot stop an acquire that is
-  /// committed after it: that is what a session's acknowledged_below is for.
+  /// Ends the claim of exactly that attempt, if any: leaves the queue, or releases without a minimum hold
+  /// time. It cannot stop an acquire that is committed later: a session's acknowledged_below does that.
   void cancel(std::string_view lock, LeaseId lease, std::uint64_t attempt, const Moment& moment,
               std::vector<Change>& changes);
   /// A leader's release passes the queue for `successor`, or else for the one that it was asked to resign
@@ -95,6 +82,9 @@ class LockTable {
   /// Errors: as proclaim(); kInvalidArgument also if `successor` is not empty and no such candidate waits.
   Result<void> ask_to_resign(std::string_view lock, Token token, const std::string& successor,
                              const Moment& moment, std::vector<Change>& changes);
+  /// Returns: the token of the shared hold, also for a repeated request.
+  /// Errors: kNotHolder; kInvalidArgument (a permit or a candidate).
+  Result<Token> downgrade(const Downgrade& downgrade, const Moment& moment, std::vector<Change>& changes);
   /// Each holder gets a change kUnlocked: its lease must not be renewed. At once, it also ends delays.
   /// Errors: kNotHolder.
   Result<void> unlock(const Unlock& unlock, const Moment& moment, std::vector<Change>& changes);
@@ -113,14 +103,19 @@ class LockTable {
   /// The lease's claims, in order of the locks' names; null if none.
   const Claims* attached_to(LeaseId lease) const;
   const std::map<LeaseId, Claims>& by_lease() const { return by_lease_; }
-  /// Each waiter, under each lease in its Terms::around.
-  const std::set<std::pair<LeaseId, ClaimKey>>& nested_waits() const { return nested_waits_; }
+  /// Returns: null if the lease has no claim on the lock.
+  const Claim* claim_of(std::string_view lock, LeaseId lease) const;
+  /// All locks of the claim, in order; `lock` is one of them.
+  std::vector<std::string> locks_of(std::string_view lock, Claim claim) const;
+  const WaitIndex& waits() const { return waits_; }
   /// The lease holds a lock that an operator has unlocked.
   bool is_evicted(LeaseId lease) const;
   /// The earliest deadline of any waiter or delay.
   std::optional<ClusterTime> next_deadline() const;
-  /// Waiters and delays whose deadline is at or before `now`, the earliest first.
-  std::vector<OverdueWaiter> overdue(ClusterTime now, std::size_t most) const;
+  /// The earliest end of a former holder's minimum hold time by the wall clock.
+  std::optional<WallTime> next_wall_deadline() const;
+  /// Waiters and former holders whose deadline is at or before `now` or `wall`, the earliest first.
+  std::vector<OverdueWaiter> overdue(ClusterTime now, std::size_t most, WallTime wall = {}) const;
   /// The number of the last grant; the next one is this plus one.
   Token last_token() const { return last_token_; }
   const Runs& runs() const { return runs_; }
@@ -148,9 +143,13 @@ class LockTable {
                  std::vector<Change>& changes);
   /// Grants what can be granted after a claim has left these locks, and removes those that nobody uses.
   void advance(Names locks, const Moment& moment, std::vector<Change>& changes);
-  /// Returns: the locks of the first waiter if it was granted or had to leave; none: it waits on.
-  Names serve_first(const std::string& name, const Lock& lock, const Moment& moment,
-                    std::vector<Change>& changes);
+  /// Returns: the locks of the waiter if it was granted or had to leave; none: it waits on.
+  Names serve(const std::string& name, const Lock& lock, Ticket ticket, const Moment& moment,
+              std::vector<Change>& changes);
+  Names serve_overtakers(const std::string& name, const Lock& lock, const Moment& moment,
+                         std::vector<Change>& changes);
+  void break_deadlock(const Acquire& acquire, Ticket ticket, const Moment& moment,
+                      std::vector<Change>& changes);
   Token next_token(const std::vector<Change>& changes);
   void grant(const std::string& lock, Waiter waiter, Token token, const Moment& moment,
              std::vector<Change>& changes);
@@ -159,6 +158,10 @@ class LockTable {
                  std::vector<Change>& changes);
   Names end_wait(std::string_view lock, Ticket ticket, ChangeType why, const Moment& moment,
                  std::vector<Change>& changes);
+  void record_end(const std::string& lock, const Holder& holder, Ending ending, const Moment& moment,
+                  std::vector<Change>& changes);
+  void time_out_former_holder(const std::string& lock, Token token, const Moment& moment,
+                              std::vector<Change>& changes);
   void end_delay(const std::string& lock, Token token, const Moment& moment, std::vector<Change>& changes);
   /// Returns: the waiter as it was.
   Waiter take_from_queue(const std::string& lock, Ticket ticket);
@@ -170,9 +173,8 @@ class LockTable {
   static Change change_of(ChangeType type, const std::string& lock, const Holder& holder,
                           const Moment& moment);
 
-  const Claim* claim_of(std::string_view lock, LeaseId lease) const;
-  /// All locks of the claim, in order; `lock` is one of them.
-  Names locks_of(std::string_view lock, Claim claim) const;
+  /// The inverse of load_holder(), also for a former holder. The caller records the change of the row.
+  Holder unload_holder(const std::string& lock, Token token);
   void note_claim(const std::string& lock, LeaseId lease, Claim claim, bool is_joint);
   void index_waiter(const std::string& lock, const Waiter& waiter);
   void unindex_waiter(const std::string& lock, const Waiter& waiter);
@@ -182,13 +184,14 @@ class LockTable {
   Token last_token_;
   Runs runs_;
   PastHolders past_;
-  ChangedRows<ClaimKey, Holder> holder_changes_;
+  ChangedRows<std::pair<Token, std::string>, Holder> holder_changes_;  // numbers compare faster than names
   ChangedRows<ClaimKey, Waiter> waiter_changes_;
   // What follows from locks_.
   std::map<LeaseId, Claims> by_lease_;
   std::map<Claim, std::set<std::string>> joint_;  // the locks of claims that have several
   std::set<std::tuple<ClusterTime, std::string, Claim>> deadlines_;
-  std::set<std::pair<LeaseId, ClaimKey>> nested_waits_;
+  std::set<std::tuple<WallTime, std::string, Token>> wall_deadlines_;
+  WaitIndex waits_;
   std::size_t held_ = 0;
   std::size_t waiters_ = 0;
   std::size_t claim_bytes_ = 0;

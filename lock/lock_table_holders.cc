@@ -52,6 +52,66 @@ Result<void> LockTable::ask_to_resign(std::string_view lock, Token token, const 
   return {};
 }
 
+Result<Token> LockTable::downgrade(const Downgrade& downgrade, const Moment& moment,
+                                   std::vector<Change>& changes) {
+  const Claim* const own = claim_of(downgrade.lock, downgrade.lease);
+  if (own == nullptr || !own->holds || !moment.is_live(downgrade.lease))
+    return not_holder(downgrade.lock, downgrade.token);
+  const Holder& current = *find_holder(downgrade.lock, Token(own->number));
+  if (current.mode == Mode::kShared && current.token >= downgrade.token) return current.token;
+  if (current.token != downgrade.token) return not_holder(downgrade.lock, downgrade.token);
+  if (current.mode != Mode::kExclusive) {
+    return fail(Errc::kInvalidArgument,
+                "lock \"" + downgrade.lock +
+                    "\" is a semaphore or an election; only an exclusive lock can be downgraded");
+  }
+  Names names = locks_of(downgrade.lock, *own);
+  const Token token = HOLDFAST_SEEDED_BUG(downgrade_keeps_the_token) ? downgrade.token : next_token(changes);
+  for (const std::string& name : names) {
+    Holder holder = unload_holder(name, downgrade.token);
+    holder_changes_.touch_erased({downgrade.token, name}, holder);
+    record_end(name, holder, Ending::kReleased, moment, changes);
+    if (HOLDFAST_SEEDED_BUG(downgrade_lets_a_writer_in)) advance({name}, moment, changes);
+    holder.terms.at_least = minimum_hold_left(holder, moment.now, moment.wall);
+    holder.token = token;
+    holder.mode = Mode::kShared;
+    holder.since = moment.now;
+    holder.since_wall = moment.wall;
+    holder.waited = {};
+    changes.push_back(change_of(ChangeType::kGranted, name, holder, moment));
+    holder_changes_.touch({token, name}, nullptr);
+    load_holder(name, std::move(holder));
+  }
+  advance(std::move(names), moment, changes);
+  return token;
+}
+
+/// The minimum hold time ends by either clock. The lock delay protects a resource, so only cluster time,
+/// which cannot jump ahead, ends it.
+void LockTable::time_out_former_holder(const std::string& lock, Token token, const Moment& moment,
+                                       std::vector<Change>& changes) {
+  const std::map<Token, Holder>& lost = find(lock)->lost;
+  const auto found = lost.find(token);
+  if (found == lost.end() || minimum_hold_left(found->second, moment.now, moment.wall) > milliseconds(0))
+    return;
+  if (found->second.free_at <= moment.now) {
+    end_delay(lock, token, moment, changes);
+    advance({lock}, moment, changes);
+  } else if (found->second.terms.at_least > milliseconds(0)) {
+    Holder holder = unload_holder(lock, token);
+    holder_changes_.touch({token, lock}, &holder);
+    holder.terms.at_least = {};
+    load_holder(lock, std::move(holder));
+  }
+}
+
+void LockTable::end_delay(const std::string& lock, Token token, const Moment& moment,
+                          std::vector<Change>& changes) {
+  const Holder holder = unload_holder(lock, token);
+  holder_changes_.touch_erased({token, lock}, holder);
+  changes.push_back(change_of(ChangeType::kDelayEnded, lock, holder, moment));
+}
+
 Result<void> LockTable::unlock(const Unlock& unlock, const Moment& moment, std::vector<Change>& changes) {
   const Lock* const lock = find(unlock.lock);
   if (lock == nullptr) return not_holder(unlock.lock, unlock.token);
@@ -80,7 +140,7 @@ Result<void> LockTable::unlock(const Unlock& unlock, const Moment& moment, std::
 const Holder& LockTable::update_holder(const std::string& lock, Token token,
                                        const std::function<void(Holder&)>& change) {
   Holder& holder = locks_.at(lock).holders.at(token);
-  holder_changes_.touch({lock, token.value()}, &holder);
+  holder_changes_.touch({token, lock}, &holder);
   claim_bytes_ -= lock::memory_bytes(lock, holder);
   change(holder);
   claim_bytes_ += lock::memory_bytes(lock, holder);
@@ -101,7 +161,9 @@ tl::unexpected<Error> LockTable::not_holder(std::string_view name, Token token) 
   if (lock != nullptr && !lock->holders.empty()) {
     present = "the current holder has token " + std::to_string(lock->holders.begin()->first.value());
   } else if (lock != nullptr && !lock->lost.empty()) {
-    present = "the previous holder lost the lock, and the lock delay has not ended";
+    present = lock->lost.begin()->second.terms.at_least > milliseconds(0)
+                  ? "the previous holder's minimum hold time has not ended; holdfast unlock --now ends it"
+                  : "the previous holder lost the lock, and the lock delay has not ended";
   }
   const std::string quoted = "lock \"" + std::string(name) + "\"";
   return fail(

@@ -7,6 +7,19 @@
 /// What is read from the table, the indexes that follow from its rows, and their way to the checkpoint.
 namespace holdfast::lock {
 
+namespace {
+
+ClusterTime deadline_of(const Holder& former) {
+  return std::max(former.free_at, later(former.since, former.terms.at_least));
+}
+
+std::optional<WallTime> wall_deadline_of(const Holder& former) {
+  if (former.terms.at_least <= milliseconds(0) || former.since_wall <= WallTime(0)) return std::nullopt;
+  return later(former.since_wall, former.terms.at_least);
+}
+
+}  // namespace
+
 const Lock* LockTable::find(std::string_view lock) const {
   const auto found = locks_.find(lock);
   return found == locks_.end() ? nullptr : &found->second;
@@ -38,13 +51,22 @@ std::optional<ClusterTime> LockTable::next_deadline() const {
   return std::get<0>(*deadlines_.begin());
 }
 
-std::vector<OverdueWaiter> LockTable::overdue(ClusterTime now, std::size_t most) const {
+std::optional<WallTime> LockTable::next_wall_deadline() const {
+  if (wall_deadlines_.empty()) return std::nullopt;
+  return std::get<0>(*wall_deadlines_.begin());
+}
+
+std::vector<OverdueWaiter> LockTable::overdue(ClusterTime now, std::size_t most, WallTime wall) const {
   std::vector<OverdueWaiter> found;
   for (const auto& [deadline, name, claim] : deadlines_) {
     if (deadline > now || found.size() >= most) break;
     const Waiter* const waiter = claim.holds ? nullptr : locks_.at(name).queue.find(claim.number);
     INVARIANT(claim.holds || waiter, "a deadline outlived its waiter");
     found.push_back(OverdueWaiter{name, waiter != nullptr ? waiter->lease : LeaseId(), claim.number});
+  }
+  for (const auto& [deadline, name, token] : wall_deadlines_) {
+    if (deadline > wall || found.size() >= most) break;
+    if (deadline_of(locks_.at(name).lost.at(token)) > now) found.push_back({name, LeaseId(), token.value()});
   }
   return found;
 }
@@ -84,14 +106,35 @@ void LockTable::load_holder(const std::string& name, Holder holder) {
   const Token token = holder.token;
   Lock& lock = locks_[name];
   claim_bytes_ += lock::memory_bytes(name, holder);
+  if (holder.terms.permits != 0) ++lock.permit_numbers[holder.terms.permits];
   if (!holder.lease) {
-    deadlines_.emplace(holder.free_at, name, Claim{true, token.value()});
+    deadlines_.emplace(deadline_of(holder), name, Claim{true, token.value()});
+    if (const auto wall = wall_deadline_of(holder)) wall_deadlines_.emplace(*wall, name, token);
     lock.lost.insert_or_assign(token, std::move(holder));
     return;
   }
   note_claim(name, holder.lease, {true, token.value()}, holder.is_joint);
   if (lock.holders.empty()) ++held_;
   lock.holders.insert_or_assign(token, std::move(holder));
+}
+
+Holder LockTable::unload_holder(const std::string& name, Token token) {
+  Lock& lock = locks_.at(name);
+  auto row = lock.holders.extract(token);
+  if (row.empty()) row = lock.lost.extract(token);
+  INVARIANT(!row.empty(), "a token was released that holds nothing");
+  Holder& holder = row.mapped();
+  claim_bytes_ -= lock::memory_bytes(name, holder);
+  const std::uint32_t permits = holder.terms.permits;
+  if (permits != 0 && --lock.permit_numbers.at(permits) == 0) lock.permit_numbers.erase(permits);
+  if (holder.lease) {
+    if (lock.holders.empty()) --held_;
+    forget_claim(name, holder.lease);
+  } else {
+    deadlines_.erase({deadline_of(holder), name, Claim{true, token.value()}});
+    if (const auto wall = wall_deadline_of(holder)) wall_deadlines_.erase({*wall, name, token});
+  }
+  return std::move(holder);
 }
 
 void LockTable::load_waiter(const std::string& name, Waiter waiter) {
@@ -104,30 +147,33 @@ void LockTable::load_waiter(const std::string& name, Waiter waiter) {
 void LockTable::index_waiter(const std::string& lock, const Waiter& waiter) {
   claim_bytes_ += lock::memory_bytes(lock, waiter);
   if (waiter.deadline) deadlines_.emplace(*waiter.deadline, lock, Claim{false, waiter.ticket});
-  for (const LeaseId lease : waiter.terms.around) nested_waits_.insert({lease, {lock, waiter.ticket}});
+  waits_.add(lock, waiter);
 }
 
 void LockTable::unindex_waiter(const std::string& lock, const Waiter& waiter) {
   claim_bytes_ -= lock::memory_bytes(lock, waiter);
   if (waiter.deadline) deadlines_.erase({*waiter.deadline, lock, Claim{false, waiter.ticket}});
-  for (const LeaseId lease : waiter.terms.around) nested_waits_.erase({lease, {lock, waiter.ticket}});
+  waits_.remove(lock, waiter);
 }
 
 void LockTable::freeze() {
   holder_changes_.freeze();
   waiter_changes_.freeze();
   runs_.changes().freeze();
-  past_.changes().freeze();
+  past_.freeze();
 }
 
 std::vector<ChangedRows<ClaimKey, Holder>::Taken> LockTable::take_holders(std::size_t most) {
-  const auto find_row = [this](const ClaimKey& key) -> const Holder* {
-    if (const Holder* const holder = find_holder(key.first, Token(key.second))) return holder;
-    const Lock* const lock = find(key.first);
-    return lock != nullptr && lock->lost.contains(Token(key.second)) ? &lock->lost.at(Token(key.second))
-                                                                     : nullptr;
+  const auto find_row = [this](const std::pair<Token, std::string>& key) -> const Holder* {
+    const auto& [token, name] = key;
+    if (const Holder* const holder = find_holder(name, token)) return holder;
+    const Lock* const lock = find(name);
+    return lock != nullptr && lock->lost.contains(token) ? &lock->lost.at(token) : nullptr;
   };
-  return holder_changes_.take_found(find_row, most);
+  std::vector<ChangedRows<ClaimKey, Holder>::Taken> rows;
+  for (auto& [key, holder] : holder_changes_.take_found(find_row, most))
+    rows.emplace_back(ClaimKey(std::move(key.second), key.first.value()), std::move(holder));
+  return rows;
 }
 
 std::vector<ChangedRows<ClaimKey, Waiter>::Taken> LockTable::take_waiters(std::size_t most) {

@@ -97,7 +97,7 @@ Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
           [this](state::Operation operation, Callback<void()> settled) {
             propose_duty(std::move(operation), std::move(settled));
           },
-          options_.history),
+          options_.history, options_.wall_clock),
       founding_wait_(duties_),
       watches_(*machine_, ports.checkpoint_store, ports.loop, options_.bounds),
       past_reads_(*machine_, ports.checkpoint_store, ports.loop),

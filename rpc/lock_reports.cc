@@ -49,13 +49,25 @@ class LockLister {
 
   milliseconds age(const auto& claim) const { return lock::age_of(claim, now_, wall_); }
 
+  /// A time that is over is shown as 1 ms until the leader has removed the former holder.
+  void add_former_holders(const lock::Lock& lock, LockDetails& details) const {
+    constexpr milliseconds kOverdue{1};
+    for (const auto& [token, former] : lock.lost) {
+      if (former.terms.delay > milliseconds(0))
+        details.delay = std::max({details.delay, former.terms.delay - age(former), kOverdue});
+      const milliseconds left = std::max(lock::minimum_hold_left(former, now_, wall_), kOverdue);
+      if (former.terms.at_least <= milliseconds(0) || left <= details.at_least) continue;
+      details.at_least = left;
+      details.at_least_owner = former.owner;
+    }
+  }
+
   void add(const std::string& name, const lock::Lock& lock) {
     const Cursor start = name == pager_.start().name ? pager_.start() : Cursor();
     LockDetails details{name, {}, {}, lock.permits()};
-    for (const auto& [token, lost] : lock.lost) {
-      details.delay = std::max({details.delay, lost.terms.delay - age(lost), milliseconds(1)});
-    }
-    std::size_t name_bytes = wire_bytes_of_lock(name);  // counted with the lock's first item
+    add_former_holders(lock, details);
+    // Counted with the lock's first item.
+    std::size_t name_bytes = wire_bytes_of_lock(name) + details.at_least_owner.size();
     const auto fits = [&](std::size_t bytes, Section section, std::uint64_t number) {
       if (!pager_.take(bytes + name_bytes)) pager_.stop_at({section, number, name});
       if (!pager_.has_more()) name_bytes = 0;
@@ -67,7 +79,7 @@ class LockLister {
         if (!fits(wire_bytes(holder), kHolders, token.value())) break;
         details.holders.push_back({token, holder.lease, holder.mode, holder.owner, age(holder),
                                    holder.terms.value, holder.is_asked_to_resign, holder.successor,
-                                   holder.eviction});
+                                   holder.eviction, lock::minimum_hold_left(holder, now_, wall_)});
       }
     }
     const auto& waiters = lock.queue.waiters();
@@ -124,6 +136,7 @@ std::uint64_t digest_of(const LockReport& report) {
   const auto add = [&digest](const auto&... parts) { (digest.add(parts), ...); };
   for (const LockDetails& lock : report.locks) {
     add(lock.lock, std::uint64_t{lock.delay > milliseconds(0)});
+    if (lock.at_least > milliseconds(0)) add(lock.at_least_owner);
     for (const auto* const claims : {&lock.holders, &lock.waiters}) {
       for (const LockDetails::Claim& claim : *claims) {
         add(claim.token.value(), claim.lease.value(), claim.owner, claim.value,

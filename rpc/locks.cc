@@ -88,11 +88,26 @@ void AcquireLock::start(ServiceContext& context, const CallOptions& options, Dur
                         Pending pending) const {
   lock::Acquire proposed = acquire;
   // They serve only to show cycles: a lock is not refused for them.
-  if (context.node.machine().feature_level() < state::level::kLockModes) proposed.terms.around.clear();
-  propose<state::LockAnswer>(context, std::move(proposed), options, within, std::move(pending),
-                             [&node = context.node, this](Pending wanted, const state::LockAnswer& answer) {
-                               if (!answer.acquired.token)
-                                 return wait_in_queue(node, acquire, std::move(wanted));
+  const std::uint16_t level = context.node.machine().feature_level();
+  if (level < state::level::kLockModes) proposed.terms.around.clear();
+  // Without nesting, the request waits for its turn.
+  if (level < state::level::kLockNesting) proposed.terms.inside.clear();
+  propose<state::LockAnswer>(
+      context, std::move(proposed), options, within, std::move(pending),
+      [&node = context.node, this](Pending wanted, const state::LockAnswer& answer) {
+        if (!answer.acquired.token) return wait_in_queue(node, acquire, std::move(wanted));
+        wanted.end(Answer(node::Grant{answer.acquired.token, answer.revision, answer.acquired.outer_lease}));
+      });
+}
+
+Result<void> DowngradeLock::validate() const {
+  return state::OperationTraits<lock::Downgrade>::validate(downgrade);
+}
+
+void DowngradeLock::start(ServiceContext& context, const CallOptions& options, Duration within,
+                          Pending pending) const {
+  propose<state::LockAnswer>(context, downgrade, options, within, std::move(pending),
+                             [](Pending wanted, const state::LockAnswer& answer) {
                                wanted.end(Answer(node::Grant{answer.acquired.token, answer.revision}));
                              });
 }

@@ -27,6 +27,14 @@ struct AcquireLock {
   void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
 };
 
+/// Answered with a node::Grant that has the token of the shared hold.
+struct DowngradeLock {
+  lock::Downgrade downgrade;
+
+  Result<void> validate() const;
+  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+};
+
 struct LockDetails {
   struct Claim {
     Token token;  ///< of a holder
@@ -39,6 +47,7 @@ struct LockDetails {
     bool is_asked_to_resign = false;
     std::string successor = {};
     lock::Eviction eviction = {};
+    milliseconds at_least{0};  ///< what is left of its minimum hold time
   };
 
   std::string lock;
@@ -47,6 +56,8 @@ struct LockDetails {
   std::uint32_t permits = 0;
   milliseconds delay{0};             ///< what is left of it, after a holder was lost
   std::uint64_t first_position = 1;  ///< of `waiters`, which may continue an earlier page
+  milliseconds at_least{0};          ///< what is left of a former holder's minimum hold time
+  std::string at_least_owner = {};
 };
 struct LockList {
   std::vector<LockDetails> locks;

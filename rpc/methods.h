@@ -108,6 +108,7 @@ using Methods = Table<
     Row<"proclaim", state::Proclaim, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
     Row<"ask_to_resign", state::AskToResign, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
     Row<"unlock", lock::Unlock, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"downgrade_lock", DowngradeLock, node::Grant, AnsweredBy::kLeader, IfLost::kRepeat>,
     // Services
     Row<"register_instance", state::RegisterInstance, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
     Row<"deregister_instance", state::DeregisterInstance, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,

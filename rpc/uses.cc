@@ -39,6 +39,7 @@ class RequestUses : public state::Uses {
 
   // --- Locks
   void add(const AcquireLock& request) { add(request.acquire); }
+  void add(const DowngradeLock& request) { add(request.downgrade); }
   void add(const ShowLocks& show) { show_locks(show.lock); }
   void add(const InspectLocks& inspect) { show_locks(inspect.lock); }
   void add(const CheckLock& check) { names(How::kRead, What::kLocks, check.lock); }

@@ -56,6 +56,7 @@ class Uses {
   void add(const lock::Acquire& acquire);
   void add(const CancelAcquire& cancel) { names(How::kWrite, What::kLocks, cancel.lock); }
   void add(const ReleaseLock& release) { names(How::kWrite, What::kLocks, release.lock); }
+  void add(const lock::Downgrade& downgrade) { names(How::kWrite, What::kLocks, downgrade.lock); }
   void add(const Proclaim& proclaim) { names(How::kWrite, What::kLocks, proclaim.lock); }
   void add(const AskToResign& ask) { names(How::kWrite, What::kLocks, ask.lock); }
   void add(const lock::Unlock& unlock) { names(How::kAdminister, What::kLocks, unlock.lock); }

@@ -17,6 +17,7 @@
 #include "state/operations/compare_states.h"
 #include "state/operations/delete.h"
 #include "state/operations/deregister_instance.h"
+#include "state/operations/downgrade.h"
 #include "state/operations/elections.h"
 #include "state/operations/end_leases.h"
 #include "state/operations/grant_lease.h"
@@ -44,7 +45,7 @@ using Operation =
                  DeregisterInstance, lock::Acquire, CancelAcquire, ReleaseLock, TimeOutWaiters,
                  AnnounceMember, RaiseFeatureLevel, CompareStates, BeginEpoch, CompactHistory, BeginRestored,
                  SetMaintenance, Transaction, auth::Change, AddToken, EndToken, Proclaim, AskToResign,
-                 lock::Unlock, MarkInstance, ExpireChecks>;
+                 lock::Unlock, MarkInstance, ExpireChecks, lock::Downgrade>;
 
 /// The client who asks for a command, from level::kUsers on. Its rights are checked when the command is
 /// applied.

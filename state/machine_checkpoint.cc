@@ -204,7 +204,7 @@ std::vector<RowChange> Machine::Impl::take_rows(std::size_t most) {
   append(rows, kRolesTable, auth.changes().roles.take(auth.roles(), left()));
   append(rows, kTokensTable, auth.changes().tokens.take(auth.tokens(), left()));
   append(rows, kLockRunsTable, locks.runs().changes().take(locks.runs().all(), left()));
-  append(rows, kPastHoldersTable, locks.past().changes().take(locks.past().all(), left()));
+  append(rows, kPastHoldersTable, locks.past().take(left()));
   return rows;
 }
 

@@ -45,6 +45,13 @@ struct BodyWriter {
     out.setMore(from.more);
   }
   void operator()(const LockAnswer& from) {
+    if (from.acquired.outer_lease) {
+      auto nested = to.initNestedLock();
+      nested.setNestedRevision(from.revision.value());
+      nested.setOuterToken(from.acquired.token.value());
+      nested.setOuterLease(from.acquired.outer_lease.value());
+      return;
+    }
     auto out = to.initLock();
     out.setLockRevision(from.revision.value());
     out.setToken(from.acquired.token.value());
@@ -70,6 +77,11 @@ Result<Reply> read_reply(schema::StoredReply::Reader from) {
       const auto answer = from.getLock();
       return Reply(LockAnswer{Revision(answer.getLockRevision()),
                               {Token(answer.getToken()), static_cast<std::size_t>(answer.getPosition())}});
+    }
+    case schema::StoredReply::NESTED_LOCK: {
+      const auto nested = from.getNestedLock();
+      return Reply(LockAnswer{Revision(nested.getNestedRevision()),
+                              {Token(nested.getOuterToken()), 0, LeaseId(nested.getOuterLease())}});
     }
     case schema::StoredReply::ERROR: {
       const auto error = from.getError();

@@ -42,6 +42,7 @@ struct Adder {
     digest.add(reply.revision.value());
     digest.add(reply.acquired.token.value());
     digest.add(reply.acquired.position);
+    if (reply.acquired.outer_lease) digest.add(reply.acquired.outer_lease.value());
   }
   void operator()(const Transacted& reply) {
     add(ReplyKind::kTransacted);

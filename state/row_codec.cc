@@ -145,7 +145,8 @@ TableDescription lock_holders_table() {
                        {"successor", kText, kLockModes},
                        {"unlocked_by", kText, kLockModes},
                        {"unlocked_why", kText, kLockModes},
-                       {"free_at_ms", kInteger, kLockModes}});
+                       {"free_at_ms", kInteger, kLockModes},
+                       {"at_least_ms", kInteger, level::kLockNesting}});
 }
 
 TableDescription lock_waiters_table() {
@@ -160,7 +161,9 @@ TableDescription lock_waiters_table() {
                        {"since_ms", kInteger},
                        {"deadline_ms", kInteger},
                        {"user", kInteger, level::kUsers}},
-                      {{"around", kBytes, level::kLockModes}});
+                      {{"around", kBytes, level::kLockModes},
+                       {"inside", kBytes, level::kLockNesting},
+                       {"at_least_ms", kInteger, level::kLockNesting}});
 }
 
 // In the order of TableId. Durable: a table or a column is only ever added, after the others, with the
@@ -261,7 +264,8 @@ std::vector<TableDescription> tables_of_later_levels() {
         {"ended_unix_ms", kInteger},
         {"ending", kInteger},
         {"unlocked_by", kText},
-        {"unlocked_why", kText}},
+        {"unlocked_why", kText},
+        {"once", kText, level::kLockNesting}},
        1,
        level::kLockModes},
   };
@@ -317,14 +321,14 @@ void add_cells(Row& row, const lock::Holder& holder) {
       cell(holder.attempt), cell(holder.since));
   add_claim_cells(row, holder);
   add(row, cell(holder.waited), cell(std::uint64_t{holder.is_asked_to_resign}), holder.successor,
-      holder.eviction.by, holder.eviction.why, cell(holder.free_at));
+      holder.eviction.by, holder.eviction.why, cell(holder.free_at), cell(holder.terms.at_least));
 }
 
 void add_cells(Row& row, const lock::Waiter& waiter) {
   add(row, cell(waiter.lease.value()), cell(static_cast<std::uint64_t>(waiter.mode)), waiter.owner,
       cell(waiter.attempt), cell(waiter.since), cell(waiter.deadline), cell(waiter.user.value()));
   add_claim_cells(row, waiter);
-  add(row, leases_blob(waiter.terms.around));
+  add(row, leases_blob(waiter.terms.around), leases_blob(waiter.terms.inside), cell(waiter.terms.at_least));
 }
 
 void add_cells(Row& row, const lock::Run& run) { add(row, run.owner, cell(run.granted)); }
@@ -332,7 +336,7 @@ void add_cells(Row& row, const lock::Run& run) { add(row, run.owner, cell(run.gr
 void add_cells(Row& row, const lock::PastHolder& holder) {
   add(row, holder.lock, cell(holder.token.value()), cell(static_cast<std::uint64_t>(holder.mode)),
       holder.owner, cell(holder.waited), cell(holder.held), cell(holder.ended),
-      cell(static_cast<std::uint64_t>(holder.ending)), holder.eviction.by, holder.eviction.why);
+      cell(static_cast<std::uint64_t>(holder.ending)), holder.eviction.by, holder.eviction.why, holder.once);
 }
 
 void add_cells(Row& row, const Session& session) { add(row, cell(session.acknowledged_below)); }
@@ -463,6 +467,7 @@ lock::Holder read_holder(RowReader& row, Token token) {
   holder.successor = row.text();
   holder.eviction = {row.text(), row.text()};
   holder.free_at = row.time();
+  holder.terms.at_least = row.time();
   return holder;
 }
 
@@ -478,6 +483,8 @@ lock::Waiter read_waiter(RowReader& row, lock::Ticket ticket) {
   waiter.user = UserId(row.number());
   read_claim_cells(row, waiter);
   waiter.terms.around = read_leases(row);
+  waiter.terms.inside = read_leases(row);
+  waiter.terms.at_least = row.time();
   return waiter;
 }
 
@@ -490,6 +497,7 @@ lock::PastHolder read_past_holder(RowReader& row) {
   if (ending > static_cast<std::uint64_t>(lock::Ending::kFreed)) row.fail_with("its ending is unknown");
   holder.ending = static_cast<lock::Ending>(ending);
   holder.eviction = {row.text(), row.text()};
+  holder.once = row.text();
   return holder;
 }
 

@@ -41,7 +41,13 @@ struct Tables {
   Revision left_at() const;
   lock::LockTable::Moment moment() const {
     const bool has_modes = feature_level >= level::kLockModes;
-    return {at(), time, is_live, author, has_modes, has_modes ? wall_time : WallTime(0)};
+    return {at(),
+            time,
+            is_live,
+            author,
+            has_modes,
+            has_modes ? wall_time : WallTime(0),
+            feature_level >= level::kLockNesting};
   }
   registry::Moment registry_moment() const {
     const bool is_third = feature_level >= level::kThirdRelease;

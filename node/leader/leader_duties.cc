@@ -17,19 +17,23 @@ std::optional<ClusterTime> next_check_deadline(const state::Machine& machine) {
 }
 
 constexpr std::size_t kWaitersPerCommand = 256;
+// The wall clock can be set, so a deadline on it is checked at least this often.
+constexpr milliseconds kWallClockCheck{10'000};
 // Deadlines that lie close together share a command.
 constexpr milliseconds kBetweenCheckExpiries{10};
 
 }  // namespace
 
 LeaderDuties::LeaderDuties(const state::Machine& machine, LeaseClock& leases, const ClusterClock& clock,
-                           Members members, Propose propose, const HistoryLimits& history)
+                           Members members, Propose propose, const HistoryLimits& history,
+                           std::function<WallTime()> wall_clock)
     : machine_(machine),
       leases_(leases),
       clock_(clock),
       members_(std::move(members)),
       propose_(std::move(propose)),
-      history_(history) {}
+      history_(history),
+      wall_clock_(std::move(wall_clock)) {}
 
 void LeaderDuties::start_leading() {
   is_serving_leader_ = true;
@@ -94,7 +98,7 @@ Instant LeaderDuties::due() const {
   Instant due = announcements_due_ || level_due_ ? Instant::min() : kNever;
   if (ends_under_way_ < kMaxEndsUnderWay) due = std::min(due, leases_.next_deadline());
   if (auto deadline = machine_.locks().next_deadline(); deadline && !time_out_under_way_) {
-    due = std::min(due, std::max(clock_.instant_of(*deadline), not_before_));
+    due = std::min(due, std::max(std::min(clock_.instant_of(*deadline), wall_deadline_), not_before_));
   }
   if (const auto deadline = next_check_deadline(machine_); deadline && !expiring_checks_) {
     due = std::min(due, std::max(clock_.instant_of(*deadline), expire_checks_from_));
@@ -117,9 +121,17 @@ void LeaderDuties::end_leases(Instant now) {
 
 void LeaderDuties::time_out_waiters(Instant now) {
   if (time_out_under_way_ || now < not_before_) return;
-  auto deadline = machine_.locks().next_deadline();
-  if (!deadline || *deadline > clock_.at(now)) return;
-  std::vector<lock::OverdueWaiter> overdue = machine_.locks().overdue(clock_.at(now), kWaitersPerCommand);
+  const lock::LockTable& locks = machine_.locks();
+  // Cluster time falls behind at a leader change, which must not extend a minimum hold time.
+  WallTime wall{0};
+  wall_deadline_ = kNever;
+  if (const auto deadline = locks.next_wall_deadline(); deadline && wall_clock_) {
+    wall = wall_clock_();
+    wall_deadline_ = now + std::min(*deadline - wall, kWallClockCheck);
+  }
+  const auto deadline = locks.next_deadline();
+  if (!deadline || (*deadline > clock_.at(now) && wall_deadline_ > now)) return;
+  std::vector<lock::OverdueWaiter> overdue = locks.overdue(clock_.at(now), kWaitersPerCommand, wall);
   not_before_ = now + milliseconds(1);
   if (overdue.empty()) return;
   time_out_under_way_ = true;

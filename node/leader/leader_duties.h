@@ -65,7 +65,7 @@ class LeaderDuties {
   using Members = std::function<const raft::Membership&()>;
 
   LeaderDuties(const state::Machine& machine, LeaseClock& leases, const ClusterClock& clock, Members members,
-               Propose propose, const HistoryLimits& history = {});
+               Propose propose, const HistoryLimits& history = {}, std::function<WallTime()> wall_clock = {});
 
   /// Requires: `leases` and `clock` run.
   void start_leading();
@@ -122,7 +122,8 @@ class LeaderDuties {
   const ClusterClock& clock_;
   Members members_;
   Propose propose_;
-  const HistoryLimits history_;  // as the options say
+  const HistoryLimits history_;                 // as the options say
+  const std::function<WallTime()> wall_clock_;  // may be none
 
   bool is_serving_leader_ = false;
   std::uint64_t leadership_ = 0;        // counts: what an earlier office proposed settles nothing here
@@ -130,7 +131,8 @@ class LeaderDuties {
   Instant long_work_since_ = kNever;
   int ends_under_way_ = 0;
   bool time_out_under_way_ = false;
-  Instant not_before_;  // of the next look at overdue waiters
+  Instant not_before_;              // of the next look at overdue waiters
+  Instant wall_deadline_ = kNever;  // of the next minimum hold time, as of that look
   bool expiring_checks_ = false;
   Instant expire_checks_from_ = Instant::min();
   struct Reached {

@@ -8,7 +8,18 @@ namespace {
 
 using Locks = schema::Locks;
 
-struct AcquireMethod {
+struct AnsweredWithGrant {
+  static void fill(const node::Grant& grant, Locks::Grant::Builder ok) {
+    ok.setToken(grant.token.value());
+    ok.setRevision(grant.revision.value());
+    ok.setOuterLease(grant.outer_lease.value());
+  }
+  static node::Grant parse(Locks::Grant::Reader ok) {
+    return {Token(ok.getToken()), Revision(ok.getRevision()), LeaseId(ok.getOuterLease())};
+  }
+};
+
+struct AcquireMethod : AnsweredWithGrant {
   using Params = Locks::AcquireParams;
   using Results = Locks::AcquireResults;
   using Request = AcquireLock;
@@ -19,12 +30,16 @@ struct AcquireMethod {
   static void write(const AcquireLock& request, Params::Builder params) {
     write_lock_request(request.acquire, params.initAcquire());
   }
-  static void fill(const node::Grant& grant, Locks::Grant::Builder ok) {
-    ok.setToken(grant.token.value());
-    ok.setRevision(grant.revision.value());
-  }
-  static node::Grant parse(Locks::Grant::Reader ok) {
-    return {Token(ok.getToken()), Revision(ok.getRevision())};
+};
+
+struct DowngradeMethod : AnsweredWithGrant {
+  using Params = Locks::DowngradeParams;
+  using Results = Locks::DowngradeResults;
+  using Request = DowngradeLock;
+
+  static Request read(Params::Reader params) { return {read_downgrade<lock::Downgrade>(params)}; }
+  static void write(const Request& request, Params::Builder params) {
+    write_downgrade(request.downgrade, params);
   }
 };
 
@@ -130,12 +145,15 @@ void write_lock(const LockDetails& lock, Locks::Lock::Builder out) {
   out.setLock(as_text(lock.lock));
   out.setPermits(lock.permits);
   out.setDelayMs(count_of(lock.delay));
+  out.setAtLeastMs(count_of(lock.at_least));
+  if (!lock.at_least_owner.empty()) out.setAtLeastOwner(as_text(lock.at_least_owner));
   auto holders = out.initHolders(static_cast<unsigned>(lock.holders.size()));
   for (unsigned i = 0; i < holders.size(); ++i) {
     const LockDetails::Claim& holder = lock.holders[i];
     write_claim(holder, holders[i]);
     holders[i].setToken(holder.token.value());
     holders[i].setHeldMs(count_of(holder.since));
+    holders[i].setAtLeastMs(count_of(holder.at_least));
     holders[i].setAskedToResign(holder.is_asked_to_resign);
     if (!holder.successor.empty()) holders[i].setSuccessor(as_text(holder.successor));
     write_eviction(holder.eviction, holders[i]);
@@ -159,12 +177,15 @@ std::vector<LockDetails> read_locks(capnp::List<Locks::Lock>::Reader list) {
   for (const auto in : list) {
     LockDetails& lock = locks.emplace_back(
         LockDetails{string_of(in.getLock()), {}, {}, in.getPermits(), time_of(in.getDelayMs())});
+    lock.at_least = time_of(in.getAtLeastMs());
+    lock.at_least_owner = string_of(in.getAtLeastOwner());
     for (const auto holder : in.getHolders()) {
       auto& claim =
           lock.holders.emplace_back(read_claim(holder, Token(holder.getToken()), holder.getHeldMs()));
       claim.is_asked_to_resign = holder.getAskedToResign();
       claim.successor = string_of(holder.getSuccessor());
       claim.eviction = read_eviction(holder);
+      claim.at_least = time_of(holder.getAtLeastMs());
     }
     if (in.getQueue().size() > 0) lock.first_position = in.getQueue()[0].getPosition();
     for (const auto waiter : in.getQueue())
@@ -198,6 +219,7 @@ void write_past_holder(const lock::PastHolder& holder, Locks::PastHolder::Builde
   out.setEndedMs(count_of(holder.ended));
   out.setEnding(static_cast<Locks::Ending>(holder.ending));
   write_eviction(holder.eviction, out);
+  if (!holder.once.empty()) out.setOnce(as_text(holder.once));
 }
 
 lock::PastHolder read_past_holder(Locks::PastHolder::Reader in) {
@@ -209,7 +231,8 @@ lock::PastHolder read_past_holder(Locks::PastHolder::Reader in) {
           time_of(in.getHeldMs()),
           time_of(in.getEndedMs()),
           enum_of<lock::Ending>(in.getEnding()),
-          read_eviction(in)};
+          read_eviction(in),
+          string_of(in.getOnce())};
 }
 
 void write_cycle(const lock::Cycle& cycle, Locks::Cycle::Builder out) {
@@ -272,7 +295,7 @@ std::vector<ApiMethod> lock_methods() {
           api_method<Locks, ReleaseMethod>("release"),   api_method<Locks, ShowLocksMethod>("show"),
           api_method<Locks, CheckLockMethod>("check"),   api_method<Locks, InspectLocksMethod>("inspect"),
           api_method<Locks, ProclaimMethod>("proclaim"), api_method<Locks, AskToResignMethod>("askToResign"),
-          api_method<Locks, UnlockMethod>("unlock")};
+          api_method<Locks, UnlockMethod>("unlock"),     api_method<Locks, DowngradeMethod>("downgrade")};
 }
 
 }  // namespace holdfast::rpc

@@ -22,9 +22,9 @@ Result<void> check_mode(const lock::Acquire& acquire) {
     return terms.value.empty() ? Result<void>()
                                : fail(Errc::kInvalidArgument, "only an election candidate can have a value");
   }
-  if (!acquire.also.empty() || !terms.once.empty()) {
+  if (!acquire.also.empty() || !terms.once.empty() || terms.at_least != milliseconds::zero()) {
     return fail(Errc::kInvalidArgument,
-                "an election candidate cannot request further locks or a run-once name");
+                "an election candidate cannot request further locks, a run-once name or a minimum hold time");
   }
   return check_text("the candidate's value", terms.value, lock::kMaxValueBytes);
 }
@@ -49,10 +49,18 @@ Result<void> check_terms(const lock::Acquire& acquire) {
     return fail(Errc::kLimitExceeded, "a lock's delay is at most " + duration_text(lock::kLongestDelay) +
                                           ", not " + duration_text(terms.delay));
   }
+  if (terms.at_least < milliseconds::zero())
+    return fail(Errc::kInvalidArgument, "the minimum hold time is negative");
+  if (terms.at_least > limits::kMaxLeaseTtl) {
+    return fail(Errc::kLimitExceeded, "the minimum hold time is at most " +
+                                          duration_text(limits::kMaxLeaseTtl) + ", not " +
+                                          duration_text(terms.at_least));
+  }
   return all_of(
       check_mode(acquire), check_other_locks(acquire),
       check_text("the name of the run", terms.once, limits::kMaxNameBytes),
-      check_count("the lock request", terms.around.size(), "enclosing leases", lock::kMostLeasesAround));
+      check_count("the lock request", terms.around.size(), "enclosing leases", lock::kMostLeasesAround),
+      check_count("the lock request", terms.inside.size(), "outer leases", lock::kMostLeasesAround));
 }
 
 }  // namespace

@@ -11,7 +11,11 @@ struct OperationTraits<lock::Acquire> {
   static bool has_terms(const lock::Acquire& acquire) {
     return acquire.mode != lock::Mode::kExclusive || !acquire.also.empty() || acquire.terms != lock::Terms();
   }
+  static bool has_extended_terms(const lock::Acquire& acquire) {
+    return !acquire.terms.inside.empty() || acquire.terms.at_least != milliseconds(0);
+  }
   static std::uint16_t level_of(const lock::Acquire& acquire) {
+    if (has_extended_terms(acquire)) return level::kLockNesting;
     return has_terms(acquire) ? level::kLockModes : level::kFirst;
   }
 
@@ -19,27 +23,48 @@ struct OperationTraits<lock::Acquire> {
 
   static void encode(const lock::Acquire& acquire, auto to) {
     if (!has_terms(acquire)) return write_acquire(acquire, to.initAcquire());
-    auto out = to.initAcquireOnTerms();
-    write_acquire(acquire, out.initAcquire());
-    write_terms(acquire, out);
+    if (!has_extended_terms(acquire)) return write_with_terms(acquire, to.initAcquireOnTerms());
+    auto out = to.initAcquireExtended();
+    write_with_terms(acquire, out.initTerms());
+    write_extended_terms(acquire.terms, out);
   }
-  static bool is_in(auto from) { return from.isAcquire() || from.isAcquireOnTerms(); }
+  static bool is_in(auto from) {
+    return from.isAcquire() || from.isAcquireOnTerms() || from.isAcquireExtended();
+  }
   static Result<lock::Acquire> decode(auto from, const Blob&) {
-    auto acquire = read_acquire<lock::Acquire>(from.isAcquire() ? from.getAcquire()
-                                                                : from.getAcquireOnTerms().getAcquire());
+    auto acquire = from.isAcquire()
+                       ? read_acquire<lock::Acquire>(from.getAcquire())
+                       : read_with_terms(from.isAcquireOnTerms() ? from.getAcquireOnTerms()
+                                                                 : from.getAcquireExtended().getTerms());
     if (acquire.mode > lock::Mode::kCandidate)
       return fail(Errc::kCorrupt, "a command acquires a lock in an unknown mode");
-    if (from.isAcquireOnTerms()) read_terms(from.getAcquireOnTerms(), acquire);
+    if (from.isAcquireExtended()) read_extended_terms(from.getAcquireExtended(), acquire.terms);
     return acquire;
   }
 
-  static Reply apply(const lock::Acquire& acquire, Tables& tables) {
+  static Reply apply(lock::Acquire& acquire, Tables& tables) {
     if (!tables.leases.is_live(acquire.lease) && !HOLDFAST_SEEDED_BUG(grant_without_looking_at_the_lease))
       return no_lease(acquire.lease);
+    // Lease IDs are public, so naming another user's lease must give no advantage.
+    std::erase_if(acquire.terms.inside, [&tables](LeaseId outer) {
+      if (!tables.leases.is_live(outer)) return true;
+      return tables.auth.mode() == auth::Mode::kOn && tables.leases.find(outer)->owner != tables.author;
+    });
     auto acquired =
         tables.locks.acquire(acquire, tables.applied.value(), tables.moment(), tables.lock_changes);
     if (!acquired) return fail(std::move(acquired).error());
     return LockAnswer{tables.left_at(), *acquired};
+  }
+
+ private:
+  static void write_with_terms(const lock::Acquire& acquire, auto out) {
+    write_acquire(acquire, out.initAcquire());
+    write_terms(acquire, out);
+  }
+  static lock::Acquire read_with_terms(auto in) {
+    auto acquire = read_acquire<lock::Acquire>(in.getAcquire());
+    read_terms(in, acquire);
+    return acquire;
   }
 };
 

@@ -46,7 +46,7 @@ TEST_CASE("a waiter leaves the index of nested waits when it is replaced or canc
   queue_inside(locks, "a", 13, 0, 2);
   CHECK(find_cycles(locks.table, "a").empty());
   locks.cancel("b", LeaseId(11));
-  CHECK(locks.table.nested_waits().empty());
+  CHECK(locks.table.waits().around.empty());
 }
 
 TEST_CASE("finding the deadlocks of one lock does not depend on unrelated locks") {

@@ -1,0 +1,20 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "base/result.h"
+#include "lock/change.h"
+#include "lock/claim.h"
+
+/// The errors of an acquire.
+namespace holdfast::lock {
+
+tl::unexpected<Error> busy(const std::string& name, const Lock& lock);
+/// `has`, `asked`: numbers of permits; zero stands for the other modes.
+tl::unexpected<Error> other_permits(const std::string& name, std::uint32_t has, std::uint32_t asked);
+tl::unexpected<Error> other_terms(const Acquire& acquire);
+tl::unexpected<Error> other_owner(const Acquire& acquire, const std::string& owner);
+tl::unexpected<Error> outdated(const Acquire& acquire);
+
+}  // namespace holdfast::lock
