@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""What a put and a get cost a member, counted in instructions by valgrind: no clock, so the same on a busy machine.
+"""What a put, a get and a lock cost a member, counted in instructions by valgrind: no clock, so the same on a busy machine.
 
     count.py            counts and compares with baseline.json; exit 1 if one has grown by more than a fifth, or if users add
-                        more than a tenth to a put; 77 if it cannot say
+                        more than a tenth to a put, or if a lock and unlock costs too much beside a put; 77 if it cannot say
     count.py --print    counts only
     count.py --renew    counts three times and makes the medians the new baseline
 
@@ -33,6 +33,8 @@ TOLERANCE = 0.20
 # What users may add to a put. Figures with this ending are compared with those without it, not with the baseline.
 USERS_TOLERANCE = 0.10
 WITH_USERS = "_with_users"
+# The most that a lock and unlock may cost the three members together, in puts of the same count.
+LOCK_IN_PUTS = 1.3
 MORE_COUNTS = 2
 # Of a run in which another member came to lead: its figures are nobody's.
 MORE_RUNS = 2
@@ -42,6 +44,7 @@ BURST = 64
 # So many that checkpoints and packs of the history have their full size.
 PUTS = 64 * BURST
 GETS = 16 * BURST
+LOCKS = 32 * BURST
 
 
 class Cannot(Exception):
@@ -130,16 +133,18 @@ def run(loads, users=False):
 
 
 def count():
-    """Four runs: one with a burst of puts, and three with many puts, gets, or puts of a user besides. What a start, an end, a first
-    burst and an image cost is in all of them. Returns: instructions an operation."""
+    """Five runs: one with a burst of puts, and four with many puts, gets, puts of a user, or locks besides. What a start, an end, a
+    first burst and an image cost is in all of them. Returns: instructions an operation."""
     first, puts, gets = ("put", BURST), ("put", PUTS), ("get", GETS)
     # One after the other: members that wait for a core tear their bursts, and miss their timeouts.
     bare, written, read, by_user = run([first]), run([first, puts]), run([first, gets]), run([first, puts], users=True)
+    locked = run([first, ("lock", LOCKS)])
 
     def each(more, role, operations):
         return round((more[role] - bare[role]) / operations)
     return {"put_leader": each(written, "leader", PUTS), "put_follower": each(written, "follower", PUTS),
             "get_leader": each(read, "leader", GETS),
+            "lock_leader": each(locked, "leader", LOCKS), "lock_follower": each(locked, "follower", LOCKS),
             "put_leader" + WITH_USERS: each(by_user, "leader", PUTS), "put_follower" + WITH_USERS: each(by_user, "follower", PUTS)}
 
 
@@ -154,7 +159,8 @@ def renew():
     counts = [count() for _ in range(3)]
     for each in counts:
         print(json.dumps(each))
-    figures = {name: round(statistics.median(each[name] for each in counts)) for name in counts[0] if not name.endswith(WITH_USERS)}
+    figures = {name: round(statistics.median(each[name] for each in counts)) for name in counts[0]
+               if not name.endswith(WITH_USERS) and not name.startswith("lock_")}
     BASELINE.write_text(json.dumps({"compiler": compiler(), "instructions": figures}, indent=2) + "\n")
     print(f"{BASELINE.relative_to(TOP)} says now: {json.dumps(figures)}")
 
@@ -182,6 +188,12 @@ def verdict_on_users(counted):
     return lines, costly
 
 
+def lock_in_puts(counted):
+    def on_all_members(operation):
+        return counted[operation + "_leader"] + 2 * counted[operation + "_follower"]
+    return on_all_members("lock") / on_all_members("put")
+
+
 def compare():
     baseline = json.loads(BASELINE.read_text())
     if compiler() != baseline["compiler"]:
@@ -189,7 +201,7 @@ def compare():
     counted = count()
     lines, grown = verdict(baseline["instructions"], counted)
     for _ in range(MORE_COUNTS):
-        if not grown and not verdict_on_users(counted)[1]:
+        if not grown and not verdict_on_users(counted)[1] and lock_in_puts(counted) <= LOCK_IN_PUTS:
             break
         # What comes in between, an election or a burst that was torn, only adds: the lowest count is the best one.
         again = count()
@@ -197,12 +209,13 @@ def compare():
         lines, grown = verdict(baseline["instructions"], counted)
     user_lines, costly = verdict_on_users(counted)
     print(*lines, *user_lines, sep="\n")
+    print(f"a lock and unlock costs {lock_in_puts(counted):.2f} puts, and the limit is {LOCK_IN_PUTS}")
     if costly:
         print(f"users add more than {USERS_TOLERANCE:.0%}: {', '.join(costly)}")
     if grown:
         print(f"grown by more than {TOLERANCE:.0%}: {', '.join(grown)}. If that is meant, say why in the commit, with the new "
               f"baseline: {RENEW}")
-    if grown or costly:
+    if grown or costly or lock_in_puts(counted) > LOCK_IN_PUTS:
         return 1
     if any(counted[name] < before * (1 - TOLERANCE) for name, before in baseline["instructions"].items()):
         print(f"cheaper than the baseline by more than {TOLERANCE:.0%}: keep that with {RENEW}")

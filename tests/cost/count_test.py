@@ -21,9 +21,10 @@ class Verdict(unittest.TestCase):
         self.enterContext(mock.patch.object(count, "TOP", folder))
         self.enterContext(mock.patch.object(count, "compiler", lambda: "GCC 1"))
 
-    def run_main(self, *words, counts=()):
+    def run_main(self, *words, counts=(), lock=1000):
         """`counts`: a put, a get, and a put with users, which without that figure costs the same."""
-        counts = [{"put_leader": put, "get_leader": get, "put_leader_with_users": (*more, put)[0]} for put, get, *more in counts]
+        counts = [{"put_leader": put, "get_leader": get, "put_leader_with_users": (*more, put)[0], "put_follower": 500,
+                   "lock_leader": lock, "lock_follower": 500} for put, get, *more in counts]
         out = io.StringIO()
         with mock.patch.object(count, "count", mock.Mock(side_effect=counts)), mock.patch("sys.argv", ["count.py", *words]), \
                 contextlib.redirect_stdout(out):
@@ -52,6 +53,13 @@ class Verdict(unittest.TestCase):
         self.assertIn("put_leader_with_users: 991 instructions, 900 without users (+10.1%)", said)
         self.assertIn("users add more than 10%: put_leader_with_users", said)
 
+    def test_a_lock_is_compared_with_the_put_of_the_same_count(self):
+        at_the_limit = round(2000 * count.LOCK_IN_PUTS) - 1000
+        self.assertEqual(self.run_main(counts=[(1000, 500)], lock=at_the_limit - 1)[0], 0)
+        status, said = self.run_main(counts=[(1000, 500)] * 3, lock=at_the_limit + 1)
+        self.assertEqual(status, 1)
+        self.assertIn(f"the limit is {count.LOCK_IN_PUTS}", said)
+
     def test_what_became_much_cheaper_is_to_be_kept(self):
         status, said = self.run_main(counts=[(799, 500)])
         self.assertEqual(status, 0)
@@ -71,7 +79,7 @@ class Verdict(unittest.TestCase):
         status, _ = self.run_main("--renew", counts=[(900, 410), (880, 400), (910, 420)])
         self.assertEqual(status, 0)
         self.assertEqual(json.loads(self.baseline.read_text()),
-                         {"compiler": "GCC 1", "instructions": {"put_leader": 900, "get_leader": 410}})
+                         {"compiler": "GCC 1", "instructions": {"put_leader": 900, "get_leader": 410, "put_follower": 500}})
 
 
 class Run(unittest.TestCase):

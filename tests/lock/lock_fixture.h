@@ -16,13 +16,15 @@ struct Locks {
   LockTable::IsLive is_live = [this](LeaseId lease) { return !dead.contains(lease); };
   ClusterTime now{1000};
   bool keeps_past = false;
+  bool has_nesting = false;
+  WallTime wall{0};
   std::uint64_t step = 0;
   std::vector<Change> changes;  // of the last call
 
   LockTable::Moment begin() {
     changes.clear();
     ++step;
-    return {Revision(step), now, is_live, {}, keeps_past};
+    return {Revision(step), now, is_live, {}, keeps_past, wall, has_nesting};
   }
   Acquire wish(const std::string& lock, LeaseId lease, bool queue, std::uint64_t attempt) {
     Acquire made;

@@ -59,9 +59,10 @@ Transact transact() {
 }  // namespace
 
 std::vector<Request> sample_requests() {
-  lock::Acquire acquire{"l",  LeaseId(3), lock::Mode::kExclusive,
-                        "me", true,       milliseconds(700),
-                        4,    {"m"},      {0, milliseconds(9), "run", "", {LeaseId(2)}}};
+  lock::Acquire acquire{
+      "l",  LeaseId(3), lock::Mode::kExclusive,
+      "me", true,       milliseconds(700),
+      4,    {"m"},      {0, milliseconds(9), "run", "", {LeaseId(2)}, {LeaseId(5)}, milliseconds(8)}};
   registry::Instance registered = sample_instance();
   registered.mod_revision = {};
   const Right right{Right::Kind::kLocks, Right::kAll, "a", "b"};
@@ -90,6 +91,7 @@ std::vector<Request> sample_requests() {
           state::Proclaim{"l", Token(13), "value"},
           state::AskToResign{"l", Token(13), "next"},
           lock::Unlock{"l", Token(13), true, {"me", "why"}},
+          DowngradeLock{{"l", LeaseId(3), Token(13)}},
           state::RegisterInstance{"web", registered, Revision(7)},
           state::DeregisterInstance{"web", "web-1", LeaseId(9)},
           state::SetMaintenance{"web", "web-1", true},

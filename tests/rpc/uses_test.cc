@@ -63,6 +63,7 @@ inspect_locks: read locks l;
 proclaim: write locks l;
 ask_to_resign: write locks l;
 unlock: administer locks l;
+downgrade_lock: write locks l;
 register_instance: write services web; write leases 9;
 deregister_instance: write services web;
 set_maintenance: write services web;

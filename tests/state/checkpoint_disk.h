@@ -96,6 +96,7 @@ inline void check_equal(const Machine& a, const Machine& b) {
   CHECK(a.locks().held() == b.locks().held());
   CHECK(a.locks().last_token() == b.locks().last_token());
   CHECK(a.locks().next_deadline() == b.locks().next_deadline());
+  CHECK(a.locks().next_wall_deadline() == b.locks().next_wall_deadline());
   CHECK(a.members() == b.members());
   CHECK(a.epochs().all() == b.epochs().all());
   CHECK(a.first_watchable() == b.first_watchable());

@@ -78,7 +78,8 @@ std::vector<Operation> one_of_each() {
           AskToResign{"shop", Token(12), "next"},
           lock::Unlock{"deploy", Token(12), true, {"me", "why"}},
           MarkInstance{"web", "web-1", registry::Health::kWarning, "slow", LeaseId(4)},
-          ExpireChecks{}};
+          ExpireChecks{},
+          lock::Downgrade{"deploy", LeaseId(4), Token(12)}};
 }
 
 std::string hex(std::string_view bytes) {

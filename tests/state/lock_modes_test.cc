@@ -132,4 +132,40 @@ TEST_CASE_METHOD(WithModes,
   CHECK(machine.locks().find_holder("a", Token(1))->eviction.by == "user ana (desk)");
 }
 
+TEST_CASE_METHOD(WithModes, "nesting, the minimum hold time and downgrade wait for their feature level") {
+  apply(RaiseFeatureLevel{level::kHealth});
+  const LeaseId lease = grant();
+  const std::vector<Operation> operations{
+      wish_for("a", lease, Mode::kExclusive, {.inside = {lease}}),
+      wish_for("b", lease, Mode::kExclusive, {.at_least = milliseconds(1)}),
+      lock::Downgrade{"a", lease, Token(1)}};
+  for (const Operation& operation : operations) CHECK(code_of(apply(operation)) == Errc::kNotEnabled);
+  apply(RaiseFeatureLevel{level::kLockNesting});
+  for (const Operation& operation : operations) CHECK(acquired_of(apply(operation)).token);
+  CHECK((!is_held_with("a", 1) && is_held_with("a", 3)));
+}
+
+TEST_CASE_METHOD(WithModes, "a request is nested only in the leases of its own user") {
+  using enum auth::Change::Action;
+  apply(RaiseFeatureLevel{level::kLockNesting});
+  for (const char* user : {"ana", "bo"}) {
+    apply(auth::Change{kAddUser, user, {}, {}, "hash"});
+    apply(auth::Change{kGrantRoles, user, {"root"}});
+  }
+  REQUIRE(as("ana", auth::Change{kEnable}).reply);
+  const auto lease_of = [&](const std::string& user) {
+    return std::get<LeaseGranted>(as(user, GrantLease{milliseconds(10'000)}).reply.value()).lease;
+  };
+  const LeaseId outer = lease_of("ana");
+  as("ana", wish_for("a", outer));
+  as("bo", wish_for("a", lease_of("bo"), Mode::kExclusive, {}, {"b"}));
+  const std::string user = GENERATE("ana", "bo");
+  const Applied reader = as(user, wish_for("a", lease_of(user), Mode::kShared, {.inside = {outer}}));
+  CHECK(acquired_of(reader).outer_lease == (user == "ana" ? outer : LeaseId()));
+  CHECK(std::get<LockAnswer>(decode_reply(encode(reader.reply)).value().value()).acquired ==
+        acquired_of(reader));
+  const Applied writer = as(user, wish_for("b", lease_of(user), Mode::kExclusive, {.inside = {outer}}));
+  CHECK(bool(acquired_of(writer).token) == (user == "ana"));
+}
+
 }  // namespace holdfast::state

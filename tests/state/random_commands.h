@@ -76,6 +76,8 @@ class RandomCommands {
     if (random_.chance(30)) wish.terms.delay = milliseconds(any_number(400) >> 1);
     if (random_.chance(20)) wish.terms.once = any_text("run-");
     if (random_.chance(30)) wish.terms.around = {any_lease(), any_lease()};
+    if (random_.chance(30)) wish.terms.inside = {any_lease(), any_lease()};
+    if (random_.chance(20)) wish.terms.at_least = milliseconds(any_number(400) >> 1);
     return wish;
   }
   RegisterInstance any_instance(const Machine& machine) {
@@ -131,6 +133,8 @@ class RandomCommands {
     if (random_.chance(10))
       return lock::Unlock{
           name, random_.chance(50) ? token : Token(), random_.chance(50), {"", any_text("why-")}};
+    if (random_.chance(15))
+      return lock::Downgrade{name, is_right ? lock->holders.begin()->second.lease : any_lease(), token};
     if (name != "election") return ReleaseLock{name, token};
     if (random_.chance(25)) return Proclaim{name, token, any_text("value-")};
     if (random_.chance(30)) return AskToResign{name, token, any_text("owner-")};
