@@ -84,7 +84,7 @@ kj::Promise<Error> OuterHold::follow() {
 }
 
 kj::Promise<Error> OuterHold::poll_lease() {
-  return sleep(state_->safe_for() / kPollsPerSafeTime)
+  return timer(state_->safe_for() / kPollsPerSafeTime)
       .then([this] { return refresh(); })
       .then([this](Result<void> refreshed) -> kj::Promise<Error> {
         if (!refreshed && refreshed.error().code == Errc::kLeaseNotFound) return std::move(refreshed.error());
@@ -94,7 +94,7 @@ kj::Promise<Error> OuterHold::poll_lease() {
 
 kj::Promise<Error> OuterHold::await_expiry() {
   const Duration left = state_->safe_for();
-  if (left > Duration(0)) return sleep(left).then([this] { return await_expiry(); });
+  if (left > Duration(0)) return timer(left).then([this] { return await_expiry(); });
   return Error{
       Errc::kUnavailable, "no renewal of the enclosing lease was seen in time: it may have expired", {}};
 }
@@ -117,7 +117,7 @@ kj::Promise<Error> OuterHold::watch_lock(const std::string& lock, std::uint64_t 
       });
 }
 
-kj::Promise<void> OuterHold::sleep(Duration duration) {
+kj::Promise<void> OuterHold::timer(Duration duration) {
   return engine_.loop().timer().afterDelay(
       delay(std::clamp<Duration>(duration, kMinPollInterval, kMaxPollInterval)));
 }

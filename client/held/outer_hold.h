@@ -33,7 +33,7 @@ class OuterHold {
   kj::Promise<Error> poll_lease();
   kj::Promise<Error> await_expiry();
   kj::Promise<Error> watch_lock(const std::string& lock, std::uint64_t seen);
-  kj::Promise<void> sleep(Duration duration);
+  kj::Promise<void> timer(Duration duration);
 
   Engine& engine_;
   const std::vector<std::string> locks_;
