@@ -112,6 +112,7 @@ TEST_CASE_METHOD(EnabledTeams, "each operation asks for its right when it is app
                                           ReleaseLock{"a/l", Token(1)},
                                           Proclaim{"a/l", Token(1), "v"},
                                           AskToResign{"a/l", Token(1), ""},
+                                          lock::Downgrade{"a/l", LeaseId(999), Token(1)},
                                           Transaction{{}, {PutStep{"a/k", {}, {}}}, {}}};
   const std::vector<Operation> of_users = {GrantLease{milliseconds(1000)}, RevokeLease{LeaseId(999)},
                                            EndToken{"none"}};

@@ -61,6 +61,8 @@ TEST_CASE("no command that can be decoded brings the machine down, however absur
     for (int i = 0; i < 1000; ++i) {
       const Blob bytes = encode(commands.next(machine)).value();
       const Applied applied = machine.apply(machine.applied().next(), bytes);
+      // Raising the feature level of an empty cluster uses revision 1.
+      if (machine.feature_level() > level::kFirst) revision = std::max(revision, Revision(1));
       CHECK(machine.revision() == (applied.events.empty() ? revision : revision.next()));
       revision = machine.revision();
       if (!applied.reply) CHECK(applied.events.empty());
