@@ -27,6 +27,7 @@ void CheckedInstance::next() {
     if (is_returning_ && random_.chance(90)) return add(registered_at_);
     if (!is_registered_ || random_.chance(4)) return begin_again();
     if (instance_.lease && !lease_.id()) return come_back();
+    if (instance_.lease && random_.chance(8)) return lose_lease();
     if (random_.chance(6)) return add();
     if (random_.chance(5)) return operate();
     mark();
@@ -59,6 +60,12 @@ void CheckedInstance::begin_again() {
   };
   if (lease_.id() && random_.chance(50)) return add_under(lease_.id());
   lease_.grant(milliseconds(random_.between(300, 1500)), add_under);
+}
+
+/// A revocation is faster than an expiry, for which few worlds have the time.
+void CheckedInstance::lose_lease() {
+  lease_.drop();
+  run(state::RevokeLease{instance_.lease}, [](const state::Reply&) {});
 }
 
 /// The same process, under a new lease.

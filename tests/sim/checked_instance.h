@@ -22,6 +22,7 @@ class CheckedInstance final : public Actor {
   void next();
   void again();
   void begin_again();
+  void lose_lease();
   void come_back();
   void add(Revision earlier = {});
   void mark();

@@ -41,8 +41,7 @@ LockModel::Claim claim_requested_by(const state::Command& command, const state::
   const UserId user = command.author ? command.author->user : UserId();
   std::erase_if(claim.terms.inside, [&](LeaseId outer) {
     if (!machine.leases().is_live(outer)) return true;
-    const UserId owner = machine.leases().find(outer)->owner;
-    return owner && owner != user;
+    return machine.auth().mode() == auth::Mode::kOn && machine.leases().find(outer)->owner != user;
   });
   return claim;
 }

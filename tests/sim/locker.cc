@@ -15,6 +15,8 @@ constexpr std::uint64_t kMostWithModes = 6;
 
 constexpr std::uint64_t kTables = 3;
 std::string table_name(std::uint64_t number) { return "table" + std::to_string(number % kTables); }
+/// Mostly the same table, so that nested requests meet multi-lock claims.
+std::string draw_inner_table(Random& random) { return table_name(random.chance(85) ? 1 : 2); }
 
 }  // namespace
 
@@ -133,14 +135,14 @@ void Locker::draw_outer_tables() {
   if (random_.chance(25)) return draw_tables();
   wish_.lock = table_name(0);
   if (random_.chance(50)) wish_.mode = lock::Mode::kShared;
-  if (random_.chance(45)) wish_.also = {table_name(random_.between(1, 2))};
+  if (random_.chance(45)) wish_.also = {draw_inner_table(random_)};
 }
 
 void Locker::draw_inner_tables() {
   wish_.terms.inside = {outer_.lease};
   const bool reads_outer_lock = random_.chance(20);
   if (reads_outer_lock || random_.chance(25)) wish_.mode = lock::Mode::kShared;
-  wish_.lock = reads_outer_lock ? outer_.lock : table_name(random_.between(1, 2));
+  wish_.lock = reads_outer_lock ? outer_.lock : draw_inner_table(random_);
   const std::string other = table_name(random_.between(1, 2));
   if (other != wish_.lock && random_.chance(25)) wish_.also = {other};
 }
@@ -182,8 +184,10 @@ void Locker::hold(Token token) {
     kind_ == Kind::kExclusive ? over(false) : revoke(false);
   });
   lease().insist();
-  Duration long_enough = milliseconds(random_.between(1, 400));
-  if (random_.chance(8)) {
+  // Handovers and overtaking are rare unless a world has many holds.
+  const bool is_brief = kind_ == Kind::kCandidates || kind_ == Kind::kOuter || kind_ == Kind::kInner;
+  Duration long_enough = milliseconds(random_.between(1, is_brief ? 100 : 400));
+  if (random_.chance(is_brief ? 4 : 8)) {
     // Cut off from the cluster, and slow to notice: when the lock goes to the next, it must know.
     long_enough = 4 * Duration(ttl_);
     lease().cut_off(long_enough);
@@ -231,7 +235,7 @@ void Locker::downgrade(Token token) {
 void Locker::release(Token token) {
   let_go();
   state::ReleaseLock release{wish_.lock, token};
-  if (kind_ == Kind::kCandidates && random_.chance(30))
+  if (kind_ == Kind::kCandidates && random_.chance(90))
     release.successor = locker_name(random_.below(kMostWithModes));
   say(std::move(release), std::chrono::seconds(3), [this](const state::Reply& reply) {
     bool gone = reply || reply.error().code == Errc::kNotHolder;
