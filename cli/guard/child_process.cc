@@ -94,7 +94,12 @@ tl::expected<pid_t, int> spawn(Launch launch) {
 }
 
 tl::expected<void, int> check_executable(const std::string& program) {
-  if (const int error = exec_error(program); error != 0) return not_run(program, error);
+  const auto file = find_executable(program);
+  if (!file) return not_run(program, file.error());
+  const std::string interpreter = env_interpreter_of(*file);
+  if (interpreter.empty()) return {};
+  if (const auto found = find_executable(interpreter); !found)
+    return not_run(interpreter + ", the interpreter of " + program, found.error());
   return {};
 }
 

@@ -1,11 +1,17 @@
 #pragma once
 
 #include <string>
+#include <tl/expected.hpp>
 
+/// Predicts whether a program can be started, without starting it.
 namespace holdfast::cli {
 
-/// Predicts whether execvp() can start `program`, with the same search of PATH. The interpreter of a script
-/// is checked too. Returns: the errno that execvp() would fail with, or 0.
-int exec_error(const std::string& program);
+/// Searches PATH as execvp() does, and checks the file and the interpreter in its "#!" line.
+/// Returns: the file's path. Errors: the errno with which execvp() would fail.
+tl::expected<std::string, int> find_executable(const std::string& program);
+
+/// Returns: NAME for a script that starts with "#!/usr/bin/env NAME". Otherwise empty, also if env has
+/// options.
+std::string env_interpreter_of(const std::string& script);
 
 }  // namespace holdfast::cli

@@ -24,7 +24,9 @@ constexpr milliseconds kBetweenPictures{200};
 
 /// What there is to say of a holder or waiter beside its columns.
 std::vector<std::string> notes_on(const client::LockInfo& lock, const auto& claim) {
-  if (claim.mode == "permit") return {"1 of " + std::to_string(lock.permits) + " permits"};
+  // A waiter may have named another number than the holders.
+  constexpr bool kIsHolder = requires { claim.token; };
+  if (claim.mode == "permit" && kIsHolder) return {"1 of " + std::to_string(lock.permits) + " permits"};
   if (claim.mode == "candidate") return {"value " + claim.value};
   if (claim.mode != "exclusive") return {claim.mode};
   return {};

@@ -129,6 +129,14 @@ class Once(Jobs):
         self.assertEqual([past["once"] for past in self.ok("locks", "nightly", "--past")["past"]], ["monday"])
         self.assertRegex(self.run_cli("locks", "nightly", "--past", text=True).out.decode(), r"END +RUN\n.*released +monday\n")
 
+    def test_a_missing_interpreter_behind_env_does_not_use_up_the_run(self):
+        for line, status in (("missing", 127), ("sh\r", 127), ("sh ", 7)):
+            with self.subTest(line):
+                script = self.script("env-job", f"#!/usr/bin/env {line}\nexit 7\n")
+                checked = self.run_with_path("/usr/bin:/bin", "env", "--once", "monday", "--", script)
+                self.assertEqual(checked[0], status)
+                self.assertEqual("the interpreter of" in checked[1], status == 127)
+
     def test_without_once_the_command_may_appear_during_the_wait(self):
         builder = self.claim("builder", "lock", "build")
         user = self.claim("user", "lock", "build", "--", self.cluster.dir / "built")
