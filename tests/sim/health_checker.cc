@@ -223,6 +223,9 @@ void HealthChecker::check_routing(const registry::RegistryTable& table) {
 /// After an operator's command for the instance. `is_withdrawn`: the command is meant to stop its traffic.
 void HealthChecker::check_lost(const InstanceKey& key, bool is_withdrawn, const state::Applied& applied,
                                const registry::RegistryTable& table) {
+  // Any other error means that the command did not run, for example because its session had ended.
+  const auto failed_with = [&applied](Errc code) { return applied.reply.error().code == code; };
+  if (!applied.reply && !failed_with(Errc::kServiceNotFound) && !failed_with(Errc::kInstanceNotFound)) return;
   const std::vector<std::string> lost = table.lost(key.first);
   const auto before = std::exchange(lost_.try_emplace(key.first, lost).first->second, lost);
   if (!has_routing_) return;
