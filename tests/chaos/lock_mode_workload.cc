@@ -29,8 +29,10 @@ class ModeLocker {
   explicit ModeLocker(const Job& job) : job_(job), random_(job.seed), client_(options_of(job, random_)) {}
 
   void work() {
+    // Only some nested requests overtake, so that scenario runs twice.
     constexpr std::array kScenarios = {&ModeLocker::read_or_write, &ModeLocker::take_permit,
-                                       &ModeLocker::nest, &ModeLocker::lead, &ModeLocker::run_job};
+                                       &ModeLocker::nest,          &ModeLocker::lead,
+                                       &ModeLocker::run_job,       &ModeLocker::nest};
     while (!job_.stop.wait_for(milliseconds(random_.between(1, 30)))) {
       const auto slot = static_cast<std::size_t>(Duration(clock_now()) / kScenarioTime);
       (this->*kScenarios[slot % kScenarios.size()])();
@@ -76,6 +78,7 @@ class ModeLocker {
   }
 
   void take_inner_lock(const client::Lock& outer) {
+    job_.stop.wait_for(milliseconds(30));  // lets multi-lock claims join the queue
     const bool must_overtake = is_inner_lock_free_behind_multi_lock_claim();
     client::LockOptions options = draw_options();
     options.queue = random_.chance(50);
