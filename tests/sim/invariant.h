@@ -18,7 +18,7 @@ enum class Invariant {
   kQueueOrder,          ///< grants in the order of asking
   kAllOrNone,           ///< a claim on several locks holds all or none
   kLockDelay,           ///< a lost holder's place stays empty for its delay
-  kMinimumHold,         ///< a place stays taken for its minimum hold time, and no longer
+  kMinimumHold,         ///< a place stays taken for exactly the minimum hold time
   kNoDeadlock,          ///< a nested request does not wait for its own outer hold
   kLeaseLowerBound,     ///< no lease ends before its last acknowledged renewal and its TTL
   kDeadLease,           ///< nothing is given to a lease that has ended, nor is it kept alive
