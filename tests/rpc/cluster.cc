@@ -57,7 +57,8 @@ void Member::come_back() {
   }
 }
 
-Cluster::Cluster(std::size_t count, Calls calls, const rpc::RequestLimits& limits) {
+Cluster::Cluster(std::size_t count, Calls calls, const rpc::RequestLimits& limits,
+                 milliseconds election_timeout) {
   raft::Restored restored;
   for (std::size_t number = 1; number <= count; ++number) {
     members.push_back(std::make_unique<Member>(*this, number));
@@ -68,7 +69,7 @@ Cluster::Cluster(std::size_t count, Calls calls, const rpc::RequestLimits& limit
     node::Options options;
     options.wall_clock = [] { return WallTime(1'700'000'000'000); };  // it stands still
     options.raft.self = member->id;
-    options.raft.election_timeout = milliseconds(100);
+    options.raft.election_timeout = election_timeout;
     options.raft.heartbeat_interval = milliseconds(20);
     options.raft.commit_news_delay = milliseconds(5);
     options.raft.seed = member->id.value();

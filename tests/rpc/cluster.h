@@ -73,8 +73,10 @@ class Member final : public node::Transport {
 class Cluster {
  public:
   enum class Calls { kBetweenMembers, kAsClients };
+  static constexpr milliseconds kElectionTimeout{100};
+
   explicit Cluster(std::size_t members = 1, Calls calls = Calls::kBetweenMembers,
-                   const rpc::RequestLimits& limits = {});
+                   const rpc::RequestLimits& limits = {}, milliseconds election_timeout = kElectionTimeout);
   ~Cluster() noexcept(false);
 
   /// A new connection to the member. It lives as long as the cluster.
