@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "auth/auth_memory.h"
+#include "auth/token_id.h"
 #include "base/limits.h"
 #include "base/seeded_bug.h"
 
@@ -261,6 +262,21 @@ void AuthTable::end_token(const std::string& hash) {
   by_lease_.erase(found->second.lease);
   by_expiry_.erase({found->second.ends, found->first});
   tokens_.erase(found);
+}
+
+Result<void> AuthTable::revoke_token(const std::string& user, std::string_view id) {
+  const UserId owner = id_of(user);
+  if (!owner) return no_user(user);
+  if (const std::optional<std::string> prefix = hash_prefix_of(id)) {
+    for (auto next = tokens_.lower_bound(*prefix); next != tokens_.end() && next->first.starts_with(*prefix);
+         ++next) {
+      if (next->second.user != owner) continue;
+      end_token(next->first);
+      return {};
+    }
+  }
+  return fail(Errc::kNotGranted,
+              "user " + user + " has no token with that ID; \"holdfast user tokens USER\" lists the IDs");
 }
 
 void AuthTable::end_lease(LeaseId lease) {

@@ -86,6 +86,8 @@ class AuthTable {
   /// Requires: the user exists.
   void add_token(const std::string& hash, const AccessToken& token);
   void end_token(const std::string& hash);
+  /// `id`: token_id(). Errors: kUserNotFound; kNotGranted, if the user has no such token.
+  Result<void> revoke_token(const std::string& user, std::string_view id);
   void end_lease(LeaseId lease);
   void forget_ended_tokens(WallTime now);
 

@@ -59,7 +59,7 @@ Result<std::size_t> ConfigTable::put(const Put& put, const Moment& now, std::vec
     numbers.version = row->second.now.version() + 1;
   }
   stale_rows_.changed(put.key.size() + put.value.size());
-  KeyValue next = KeyValue::put(put.key, put.value.view(), numbers);
+  KeyValue next = KeyValue::put(put.key, put.value.view(), numbers, now.user);
   if (exists) {
     remember(row->second, next);
     changes.emplace_back(next, replace(row->second, next));
@@ -206,7 +206,7 @@ void ConfigTable::insert(KeyValue row) {
 
 ConfigTable::Table::const_iterator ConfigTable::erase(Table::const_iterator row, const Moment& now,
                                                       std::vector<Change>& changes) {
-  KeyValue deletion = KeyValue::deletion(row->first, now.revision, now.time);
+  KeyValue deletion = KeyValue::deletion(row->first, now.revision, now.time, now.user);
   stale_rows_.erased(row->second.now);
   key_bytes_ -= memory_bytes(row->second.now);
   history_bytes_ += memory_bytes(deletion);

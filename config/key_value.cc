@@ -11,22 +11,37 @@ namespace holdfast::config {
 // They are compared as the bytes that they are.
 static_assert(std::has_unique_object_representations_v<KeyValue::Numbers>);
 
-KeyValue::KeyValue(std::uint32_t type, std::string_view key, std::string_view value, const Numbers& numbers)
-    : bytes_(Blob::written(kKeyAt + key.size() + value.size(), [&](char* to) {
-        INVARIANT(key.size() < kDeletion, "a key's size is a 31-bit number");
-        new (to) Numbers(numbers);
-        const auto head = static_cast<std::uint32_t>(key.size()) | type;
-        std::memcpy(to + kHeadAt, &head, sizeof head);
-        key.copy(to + kKeyAt, key.size());
-        value.copy(to + kKeyAt + key.size(), value.size());
-      })) {}
+namespace {
 
-KeyValue KeyValue::put(std::string_view key, std::string_view value, const Numbers& numbers) {
-  return KeyValue(0, key, value, numbers);
+/// Does not cut through a UTF-8 character.
+std::string_view truncated(std::string_view user) {
+  if (user.size() <= KeyValue::kMaxUserBytes) return user;
+  std::size_t size = KeyValue::kMaxUserBytes;
+  while (size > 0 && (static_cast<unsigned char>(user[size]) & 0xC0U) == 0x80U) --size;
+  return user.substr(0, size);
 }
 
-KeyValue KeyValue::deletion(std::string_view key, Revision at, WallTime time) {
-  return KeyValue(kDeletion, key, {}, {{}, at, 0, {}, time});
+}  // namespace
+
+KeyValue::KeyValue(std::uint32_t type, std::string_view key, std::string_view user, std::string_view value,
+                   const Numbers& numbers)
+    : bytes_(Blob::written(kKeyAt + key.size() + user.size() + value.size(), [&](char* to) {
+        INVARIANT(key.size() < (1U << kKeySizeBits), "a key's size is a 23-bit number");
+        new (to) Numbers(numbers);
+        const auto head = static_cast<std::uint32_t>(key.size() | user.size() << kKeySizeBits) | type;
+        std::memcpy(to + kHeadAt, &head, sizeof head);
+        key.copy(to + kKeyAt, key.size());
+        user.copy(to + kKeyAt + key.size(), user.size());
+        value.copy(to + kKeyAt + key.size() + user.size(), value.size());
+      })) {}
+
+KeyValue KeyValue::put(std::string_view key, std::string_view value, const Numbers& numbers,
+                       std::string_view user) {
+  return KeyValue(0, key, truncated(user), value, numbers);
+}
+
+KeyValue KeyValue::deletion(std::string_view key, Revision at, WallTime time, std::string_view user) {
+  return KeyValue(kDeletion, key, truncated(user), {}, {{}, at, 0, {}, time});
 }
 
 }  // namespace holdfast::config

@@ -28,16 +28,22 @@ class KeyValue {
 
   /// None: false in a condition, and nothing else can be asked of it.
   KeyValue() = default;
-  /// Both copy the bytes. Requires: a key of less than 2 GiB.
-  static KeyValue put(std::string_view key, std::string_view value, const Numbers& numbers);
+  /// A longer user name is truncated, because one command can copy the name to a million deleted keys.
+  static constexpr std::size_t kMaxUserBytes = 128;
+
+  /// Both copy the bytes. Requires: a key of less than 8 MiB.
+  static KeyValue put(std::string_view key, std::string_view value, const Numbers& numbers,
+                      std::string_view user = {});
   /// It has no value, and of the numbers only mod_revision and time.
-  static KeyValue deletion(std::string_view key, Revision at, WallTime time = {});
+  static KeyValue deletion(std::string_view key, Revision at, WallTime time = {}, std::string_view user = {});
 
   explicit operator bool() const { return !bytes_.empty(); }
   bool is_put() const { return (head() & kDeletion) == 0; }
   std::string_view key() const { return bytes_.view().substr(kKeyAt, key_bytes()); }
-  std::string_view value() const { return bytes_.view().substr(kKeyAt + key_bytes()); }
-  /// Of key and value. None: 0.
+  std::string_view value() const { return bytes_.view().substr(kKeyAt + key_bytes() + user_bytes()); }
+  /// The user who made the put or deletion; empty: none, or not known.
+  std::string_view user() const { return {text() + kKeyAt + key_bytes(), user_bytes()}; }
+  /// Of key, user and value. None: 0.
   std::size_t text_bytes() const { return bytes_.empty() ? 0 : bytes_.size() - kKeyAt; }
   /// The value, and this with it.
   Blob shared_value() const { return bytes_.part(value()); }
@@ -52,19 +58,23 @@ class KeyValue {
   friend bool operator==(const KeyValue&, const KeyValue&) = default;
 
  private:
-  // numbers | bytes of the key, and kDeletion if it is one | key | value
+  // numbers | head | key | user | value
+  // From its highest bit down, the head contains kDeletion, the user's size (8 bits) and the key's size.
   static constexpr std::uint32_t kDeletion = 1U << 31;
+  static constexpr unsigned kKeySizeBits = 23;
   static constexpr std::size_t kHeadAt = sizeof(Numbers);
   static constexpr std::size_t kKeyAt = kHeadAt + sizeof(std::uint32_t);
 
-  KeyValue(std::uint32_t type, std::string_view key, std::string_view value, const Numbers& numbers);
+  KeyValue(std::uint32_t type, std::string_view key, std::string_view user, std::string_view value,
+           const Numbers& numbers);
   const char* text() const { return bytes_.view().data(); }
   std::uint32_t head() const {
     std::uint32_t head = 0;
     std::memcpy(&head, text() + kHeadAt, sizeof head);
     return head;
   }
-  std::size_t key_bytes() const { return head() & ~kDeletion; }
+  std::size_t key_bytes() const { return head() & ((1U << kKeySizeBits) - 1); }
+  std::size_t user_bytes() const { return (head() & ~kDeletion) >> kKeySizeBits; }
 
   Blob bytes_;
 };
@@ -89,6 +99,7 @@ struct Change : KeyValue {
 struct Moment {
   Revision revision;
   WallTime time{0};
+  std::string_view user = {};  ///< who makes them
 };
 
 }  // namespace holdfast::config

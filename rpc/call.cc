@@ -391,7 +391,7 @@ void Call::ended_here(Result<Answer> answer) {
       if (answer && user_ != read_as)
         return settle({Errc::kUnavailable, "the caller's user changed; try again"});
     }
-    if (answer) context_.gate.filter(user_, *answer);
+    if (answer) context_.gate.filter(user_, request_, *answer);
   }
   if (!answer) return settle(std::move(answer.error()));
   finish(std::move(answer));

@@ -66,6 +66,11 @@ KeptAlive answer_of(const std::vector<node::KeptAlive>& kept, const state::Machi
   return answer;
 }
 
+bool may_read(const ServiceContext& context, UserId user, LeaseId lease) {
+  return state::has_access(context.node.machine().tables(), user,
+                           {Use::How::kRead, Use::What::kLeases, {}, lease});
+}
+
 }  // namespace
 
 Result<void> KeepAlive::validate() const {
@@ -116,6 +121,10 @@ Result<LeaseList> ListLeases::look(ServiceContext& context) const {
   return pager->finish(std::move(list), "the leases");
 }
 
+void ListLeases::filter(ServiceContext& context, UserId user, LeaseList& list) {
+  std::erase_if(list.leases, [&](const LeaseDetails& one) { return !may_read(context, user, one.lease); });
+}
+
 Result<AttachedKeys> ListAttachedKeys::look(ServiceContext& context) const {
   const auto* const keys = context.node.machine().config().attached_to(lease);
   return keys ? AttachedKeys{{keys->begin(), keys->end()}} : AttachedKeys();
@@ -130,6 +139,10 @@ Result<LeaseIds> ListLeaseIds::look(ServiceContext& context) const {
   LeaseIds answer;
   for (const auto& [remaining, id] : live) answer.leases.push_back(id);
   return answer;
+}
+
+void ListLeaseIds::filter(ServiceContext& context, UserId user, LeaseIds& ids) {
+  std::erase_if(ids.leases, [&](LeaseId lease) { return !may_read(context, user, lease); });
 }
 
 }  // namespace holdfast::rpc

@@ -53,6 +53,7 @@ struct ListLeases {
 
   std::size_t cost() const { return kCostOfPage; }
   Result<LeaseList> look(ServiceContext& context) const;
+  static void filter(ServiceContext& context, UserId user, LeaseList& list);
 };
 
 /// The keys that are attached to a lease, however many, as the member that is asked has them.
@@ -75,6 +76,7 @@ struct ListLeaseIds {
   static constexpr bool serializable = false;
 
   Result<LeaseIds> look(ServiceContext& context) const;
+  static void filter(ServiceContext& context, UserId user, LeaseIds& ids);
 };
 
 }  // namespace holdfast::rpc

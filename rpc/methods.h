@@ -12,6 +12,7 @@
 
 #include "node/grants.h"
 #include "rpc/auth/requests.h"
+#include "rpc/auth/tokens.h"
 #include "rpc/cluster.h"
 #include "rpc/keys.h"
 #include "rpc/leases.h"
@@ -41,6 +42,13 @@ enum class IfLost {
   kAskAgain,  ///< a read
 };
 
+/// How a response is limited to what the caller may read.
+enum class Filter {
+  kNone,       ///< the permissions that the request needs (uses_of()) cover the entire response
+  kInRead,     ///< the read skips what the user may not see, so that a cursor cannot reveal a hidden name
+  kAfterRead,  ///< the request's filter(context, user, response) removes items
+};
+
 /// What metrics and the log call a method. DO NOT CHANGE: dashboards ask for them.
 template <std::size_t kSize>
 struct Name {
@@ -54,11 +62,15 @@ struct Name {
 
 /// `Asked`: an operation of the log, or a struct with operation(), which makes one; with look(), which reads;
 /// or with start(), which does what it must. `Answered`: what it is answered with.
-template <Name kText, typename Asked, typename Answered, AnsweredBy kBy, IfLost kLost = IfLost::kAskAgain>
+template <Name kText, typename Asked, typename Answered, Filter kFiltered, AnsweredBy kBy,
+          IfLost kLost = IfLost::kAskAgain>
 struct Row {
+  static_assert((kFiltered == Filter::kAfterRead) == requires { &Asked::filter; });
+
   using Request = Asked;
   using Answer = Answered;
   static constexpr std::string_view kName = kText.view();
+  static constexpr Filter kFilter = kFiltered;
   static constexpr AnsweredBy kAnsweredBy = kBy;
   static constexpr IfLost kIfLost = kLost;
 };
@@ -77,73 +89,87 @@ struct Table {
   using RowOf = typename FindRow<Asked, Rows...>::type;
   /// By the index of the alternative in Request.
   static constexpr std::array<std::string_view, sizeof...(Rows)> kNames = {Rows::kName...};
+  static constexpr std::array<Filter, sizeof...(Rows)> kFilters = {Rows::kFilter...};
 };
 
 using Methods = Table<
     // Keys
-    Row<"put", config::Put, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"delete_range", DeleteRange, state::Deleted, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"get_range", GetRange, RangePage, AnsweredBy::kAnyMember>,
-    Row<"compact", Compact, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"transact", Transact, TransactionAnswer, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"list_changes", ListChanges, node::ChangesPage, AnsweredBy::kAnyMember>,
-    Row<"find_revision", FindRevision, state::Done, AnsweredBy::kAnyMember>,
-    Row<"watch_keys", WatchKeys, OpenedWatch, AnsweredBy::kThisMember>,
-    Row<"hash_keys", HashKeys, KeysHash, AnsweredBy::kThisMember>,
+    Row<"put", config::Put, state::Done, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"delete_range", DeleteRange, state::Deleted, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"get_range", GetRange, RangePage, Filter::kNone, AnsweredBy::kAnyMember>,
+    Row<"compact", Compact, state::Done, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"transact", Transact, TransactionAnswer, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"list_changes", ListChanges, node::ChangesPage, Filter::kNone, AnsweredBy::kAnyMember>,
+    Row<"find_revision", FindRevision, state::Done, Filter::kNone, AnsweredBy::kAnyMember>,
+    Row<"watch_keys", WatchKeys, OpenedWatch, Filter::kNone, AnsweredBy::kThisMember>,
+    Row<"hash_keys", HashKeys, KeysHash, Filter::kNone, AnsweredBy::kThisMember>,
     // Leases
-    Row<"grant_lease", state::GrantLease, state::LeaseGranted, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"revoke_lease", state::RevokeLease, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"keep_alive", KeepAlive, KeptAlive, AnsweredBy::kLeader>,
-    Row<"show_lease", ShowLease, LeaseDetails, AnsweredBy::kLeader>,
-    Row<"list_leases", ListLeases, LeaseList, AnsweredBy::kLeader>,
-    Row<"list_lease_ids", ListLeaseIds, LeaseIds, AnsweredBy::kThisMember>,
-    Row<"list_attached_keys", ListAttachedKeys, AttachedKeys, AnsweredBy::kThisMember>,
+    Row<"grant_lease", state::GrantLease, state::LeaseGranted, Filter::kNone, AnsweredBy::kLeader,
+        IfLost::kUnknown>,
+    Row<"revoke_lease", state::RevokeLease, state::Done, Filter::kNone, AnsweredBy::kLeader,
+        IfLost::kUnknown>,
+    Row<"keep_alive", KeepAlive, KeptAlive, Filter::kNone, AnsweredBy::kLeader>,
+    Row<"show_lease", ShowLease, LeaseDetails, Filter::kNone, AnsweredBy::kLeader>,
+    Row<"list_leases", ListLeases, LeaseList, Filter::kAfterRead, AnsweredBy::kLeader>,
+    Row<"list_lease_ids", ListLeaseIds, LeaseIds, Filter::kAfterRead, AnsweredBy::kThisMember>,
+    Row<"list_attached_keys", ListAttachedKeys, AttachedKeys, Filter::kNone, AnsweredBy::kThisMember>,
     // Locks
-    Row<"acquire_lock", AcquireLock, node::Grant, AnsweredBy::kLeader, IfLost::kRepeat>,
-    Row<"cancel_acquire", state::CancelAcquire, state::Done, AnsweredBy::kLeader, IfLost::kRepeat>,
-    Row<"release_lock", state::ReleaseLock, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"show_locks", ShowLocks, LockList, AnsweredBy::kLeader>,
-    Row<"check_lock", CheckLock, LockChecked, AnsweredBy::kAnyMember>,
-    Row<"inspect_locks", InspectLocks, LockReport, AnsweredBy::kAnyMember>,
-    Row<"proclaim", state::Proclaim, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"ask_to_resign", state::AskToResign, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"unlock", lock::Unlock, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"downgrade_lock", DowngradeLock, node::Grant, AnsweredBy::kLeader, IfLost::kRepeat>,
+    Row<"acquire_lock", AcquireLock, node::Grant, Filter::kNone, AnsweredBy::kLeader, IfLost::kRepeat>,
+    Row<"cancel_acquire", state::CancelAcquire, state::Done, Filter::kNone, AnsweredBy::kLeader,
+        IfLost::kRepeat>,
+    Row<"release_lock", state::ReleaseLock, state::Done, Filter::kNone, AnsweredBy::kLeader,
+        IfLost::kUnknown>,
+    Row<"show_locks", ShowLocks, LockList, Filter::kInRead, AnsweredBy::kLeader>,
+    Row<"check_lock", CheckLock, LockChecked, Filter::kNone, AnsweredBy::kAnyMember>,
+    Row<"inspect_locks", InspectLocks, LockReport, Filter::kInRead, AnsweredBy::kAnyMember>,
+    Row<"proclaim", state::Proclaim, state::Done, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"ask_to_resign", state::AskToResign, state::Done, Filter::kNone, AnsweredBy::kLeader,
+        IfLost::kUnknown>,
+    Row<"unlock", lock::Unlock, state::Done, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"downgrade_lock", DowngradeLock, node::Grant, Filter::kNone, AnsweredBy::kLeader, IfLost::kRepeat>,
     // Services
-    Row<"register_instance", state::RegisterInstance, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"deregister_instance", state::DeregisterInstance, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"set_maintenance", state::SetMaintenance, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"mark_instance", state::MarkInstance, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"list_instances", ListInstances, ListedInstances, AnsweredBy::kThisMember>,
-    Row<"list_services", ListServices, ServiceList, AnsweredBy::kAnyMember>,
-    Row<"resolve_service", ResolveService, InstanceList, AnsweredBy::kAnyMember>,
-    Row<"watch_service", WatchService, OpenedWatch, AnsweredBy::kThisMember>,
+    Row<"register_instance", state::RegisterInstance, state::Done, Filter::kNone, AnsweredBy::kLeader,
+        IfLost::kUnknown>,
+    Row<"deregister_instance", state::DeregisterInstance, state::Done, Filter::kNone, AnsweredBy::kLeader,
+        IfLost::kUnknown>,
+    Row<"set_maintenance", state::SetMaintenance, state::Done, Filter::kNone, AnsweredBy::kLeader,
+        IfLost::kUnknown>,
+    Row<"mark_instance", state::MarkInstance, state::Done, Filter::kNone, AnsweredBy::kLeader,
+        IfLost::kUnknown>,
+    Row<"list_instances", ListInstances, ListedInstances, Filter::kAfterRead, AnsweredBy::kThisMember>,
+    Row<"list_services", ListServices, ServiceList, Filter::kInRead, AnsweredBy::kAnyMember>,
+    Row<"resolve_service", ResolveService, InstanceList, Filter::kNone, AnsweredBy::kAnyMember>,
+    Row<"watch_service", WatchService, OpenedWatch, Filter::kNone, AnsweredBy::kThisMember>,
     // The cluster
-    Row<"newest_revision", NewestRevision, Position, AnsweredBy::kAnyMember>,
-    Row<"list_members", ListMembers, MemberList, AnsweredBy::kLeader>,
-    Row<"add_member", AddMember, MemberChanged, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"promote_member", PromoteMember, MemberChanged, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"remove_member", RemoveMember, MemberChanged, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"replace_member", ReplaceMember, MemberChanged, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"transfer_leadership", TransferLeadership, LeadershipTransferred, AnsweredBy::kLeader>,
-    Row<"await_endpoints", AwaitEndpoints, Endpoints, AnsweredBy::kThisMember>,
-    Row<"show_status", ShowStatus, ClusterStatus, AnsweredBy::kThisMember>,
+    Row<"newest_revision", NewestRevision, Position, Filter::kNone, AnsweredBy::kAnyMember>,
+    Row<"list_members", ListMembers, MemberList, Filter::kNone, AnsweredBy::kLeader>,
+    Row<"add_member", AddMember, MemberChanged, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"promote_member", PromoteMember, MemberChanged, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"remove_member", RemoveMember, MemberChanged, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"replace_member", ReplaceMember, MemberChanged, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"transfer_leadership", TransferLeadership, LeadershipTransferred, Filter::kNone, AnsweredBy::kLeader>,
+    Row<"await_endpoints", AwaitEndpoints, Endpoints, Filter::kNone, AnsweredBy::kThisMember>,
+    Row<"show_status", ShowStatus, ClusterStatus, Filter::kNone, AnsweredBy::kThisMember>,
     // Users and roles
-    Row<"log_in", LogIn, IssuedToken, AnsweredBy::kLeader>,
-    Row<"log_out", LogOut, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"issue_token", IssueToken, IssuedToken, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"change_auth", ChangeAuth, state::Done, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"show_auth", ShowAuth, AuthView, AnsweredBy::kLeader>,
-    Row<"check_right", CheckRight, RightVerdict, AnsweredBy::kAnyMember>,
+    Row<"log_in", LogIn, IssuedToken, Filter::kNone, AnsweredBy::kLeader>,
+    Row<"log_out", LogOut, state::Done, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"issue_token", IssueToken, IssuedToken, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"change_auth", ChangeAuth, state::Done, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"show_auth", ShowAuth, AuthView, Filter::kNone, AnsweredBy::kLeader>,
+    Row<"list_tokens", ListTokens, TokenList, Filter::kNone, AnsweredBy::kLeader>,
+    Row<"revoke_token", state::RevokeToken, state::Done, Filter::kNone, AnsweredBy::kLeader,
+        IfLost::kUnknown>,
+    Row<"change_password", ChangePassword, state::Done, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"check_right", CheckRight, RightVerdict, Filter::kNone, AnsweredBy::kAnyMember>,
     // A member
-    Row<"own_status", OwnStatus, MemberStatus, AnsweredBy::kThisMember>,
-    Row<"check_health", CheckHealth, Health, AnsweredBy::kThisMember>,
-    Row<"read_metrics", ReadMetrics, Admitted, AnsweredBy::kThisMember>,
-    Row<"digest_state", DigestState, StateDigest, AnsweredBy::kThisMember>,
-    Row<"write_checkpoint", WriteCheckpoint, state::Done, AnsweredBy::kThisMember>,
-    Row<"make_backup", MakeBackup, std::shared_ptr<const Backup>, AnsweredBy::kThisMember>,
-    Row<"show_caller", ShowCaller, Caller, AnsweredBy::kThisMember>,
-    Row<"show_usage", ShowUsage, Usage, AnsweredBy::kThisMember>>;
+    Row<"own_status", OwnStatus, MemberStatus, Filter::kNone, AnsweredBy::kThisMember>,
+    Row<"check_health", CheckHealth, Health, Filter::kNone, AnsweredBy::kThisMember>,
+    Row<"read_metrics", ReadMetrics, Admitted, Filter::kNone, AnsweredBy::kThisMember>,
+    Row<"digest_state", DigestState, StateDigest, Filter::kNone, AnsweredBy::kThisMember>,
+    Row<"write_checkpoint", WriteCheckpoint, state::Done, Filter::kNone, AnsweredBy::kThisMember>,
+    Row<"make_backup", MakeBackup, std::shared_ptr<const Backup>, Filter::kNone, AnsweredBy::kThisMember>,
+    Row<"show_caller", ShowCaller, Caller, Filter::kNone, AnsweredBy::kThisMember>,
+    Row<"show_usage", ShowUsage, Usage, Filter::kNone, AnsweredBy::kThisMember>>;
 
 using Request = Methods::Request;
 template <typename Asked>
@@ -156,7 +182,7 @@ using Answer =
                  InstanceList, Position, MemberList, MemberChanged, LeadershipTransferred, MemberStatus,
                  ClusterStatus, OpenedWatch, KeysHash, LeaseIds, AttachedKeys, Endpoints, Health, Admitted,
                  StateDigest, std::shared_ptr<const Backup>, Caller, IssuedToken, AuthView, RightVerdict,
-                 LockChecked, LockReport, ListedInstances, Usage>;
+                 LockChecked, LockReport, ListedInstances, Usage, TokenList>;
 
 /// Errors: of the request itself. Nothing was tried.
 Result<void> validate(const Request& request);

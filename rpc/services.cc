@@ -81,4 +81,9 @@ Result<ListedInstances> ListInstances::look(ServiceContext& context) const {
   return listed;
 }
 
+void ListInstances::filter(ServiceContext& context, UserId user, ListedInstances& listed) {
+  const auth::NameRanges names = context.gate.readable(user, Right::Kind::kServices);
+  std::erase_if(listed.services, [&](const auto& one) { return !names.contains(one.first); });
+}
+
 }  // namespace holdfast::rpc

@@ -63,6 +63,7 @@ struct ListInstances {
 
   std::size_t cost() const { return kCostOfPage; }
   Result<ListedInstances> look(ServiceContext& context) const;
+  static void filter(ServiceContext& context, UserId user, ListedInstances& listed);
 };
 
 }  // namespace holdfast::rpc

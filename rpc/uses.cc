@@ -26,8 +26,7 @@ class RequestUses : public state::Uses {
   void add(const WatchKeys& watch) { keys(How::kRead, watch.options.range); }
   void add(const HashKeys&) { cluster(How::kAdminister); }
 
-  // --- Leases. Of these lists, and those of locks and services, a user gets what it may read:
-  // Gate::filter() and Gate::readable().
+  // --- Leases. A list needs only a login if its row has a Filter.
   void add(const KeepAlive& request) {
     for (const LeaseId id : request.leases) found.push_back({How::kWrite, What::kRenewal, {}, id});
     if (found.empty()) login();
@@ -58,6 +57,8 @@ class RequestUses : public state::Uses {
   void add(const LogOut&) { login(); }
   void add(const IssueToken&) { cluster(How::kAdminister); }
   void add(const ChangeAuth& request) { add(request.change); }
+  void add(const ChangePassword&) {}
+  void add(const ListTokens& list) { names(How::kRead, What::kUser, list.user); }
   void add(const ShowAuth& show) {
     if (show.subject == ShowAuth::Subject::kCaller) return login();
     if (show.subject > ShowAuth::Subject::kRole) return cluster(How::kAdminister);

@@ -13,7 +13,8 @@ constexpr std::size_t kTextBytes = 16;
 }  // namespace
 
 std::size_t wire_bytes(const config::KeyValue& key, bool keys_only) {
-  return kStructBytes + key.key().size() + (keys_only ? 0 : key.value().size());
+  return kStructBytes + kTextBytes + key.key().size() + key.user().size() +
+         (keys_only ? 0 : key.value().size());
 }
 
 std::size_t wire_bytes(const config::Change& change) {

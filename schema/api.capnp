@@ -142,6 +142,7 @@ interface Config {
     key @0 :Data; value @1 :Data;
     createRevision @2 :UInt64; modRevision @3 :UInt64; version @4 :UInt64; lease @5 :UInt64;
     changedMs @6 :UInt64;                               # when, in Unix time, by the leader's clock; 0: not known
+    changedBy @7 :Text;                                 # the user who made the put or deletion; empty: none, or not known
   }
   struct Delete {
     range @0 :Range0; conditional @1 :Bool; expected @2 :UInt64;
@@ -512,6 +513,12 @@ interface Auth {
   # The caller or a user, with its roles; a role; all users; or all roles.
   show @4 (call :Call, subject :Subject, name :Text, page :Page) -> (outcome :Outcome(View));
   check @5 (call :Call, user :Text, right :Right) -> (outcome :Outcome(Verdict));
+  # A user's issued tokens and logins that have not expired. For that user and for cluster administrators.
+  listTokens @6 (call :Call, user :Text, page :Page) -> (outcome :Outcome(TokenList));
+  # Revokes one of them. From feature level 10 on.
+  revokeToken @7 (call :Call, user :Text, id :Text) -> (outcome :Outcome(Done));
+  # Needs no token. Revokes all tokens and logins of the user. From feature level 10 on.
+  changePassword @8 (call :Call, user :Text, currentPassword :Text, newPassword :Text) -> (outcome :Outcome(Done));
 
   enum Action {
     addUser @0; removeUser @1; setPassword @2; endTokens @3; grantRoles @4; revokeRoles @5; addNames @6; removeNames @7;
@@ -522,7 +529,15 @@ interface Auth {
   enum Kind { keys @0; services @1; locks @2; cluster @3; }
   # On the names [begin, end); an empty end: to the last one.
   struct Right { kind @0 :Kind; read @1 :Bool; write @2 :Bool; administer @3 :Bool; begin @4 :Data; end @5 :Data; }
-  struct Token { token @0 :Text; }
+  # id: identifies the token in listTokens and revokeToken. It is not a secret.
+  struct Token { token @0 :Text; id @1 :Text; }
+  struct TokenInfo {
+    id @0 :Text;
+    login @1 :Bool;                # created by logIn, so each use extends it
+    expiresMs @2 :UInt64;          # Unix time
+    current @3 :Bool;              # the token of this call
+  }
+  struct TokenList { tokens @0 :List(TokenInfo); page @1 :PageEnd; }
   struct User { name @0 :Text; roles @1 :List(Text); names @2 :List(Text); hasPassword @3 :Bool; }
   struct Role { name @0 :Text; rights @1 :List(Right); }
   struct View { mode @0 :Mode; revision @1 :UInt64; users @2 :List(User); roles @3 :List(Role); page @4 :PageEnd; }

@@ -51,6 +51,8 @@ struct Command {
     registerWithRouting @41 :RegisterWithRouting;
     acquireExtended @42 :AcquireExtended;
     downgrade @43 :Downgrade;
+    revokeToken @44 :RevokeToken;
+    replacePassword @45 :ReplacePassword;
   }
   wallTimeMs @23 :UInt64;          # Unix time by the leader's clock, from feature level 5 on: for people only
   byClient @31 :Bool;              # from feature level 7 on: rights are checked. Not set in the members' own commands
@@ -66,6 +68,8 @@ struct StoredRight { kind @0 :UInt8; read @1 :Bool; write @2 :Bool; administer @
 struct StoredRights { rights @0 :List(StoredRight); }  # a cell of the checkpoint
 struct ChangeAuth { action @0 :UInt8; name @1 :Text; items @2 :List(Text); rights @3 :List(StoredRight); passwordHash @4 :Text; }
 struct AddToken { hash @0 :Data; user @1 :Text; ttlMs @2 :UInt64; passwordHash @3 :Text; }
+struct RevokeToken { user @0 :Text; id @1 :Text; }
+struct ReplacePassword { user @0 :Text; currentHash @1 :Text; newHash @2 :Text; }
 
 struct Put {
   key @0 :Data;

@@ -7,6 +7,10 @@ $Cxx.namespace("holdfast::schema");
 # Consecutive changes of the configuration: one row of the image's history table.
 struct HistoryPack {
   changes @0 :List(HistoryChange);
+  # From feature level 10 on, and only if a user made any of the changes. changedBy has two numbers for each change:
+  # its own user, and the user of its field `replaced`. Each is a position in users, counted from 1; 0: no user.
+  users @1 :List(Text);
+  changedBy @2 :List(UInt32);
 }
 struct HistoryChange {
   deleted @0 :Bool;

@@ -36,11 +36,20 @@ bool allows_all(const auth::AuthTable& auth, const auth::User& user, Right::Kind
   });
 }
 
+/// Permissions on what is attached cannot protect a lease that has nothing attached.
+bool is_reserved_for_owner(const Tables& tables, const lease::Lease& lease) {
+  const auto is_empty = [](const auto* attached) { return attached == nullptr || attached->empty(); };
+  return lease.owner && tables.feature_level >= level::kTokenRotation &&
+         is_empty(tables.config.attached_to(lease.id)) && is_empty(tables.registry.attached_to(lease.id)) &&
+         is_empty(tables.locks.attached_to(lease.id));
+}
+
 bool may_use_lease(const Tables& tables, UserId id, const auth::User& user, const Use& use) {
   const lease::Lease* const lease = tables.leases.find(use.lease);
   if (lease == nullptr || lease->owner == id) return true;
   if (lease->owner == lease::kOfLogin || (lease->owner && use.what == What::kSession)) return false;
   if (!lease->owner && use.what == What::kRenewal) return true;
+  if (is_reserved_for_owner(tables, *lease)) return tables.auth.administers_cluster(user);
   const auto itself = [](const auto& key) { return std::string_view(key); };
   const auto first = [](const auto& pair) { return std::string_view(pair.first); };
   return allows_all(tables.auth, user, Right::Kind::kKeys, use.how, tables.config.attached_to(use.lease),
@@ -87,6 +96,10 @@ std::string why_denied(const Tables& tables, const auth::User& user, Use use) {
     return "user " + user.name + " may not write with " + lease +
            ", which is another user's session; grant a new lease as this user";
   if (use.what == What::kLeases || use.what == What::kRenewal) {
+    if (is_reserved_for_owner(tables, *tables.leases.find(use.lease))) {
+      return "user " + user.name + " did not grant " + lease +
+             "; only the owner and cluster administrators may use an empty lease";
+    }
     return "user " + user.name + " did not grant " + lease + " and lacks the permission to " +
            (use.how == How::kRead ? "read" : "write") + " everything that is attached to it";
   }

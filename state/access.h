@@ -67,6 +67,8 @@ class Uses {
   void add(const auth::Change& change);
   void add(const AddToken& token);
   void add(const EndToken&) { login(); }
+  void add(const RevokeToken& revoke) { names(How::kWrite, What::kUser, revoke.user); }
+  void add(const ReplacePassword&) {}
 
   void keys(How how, config::KeyRange range) { found.push_back({how, What::kKeys, std::move(range)}); }
   /// `name`: empty: all.

@@ -26,6 +26,7 @@
 #include "state/operations/raise_feature_level.h"
 #include "state/operations/register_instance.h"
 #include "state/operations/release_lock.h"
+#include "state/operations/replace_password.h"
 #include "state/operations/revoke_lease.h"
 #include "state/operations/set_maintenance.h"
 #include "state/operations/time_out_waiters.h"
@@ -45,7 +46,7 @@ using Operation =
                  DeregisterInstance, lock::Acquire, CancelAcquire, ReleaseLock, TimeOutWaiters,
                  AnnounceMember, RaiseFeatureLevel, CompareStates, BeginEpoch, CompactHistory, BeginRestored,
                  SetMaintenance, Transaction, auth::Change, AddToken, EndToken, Proclaim, AskToResign,
-                 lock::Unlock, MarkInstance, ExpireChecks, lock::Downgrade>;
+                 lock::Unlock, MarkInstance, ExpireChecks, lock::Downgrade, RevokeToken, ReplacePassword>;
 
 /// The client who asks for a command, from level::kUsers on. Its rights are checked when the command is
 /// applied.

@@ -27,6 +27,9 @@ constexpr std::uint16_t kHealth = 9;         ///< checks and details of instance
 constexpr std::uint16_t kRouting = 10;       ///< strict health, instances that never passed, the removal rule
 /// Nested locks, downgrade, minimum hold time, mixed numbers of permits, one owner per lease.
 constexpr std::uint16_t kLockNesting = kRouting;
+/// Revoking one token, changing one's own password, the rule for empty leases.
+constexpr std::uint16_t kTokenRotation = kRouting;
+constexpr std::uint16_t kChangedBy = kRouting;  ///< keys record the user who changed them
 }  // namespace level
 
 /// The highest level that this version understands.

@@ -1,3 +1,7 @@
+#include <algorithm>
+#include <map>
+#include <string>
+
 #include "schema/flat_message.h"
 #include "snapshot.capnp.h"
 #include "state/history.h"
@@ -18,12 +22,65 @@ void write(const config::KeyValue& from, schema::HistoryChange::Builder to) {
   to.setTimeMs(count_of(from.time()));
 }
 
-config::KeyValue read(schema::HistoryChange::Reader from, std::string_view key) {
+/// Collects the users of a pack's changes, so that each name is stored once.
+class UserListWriter {
+ public:
+  explicit UserListWriter(std::size_t changes) : slots_(2 * changes) {}
+
+  void set(std::size_t slot, std::string_view user) {
+    if (user.empty()) return;
+    if (numbers_.empty()) numbers_.resize(slots_);
+    numbers_[slot] = users_.try_emplace(user, static_cast<std::uint32_t>(users_.size() + 1)).first->second;
+  }
+  std::size_t words() const {
+    std::size_t words = numbers_.size() / 2;
+    for (const auto& [user, number] : users_) words += 1 + (user.size() / sizeof(capnp::word) + 1);
+    return words;
+  }
+  void write(schema::HistoryPack::Builder pack) const {
+    if (users_.empty()) return;
+    auto users = pack.initUsers(static_cast<unsigned>(users_.size()));
+    for (const auto& [user, number] : users_) users.set(number - 1, as_text(std::string(user)));
+    pack.setChangedBy(kj::arrayPtr(numbers_.data(), numbers_.size()));
+  }
+
+ private:
+  std::size_t slots_;
+  std::map<std::string_view, std::uint32_t> users_;
+  std::vector<std::uint32_t> numbers_;
+};
+
+/// The positions in HistoryPack.changedBy that belong to the change at `place`.
+constexpr unsigned own_slot(std::size_t place) { return static_cast<unsigned>(2 * place); }
+constexpr unsigned replaced_slot(std::size_t place) { return own_slot(place) + 1; }
+
+/// Looks the names up once, because every access to a message counts against its traversal limit.
+class UserListReader {
+ public:
+  explicit UserListReader(schema::HistoryPack::Reader pack) : numbers_(pack.getChangedBy()) {
+    const auto users = pack.getUsers();
+    // A list of empty structs takes no space in a message.
+    const unsigned count = std::min(users.size(), numbers_.size());
+    for (unsigned i = 0; i < count; ++i) users_.push_back(view_of(users[i]));
+  }
+
+  std::string_view at(unsigned slot) const {
+    const std::uint32_t number = slot < numbers_.size() ? numbers_[slot] : 0;
+    return number > 0 && number <= users_.size() ? users_[number - 1] : std::string_view();
+  }
+
+ private:
+  capnp::List<std::uint32_t>::Reader numbers_;
+  std::vector<std::string_view> users_;
+};
+
+config::KeyValue read(schema::HistoryChange::Reader from, std::string_view key, std::string_view user) {
   const WallTime time = time_of(from.getTimeMs());
-  if (from.getDeleted()) return config::KeyValue::deletion(key, Revision(from.getModRevision()), time);
+  if (from.getDeleted()) return config::KeyValue::deletion(key, Revision(from.getModRevision()), time, user);
   return config::KeyValue::put(key, view_of(from.getValue()),
                                {Revision(from.getCreateRevision()), Revision(from.getModRevision()),
-                                from.getVersion(), LeaseId(from.getLease()), time});
+                                from.getVersion(), LeaseId(from.getLease()), time},
+                               user);
 }
 
 /// Returns: the change that made what the one at `place` replaced; null if it is not among them.
@@ -39,14 +96,14 @@ const config::Change* find_before(const std::vector<config::Change>& changes, st
 
 using HistoryChanges = capnp::List<schema::HistoryChange>::Reader;
 
-config::Change read_change(HistoryChanges changes, unsigned place) {
+config::Change read_change(HistoryChanges changes, const UserListReader& users, unsigned place) {
   const auto in = changes[place];
   const std::string_view key = view_of(in.getKey());
-  config::Change change = read(in, key);
+  config::Change change = read(in, key, users.at(own_slot(place)));
   if (const unsigned at = in.getReplacedAt(); at > 0) {
-    change.before = read(changes[at - 1], key);
+    change.before = read(changes[at - 1], key, users.at(own_slot(at - 1)));
   } else if (in.hasReplaced()) {
-    change.before = read(in.getReplaced(), key);
+    change.before = read(in.getReplaced(), key, users.at(replaced_slot(place)));
   }
   return change;
 }
@@ -89,15 +146,20 @@ constexpr std::size_t kReadsToPick = 256;
 Blob encode_history(const std::vector<config::Change>& changes) {
   constexpr std::size_t kChangeWords = schema::words_of<schema::HistoryChange>();
   std::vector<const config::Change*> replaced(changes.size());
+  UserListWriter users(changes.size());
   std::size_t words = 1;  // the list's tag
   for (std::size_t i = 0; i < changes.size(); ++i) {
     const config::Change& change = changes[i];
     words += kChangeWords + schema::words_of_bytes(change.key()) + schema::words_of_bytes(change.value());
+    users.set(own_slot(i), change.user());
     if (!change.before) continue;
     replaced[i] = find_before(changes, i);
-    if (!replaced[i]) words += kChangeWords + schema::words_of_bytes(change.before.value());
+    if (replaced[i]) continue;
+    words += kChangeWords + schema::words_of_bytes(change.before.value());
+    users.set(replaced_slot(i), change.before.user());
   }
-  return written_message<schema::HistoryPack>(words, [&](schema::HistoryPack::Builder pack) {
+  return written_message<schema::HistoryPack>(words + users.words(), [&](schema::HistoryPack::Builder pack) {
+    users.write(pack);
     auto to = pack.initChanges(static_cast<unsigned>(changes.size()));
     for (std::uint32_t i = 0; i < to.size(); ++i) {
       const config::Change& change = changes[i];
@@ -117,14 +179,17 @@ Result<std::vector<config::Change>> decode_history(const Blob& pack) {
   return read_message<schema::HistoryPack>(pack, [](schema::HistoryPack::Reader from) -> Result<Changes> {
     Changes changes;
     changes.reserve(from.getChanges().size());
+    const UserListReader users(from);
     for (const auto in : from.getChanges()) {
-      config::Change& change = changes.emplace_back(read(in, view_of(in.getKey())));
+      const std::size_t place = changes.size();
+      config::Change& change =
+          changes.emplace_back(read(in, view_of(in.getKey()), users.at(own_slot(place))));
       if (const std::uint32_t at = in.getReplacedAt(); at >= changes.size()) {
         return fail(Errc::kCorrupt, "a change in the history replaced one that comes after it");
       } else if (at > 0) {
         change.before = changes[at - 1];
       } else if (in.hasReplaced()) {
-        change.before = read(in.getReplaced(), change.key());
+        change.before = read(in.getReplaced(), change.key(), users.at(replaced_slot(place)));
       }
     }
     return changes;
@@ -136,7 +201,9 @@ Result<std::vector<config::Change>> decode_new_values(const Blob& pack) {
   return read_message<schema::HistoryPack>(pack, [](schema::HistoryPack::Reader from) -> Result<Changes> {
     Changes changes;
     changes.reserve(from.getChanges().size());
-    for (const auto in : from.getChanges()) changes.emplace_back(read(in, view_of(in.getKey())));
+    const UserListReader users(from);
+    for (const auto in : from.getChanges())
+      changes.emplace_back(read(in, view_of(in.getKey()), users.at(own_slot(changes.size()))));
     return changes;
   });
 }
@@ -148,6 +215,7 @@ Result<std::vector<config::Change>> pick_history(const Blob& pack,
       pack,
       [wanted](schema::HistoryPack::Reader from) -> Result<Changes> {
         const HistoryChanges all = from.getChanges();
+        const UserListReader users(from);
         Changes picked(wanted.size());
         for (std::size_t i = 0; i < wanted.size(); ++i) {
           const unsigned place = place_of(all, wanted[i]);
@@ -155,7 +223,7 @@ Result<std::vector<config::Change>> pick_history(const Blob& pack,
           if (all[place].getReplacedAt() > place) {
             return fail(Errc::kCorrupt, "a change in the history replaced one that comes after it");
           }
-          picked[i] = read_change(all, place);
+          picked[i] = read_change(all, users, place);
         }
         return picked;
       },

@@ -189,7 +189,8 @@ std::vector<TableDescription> first_tables() {
         {"mod_revision", kInteger},
         {"version", kInteger},
         {"lease", kInteger},
-        {"time_ms", kInteger, level::kSecondRelease}},
+        {"time_ms", kInteger, level::kSecondRelease},
+        {"changed_by", kText, level::kChangedBy}},
        1},
       {"instances",
        {{"service", kText},
@@ -303,7 +304,7 @@ void add_cells(Row& row, const lease::Lease& lease) {
 
 void add_cells(Row& row, const config::KeyValue& put) {
   add(row, put.shared_value(), cell(put.create_revision().value()), cell(put.mod_revision().value()),
-      cell(put.version()), cell(put.lease().value()), cell(put.time()));
+      cell(put.version()), cell(put.lease().value()), cell(put.time()), std::string(put.user()));
 }
 
 void add_cells(Row& row, const registry::Instance& instance) {
@@ -424,7 +425,7 @@ config::KeyValue read_put(RowReader& row, std::string_view key) {
   numbers.version = row.number();
   numbers.lease = LeaseId(row.number());
   numbers.time = row.time();
-  return config::KeyValue::put(key, value, numbers);
+  return config::KeyValue::put(key, value, numbers, row.view());
 }
 
 registry::Instance read_instance(RowReader& row, std::string id) {

@@ -58,7 +58,10 @@ struct Tables {
             feature_level >= level::kHealth,
             feature_level >= level::kRouting};
   }
-  config::Moment config_moment() const { return {at(), wall_time}; }
+  config::Moment config_moment() const {
+    const auth::User* const user = author && feature_level >= level::kChangedBy ? auth.find(author) : nullptr;
+    return {at(), wall_time, user != nullptr ? std::string_view(user->name) : std::string_view()};
+  }
   /// The lowest revision as of which the configuration can be read.
   Revision first_readable() const;
 

@@ -99,7 +99,10 @@ class DemandEstimator {
   static MemoryDemand put_demand(const config::KeyValue* old, std::size_t key_bytes, std::size_t value_bytes,
                                  bool has_lease) {
     const std::size_t before = old != nullptr ? config::memory_bytes(*old) : 0;
-    const std::size_t after = config::memory_bytes(key_bytes, value_bytes, has_lease);
+    // The user's name is left out of the comparison, so that any user can overwrite a value with one as
+    // large.
+    const std::size_t user_bytes = old != nullptr ? old->user().size() : 0;
+    const std::size_t after = config::memory_bytes(key_bytes, user_bytes + value_bytes, has_lease);
     if (after <= before) return {MemoryPriority::kUpkeep, config::kHistoryStepBytes};
     return {MemoryPriority::kData, after - before + config::kHistoryStepBytes};
   }

@@ -29,6 +29,11 @@ bool names_awaited_member(const Request& request, const raft::Membership& member
                                        });
 }
 
+bool is_write(const Request& request) {
+  return std::visit([]<typename Asked>(const Asked&) { return RowOf<Asked>::kIfLost != IfLost::kAskAgain; },
+                    request);
+}
+
 }  // namespace
 
 std::string host_of(const Caller& caller) { return caller.address.substr(0, caller.address.rfind(':')); }
@@ -83,7 +88,8 @@ UserId Gate::identify(const CallOptions& options, const Request& request) {
     if (token->lease && options.reach == Reach::kCluster) renew(token->lease);
     return caller.proven;
   }
-  return caller.lasts || std::holds_alternative<KeepAlive>(request) ? caller.proven : UserId();
+  const bool outlasts = std::holds_alternative<KeepAlive>(request) || (caller.lasts && !is_write(request));
+  return outlasts ? caller.proven : UserId();
 }
 
 Result<void> Gate::check(const Caller& caller, UserId user, const Request& request) {
@@ -117,20 +123,14 @@ auth::NameRanges Gate::readable(UserId user, Right::Kind kind) const {
                           : auth::NameRanges();
 }
 
-void Gate::filter(UserId user, Answer& answer) const {
+void Gate::filter(UserId user, const Request& request, Answer& answer) const {
   if (table().mode() != auth::Mode::kOn) return;
-  const auto hides = [&](LeaseId lease) {
-    return !state::has_access(context_.node.machine().tables(), user,
-                              {Use::How::kRead, Use::What::kLeases, {}, lease});
-  };
-  if (auto* const listed = std::get_if<ListedInstances>(&answer)) {
-    const auth::NameRanges names = readable(user, Right::Kind::kServices);
-    std::erase_if(listed->services, [&](const auto& one) { return !names.contains(one.first); });
-  } else if (auto* const leases = std::get_if<LeaseList>(&answer)) {
-    std::erase_if(leases->leases, [&](const LeaseDetails& one) { return hides(one.lease); });
-  } else if (auto* const ids = std::get_if<LeaseIds>(&answer)) {
-    std::erase_if(ids->leases, hides);
-  }
+  std::visit(
+      [&]<typename Asked>(const Asked&) {
+        if constexpr (RowOf<Asked>::kFilter == Filter::kAfterRead)
+          Asked::filter(context_, user, std::get<typename RowOf<Asked>::Answer>(answer));
+      },
+      request);
 }
 
 void Gate::renew(LeaseId login) {

@@ -38,16 +38,16 @@ class Gate {
                                            std::string_view token, bool lasts = false) const;
   /// Zero: nobody. A token counts before a certificate.
   UserId user_of(const Caller& caller) const;
-  /// The same for a call, which renews the login. Streams, waits and keepalives outlast their token.
+  /// The same for a call, which renews the login. Keepalives, and the reads of a stream or a wait, outlast
+  /// their token. A write needs a valid token.
   UserId identify(const CallOptions& options, const Request& request);
   /// Errors: kNotLoggedIn, kInvalidToken, kPermissionDenied.
   Result<void> check(const Caller& caller, UserId user, const Request& request);
   Result<void> check(const Caller& caller, UserId user, std::span<const Use> uses);
   /// The names that the user may see in a list. Valid until the next change of a role.
   auth::NameRanges readable(UserId user, Right::Kind kind) const;
-  /// Takes out of a list what the user may not read. Paged lists of names use readable() instead, because a
-  /// cursor must not reveal a hidden name.
-  void filter(UserId user, Answer& answer) const;
+  /// Applies the method's filter, if its row has Filter::kAfterRead.
+  void filter(UserId user, const Request& request, Answer& answer) const;
   /// The caller's login is in use for as long as the result lives. Owners: its watches and waits.
   std::shared_ptr<void> hold(const Caller& caller);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "auth/token_id.h"
 #include "base/text.h"
 #include "rpc/propose.h"
 #include "rpc/wire_size.h"
@@ -43,13 +44,13 @@ void add_token(ServiceContext& context, state::AddToken add, CallOptions options
   const std::string letters = context.gate.secrets()->new_token();
   add.hash = context.gate.secrets()->digest(letters);
   options.stamp = {};  // a remembered outcome would be that of other letters
-  propose<Reply>(context, std::move(add), options, within, std::move(pending),
-                 [&context, letters, reuse_key](Pending wanted, const Reply&) {
-                   const std::string token =
-                       letters + "." + std::to_string(context.node.machine().applied().value());
-                   if (!reuse_key.empty()) context.gate.remember_login(reuse_key, token);
-                   wanted.end(Answer(IssuedToken{token}));
-                 });
+  propose<Reply>(
+      context, std::move(add), options, within, std::move(pending),
+      [&context, letters, reuse_key](Pending wanted, const Reply&) {
+        const std::string token = letters + "." + std::to_string(context.node.machine().applied().value());
+        if (!reuse_key.empty()) context.gate.remember_login(reuse_key, token);
+        wanted.end(Answer(IssuedToken{token, auth::token_id(context.gate.secrets()->digest(letters))}));
+      });
 }
 
 /// A login between its steps. `options` are the call's, which is there while the answer is wanted.

@@ -17,6 +17,7 @@ class Pending;
 /// Letters, a dot, and the index of the entry that made it.
 struct IssuedToken {
   std::string text;
+  std::string id = {};  ///< auth::token_id(); empty if an older leader issued the token
 };
 
 /// Errors: kWrongPassword, kAuthOff, kOverloaded.
@@ -44,6 +45,16 @@ struct IssueToken {
 struct ChangeAuth {
   auth::Change change;
   std::string password = {};  ///< becomes the change's hash; empty: none
+
+  Result<void> validate() const;
+  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+};
+
+/// A user's change of their own password. Errors: kWrongPassword, kNotEnabled, kOverloaded.
+struct ChangePassword {
+  std::string user;
+  std::string current_password;
+  std::string new_password;
 
   Result<void> validate() const;
   void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;

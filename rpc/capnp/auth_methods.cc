@@ -9,8 +9,13 @@ namespace {
 using schema::Auth;
 
 struct AnsweredWithToken {
-  static void fill(const IssuedToken& token, Auth::Token::Builder ok) { ok.setToken(as_text(token.text)); }
-  static IssuedToken parse(Auth::Token::Reader ok) { return {string_of(ok.getToken())}; }
+  static void fill(const IssuedToken& token, Auth::Token::Builder ok) {
+    ok.setToken(as_text(token.text));
+    ok.setId(as_text(token.id));
+  }
+  static IssuedToken parse(Auth::Token::Reader ok) {
+    return {string_of(ok.getToken()), string_of(ok.getId())};
+  }
 };
 
 struct LogInMethod : AnsweredWithToken {
@@ -100,12 +105,71 @@ struct CheckRightMethod {
   static RightVerdict parse(Auth::Verdict::Reader ok) { return {ok.getAllowed(), string_of(ok.getReason())}; }
 };
 
+struct ListTokensMethod {
+  using Params = Auth::ListTokensParams;
+  using Results = Auth::ListTokensResults;
+  using Request = ListTokens;
+
+  static ListTokens read(Params::Reader in) { return {string_of(in.getUser())}; }
+  static void write(const ListTokens& asked, Params::Builder out) { out.setUser(as_text(asked.user)); }
+  static void fill(const TokenList& list, Auth::TokenList::Builder ok) {
+    auto tokens = ok.initTokens(static_cast<unsigned>(list.tokens.size()));
+    for (unsigned i = 0; i < tokens.size(); ++i) {
+      tokens[i].setId(as_text(list.tokens[i].id));
+      tokens[i].setLogin(list.tokens[i].is_login);
+      tokens[i].setExpiresMs(count_of(list.tokens[i].expires));
+      tokens[i].setCurrent(list.tokens[i].is_current);
+    }
+  }
+  static TokenList parse(Auth::TokenList::Reader ok) {
+    TokenList list;
+    for (const auto token : ok.getTokens()) {
+      list.tokens.push_back(
+          {string_of(token.getId()), token.getLogin(), time_of(token.getExpiresMs()), token.getCurrent()});
+    }
+    return list;
+  }
+};
+
+struct RevokeTokenMethod : AnsweredWithRevision {
+  using Params = Auth::RevokeTokenParams;
+  using Results = Auth::RevokeTokenResults;
+  using Request = state::RevokeToken;
+
+  static Request read(Params::Reader in) { return {string_of(in.getUser()), string_of(in.getId())}; }
+  static void write(const Request& asked, Params::Builder out) {
+    out.setUser(as_text(asked.user));
+    out.setId(as_text(asked.id));
+  }
+};
+
+struct ChangePasswordMethod : AnsweredWithRevision {
+  using Params = Auth::ChangePasswordParams;
+  using Results = Auth::ChangePasswordResults;
+  using Request = ChangePassword;
+
+  static ChangePassword read(Params::Reader in) {
+    return {string_of(in.getUser()), string_of(in.getCurrentPassword()), string_of(in.getNewPassword())};
+  }
+  static void write(const ChangePassword& asked, Params::Builder out) {
+    out.setUser(as_text(asked.user));
+    out.setCurrentPassword(as_text(asked.current_password));
+    out.setNewPassword(as_text(asked.new_password));
+  }
+};
+
 }  // namespace
 
 std::vector<ApiMethod> auth_methods() {
-  return {api_method<Auth, LogInMethod>("logIn"),           api_method<Auth, LogOutMethod>("logOut"),
-          api_method<Auth, IssueTokenMethod>("issueToken"), api_method<Auth, ChangeAuthMethod>("change"),
-          api_method<Auth, ShowAuthMethod>("show"),         api_method<Auth, CheckRightMethod>("check")};
+  return {api_method<Auth, LogInMethod>("logIn"),
+          api_method<Auth, LogOutMethod>("logOut"),
+          api_method<Auth, IssueTokenMethod>("issueToken"),
+          api_method<Auth, ChangeAuthMethod>("change"),
+          api_method<Auth, ShowAuthMethod>("show"),
+          api_method<Auth, CheckRightMethod>("check"),
+          api_method<Auth, ListTokensMethod>("listTokens"),
+          api_method<Auth, RevokeTokenMethod>("revokeToken"),
+          api_method<Auth, ChangePasswordMethod>("changePassword")};
 }
 
 }  // namespace holdfast::rpc

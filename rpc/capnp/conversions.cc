@@ -25,7 +25,8 @@ config::KeyValue read_entry(schema::Config::KeyValue::Reader row) {
   if (key.size() > limits::kMaxKeyBytes) KJ_FAIL_REQUIRE("a key exceeds the size limit");
   return config::KeyValue::put(key, view_of(row.getValue()),
                                {Revision(row.getCreateRevision()), Revision(row.getModRevision()),
-                                row.getVersion(), LeaseId(row.getLease()), time_of(row.getChangedMs())});
+                                row.getVersion(), LeaseId(row.getLease()), time_of(row.getChangedMs())},
+                               view_of(row.getChangedBy()));
 }
 
 void write_entry(const config::KeyValue& row, bool keys_only, schema::Config::KeyValue::Builder out) {
@@ -36,11 +37,13 @@ void write_entry(const config::KeyValue& row, bool keys_only, schema::Config::Ke
   out.setVersion(row.version());
   out.setLease(row.lease().value());
   out.setChangedMs(count_of(row.time()));
+  if (!row.user().empty()) out.setChangedBy(as_text(std::string(row.user())));
 }
 
 config::Change read_change(schema::Config::Change::Reader change) {
   config::KeyValue after = read_entry(change.getEntry());
-  if (change.getDeleted()) after = config::KeyValue::deletion(after.key(), after.revision(), after.time());
+  if (change.getDeleted())
+    after = config::KeyValue::deletion(after.key(), after.revision(), after.time(), after.user());
   return {std::move(after), change.hasPrevious() ? read_entry(change.getPrevious()) : config::KeyValue()};
 }
 

@@ -40,7 +40,8 @@ Result<void> check_right_to(const std::string& key, Revision put_at, ServiceCont
                             const CallOptions& options) {
   if (!options.caller || context.revision() < put_at) return {};
   const Request write = DeleteRange{config::Delete{config::KeyRange::one(key), {}}};
-  return context.gate.check(*options.caller, context.gate.identify(options, write), write);
+  // The caller is identified as for a read, because a waiter keeps its place when its token expires.
+  return context.gate.check(*options.caller, context.gate.identify(options, GetRange{}), write);
 }
 
 }  // namespace

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
+#include "auth/token_id.h"
 #include "state/operations/operation.h"
 
 namespace holdfast::state {
@@ -19,6 +21,11 @@ struct AddToken {
 
 struct EndToken {
   std::string hash;
+};
+
+struct RevokeToken {
+  std::string user;
+  std::string id;  ///< auth::token_id()
 };
 
 inline tl::unexpected<Error> wrong_password() {
@@ -85,6 +92,36 @@ struct OperationTraits<EndToken> {
   /// A login's lease is left to end.
   static Reply apply(const EndToken& end, Tables& tables) {
     tables.auth.end_token(end.hash);
+    return Done{tables.left_at()};
+  }
+};
+
+template <>
+struct OperationTraits<RevokeToken> {
+  static std::uint16_t level_of(const RevokeToken&) { return level::kTokenRotation; }
+
+  /// The error does not repeat the ID, because the caller may have passed the token itself.
+  static Result<void> validate(const RevokeToken& revoke) {
+    if (!auth::hash_prefix_of(revoke.id)) {
+      return fail(Errc::kInvalidArgument,
+                  "a token ID has 16 hexadecimal digits; \"holdfast user tokens USER\" lists the IDs");
+    }
+    return check_name("the user's name", revoke.user);
+  }
+
+  static void encode(const RevokeToken& revoke, auto to) {
+    auto out = to.initRevokeToken();
+    out.setUser(as_text(revoke.user));
+    out.setId(as_text(revoke.id));
+  }
+  static bool is_in(auto from) { return from.isRevokeToken(); }
+  static Result<RevokeToken> decode(auto from, const Blob&) {
+    return RevokeToken{string_of(from.getRevokeToken().getUser()), string_of(from.getRevokeToken().getId())};
+  }
+
+  static Reply apply(const RevokeToken& revoke, Tables& tables) {
+    if (auto done = tables.auth.revoke_token(revoke.user, revoke.id); !done)
+      return fail(std::move(done).error());
     return Done{tables.left_at()};
   }
 };

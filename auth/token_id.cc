@@ -1,0 +1,33 @@
+#include "auth/token_id.h"
+
+#include <charconv>
+#include <cstdint>
+
+#include "base/text.h"
+
+namespace holdfast::auth {
+
+namespace {
+
+constexpr std::size_t kIdBytes = 8;
+
+}  // namespace
+
+std::string token_id(std::string_view hash) {
+  std::string id;
+  for (const char byte : hash.substr(0, kIdBytes)) id += hex(static_cast<std::uint8_t>(byte), 2);
+  return id;
+}
+
+std::optional<std::string> hash_prefix_of(std::string_view id) {
+  if (id.size() != 2 * kIdBytes) return std::nullopt;
+  std::string prefix;
+  for (const char* digits = id.data(); digits != id.data() + id.size(); digits += 2) {
+    std::uint8_t byte = 0;
+    if (std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2) return std::nullopt;
+    prefix += static_cast<char>(byte);
+  }
+  return prefix;
+}
+
+}  // namespace holdfast::auth
