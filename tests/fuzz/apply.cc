@@ -63,7 +63,11 @@ std::vector<Command> with_users() {
           at(7, AddToken{"login", "ana", milliseconds(1000), "hash"}),
           at(8, AddToken{"issued", "ana", milliseconds(1000)}),
           {{}, ClusterTime(9), transaction({}), {}, ana},
-          at(10, EndToken{"login"})};
+          at(10, EndToken{"login"}),
+          at(11, RaiseFeatureLevel{level::kTokenRotation}),
+          at(12, AddToken{"rotated!", "ana", milliseconds(1000)}),
+          at(13, RevokeToken{"ana", auth::token_id("rotated!")}),
+          at(14, ReplacePassword{"ana", "hash", "new"})};
 }
 
 std::vector<Command> with_lock_modes() {

@@ -100,6 +100,9 @@ std::vector<state::Operation> invalid_operations() {
       auth::Change{
           auth::Change::Action::kGrantRights, "shop", {}, {{static_cast<Right::Kind>(250), Right::kRead}}},
       state::AddToken{"hash", "ana", milliseconds(0)},
+      state::RevokeToken{"ana", "0123456789abcde"},
+      state::RevokeToken{"ana", "0123456789abcdeg"},
+      state::ReplacePassword{"ana", "hash", ""},
       state::RaiseFeatureLevel{0},
       state::RaiseFeatureLevel{std::numeric_limits<std::uint16_t>::max()}};
   for (const auto& more : {invalid_instances(), invalid_claims()})

@@ -22,7 +22,7 @@ class FakeSecrets final : public rpc::Secrets {
     ++verified;
     loop_.post([fits = hash_of(password) == hash, done = std::move(done)]() mutable { done(fits); });
   }
-  std::string new_token() override { return "token" + std::to_string(++tokens_); }
+  std::string new_token() override { return std::to_string(++tokens_) + "-of-tokens"; }
   std::string digest(std::string_view text) override { return std::string(text); }
 
   int verified = 0;

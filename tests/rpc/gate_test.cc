@@ -301,6 +301,56 @@ TEST_CASE_METHOD(Gates, "a read at a member that is behind is judged by the stat
   CHECK(read->verdict() == (ends_token ? "invalid_token" : "permission_denied"));
 }
 
+TEST_CASE_METHOD(Gates, "the leader rejects a write with a revoked token that a lagging member accepts") {
+  const std::string token = log_in();
+  const auto stream = showing(follower(), token, true);
+  REQUIRE(begin(follower(), stream, kGet)->verdict() == "ok");
+  follower().is_cut_off = true;
+  change({{kEndTokens, "ana"}});
+  for (const Request& write :
+       {Request(config::Put{"a/k", Blob("v"), {}, {}}), Request(state::GrantLease{seconds(5)})})
+    CHECK(begin(follower(), stream, write)->verdict() == "invalid_token");
+  CHECK(leader().node.machine().config().find("a/k") == nullptr);
+  follower().is_cut_off = false;
+  pass(seconds(4));
+  CHECK(begin(follower(), stream, kGet)->verdict() == "ok");
+}
+
+TEST_CASE_METHOD(Gates, "a user lists their own live tokens page by page, and revokes one") {
+  const std::string root = log_in("root");
+  const auto issue = [&](milliseconds ttl) {
+    return answer_to<IssuedToken>(follower(), root, IssueToken{"ana", ttl});
+  };
+  const IssuedToken old = issue(minutes(60));
+  const IssuedToken fresh = issue(minutes(120));
+  const std::string login = log_in();
+  issue(seconds(1));
+  pass(seconds(2));
+
+  std::vector<TokenList::Token> listed;
+  for (Page page{"", 1}; listed.empty() || !page.cursor.empty();) {
+    const auto list = answer_to<TokenList>(follower(), fresh.text, ListTokens{"ana", page});
+    REQUIRE(listed.size() + list.tokens.size() <= 3);
+    listed.insert(listed.end(), list.tokens.begin(), list.tokens.end());
+    page.cursor = list.page.value();
+  }
+  REQUIRE(listed.size() == 3);
+  const auto minutes_left = [&](std::size_t at) {
+    return std::chrono::round<minutes>(listed[at].expires - leader().node.wall_time()).count();
+  };
+  CHECK(std::tuple(listed[0].id, listed[0].is_login, listed[0].is_current, minutes_left(0)) ==
+        std::tuple(old.id, false, false, 60));
+  CHECK(std::tuple(listed[1].id, listed[1].is_login, listed[1].is_current, minutes_left(1)) ==
+        std::tuple(fresh.id, false, true, 120));
+  CHECK(std::tuple(listed[2].is_login, minutes_left(2)) == std::tuple(true, 5));
+  CHECK(ask(follower(), login, ListTokens{"root"}) == "permission_denied");
+
+  CHECK(ask(follower(), fresh.text, state::RevokeToken{"ana", old.id}) == "ok");
+  CHECK(ask(follower(), old.text, kGet) == "invalid_token");
+  CHECK(ask(follower(), fresh.text, kGet) == "ok");
+  CHECK(ask(follower(), login, kGet) == "ok");
+}
+
 TEST_CASE_METHOD(Gates,
                  "watches and waits end with the right, keepalives with the user, and none with the token") {
   const std::string token = log_in();

@@ -39,7 +39,7 @@ MemberStatus status() {
 RangePage page() {
   RangePage page{Revision(9), 2, 3, true, false, 0, {}};
   page.entries.push_back(config::KeyValue::put(
-      "k", "v", {Revision(4), Revision(9), 2, LeaseId(5), WallTime(1'700'000'000'123)}));
+      "k", "v", {Revision(4), Revision(9), 2, LeaseId(5), WallTime(1'700'000'000'123)}, "ana"));
   return page;
 }
 
@@ -51,10 +51,10 @@ TransactionAnswer transacted() {
 
 node::ChangesPage changes() {
   const config::KeyValue put = page().entries.front();
-  return {
-      {config::Change(config::KeyValue::deletion("k", Revision(10), WallTime(5)), put), config::Change(put)},
-      true,
-      Revision(11)};
+  return {{config::Change(config::KeyValue::deletion("k", Revision(10), WallTime(5), "bob"), put),
+           config::Change(put)},
+          true,
+          Revision(11)};
 }
 
 std::vector<Answer> answers() {
@@ -101,7 +101,8 @@ std::vector<Answer> answers() {
           ClusterStatus{ClusterId(7), "n1", {status()}},
           Endpoints{{"h1:2379", "h2:2379"}},
           Caller{"h:1"},
-          IssuedToken{"letters.7"},
+          IssuedToken{"letters.7", "0123456789abcdef"},
+          TokenList{{{"0123456789abcdef", true, WallTime(5), true}}},
           AuthView{auth::Mode::kWarn,
                    3,
                    {{"ana", {"shop"}, {"dns:a"}, true}},

@@ -86,6 +86,9 @@ log_out: login;
 issue_token: administer cluster;
 change_auth: administer locks a..b;
 show_auth: read role shop;
+list_tokens: read user ana;
+revoke_token: write user ana;
+change_password:
 check_right: read user ana;
 own_status:
 check_health:
@@ -96,6 +99,17 @@ make_backup: administer cluster;
 show_caller:
 show_usage: administer cluster;
 )");
+}
+
+TEST_CASE("a method that any user may call has a filter, unless its response names no resource") {
+  std::string unfiltered;
+  for (const Request& request : sample_requests()) {
+    const std::vector<Use> uses = uses_of(request);
+    const bool needs_only_login = uses.size() == 1 && uses.front().what == Use::What::kLogin;
+    if (needs_only_login && Methods::kFilters.at(request.index()) == Filter::kNone)
+      unfiltered += std::string(Methods::kNames.at(request.index())) + " ";
+  }
+  CHECK(unfiltered == "find_revision grant_lease log_out ");
 }
 
 TEST_CASE("a transaction that says too little of its reads is taken for what it is") {

@@ -27,8 +27,8 @@ lock::Acquire claim(const std::string& lock, LeaseId lease) {
 
 /// ana and amy may read and write what begins with a/, bob what begins with b/. Authentication is off.
 struct Teams : ClusterOfOne {
-  Teams() {
-    apply(RaiseFeatureLevel{kSupportedLevel});
+  explicit Teams(std::uint16_t level = kSupportedLevel) {
+    apply(RaiseFeatureLevel{level});
     change({{kAddUser, "root", {}, {}, "hash"}, {kGrantRoles, "root", {"root"}}});
     for (const std::string team : {"a", "b"}) {
       change({{kAddRole, team}});
@@ -113,6 +113,7 @@ TEST_CASE_METHOD(EnabledTeams, "each operation asks for its right when it is app
                                           Proclaim{"a/l", Token(1), "v"},
                                           AskToResign{"a/l", Token(1), ""},
                                           lock::Downgrade{"a/l", LeaseId(999), Token(1)},
+                                          RevokeToken{"ana", "0123456789abcdef"},
                                           Transaction{{}, {PutStep{"a/k", {}, {}}}, {}}};
   const std::vector<Operation> of_users = {GrantLease{milliseconds(1000)}, RevokeLease{LeaseId(999)},
                                            EndToken{"none"}};
@@ -142,6 +143,9 @@ TEST_CASE_METHOD(EnabledTeams, "each operation asks for its right when it is app
   check(of_team, true, false);
   check(of_users, true, true);
   check(of_administrators, false, false);
+  const Operation of_everybody = ReplacePassword{"ana", "hash", "new"};
+  CHECK(as("", of_everybody) == kDone);
+  kinds.insert(of_everybody.index());
   CHECK(kinds.size() == std::variant_size_v<Operation>);
 }
 
@@ -227,11 +231,108 @@ TEST_CASE_METHOD(
     "a key between two that a user may write keeps it from their lease, unless it is the owner") {
   change({{kGrantRights, "a", {}, {right("write", "keys:c/")}}});
   const LeaseId lease = lease_of("ana");
-  for (const char* key : {"a/k", "c/k"}) REQUIRE(as("amy", put_of(key, lease)) == kDone);
+  REQUIRE(as("ana", put_of("a/k", lease)) == kDone);
+  REQUIRE(as("amy", put_of("c/k", lease)) == kDone);
   CHECK(may_renew("amy", {lease}));
   REQUIRE(as("root", put_of("b/k", lease)) == kDone);
   CHECK(as("amy", RevokeLease{lease}) == kDenied);
   CHECK(as("ana", RevokeLease{lease}) == kDone);
+}
+
+TEST_CASE_METHOD(Teams, "only the owner and administrators may use an empty lease") {
+  const LeaseId ownerless = lease_of("");
+  change({{kAddUser, "eve"}, {kEnable}});
+  const LeaseId lease = lease_of("ana");
+  if (GENERATE(false, true)) {
+    REQUIRE(as("ana", put_of("a/k", lease)) == kDone);
+    REQUIRE(as("ana", config::Delete{KeyRange::one("a/k"), {}}) == kDone);
+  }
+  for (const char* other : {"eve", "amy"}) {
+    CHECK(as(other, RevokeLease{lease}) == kDenied);
+    CHECK(as(other, put_of("a/k", lease)) == kDenied);
+    CHECK(as(other, claim("a/l", lease)) == kDenied);
+    CHECK_FALSE(may_renew(other, {lease}));
+    CHECK_FALSE(has_access(machine.tables(), id(other), {Use::How::kRead, Use::What::kLeases, {}, lease}));
+  }
+  CHECK(may_renew("ana", {lease}));
+  CHECK(may_renew("root", {lease}));
+  CHECK(as(GENERATE("ana", "root"), RevokeLease{lease}) == kDone);
+  CHECK(as("eve", RevokeLease{ownerless}) == kDone);
+}
+
+TEST_CASE("below level 10 any user may revoke an empty lease, and keys record no user") {
+  Teams teams(level::kHealth);
+  teams.change({{kEnable}});
+  CHECK(teams.as("bob", RevokeLease{teams.lease_of("ana")}) == kDone);
+  REQUIRE(teams.as("ana", put_of("a/k")) == kDone);
+  CHECK(teams.machine.config().find("a/k")->user().empty());
+  CHECK(teams.as("ana", RevokeToken{"ana", "0123456789abcdef"}) == "not_enabled");
+  CHECK(teams.as("ana", ReplacePassword{"ana", "hash", "new"}) == "not_enabled");
+}
+
+TEST_CASE_METHOD(EnabledTeams, "revoking one token leaves the other tokens, and needs the token's own user") {
+  for (const char* hash : {"old token of ana", "new token of ana"})
+    REQUIRE(as("root", AddToken{hash, "ana", milliseconds(500)}) == kDone);
+  const std::string old = auth::token_id("old token of ana");
+  CHECK(old == "6f6c6420746f6b65");
+  CHECK(as("bob", RevokeToken{"ana", old}) == kDenied);
+  CHECK(as("bob", RevokeToken{"bob", old}) == "not_granted");
+  CHECK(as("root", RevokeToken{"eve", old}) == "user_not_found");
+  CHECK(as(GENERATE("ana", "root"), RevokeToken{"ana", "6F6C6420746F6B65"}) == kDone);
+  CHECK(as("ana", RevokeToken{"ana", old}) == "not_granted");
+  REQUIRE(machine.auth().tokens().size() == 1);
+  CHECK(machine.auth().tokens().contains("new token of ana"));
+}
+
+TEST_CASE_METHOD(EnabledTeams, "a user's own password change fails if the password changed in the meantime") {
+  log_in("ana");
+  log_in("bob");
+  change({{kAddUser, "web"}});
+  CHECK(as("", ReplacePassword{"ana", "older", "new"}) == "wrong_password");
+  CHECK(as("", ReplacePassword{"eve", "hash", "new"}) == "wrong_password");
+  CHECK(as("", ReplacePassword{"web", "", "new"}) == "wrong_password");
+  CHECK(as("", ReplacePassword{"ana", "hash", "new"}) == kDone);
+  CHECK(machine.auth().find(id("ana"))->password_hash == "new");
+  CHECK_FALSE(machine.auth().tokens().contains("login of ana"));
+  CHECK(machine.auth().tokens().contains("login of bob"));
+}
+
+TEST_CASE_METHOD(EnabledTeams, "keys and their history record who changed them, also after a restart") {
+  const LeaseId lease = lease_of("ana");
+  REQUIRE(as("ana", put_of("a/k")) == kDone);
+  REQUIRE(as("amy", Transaction{{}, {PutStep{"a/k", {}, {}}, PutStep{"a/x", {}, {}}}, {}}) == kDone);
+  REQUIRE(as("root", config::Delete{KeyRange::one("a/x"), {}}) == kDone);
+  REQUIRE(as("ana", put_of("a/leased", lease)) == kDone);
+  apply(EndLeases{{lease}});
+  change({{kRemoveUser, "amy"}});
+  const auto [first, last] = machine.history().since(Revision(1));
+  const std::vector<config::Change> changes(first, last);
+  std::vector<std::string_view> users;
+  for (const config::Change& one : changes) users.push_back(one.user());
+  CHECK(users == std::vector<std::string_view>{"ana", "amy", "amy", "root", "ana", ""});
+
+  // The second pack does not contain the put that its first change replaced.
+  for (const std::vector<config::Change>& pack : {changes, std::vector(first + 1, last)}) {
+    CHECK(decode_history(encode_history(pack)).value() == pack);
+    const config::PastChange wanted{"a/k", changes[1].revision()};
+    const config::Change picked = pick_history(encode_history(pack), {&wanted, 1}).value().front();
+    CHECK(picked.user() == "amy");
+    CHECK(picked.before.user() == "ana");
+  }
+  CheckpointDisk disk;
+  take_checkpoint(machine, disk, 100, [] {});
+  Machine loaded;
+  disk.load_into(loaded);
+  CHECK(loaded.config().find("a/k")->user() == "amy");
+}
+
+TEST_CASE_METHOD(EnabledTeams, "a key records the start of a very long user name, in valid UTF-8") {
+  const std::string start(config::KeyValue::kMaxUserBytes - 1, 'a');
+  const std::string name = start + "\xc3\xa9" + std::string(500, 'z');
+  change({{kAddUser, name}, {kGrantRoles, name, {"a"}}});
+  REQUIRE(as(name, put_of("a/k")) == kDone);
+  CHECK(machine.config().find("a/k")->user() == start);
+  CHECK(machine.config().find("a/k")->value() == "v");
 }
 
 TEST_CASE_METHOD(EnabledTeams, "nobody writes under another's session, or learns what it remembers") {

@@ -166,9 +166,11 @@ class RandomCommands {
   std::string any_role() { return random_.chance(30) ? "root" : "role-" + std::to_string(random_.below(2)); }
   Operation any_change_of_users() {
     using Action = auth::Change::Action;
-    if (random_.chance(5)) return EndToken{any_text("token-")};
+    if (random_.chance(5)) return EndToken{any_text("token-") + "00000000"};
+    if (random_.chance(5)) return RevokeToken{any_user(), auth::token_id(any_text("token-") + "00000000")};
+    if (random_.chance(5)) return ReplacePassword{any_user(), "hash", random_.chance(80) ? "hash" : "other"};
     if (random_.chance(15))
-      return AddToken{any_text("token-"), any_user(), milliseconds(any_number(10'000) >> 1),
+      return AddToken{any_text("token-") + "00000000", any_user(), milliseconds(any_number(10'000) >> 1),
                       random_.chance(50) ? "hash" : ""};
     auth::Change change{static_cast<Action>(random_.below(16))};
     // More is added than taken away.

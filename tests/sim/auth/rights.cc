@@ -86,6 +86,8 @@ bool meets(const Rights& rights, UserId id, const Need& need) {
   if (!has_lease || lease->second.owner == id) return true;
   if (need.of == Need::Of::kSession && lease->second.owner) return false;
   const auto& attached = lease->second.attached;
+  if (attached.empty() && lease->second.owner && rights.reserves_empty_leases)
+    return has_right(rights, user->second, {Kind::kCluster, Right::kAdminister});
   return std::all_of(attached.begin(), attached.end(), [&](const auto& one) {
     return has_right(rights, user->second, to_write(one.first, one.second).right);
   });

@@ -55,6 +55,7 @@ struct Rights {
   std::map<UserId, User> users;
   std::map<std::string, std::set<Grant>> roles;
   std::map<std::string, std::pair<UserId, LeaseId>> tokens;  ///< by hash; only a login has a lease
+  bool reserves_empty_leases = false;                        ///< for their owners and administrators
   std::map<LeaseId, Lease> leases;                           ///< those that users asked for
 
   friend bool operator==(const Rights&, const Rights&) = default;

@@ -13,6 +13,7 @@ namespace {
 
 /// When leases end, and what is attached to them, is the other checks' concern.
 void follow_leases(Rights& rights, const state::Machine& machine) {
+  rights.reserves_empty_leases = machine.feature_level() >= state::level::kTokenRotation;
   std::erase_if(rights.tokens, [&machine](const auto& token) {
     return token.second.second && !machine.leases().is_live(token.second.second);
   });
