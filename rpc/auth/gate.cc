@@ -44,6 +44,7 @@ Gate::~Gate() = default;
 
 void Gate::open(Secrets& secrets, LogSink& logging) {
   secrets_ = &secrets;
+  passwords_.open(secrets);
   logging_ = &logging;
 }
 

@@ -1,0 +1,33 @@
+#pragma once
+
+#include <list>
+#include <string>
+
+#include "base/callback.h"
+
+namespace holdfast::rpc {
+
+/// Runs password hash computations one at a time, round-robin between client hosts. The caller limits the
+/// number of jobs. Thread: the loop's.
+class HashQueue {
+ public:
+  /// Returns true if the job started a computation. In that case the job must call done() later.
+  using Job = Callback<bool()>;
+
+  void add(std::string host, Job job);
+  void done();
+
+ private:
+  struct Entry {
+    std::string host;
+    Job job;
+  };
+
+  void run_next();
+
+  std::list<Entry> waiting_;
+  bool is_busy_ = false;
+  std::string running_host_;
+};
+
+}  // namespace holdfast::rpc
