@@ -76,8 +76,12 @@ kj::Promise<void> send_answer(kj::HttpService::Response& response, const kj::Htt
                               unsigned status, kj::StringPtr type, std::string body) {
   kj::HttpHeaders headers(table);
   headers.set(kj::HttpHeaderId::CONTENT_TYPE, type);
-  // Not Basic: a browser would ask for a password, and then send it for any page.
-  if (status == 401) headers.add("WWW-Authenticate", "Bearer");
+  if (status == 401) {
+    // Some clients read only the first challenge, and Python ignores Basic without a realm. A browser caches
+    // Basic credentials and adds them to the requests of any page, which refusal_of_page() guards against.
+    headers.add("WWW-Authenticate", R"(Basic realm="holdfast", charset="UTF-8")");
+    headers.add("WWW-Authenticate", "Bearer");
+  }
   return send_answer(response, headers, status, std::move(body));
 }
 
