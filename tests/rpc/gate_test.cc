@@ -386,17 +386,49 @@ TEST_CASE_METHOD(Gates, "a wrong password and an unknown user cost a hash each, 
   CHECK(tokens() == 0);
 }
 
-TEST_CASE_METHOD(Gates, "a login is given again only for the same user and password, and not after a guess") {
+TEST_CASE_METHOD(Gates, "a login is given again only for the same user and password") {
   const std::string token = log_in("ana", true);
   CHECK(log_in("ana", true) == token);
   CHECK(leader().secrets.verified == 1);
   CHECK(log_in("root", true) != token);
   CHECK(log_in("ana", false) != token);
   CHECK(ask(leader(), "", LogIn{"ana", "guess", true}) == "wrong_password");
-  CHECK(log_in("ana", true) != token);
+  CHECK(log_in("ana", true) == token);
   REQUIRE(ask(leader(), log_in("root"), ChangeAuth{{kSetPassword, "ana"}, "new"}) == "ok");
   CHECK(ask(leader(), "", LogIn{"ana", "pw", true}) == "wrong_password");
   CHECK(ask(leader(), "", LogIn{"ana", "new", true}) == "ok");
+}
+
+TEST_CASE_METHOD(Gates, "logins and password changes share one rate limit, which covers remembered logins") {
+  log_in("ana", true);
+  for (const char* guess : {"1", "2", "3", "4"})
+    CHECK(ask(follower(), "", ChangePassword{"ana", guess, "new"}) == "wrong_password");
+  CHECK(leader().told.lines.back() == "wrong_password ana client 4");
+  const auto login = begin(follower(), showing(follower(), ""), LogIn{"ana", "pw", true});
+  CHECK(login->verdict() == "waits");
+  pass(milliseconds(100));
+  CHECK(login->verdict() == "ok");
+}
+
+TEST_CASE_METHOD(Gates, "a user changes their own password in every mode, which revokes their tokens") {
+  const std::string token = log_in();
+  change({{GENERATE(kEnable, kWarn, kDisable)}});
+  CHECK(ask(follower(), "", ChangePassword{"ana", "pw", ""}) == "invalid_argument");
+  CHECK(ask(follower(), "", ChangePassword{"ana", "pw", std::string(1025, 'x')}) == "limit_exceeded");
+  CHECK(ask(follower(), "", ChangePassword{"nobody", "pw", "new"}) == "wrong_password");
+  CHECK(leader().secrets.verified == 2);
+  CHECK(ask(follower(), "expired.1", ChangePassword{"ana", "pw", "new"}) == "ok");
+  CHECK(ask(follower(), "", ChangePassword{"ana", "pw", "newer"}) == "wrong_password");
+  change({{kEnable}});
+  CHECK(ask(leader(), token, kGet) == "invalid_token");
+  CHECK(ask(leader(), "", LogIn{"ana", "pw"}) == "wrong_password");
+  CHECK(ask(leader(), "", LogIn{"ana", "new"}) == "ok");
+}
+
+TEST_CASE("a password change is rejected before any hash if a member is too old") {
+  Gates gates(state::level::kTokenRotation - 1);
+  CHECK(gates.ask(gates.leader(), "", ChangePassword{"ana", "pw", "new"}) == "not_enabled");
+  CHECK(gates.leader().secrets.verified == 0);
 }
 
 TEST_CASE_METHOD(Gates, "a certificate stands for its user, unless a token is shown") {
