@@ -14,8 +14,6 @@ import urllib.request
 from cluster import PATIENCE, eventually
 from with_users import WithUsers, basic, password_of, request
 
-PROTOCOLS = ("native", "basic", "etcd")
-
 
 def send_login(address, protocol, user, password):
     """Returns the connection, from which the response has not been read."""
@@ -47,28 +45,33 @@ class Logins(unittest.TestCase):
         leader = self.cluster.leader()
         self.leader = self.cluster.endpoint(leader)
         self.follower = self.cluster.endpoint(next(name for name in self.cluster.names if name != leader))
+        self.routes = [(address, protocol) for address in (self.leader, self.follower) for protocol in ("native", "basic", "etcd")]
+
+    def await_failures(self, user, count):
+        line = f"user={user} host=127.0.0.1 in_a_row={count}"
+        eventually(lambda: any(line in self.cluster.log(name) for name in self.cluster.names), f"{count} attempts have failed")
 
     def assert_logins_succeed(self, user):
-        links = [send_login(address, protocol, user, password_of(user)) for address in (self.leader, self.follower) for protocol in PROTOCOLS]
+        links = [send_login(*route, user, password_of(user)) for route in self.routes]
         self.assertEqual([read_response(link)[0] for link in links], [200] * len(links))
 
     def test_clients_with_old_passwords_lock_nobody_out(self):
         self.cluster.add_user("ana", "read services:")
         stop = threading.Event()
 
-        def retry(address, protocol, password, waits):
+        def retry(route, password, waits):
             while not stop.wait(0.1):
-                link = send_login(address, protocol, "ana", password)
+                link = send_login(*route, "ana", password)
                 if waits:
                     self.assertNotEqual(read_response(link)[0], 200)
                 else:
                     stop.wait(0.02)
                     link.close()
-        clients = [(address, protocol, waits) for address in (self.leader, self.follower) for protocol in PROTOCOLS for waits in (True, False)]
+        clients = [(route, waits) for route in self.routes for waits in (True, False)]
         with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
-            retrying = [pool.submit(retry, address, protocol, f"old {number % 5}", waits) for number, (address, protocol, waits) in enumerate(clients)]
+            retrying = [pool.submit(retry, route, f"old {number % 5}", waits) for number, (route, waits) in enumerate(clients)]
             try:
-                eventually(lambda: any("user=ana host=127.0.0.1 in_a_row=128" in self.cluster.log(name) for name in self.cluster.names), "128 attempts failed")
+                self.await_failures("ana", 128)
                 self.assert_logins_succeed("ana")
                 self.cluster.ok_as("ana", "whoami")
             finally:
@@ -78,9 +81,8 @@ class Logins(unittest.TestCase):
 
     def test_abandoned_guesses_do_not_queue_ahead_of_a_correct_password(self):
         self.cluster.add_user("bob", "read services:")
-        links = [send_login(address, protocol, "bob", f"guess {address} {protocol} {number}")
-                 for number in range(10) for address in (self.leader, self.follower) for protocol in PROTOCOLS]
-        eventually(lambda: any("user=bob host=127.0.0.1 in_a_row=4" in self.cluster.log(name) for name in self.cluster.names), "the delay has started")
+        links = [send_login(*route, "bob", f"guess {number}") for number, route in enumerate(self.routes * 10)]
+        self.await_failures("bob", 4)
         for link in links:
             link.close()
         began = time.monotonic()
@@ -124,7 +126,8 @@ class Logins(unittest.TestCase):
     @unittest.skipUnless(shutil.which("curl"), "curl is not installed")
     def test_both_http_versions_offer_basic_and_bearer(self):
         for version in ("--http1.1", "--http2-prior-knowledge"):
-            done = subprocess.run(["curl", "-si", "--noproxy", "*", version, f"http://{self.leader}/prometheus/sd"], capture_output=True, text=True, timeout=PATIENCE)
+            done = subprocess.run(["curl", "-si", "--noproxy", "*", version, f"http://{self.leader}/prometheus/sd"],
+                                  capture_output=True, text=True, timeout=PATIENCE)
             challenges = [line.split(": ")[1] for line in done.stdout.splitlines() if line.lower().startswith("www-authenticate")]
             self.assertEqual(challenges, ['Basic realm="holdfast", charset="UTF-8"', "Bearer"], version)
 
