@@ -65,7 +65,9 @@ struct Name {
 template <Name kText, typename Asked, typename Answered, Filter kFiltered, AnsweredBy kBy,
           IfLost kLost = IfLost::kAskAgain>
 struct Row {
-  static_assert((kFiltered == Filter::kAfterRead) == requires { &Asked::filter; });
+  static_assert((kFiltered == Filter::kAfterRead) == requires(ServiceContext & context, Answered& list) {
+    Asked::filter(context, UserId(), list);
+  });
 
   using Request = Asked;
   using Answer = Answered;
