@@ -64,7 +64,11 @@ MemberStatus own_status(const ServiceContext& context) {
   status.max_message_bytes = context.limits.frame_bytes();
   if (leader) status.leader_endpoint = leader->client_endpoint;
   status.auth_mode = context.node.machine().auth().mode();
-  status.checks_members = context.identity.checks_members;
+  if (context.peer_authentication) {
+    PeerAuthentication peers = context.peer_authentication();
+    status.checks_members = peers.checks_members;
+    status.shared_ca = std::move(peers.shared_ca);
+  }
   status.would_refuse = context.gate.would_refuse();
   const node::MemoryStatus memory = context.node.memory();
   status.memory = {memory.limit_bytes, memory.quota_bytes, memory.use.total()};

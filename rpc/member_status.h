@@ -17,6 +17,13 @@ namespace holdfast::rpc {
 
 struct ServiceContext;
 
+/// How well a member's peer port is protected.
+struct PeerAuthentication {
+  bool checks_members = false;  ///< the peer port accepts only members
+  std::string shared_ca =
+      {};  ///< explains why the peer port trusts certificates of the client port, if it does
+};
+
 /// What a member says of itself, or what is known of one that did not answer.
 struct MemberStatus {
   /// Another member, as this one sees it.
@@ -55,11 +62,12 @@ struct MemberStatus {
   std::uint64_t max_message_bytes = 0;  ///< that it takes from a client; 0: an older version does not say
   std::string leader_endpoint;
   auth::Mode auth_mode = auth::Mode::kOff;
-  bool checks_members = false;            ///< see Identity
+  bool checks_members = false;            ///< see PeerAuthentication
   std::vector<std::string> would_refuse;  ///< see Gate
   std::optional<Memory> memory;           ///< none: the member runs an older version
   /// Separate from `conditions`, because released clients treat a member with any condition as unhealthy.
   std::vector<node::Condition> warnings;
+  std::string shared_ca;  ///< see PeerAuthentication
 };
 
 struct ClusterStatus {

@@ -481,6 +481,7 @@ interface Cluster {
     memory @23 :Memory;            # not set by older versions
     # Problems that do not make the member unhealthy. Cluster.status lists them under conditions instead.
     warnings @24 :List(Condition);
+    sharedCa @25 :Text;            # why the peer port trusts certificates of the client port; empty if it does not
   }
   # In bytes. limit: the member's --max-memory. quota: what the state may use on all members. 0: no limit.
   struct Memory { limit @0 :UInt64; quota @1 :UInt64; state @2 :UInt64; }

@@ -5,9 +5,9 @@
 #include <random>
 #include <utility>
 
-#include "base/read_file.h"
 #include "net/kj_time.h"
 #include "net/resolve.h"
+#include "rpc/auth/warn_list.h"
 #include "server/descriptors.h"
 #include "server/loop.h"
 #include "server/start/forced_founding.h"
@@ -61,23 +61,6 @@ tl::unexpected<Error> blame(const std::string& option, const Error& error) {
 std::uint64_t random_seed() {
   std::random_device device;
   return (static_cast<std::uint64_t>(device()) << 32) | device();
-}
-
-/// If so, a client whose certificate names a host can call itself a member that has moved there.
-bool ports_share_an_authority(const Options& options) {
-  const auto without_spaces = [](const PortTls& port) {
-    std::string text = read_file(port.files.authorities).value_or("");
-    std::erase_if(text, [](char letter) { return letter <= ' '; });
-    return text;
-  };
-  const std::string of_clients = without_spaces(options.client_tls);
-  const std::string of_members = without_spaces(options.peer_tls);
-  constexpr std::string_view kBegin = "-----BEGIN";
-  for (auto at = of_clients.find(kBegin); at != std::string::npos; at = of_clients.find(kBegin, at + 1)) {
-    if (of_members.find(of_clients.substr(at, of_clients.find("-----END", at) - at)) != std::string::npos)
-      return true;
-  }
-  return false;
 }
 
 }  // namespace
@@ -238,9 +221,6 @@ void Server::make_api_server() {
   rpc::Identity identity{disk_.identity.cluster,      disk_.identity.member,
                          disk_.identity.name,         client_endpoint_,
                          founders_of(disk_.identity), encryption_.members.use != net::Encryption::Use::kOff};
-  identity.checks_members = (!options_.peer_secret.empty() && !options_.is_peer_secret_optional) ||
-                            (encryption_.members.use == net::Encryption::Use::kRequired &&
-                             !options_.peer_tls.is_automatic && !ports_share_an_authority(options_));
   rpc::DataDirectory data_directory{backups_.get(), storage_use, &disk_.log->counters(),
                                     &disk_.checkpoint->counters()};
   api_server_ = std::make_unique<rpc::ApiServer>(loop_, *node_, std::move(identity), logging_,
@@ -248,6 +228,9 @@ void Server::make_api_server() {
                                                  encryption_.clients, options_.requests);
   api_server_->context().slow_calls.tell(logging_, options_.slow);
   api_server_->context().gate.open(secrets_, logging_);
+  api_server_->context().peer_authentication = [this] {
+    return peer_check_.result(api_server_->context().loop.now());
+  };
   api_server_->context().traffic = &transport_->traffic();
   api_server_->context().buffer_use = [this] { return buffer_budgets_.use(); };
   std::vector<std::string> host_names = options_.allow_host;
@@ -315,6 +298,7 @@ void Server::start() {
   promotion_ = std::make_unique<Promotion>(api_server_->context());
   promotion_->start();
   if (dns_) dns_->start(api_server_->context(), random_seed());
+  api_server_->context().gate.warn_list().scan();
 }
 
 peer::Events Server::peer_events() {

@@ -139,12 +139,14 @@ Result<Credentials::Loaded> Credentials::read(const Settings& settings) {
     auto shown = named(files.certificate + "\", \"" + files.key, show(context, *certificates, *key));
     if (!shown) return fail(shown.error());
     remember(*certificates);
+    loaded.pem.chain = *certificates;
   }
   if (!files.authorities.empty()) {
     const auto authorities = read_pem_file(files.authorities);
     if (!authorities) return fail(authorities.error());
     if (auto good = named(files.authorities, trust(context, *authorities)); !good) return fail(good.error());
     remember(*authorities);
+    loaded.pem.authorities = *authorities;
   } else if (settings.verifies_servers) {
     SSL_CTX_set_default_verify_paths(context);
   }
@@ -181,14 +183,18 @@ Result<void> Credentials::reload() {
   }
   if (!loaded) return fail(loaded.error());
   loaded_ = *std::move(loaded);
+  if (on_reload_) on_reload_();
   return {};
 }
 
+void Credentials::reload_if_changed(Instant now) {
+  if (now < next_look_) return;
+  next_look_ = now + kBetweenLooks;
+  if (stamp() != stamp_) static_cast<void>(reload());  // reload() logs a failure
+}
+
 SSL_CTX& Credentials::context(Instant now) {
-  if (now >= next_look_) {
-    next_look_ = now + kBetweenLooks;
-    if (stamp() != stamp_) static_cast<void>(reload());  // it has told
-  }
+  reload_if_changed(now);
   return *loaded_.context;
 }
 

@@ -2,14 +2,17 @@
 
 #include <openssl/types.h>
 
+#include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/logging.h"
 #include "base/result.h"
 #include "base/time.h"
 #include "tls/certificates.h"
+#include "tls/shared_ca.h"
 
 namespace holdfast::tls {
 
@@ -54,20 +57,25 @@ class Credentials {
   Credentials(const Credentials&) = delete;
   Credentials& operator=(const Credentials&) = delete;
 
-  /// For a new connection. Looks at most once a second whether files have changed; files that cannot be used
-  /// leave everything as it was.
+  /// For a new connection. Calls reload_if_changed().
   SSL_CTX& context(Instant now);
+  /// Checks the files for changes at most once a second. Invalid files leave everything as it was.
+  void reload_if_changed(Instant now);
   /// Reads the files now. Errors: as load(); everything stays as it was.
   Result<void> reload();
+  /// `listener` runs after each successful reload. An empty function removes the listener.
+  void on_reload(std::function<void()> listener) { on_reload_ = std::move(listener); }
 
   const Settings& settings() const { return settings_; }
   /// Of the certificates in use: this side's and the authorities'.
   const std::vector<Facts>& certificates() const { return loaded_.certificates; }
+  const PortCertificates& pem() const { return loaded_.pem; }
 
  private:
   struct Loaded {
     std::shared_ptr<SSL_CTX> context;  // owners: this, and each handshake that begins with it
     std::vector<Facts> certificates;
+    PortCertificates pem = {};
   };
   Credentials(Settings settings, LogSink* logging);
   static Result<Loaded> read(const Settings& settings);
@@ -79,6 +87,7 @@ class Credentials {
   Loaded loaded_;
   std::string stamp_;
   Instant next_look_{};
+  std::function<void()> on_reload_;
 };
 
 }  // namespace holdfast::tls

@@ -65,6 +65,7 @@ client::ClusterStatus read_status(schema::Cluster::Status::Reader status) {
     read_storage(member, info);
     info.auth_mode = static_cast<client::AuthMode>(member.getAuthMode());
     info.checks_members = member.getChecksMembers();
+    info.shared_ca = string_of(member.getSharedCa());
     info.would_refuse = read_texts(member.getWouldRefuse());
     if (const auto memory = member.getMemory(); member.hasMemory())
       info.memory = {memory.getLimit(), memory.getQuota(), memory.getState()};

@@ -101,6 +101,7 @@ MemberStatus read_status(schema::Cluster::MemberStatus::Reader in) {
   status.leader_endpoint = string_of(in.getLeaderEndpoint());
   status.auth_mode = read_enum<auth::Mode>(in.getAuthMode());
   status.checks_members = in.getChecksMembers();
+  status.shared_ca = string_of(in.getSharedCa());
   status.would_refuse = read_texts(in.getWouldRefuse());
   if (const auto memory = in.getMemory(); in.hasMemory())
     status.memory = {memory.getLimit(), memory.getQuota(), memory.getState()};
@@ -135,6 +136,7 @@ void write_status(const MemberStatus& status, schema::Cluster::MemberStatus::Bui
   out.setLeaderEndpoint(as_text(status.leader_endpoint));
   out.setAuthMode(static_cast<schema::Auth::Mode>(status.auth_mode));
   out.setChecksMembers(status.checks_members);
+  if (!status.shared_ca.empty()) out.setSharedCa(as_text(status.shared_ca));
   write_texts(status.would_refuse, out.initWouldRefuse(status.would_refuse.size()));
   if (!status.memory) return;
   auto memory = out.initMemory();

@@ -91,12 +91,30 @@ class OneAuthority(unittest.TestCase):
             # Its clients are certified by the members' authority: one whose certificate names a host could claim to have moved there.
             cluster.restart("n3", "--certs", cluster.certs("n3"), "--tls", "optional", *cluster.own["n3"])
             eventually(lambda: f"port of n3 {WARNING}" in cluster.warning(), "status warns of n3 alone")
+            self.assertIn("in --client-ca has the same key as", cluster.warning())
             cluster.restart("n3", *shown(cluster.certs("root", "client")))
             self.assertNotEqual(cluster.servers["n3"].wait(PATIENCE), 0)
             self.assertIn("is a client certificate", cluster.log("n3"))
             cluster.own["n3"] = shown(cluster.certificate("web", "DNS:localhost"))
             cluster.start("n3")
             cluster.check_is_kept_out("n3", "does not match the host in its peer address")
+
+
+class ReloadedCa(unittest.TestCase):
+    def test_the_warning_follows_the_ca_files(self):
+        cluster = Proving(members=1)
+        certs = cluster.certs("n1")
+        cluster.own["n1"] = ["--certs", certs, "--tls", "optional"]
+        with cluster:
+            self.assertEqual(cluster.enable().err, b"")
+            separate = (certs / "peer-ca.pem").read_text()
+            (certs / "peer-ca.pem").write_text(separate + (certs / "ca.pem").read_text())
+            cluster.servers["n1"].send_signal(signal.SIGHUP)
+            eventually(lambda: "event=shared_ca" in cluster.log("n1"), "the log names the shared CA")
+            self.assertRegex(cluster.run("auth", "enable").err.decode(), "on n1, the CA .* in --client-ca has the same key as .* in --peer-ca")
+            (certs / "peer-ca.pem").write_text(separate)
+            eventually(lambda: not cluster.warning(), "status notices the changed file")
+            self.assertEqual(cluster.log("n1").count("event=shared_ca"), 1)
 
 
 if __name__ == "__main__":

@@ -32,6 +32,7 @@ MemberStatus status() {
   status.leader_endpoint = "h:2379";
   status.auth_mode = auth::Mode::kWarn;
   status.checks_members = true;
+  status.shared_ca = "the same key";
   status.would_refuse = {"h: does not log in"};
   return status;
 }

@@ -50,9 +50,11 @@ struct MemberInfo {
   std::uint64_t history_first_revision = 0;          ///< the lowest that can be watched from
   AuthMode auth_mode = AuthMode::kOff;
   bool checks_members = false;  ///< its members' port takes only who proves to be a member
-  /// With kWarn: the clients that it let pass in the last ten minutes and would have refused, and why.
+  /// With kWarn: the member's clients that enabling authentication would break, and why.
   std::vector<std::string> would_refuse = {};
   std::optional<MemoryUse> memory = {};  ///< not set if the member did not respond or runs an older version
+  /// Explains why the peer port trusts certificates of the client port. Empty if the CAs are separate.
+  std::string shared_ca = {};
 };
 /// How one of the options' endpoints is.
 struct EndpointHealth {
