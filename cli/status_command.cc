@@ -133,6 +133,8 @@ std::string auth_text(const client::ClusterStatus& status) {
   for (const client::MemberInfo& member : status.members) {
     for (const std::string& line : member.would_refuse)
       text += "  " + member.name + " would deny " + one_line(line) + "\n";
+    if (auth_mode_of(status) == client::AuthMode::kWarn && member.auth_mode != client::AuthMode::kWarn)
+      text += "  " + member.name + " did not respond or is behind, so the list may be incomplete\n";
   }
   return text;
 }

@@ -6,6 +6,7 @@
 #include <chrono>
 
 #include "base/text.h"
+#include "rpc/auth/warn_list.h"
 #include "rpc/call_sequence.h"
 #include "rpc/membership.h"
 #include "rpc/service_context.h"
@@ -15,8 +16,6 @@ namespace holdfast::rpc {
 namespace {
 
 constexpr std::chrono::minutes kRenewLoginsEvery{1};
-constexpr std::chrono::minutes kWarningsKept{10};
-constexpr std::size_t kMostWarned = 100;
 constexpr std::size_t kLongestToken = 128;
 
 /// A member added over etcd's API has no name until it starts and says it, and it cannot log in for that.
@@ -39,13 +38,17 @@ bool is_write(const Request& request) {
 std::string host_of(const Caller& caller) { return caller.address.substr(0, caller.address.rfind(':')); }
 
 Gate::Gate(ServiceContext& context, Loop& loop)
-    : context_(context), passwords_(loop), renewals_(std::make_unique<CallSequence>(context)) {}
+    : context_(context),
+      passwords_(loop),
+      warn_list_(std::make_unique<WarnList>(context)),
+      renewals_(std::make_unique<CallSequence>(context)) {}
 Gate::~Gate() = default;
 
 void Gate::open(Secrets& secrets, LogSink& logging) {
   secrets_ = &secrets;
   passwords_.open(secrets);
   logging_ = &logging;
+  warn_list_->log_to(logging);
 }
 
 const auth::AuthTable& Gate::table() const { return context_.node.machine().auth(); }
@@ -96,14 +99,28 @@ UserId Gate::identify(const CallOptions& options, const Request& request) {
 Result<void> Gate::check(const Caller& caller, UserId user, const Request& request) {
   if (table().mode() == auth::Mode::kOff || names_awaited_member(request, context_.node.membership()))
     return {};
-  return check(caller, user, uses_of(request));
+  Result<void> allowed = decide(caller, user, uses_of(request));
+  if (table().mode() == auth::Mode::kOn || (!allowed && is_enforced(allowed.error()))) return allowed;
+  if (!allowed) warn_list_->add_denial(caller, user, allowed.error());
+  if (const auto* const renewal = std::get_if<KeepAlive>(&request))
+    warn_list_->add_renewal(caller, user, renewal->leases);
+  return {};
 }
 
-Result<void> Gate::check(const Caller& caller, UserId user, std::span<const Use> uses) {
+Result<void> Gate::check(const Caller& caller, UserId user, std::span<const Use> uses) const {
   if (table().mode() == auth::Mode::kOff) return {};
+  Result<void> allowed = decide(caller, user, uses);
+  return allowed || is_enforced(allowed.error()) ? allowed : Result<void>();
+}
+
+/// An invalid token is rejected in warn mode too, so that the client logs in again.
+bool Gate::is_enforced(const Error& denial) const {
+  return table().mode() == auth::Mode::kOn || denial.code == Errc::kInvalidToken;
+}
+
+Result<void> Gate::decide(const Caller& caller, UserId user, std::span<const Use> uses) const {
   Result<void> allowed = state::check_access(context_.node.machine().tables(), user, uses);
   if (allowed) return allowed;
-  // Also while it only warns, so that the client logs in again.
   if (!user && !caller.token_hash.empty())
     return fail(Errc::kInvalidToken,
                 "the token is invalid or has expired; log in again: holdfast login USER");
@@ -112,9 +129,7 @@ Result<void> Gate::check(const Caller& caller, UserId user, std::span<const Use>
                    "the certificate is for " + caller.user +
                        ", which is not a known user; log in, or have an administrator add that user");
   }
-  if (table().mode() == auth::Mode::kOn) return allowed;
-  warn(caller, user, allowed.error());
-  return {};
+  return allowed;
 }
 
 auth::NameRanges Gate::readable(UserId user, Right::Kind kind) const {
@@ -124,7 +139,8 @@ auth::NameRanges Gate::readable(UserId user, Right::Kind kind) const {
                           : auth::NameRanges();
 }
 
-void Gate::filter(UserId user, const Request& request, Answer& answer) const {
+void Gate::filter(const Caller& caller, UserId user, const Request& request, Answer& answer) const {
+  if (table().mode() == auth::Mode::kWarn) warn_list_->check_list(caller, user, request, answer);
   if (table().mode() != auth::Mode::kOn) return;
   std::visit(
       [&]<typename Asked>(const Asked&) {
@@ -191,28 +207,6 @@ void Gate::tell_wrong_password(const PasswordQueue::Source& source) {
                   {{"user", user}, {"host", source.host}, {"in_a_row", count}});
 }
 
-void Gate::warn(const Caller& caller, UserId user, const Error& refusal) {
-  const Instant now = context_.loop.recent();
-  const auth::User* const known = table().find(user);
-  const std::string name = known != nullptr ? known->name : caller.user;
-  const std::string client = (name.empty() ? "" : name + " at ") + host_of(caller);
-  const std::string why = refusal.code == Errc::kNotLoggedIn ? "is not authenticated" : refusal.message;
-  if (!warned_.contains(client)) {
-    std::erase_if(warned_, [now](const auto& one) { return now - one.second.last > kWarningsKept; });
-    if (warned_.size() == kMostWarned) return;
-    if (logging_ != nullptr)
-      logging_->write(LogLevel::kWarn, "would_refuse", {{"client", client}, {"reason", why}});
-  }
-  warned_[client] = {why, now};
-}
-
-std::vector<std::string> Gate::would_refuse() const {
-  std::vector<std::string> lines;
-  if (table().mode() != auth::Mode::kWarn) return lines;
-  for (const auto& [client, warned] : warned_) {
-    if (context_.loop.recent() - warned.last <= kWarningsKept) lines.push_back(client + ": " + warned.why);
-  }
-  return lines;
-}
+std::vector<std::string> Gate::would_refuse() const { return warn_list_->lines(); }
 
 }  // namespace holdfast::rpc

@@ -17,6 +17,7 @@
 namespace holdfast::rpc {
 
 class CallSequence;
+class WarnList;
 
 /// Finds out who a caller is and whether it may ask, by this member's state; keeps the logins alive that are
 /// used here. Thread: the loop's.
@@ -31,6 +32,7 @@ class Gate {
   void open(Secrets& secrets, LogSink& logging);
   Secrets* secrets() const { return secrets_; }
   PasswordQueue& passwords() { return passwords_; }
+  WarnList& warn_list() const { return *warn_list_; }
 
   /// The caller of a call that shows `token`, which may be empty. A connection's last token is not hashed
   /// again.
@@ -43,11 +45,13 @@ class Gate {
   UserId identify(const CallOptions& options, const Request& request);
   /// Errors: kNotLoggedIn, kInvalidToken, kPermissionDenied.
   Result<void> check(const Caller& caller, UserId user, const Request& request);
-  Result<void> check(const Caller& caller, UserId user, std::span<const Use> uses);
+  /// The same for an open watch, which the warn list tracks separately.
+  Result<void> check(const Caller& caller, UserId user, std::span<const Use> uses) const;
   /// The names that the user may see in a list. Valid until the next change of a role.
   auth::NameRanges readable(UserId user, Right::Kind kind) const;
-  /// Applies the method's filter, if its row has Filter::kAfterRead.
-  void filter(UserId user, const Request& request, Answer& answer) const;
+  /// Applies the method's filter, if its row has Filter::kAfterRead. In warn mode, reports what any filter
+  /// would remove instead.
+  void filter(const Caller& caller, UserId user, const Request& request, Answer& answer) const;
   /// The caller's login is in use for as long as the result lives. Owners: its watches and waits.
   std::shared_ptr<void> hold(const Caller& caller);
 
@@ -55,22 +59,19 @@ class Gate {
   std::optional<std::string> find_login(const std::string& key);
   void remember_login(const std::string& key, const std::string& token);
   void tell_wrong_password(const PasswordQueue::Source& source);
-  /// In the mode kWarn: who was let pass in the last ten minutes.
+  /// See WarnList::lines().
   std::vector<std::string> would_refuse() const;
 
  private:
-  struct Warned {
-    std::string why;
-    Instant last;
-  };
-
   const auth::AuthTable& table() const;
   const auth::AccessToken* find_token(const std::string& hash) const;
   std::string hash_of(std::string_view token) const;
   void renew(LeaseId login);
   void renew_held();
   void tick_later();
-  void warn(const Caller& caller, UserId user, const Error& refusal);
+  /// Returns the result that the mode kOn would give.
+  Result<void> decide(const Caller& caller, UserId user, std::span<const Use> uses) const;
+  bool is_enforced(const Error& denial) const;
 
   ServiceContext& context_;
   Secrets* secrets_ = nullptr;
@@ -79,7 +80,7 @@ class Gate {
   std::map<LeaseId, Instant> renewed_;               // within the last minute or two
   std::map<std::string, std::weak_ptr<void>> held_;  // by the token's hash
   std::map<std::string, std::string> logins_;
-  std::map<std::string, Warned> warned_;  // by user and host
+  const std::unique_ptr<WarnList> warn_list_;
   std::unique_ptr<Loop::Timer> tick_;
   std::unique_ptr<CallSequence> renewals_;
 };

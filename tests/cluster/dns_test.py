@@ -6,9 +6,9 @@ import socket
 import struct
 import subprocess
 import unittest
-import urllib.request
 
 from cluster import PATIENCE, Cluster, eventually, free_ports
+from with_users import basic, request
 
 TRUNCATED = 0x0200
 
@@ -24,9 +24,9 @@ class WithDns(Cluster):
     def server_words(self, name):
         return super().server_words(name) + (self.dns_options if name == "n1" else [])
 
-    def post(self, path, body):
-        with urllib.request.urlopen(f"http://{self.endpoint('n1')}/v1/{path}", json.dumps(body).encode(), timeout=PATIENCE) as answer:
-            answer.read()
+    def post(self, path, body, authorization=None):
+        with request(self.endpoint("n1"), f"/v1/{path}", body, authorization) as answer:
+            assert answer.status == 200, answer.read()
 
     def register(self, service, name, address, **more):
         self.post("registry/register", {"service": service, "withoutLease": True, "instance": {"id": name, "address": address, "port": 80} | more})
@@ -256,6 +256,41 @@ class State(unittest.TestCase):
                 self.assertEqual(seen, ["REFUSED"] * 4 if hint else ["NOERROR", "NXDOMAIN"] * 2)
                 if hint:
                     self.assertEqual(cluster.log("n1").count(hint), 1)
+
+    def test_warn_mode_lists_dns_and_prometheus_before_they_break(self):
+        with WithDns() as cluster:
+            def listed():
+                return "\n".join(cluster.ok("status", options=root)["members"][0]["would_refuse"])
+
+            def change(**fields):
+                cluster.post("auth/change", fields, basic("root", "secret"))
+            cluster.register("web", "a", "10.0.1.5")
+            cluster.register("db", "a", "10.0.1.6")
+            (cluster.dir / "password").write_text("secret\n")
+            root = ("--user", "root", "--password-file", cluster.dir / "password")
+            for first in ({"action": "addUser", "name": "root", "password": "secret"}, {"action": "grantRoles", "name": "root", "items": ["root"]},
+                          {"action": "warn"}):
+                cluster.post("auth/change", first)
+            eventually(lambda: "event=would_refuse" in cluster.log("n1"), "the log names DNS without a query or a status request")
+            self.assertRegex(listed(), "^dns: has no user.*--dns-user USER$")
+            cluster.kill("n1")
+            cluster.dns_options += ["--dns-user", "dns"]
+            cluster.start("n1")
+            cluster.await_dns()
+            self.assertEqual(cluster.status("web.service.holdfast"), "NOERROR")
+            self.assertRegex(listed(), "^dns: --dns-user dns is not a known user.*$")
+            change(action="addUser", name="dns", password="other")
+            self.assertRegex(listed(), "^dns: --dns-user dns may not read any service.*$")
+            change(action="addRole", name="dns")
+            change(action="grantRights", name="dns", rights=[{"kind": "services", "read": True, "begin": "web", "end": "wec"}])
+            change(action="grantRoles", name="dns", items=["dns"])
+            self.assertEqual((cluster.status("web.service.holdfast"), listed()), ("NOERROR", ""))
+            self.assertEqual(cluster.status("db.service.holdfast"), "NOERROR")
+            self.assertIn("dns at dns: may not read service:db", listed())
+            for authorization, entry in ((None, "127.0.0.1: is not authenticated"), (basic("dns", "other"), "dns at 127.0.0.1: may not read service:db")):
+                with request(cluster.endpoint("n1"), "/prometheus/sd", authorization=authorization) as answer:
+                    self.assertEqual(len(json.load(answer)), 2)
+                self.assertIn(entry, listed())
 
 
 if __name__ == "__main__":

@@ -63,6 +63,10 @@ class Moving(unittest.TestCase):
 
     def check_warnings(self, cluster):
         follower = next(name for name in cluster.names if name != cluster.leader())
+        silent = cluster.run("status", text=True).out.decode()
+        self.assertRegex(silent, r"would deny 127.0.0.1: is not authenticated, and needs .* read key:shop/None for an open watch")
+        self.assertRegex(silent, r"would deny .*: is not authenticated, and needs the permission write .* for lease")
+        self.assertNotIn("would deny ana", silent)
         for who in (None, "ana"):
             cluster.ok_as(who, "put", "bank/x", "1", endpoints=cluster.endpoint(follower))
         status = cluster.run("status", text=True).out.decode()

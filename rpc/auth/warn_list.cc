@@ -1,0 +1,315 @@
+#include "rpc/auth/warn_list.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/text.h"
+#include "rpc/service_context.h"
+
+namespace holdfast::rpc {
+
+namespace {
+
+constexpr std::chrono::minutes kRequestsListedFor{10};
+constexpr std::chrono::seconds kBetweenScans{2};
+constexpr milliseconds kBetweenSlices{5};
+constexpr std::size_t kItemsPerSlice = 500;
+constexpr std::size_t kMaxPermissionBytes = 300;
+
+constexpr const char* kDnsClient = "dns";
+constexpr const char* kMoreClients = "more clients";
+constexpr const char* kUnknownClient = "a client at an unknown address";
+
+std::string list_is_cut() {
+  return "the list is cut off at " + std::to_string(WarnList::kMaxEntries) + " entries";
+}
+
+std::string missing_permission(UserId user, const Use& use, const std::string& purpose) {
+  std::string needed = "a login";
+  if (use.what <= Use::What::kCluster) {
+    const Right right{static_cast<Right::Kind>(use.what), static_cast<unsigned>(use.how), use.range.begin,
+                      use.range.end};
+    needed = "the permission " + right_text(right).substr(0, kMaxPermissionBytes);
+  }
+  return (user ? "lacks " : "is not authenticated, and needs ") + needed + " for " + purpose;
+}
+
+/// Describes the first item of a list that the user may not read. A method with a filter does not compile
+/// without an overload for its response.
+class HiddenItem {
+ public:
+  using Found = std::optional<std::string>;
+
+  HiddenItem(const state::Tables& tables, UserId user) : tables_(tables), user_(user) {}
+
+  Found in(const ServiceList& list) const { return service_in(list.services); }
+  Found in(const ListedInstances& list) const { return service_in(list.services); }
+  Found in(const LockList& list) const { return lock_in(list.locks); }
+  Found in(const LockReport& report) const {
+    Found found = lock_in(report.locks);
+    for (auto cycle = report.cycles.begin(); !found && cycle != report.cycles.end(); ++cycle)
+      found = lock_in(*cycle);
+    return found;
+  }
+  Found in(const LeaseList& list) const {
+    return lease_in(list.leases, [](const LeaseDetails& details) { return details.lease; });
+  }
+  Found in(const LeaseIds& ids) const {
+    return lease_in(ids.leases, [](LeaseId lease) { return lease; });
+  }
+
+ private:
+  auth::NameRanges readable(Right::Kind kind) const {
+    return tables_.auth.permissions().merged(tables_.auth.find(user_)->roles, kind, Right::kRead);
+  }
+  template <typename Services>
+  Found service_in(const Services& services) const {
+    const auth::NameRanges names = readable(Right::Kind::kServices);
+    for (const auto& service : services) {
+      if (!names.contains(service.first)) return "service:" + service.first;
+    }
+    return std::nullopt;
+  }
+  template <typename Locks>
+  Found lock_in(const Locks& locks) const {
+    const auth::NameRanges names = readable(Right::Kind::kLocks);
+    for (const auto& entry : locks) {
+      if (!names.contains(entry.lock)) return "lock:" + entry.lock;
+    }
+    return std::nullopt;
+  }
+  template <typename Leases, typename IdOf>
+  Found lease_in(const Leases& leases, IdOf id_of) const {
+    for (const auto& entry : leases) {
+      if (!state::has_access(tables_, user_, {Use::How::kRead, Use::What::kLeases, {}, id_of(entry)}))
+        return "lease " + hex(id_of(entry).value(), 16);
+    }
+    return std::nullopt;
+  }
+
+  const state::Tables& tables_;
+  const UserId user_;
+};
+
+}  // namespace
+
+bool WarnList::is_warning() const { return context_.node.machine().auth().mode() == auth::Mode::kWarn; }
+
+std::string WarnList::client_name(const Caller& caller, UserId user) const {
+  const auth::User* const known = context_.node.machine().auth().find(user);
+  const std::string& name = known != nullptr ? known->name : caller.user;
+  return (name.empty() ? "" : name + " at ") + host_of(caller);
+}
+
+void WarnList::log(const std::string& client, const std::string& reason) {
+  if (logging_ != nullptr)
+    logging_->write(LogLevel::kWarn, "would_refuse", {{"client", client}, {"reason", reason}});
+}
+
+std::vector<std::string> WarnList::lines() {
+  if (!is_warning()) return {};
+  scan();
+  std::vector<std::string> lines;
+  bool is_cut = last_dropped_.has_value();
+  const auto add = [&](const auto& entries) {
+    for (const auto& [client, entry] : entries) {
+      if (lines.size() == kMaxEntries) {
+        is_cut = true;
+        return;
+      }
+      lines.push_back(client + ": " + entry.reason);
+    }
+  };
+  if (!dns_problem_.empty()) lines.push_back(kDnsClient + (": " + dns_problem_));
+  add(recent_);
+  add(readers_);
+  if (leases_.result) add(*leases_.result);
+  if (is_cut) lines.push_back(kMoreClients + (": " + list_is_cut()));
+  if (has_unchecked_reads() || (leases_.next && !leases_.result))
+    lines.emplace_back("possibly more clients: open watches and leases are still being checked; try again");
+  return lines;
+}
+
+void WarnList::scan() {
+  if (is_warning()) {
+    const Instant oldest = context_.loop.now() - kRequestsListedFor;
+    std::erase_if(recent_, [oldest](const auto& entry) { return entry.second.last < oldest; });
+    if (last_dropped_ < oldest) last_dropped_.reset();
+    const std::string before = std::exchange(dns_problem_, dns_problem());
+    if (!dns_problem_.empty() && dns_problem_ != before) log(kDnsClient, dns_problem_);
+    scan_reads();
+    scan_leases();
+  } else {
+    recent_.clear();
+    last_dropped_.reset();
+    dns_problem_.clear();
+    leases_ = {};
+  }
+  const bool has_more = is_warning() && (has_unchecked_reads() || leases_.next);
+  next_scan_ = context_.loop.after(has_more ? Duration(kBetweenSlices) : kBetweenScans, [this] {
+    const auto fired = std::move(next_scan_);
+    scan();
+  });
+}
+
+// --- Requests
+
+void WarnList::add_denial(const Caller& caller, UserId user, const Error& denial) {
+  // dns_problem() reports this denial, and names the fix.
+  if (!user && dns_caller_ && caller.address == dns_caller_->address) return;
+  add_recent(caller, user, denial.code == Errc::kNotLoggedIn ? "is not authenticated" : denial.message);
+}
+
+void WarnList::check_list(const Caller& caller, UserId user, const Request& request, const Answer& answer) {
+  const state::Tables& tables = context_.node.machine().tables();
+  if (tables.auth.find(user) == nullptr) return;  // the request itself would be denied
+  std::visit(
+      [&]<typename Asked>(const Asked&) {
+        using Method = RowOf<Asked>;
+        if constexpr (Method::kFilter != Filter::kNone) {
+          if (const auto hidden = HiddenItem(tables, user).in(std::get<typename Method::Answer>(answer))) {
+            add_recent(caller, user,
+                       "may not read " + hidden->substr(0, kMaxPermissionBytes) + ", which the response to " +
+                           std::string(Method::kName) + " would omit");
+          }
+        }
+      },
+      request);
+}
+
+void WarnList::add_recent(const Caller& caller, UserId user, const std::string& reason) {
+  const Instant now = context_.loop.recent();
+  const std::string client = client_name(caller, user);
+  if (!recent_.contains(client)) {
+    if (recent_.size() == kMaxEntries) {
+      if (!std::exchange(last_dropped_, now)) log(kMoreClients, list_is_cut());
+      return;
+    }
+    log(client, reason);
+  }
+  recent_[client] = {reason, now};
+}
+
+// --- Open watches and observers
+
+OpenRead::OpenRead(WarnList& list, const Caller* caller, UserId user, std::vector<Use> uses)
+    : list_(list),
+      uses_(std::move(uses)),
+      entry_(list.reads_.insert(list.reads_.begin(), {caller, user, uses_})) {}
+
+OpenRead::~OpenRead() {
+  list_.unlist(*entry_);
+  list_.reads_.erase(entry_);
+}
+
+bool WarnList::has_unchecked_reads() const {
+  return !reads_.empty() && reads_.front().checked_at != context_.node.machine().auth().revision();
+}
+
+void WarnList::scan_reads() {
+  const state::Tables& tables = context_.node.machine().tables();
+  for (std::size_t done = 0; done < kItemsPerSlice && has_unchecked_reads(); ++done) {
+    reads_.splice(reads_.end(), reads_, reads_.begin());
+    Read& read = reads_.back();
+    read.checked_at = tables.auth.revision();
+    if (read.caller == nullptr) continue;
+    // A read keeps the user of its token after the token has expired.
+    if (read.caller->token_hash.empty() || !read.user) read.user = context_.gate.user_of(*read.caller);
+    const auto missing = std::find_if(read.uses.begin(), read.uses.end(), [&](const Use& use) {
+      return !state::has_access(tables, read.user, use);
+    });
+    if (missing == read.uses.end()) {
+      unlist(read);
+      continue;
+    }
+    const auto [entry, is_new] = readers_.try_emplace(client_name(*read.caller, read.user));
+    entry->second.reason = missing_permission(read.user, *missing, "an open watch");
+    ++entry->second.count;
+    if (is_new) log(entry->first, entry->second.reason);
+    unlist(read);
+    read.denied = entry;
+  }
+}
+
+void WarnList::unlist(Read& read) {
+  const auto entry = std::exchange(read.denied, std::nullopt);
+  if (entry && --(*entry)->second.count == 0) readers_.erase(*entry);
+}
+
+// --- Leases. A lock waiter is covered too, because its place in the queue is attached to its lease.
+
+void WarnList::add_renewal(const Caller& caller, UserId user, std::span<const LeaseId> leases) {
+  const Renewer renewer{client_name(caller, user), user};
+  for (const LeaseId id : leases) {
+    const lease::Lease* const lease = context_.node.machine().leases().find(id);
+    if (lease != nullptr && !lease->owner) leases_.renewers[id] = renewer;
+  }
+}
+
+void WarnList::scan_leases() {
+  // Only the leader receives renewals.
+  if (!context_.node.is_leader()) {
+    leases_ = {};
+    return;
+  }
+  const state::Tables& tables = context_.node.machine().tables();
+  const auto& all = tables.leases.all();
+  const LeaseId first = leases_.next.value_or(LeaseId());
+  auto next = all.lower_bound(first);
+  LeaseNeeds needs(tables);
+  for (std::size_t done = 0; done < kItemsPerSlice && next != all.end(); ++done, ++next)
+    check_lease(next->second, needs);
+  leases_.next = next != all.end() ? std::optional(next->first) : std::nullopt;
+
+  auto& renewers = leases_.renewers;
+  const auto end = leases_.next ? renewers.lower_bound(*leases_.next) : renewers.end();
+  for (auto renewer = renewers.lower_bound(first); renewer != end;)
+    renewer = tables.leases.is_live(renewer->first) ? std::next(renewer) : renewers.erase(renewer);
+  if (!leases_.next) finish_lease_scan();
+}
+
+void WarnList::check_lease(const lease::Lease& lease, LeaseNeeds& needs) {
+  if (lease.ending) return;
+  const auto renewer = leases_.renewers.find(lease.id);
+  const bool has_renewer = !lease.owner && renewer != leases_.renewers.end();
+  const UserId user = has_renewer ? renewer->second.user : lease.owner;
+  const std::optional<Use> missing = needs.first_missing(user, lease.id);
+  if (!missing) return;
+  const auth::User* const owner = context_.node.machine().auth().find(lease.owner);
+  const std::string client = has_renewer ? renewer->second.client : owner ? owner->name : kUnknownClient;
+  // One entry beyond the limit shows that the list is cut off.
+  if (leases_.found.size() > kMaxEntries && !leases_.found.contains(client)) return;
+  Ongoing& entry = leases_.found[client];
+  if (entry.count++ == 0)
+    entry.reason = missing_permission(user, *missing, "lease " + hex(lease.id.value(), 16));
+}
+
+void WarnList::finish_lease_scan() {
+  for (auto& [client, entry] : leases_.found) {
+    if (entry.count > 1) entry.reason += " (1 of " + std::to_string(entry.count) + " such leases)";
+    if (!leases_.result || !leases_.result->contains(client)) log(client, entry.reason);
+  }
+  leases_.result = std::exchange(leases_.found, {});
+}
+
+// --- DNS
+
+std::string WarnList::dns_problem() const {
+  if (!dns_caller_) return "";
+  const std::string& name = dns_caller_->user;
+  if (name.empty())
+    return "has no user, so every query would be refused; start this member with --dns-user USER";
+  const auth::AuthTable& table = context_.node.machine().auth();
+  const auth::User* const user = table.find(context_.gate.user_of(*dns_caller_));
+  if (user == nullptr) {
+    return "--dns-user " + name +
+           " is not a known user, so every query would be refused; add the user: " + "holdfast user add " +
+           name + " --no-password";
+  }
+  if (!table.permissions().merged(user->roles, Right::Kind::kServices, Right::kRead).ranges().empty())
+    return "";
+  return "--dns-user " + name + " may not read any service; grant the user a role with read services:PREFIX";
+}
+
+}  // namespace holdfast::rpc

@@ -1,0 +1,217 @@
+#pragma once
+
+#include <algorithm>
+#include <catch2/catch.hpp>
+#include <deque>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "rpc/call_sequence.h"
+#include "tests/node/one_node.h"
+#include "tests/rpc/fake_secrets.h"
+#include "tests/rpc/manual_loop.h"
+
+/// A cluster of three with authentication, on simulated time.
+namespace holdfast::rpc {
+
+using enum auth::Change::Action;
+using std::chrono::minutes;
+using std::chrono::seconds;
+
+inline const GetRange kGet{config::KeyRange::one("a/k"), {}};
+
+struct GateLog final : LogSink {
+  void write(LogLevel, std::string_view event, std::initializer_list<LogField> fields) override {
+    std::string& line = lines.emplace_back(event);
+    for (const LogField& field : fields) line += " " + field.value;
+  }
+  std::vector<std::string> lines;
+};
+
+struct GatedMember : node::OneNode {
+  GatedMember(MemberId id, const raft::Restored& restored, OtherMembers& others)
+      : node(options_of(id), ports(), restored, std::make_unique<state::Machine>()),
+        context(timers, node, {ClusterId(7), id, "n" + std::to_string(id.value()), "h:1"}, {}, others) {
+    context.gate.open(secrets, told);
+  }
+  node::Options options_of(MemberId id) {
+    node::Options chosen = options();
+    chosen.name = "n" + std::to_string(id.value());
+    chosen.raft.self = id;
+    chosen.raft.seed = id.value();
+    chosen.raft.info.data_id = "data-" + chosen.name;
+    chosen.raft.heartbeat_interval = seconds(3);  // minutes pass in few steps
+    chosen.raft.election_timeout = seconds(15);
+    chosen.wall_clock = [this] {
+      return WallTime(1'700'000'000'000 + (loop.now() - Instant()) / milliseconds(1));
+    };
+    return chosen;
+  }
+
+  test::ManualLoop timers{loop};
+  test::FakeSecrets secrets{loop};
+  GateLog told;
+  node::Node node;
+  ServiceContext context;
+  bool is_cut_off = false;  ///< messages to it wait
+  std::vector<raft::Message> inbox;
+};
+
+/// ana, whose password is "pw", may read and write the keys and locks that begin with a/.
+class Gates : private OtherMembers {
+ public:
+  /// `level`: what each member hears that the others support.
+  explicit Gates(std::uint16_t level = state::kSupportedLevel) {
+    raft::Restored restored;
+    for (const std::uint64_t id : {1, 2, 3})
+      restored.membership.voters.push_back(
+          {MemberId(id), "n" + std::to_string(id), "h:" + std::to_string(id)});
+    for (const raft::Member& voter : restored.membership.voters)
+      members_.emplace_back(voter.id, restored, static_cast<OtherMembers&>(*this)).node.start();
+    for (GatedMember& member : members_) {
+      for (const raft::Member& other : restored.membership.voters) {
+        if (other.id != member.context.identity.member)
+          member.node.peer_connected(other.id, "h:1", {"data-" + other.name, raft::Founding::kNew}, level);
+      }
+    }
+    pass(seconds(60));
+    const std::string hash = test::FakeSecrets::hash_of("pw");
+    change({{kAddUser, "root", {}, {}, hash},
+            {kGrantRoles, "root", {"root"}},
+            {kAddRole, "a"},
+            {kGrantRights,
+             "a",
+             {},
+             {*parse_right("read,write", "keys:a/"), *parse_right("read,write", "locks:a/")}},
+            {kAddUser, "ana", {}, {}, hash},
+            {kGrantRoles, "ana", {"a"}},
+            {kEnable}});
+  }
+
+  struct Asking {
+    explicit Asking(ServiceContext& context) : calls(context) {}
+    std::string verdict() const {
+      return !is_over ? "waits" : answer ? "ok" : std::string(name_of(answer.error().code));
+    }
+
+    bool is_over = false;
+    Result<Answer> answer;
+    CallSequence calls;
+  };
+
+  GatedMember& leader() { return member_that_leads(true); }
+  GatedMember& follower() { return member_that_leads(false); }
+
+  /// A new connection.
+  static std::shared_ptr<const Caller> showing(GatedMember& at, const std::string& token,
+                                               bool lasts = false) {
+    return at.context.gate.with_token(at.context.admit({"client:1"}), token, lasts);
+  }
+  /// `caller`: null: the member itself. Runs for a tenth of a second.
+  std::unique_ptr<Asking> begin(GatedMember& at, std::shared_ptr<const Caller> caller, Request request) {
+    auto asking = std::make_unique<Asking>(at.context);
+    CallOptions options;
+    options.caller = std::move(caller);
+    asking->calls.ask(std::move(request), options, [&asking = *asking](Result<Answer> answer) {
+      asking.answer = std::move(answer);
+      asking.is_over = true;
+    });
+    pass(milliseconds(100));
+    return asking;
+  }
+  std::string ask(GatedMember& at, const std::string& token, Request request) {
+    return begin(at, showing(at, token), std::move(request))->verdict();
+  }
+  template <typename Answered>
+  Answered answer_to(GatedMember& at, const std::string& token, Request request) {
+    const auto asking = begin(at, showing(at, token), std::move(request));
+    REQUIRE(asking->verdict() == "ok");
+    return std::get<Answered>(*asking->answer);
+  }
+  std::string log_in(const std::string& user = "ana", bool reuse = false) {
+    return answer_to<IssuedToken>(leader(), "", LogIn{user, "pw", reuse}).text;
+  }
+  void change(const std::vector<auth::Change>& changes) {
+    for (const auth::Change& one : changes)
+      REQUIRE(begin(leader(), nullptr, ChangeAuth{one})->verdict() == "ok");
+  }
+  LeaseId lease_of(const std::string& token) {
+    return answer_to<state::LeaseGranted>(leader(), token, state::GrantLease{minutes(60)}).lease;
+  }
+  static AcquireLock claim(const std::string& lock, LeaseId lease) {
+    return {{lock, lease, lock::Mode::kExclusive, "", true, {}, 1}};
+  }
+  /// Without using any.
+  std::size_t tokens() { return leader().node.machine().auth().tokens().size(); }
+
+  void pass(Duration time) {
+    const Instant end = now() + time;
+    for (settle(); now() < end; settle()) {
+      Instant next = end;
+      for (const GatedMember& member : members_)
+        next = std::min({next, member.loop.alarm(), member.timers.next()});
+      const Duration step = std::max(Duration(1), next - now());
+      for (GatedMember& member : members_) member.loop.pass(step);
+      for (GatedMember& member : members_) {
+        member.node.on_alarm();
+        member.timers.run_due();
+      }
+    }
+  }
+
+  int renewals_passed_on = 0;
+  int registrations_passed_on = 0;
+
+ private:
+  struct Passed final : Waiting {
+    explicit Passed(ServiceContext& context) : calls(context) {}
+    CallSequence calls;
+    node::Lifetime lifetime;
+  };
+
+  Instant now() const { return members_.front().loop.now(); }
+  GatedMember& member_that_leads(bool leads) {
+    const auto found = std::find_if(members_.begin(), members_.end(), [leads](const GatedMember& member) {
+      return member.node.is_leader() == leads;
+    });
+    REQUIRE(found != members_.end());
+    return *found;
+  }
+  void settle() {
+    for (bool is_busy = true; std::exchange(is_busy, false);) {
+      for (GatedMember& member : members_) {
+        if (!member.is_cut_off) {
+          for (raft::Message& message : std::exchange(member.inbox, {}))
+            member.node.receive(std::move(message));
+        }
+        member.settle();
+        for (raft::Message& message : std::exchange(member.transport.sent, {})) {
+          members_.at(message.to.value() - 1).inbox.push_back(std::move(message));
+          is_busy = true;
+        }
+      }
+    }
+  }
+  std::unique_ptr<Waiting> call(const Target& to, const Request& request, const CallOptions& options,
+                                std::optional<Duration>, Callback<void(PassedOn)> done) override {
+    if (std::holds_alternative<KeepAlive>(request)) ++renewals_passed_on;
+    if (std::holds_alternative<state::RegisterInstance>(request)) ++registrations_passed_on;
+    GatedMember& member = members_.at(to.id.value() - 1);
+    auto passed = std::make_unique<Passed>(member.context);
+    CallOptions there = options;
+    if (options.caller) there.caller = std::make_shared<const Caller>(*options.caller);
+    passed->calls.ask(
+        request, there,
+        [&member, &lifetime = passed->lifetime, done = std::move(done)](Result<Answer> answer) mutable {
+          member.loop.post(lifetime.guard([done = std::move(done), answer = std::move(answer)]() mutable {
+            done({PassedOn::Fate::kAnswered, std::move(answer)});
+          }));
+        });
+    return passed;
+  }
+
+  std::deque<GatedMember> members_;
+};
+
+}  // namespace holdfast::rpc

@@ -1,0 +1,128 @@
+#include "rpc/auth/warn_list.h"
+
+#include <catch2/catch.hpp>
+#include <deque>
+#include <string>
+#include <vector>
+
+#include "base/text.h"
+#include "tests/rpc/gates.h"
+
+namespace holdfast::rpc {
+namespace {
+
+TEST_CASE_METHOD(Gates, "a cluster that only warns lets everybody pass, and names them for ten minutes") {
+  change({{kWarn}});
+  const config::Put put{"b/k", {}, {}, {}};
+  for (const std::string& token : {std::string(), std::string(), log_in(), log_in("root")})
+    CHECK(ask(leader(), token, put) == "ok");
+  CHECK(leader().context.gate.would_refuse() ==
+        std::vector<std::string>{
+            "ana at client: user ana lacks the permission write key:b/k; root can grant it",
+            "client: is not authenticated"});
+  CHECK(leader().told.lines.size() == 2);
+  pass(seconds(601));
+  CHECK(leader().context.gate.would_refuse().empty());
+}
+
+using WarnLines = std::vector<std::string>;
+
+TEST_CASE_METHOD(Gates, "warn mode lists a silent watch or observer until it is closed or permitted") {
+  const std::string ana = log_in();
+  change({{kDisable}});
+  const WatchKeys watch{{config::KeyRange::one("b/k"), {}}};
+  auto anonymous = answer_to<OpenedWatch>(follower(), "", watch).watch;
+  const auto of_ana = answer_to<OpenedWatch>(leader(), ana, watch).watch;
+  follower().context.gate.warn_list().scan();
+  change({{kWarn}});
+  pass(seconds(601));
+  CHECK(follower().told.lines.size() == 1);
+  CHECK(follower().context.gate.would_refuse() ==
+        WarnLines{"client: is not authenticated, and needs the permission read key:b/k for an open watch"});
+  CHECK(leader().context.gate.would_refuse() ==
+        WarnLines{"ana at client: lacks the permission read key:b/k for an open watch"});
+  anonymous.reset();
+  change({{kGrantRights, "a", {}, {*parse_right("read", "key:b/k")}}, {kDisable}});
+
+  InspectLocks observe{"b/l", true};
+  observe.seen = answer_to<LockReport>(follower(), "", observe).digest;
+  observe.wait = seconds(2);
+  auto observer = begin(follower(), showing(follower(), ""), observe);
+  change({{kWarn}});
+  CHECK(follower().context.gate.would_refuse() ==
+        WarnLines{"client: is not authenticated, and needs the permission read lock:b/l for an open watch"});
+  observer.reset();
+  CHECK(follower().context.gate.would_refuse().empty());
+  CHECK(leader().context.gate.would_refuse().empty());
+}
+
+TEST_CASE_METHOD(Gates, "warn mode lists a lease whose client may not write what is attached") {
+  const std::string ana = log_in();
+  change({{kDisable}});
+  const LeaseId of_ana = lease_of(ana);
+  const LeaseId anonymous = lease_of("");
+  const LeaseId empty = lease_of("");
+  for (const std::string lock : {"a/1", "a/2", "b/1"})
+    REQUIRE(ask(leader(), ana, claim(lock, of_ana)) == "ok");
+  const auto waiter = begin(follower(), showing(follower(), ""), claim("a/1", anonymous));
+  change({{kWarn}});
+  const std::string needs = ": is not authenticated, and needs the permission write lock:a/1 for lease " +
+                            hex(anonymous.value(), 16);
+  CHECK(leader().context.gate.would_refuse() ==
+        WarnLines{"a client at an unknown address" + needs,
+                  "ana: lacks the permission write lock:b/1 for lease " + hex(of_ana.value(), 16)});
+  change({{kGrantRights, "a", {}, {*parse_right("write", "lock:b/1")}}});
+  REQUIRE(ask(follower(), "", KeepAlive{{anonymous, empty}}) == "ok");
+  CHECK(leader().context.gate.would_refuse() == WarnLines{"client" + needs});
+  REQUIRE(ask(follower(), ana, KeepAlive{{anonymous}}) == "ok");
+  CHECK(leader().context.gate.would_refuse().empty());
+}
+
+TEST_CASE_METHOD(Gates, "warn mode lists a user whose list would be shorter") {
+  const std::string ana = log_in();
+  const std::string root = log_in("root");
+  state::RegisterInstance wish{"b/s", {}};
+  wish.instance.id = "1";
+  wish.instance.address = "h";
+  wish.instance.lease = lease_of(root);
+  REQUIRE(ask(leader(), root, wish) == "ok");
+  REQUIRE(ask(leader(), root, claim("b/l", wish.instance.lease)) == "ok");
+  change({{kWarn}});
+  const std::string lease = "lease " + hex(wish.instance.lease.value(), 16);
+  const std::vector<std::pair<Request, std::string>> lists = {
+      {ListServices{}, "service:b/s"}, {ListInstances{}, "service:b/s"},
+      {ShowLocks{}, "lock:b/l"},       {InspectLocks{}, "lock:b/l"},
+      {ListLeases{}, lease},           {ListLeaseIds{}, lease}};
+  for (const auto& [request, hidden] : lists) {
+    for (const std::string& token : {root, ana}) REQUIRE(ask(leader(), token, request) == "ok");
+    CHECK(leader().context.gate.would_refuse() ==
+          WarnLines{"ana at client: may not read " + hidden + ", which the response to " +
+                    std::string(Methods::kNames[request.index()]) + " would omit"});
+  }
+}
+
+TEST_CASE_METHOD(Gates, "the warn list says that it is incomplete or cut off") {
+  change({{kWarn}});
+  Gate& gate = leader().context.gate;
+  std::deque<Caller> callers;
+  std::deque<OpenRead> reads;
+  for (int host = 0; host < 2000; ++host)
+    reads.emplace_back(gate.warn_list(), &callers.emplace_back(Caller{std::to_string(host) + ":1"}), UserId(),
+                       uses_of(kGet));
+  CHECK_THAT(gate.would_refuse().back(), Catch::Contains("still being checked"));
+  pass(milliseconds(100));
+  const std::string cut = "more clients: the list is cut off at 100 entries";
+  CHECK(gate.would_refuse().size() == 101);
+  CHECK(gate.would_refuse().back() == cut);
+  reads.clear();
+  CHECK(gate.would_refuse().empty());
+
+  for (const Caller& caller : callers) REQUIRE(gate.check(caller, UserId(), Request(kGet)));
+  CHECK(gate.would_refuse().size() == 101);
+  CHECK(gate.would_refuse().back() == cut);
+  pass(seconds(601));
+  CHECK(gate.would_refuse().empty());
+}
+
+}  // namespace
+}  // namespace holdfast::rpc
