@@ -51,7 +51,7 @@ void call_auth(schema::Holdfast::Client api, kj::Vector<kj::Promise<void>>& open
   login.setPassword("pw");
   open.add(login.send().ignoreResult());
   auto check = service.checkRequest();
-  check.initCall().setToken("token1.5");
+  check.initCall().setToken("1-of-tokens.5");
   check.setUser("ana");
   check.initRight().setRead(true);
   open.add(check.send().ignoreResult());
