@@ -32,14 +32,6 @@ Result<Right> parse_scope(std::string_view scope) {
       "'" + std::string(scope) + "' is not keys:PREFIX, services:PREFIX, locks:PREFIX, key:NAME or cluster");
 }
 
-std::string scope_text(const Right& right) {
-  if (right.kind >= Right::Kind::kCluster) return "cluster";
-  const std::string name(kKindNames[static_cast<std::size_t>(right.kind)]);
-  if (right.end == end_of_prefix(right.begin)) return name + "s:" + right.begin;
-  if (right.end == right.begin + '\0') return name + ":" + right.begin;
-  return name + "-range:" + right.begin + ".." + right.end;
-}
-
 }  // namespace
 
 std::string end_of_prefix(std::string_view prefix) {
@@ -63,12 +55,20 @@ Result<Right> parse_right(std::string_view access, std::string_view scope) {
   return right;
 }
 
+std::string scope_text(Right::Kind kind, const std::string& begin, const std::string& end) {
+  if (kind >= Right::Kind::kCluster) return "cluster";
+  const std::string name(kKindNames[static_cast<std::size_t>(kind)]);
+  if (end == begin + '\0') return name + ":" + begin;
+  if (end == end_of_prefix(begin)) return name + "s:" + begin;
+  return name + "-range:" + begin + ".." + end;
+}
+
 std::string right_text(const Right& right) {
   std::vector<std::string> words;
   for (std::size_t bit = 0; bit < kAccessNames.size(); ++bit) {
     if ((right.access >> bit & 1U) != 0) words.emplace_back(kAccessNames[bit]);
   }
-  return joined(words, ",") + " " + scope_text(right);
+  return joined(words, ",") + " " + scope_text(right.kind, right.begin, right.end);
 }
 
 }  // namespace holdfast

@@ -32,6 +32,8 @@ std::string end_of_prefix(std::string_view prefix);
 /// `access`: "read,write". `scope`: "keys:PREFIX", "key:NAME", "key-range:BEGIN..END", the same with service
 /// and lock, or "cluster". Errors: kInvalidArgument.
 Result<Right> parse_right(std::string_view access, std::string_view scope);
+/// The scope of the names [begin, end), as parse_right() reads it.
+std::string scope_text(Right::Kind kind, const std::string& begin, const std::string& end);
 /// The two words, as parse_right() reads them.
 std::string right_text(const Right& right);
 

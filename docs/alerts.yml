@@ -50,6 +50,13 @@ groups:
           summary: "more than 1% of the requests to {{ $labels.instance }} are slow"
           description: "The member's log lines with event=slow break down the latency."
 
+      - alert: HoldfastAuditLinesDropped
+        expr: increase(holdfast_audit_dropped_lines_total{job="holdfast"}[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has dropped lines of its audit log"
+          description: "The member's log line with event=audit_log_dropping has the reason."
+
       - alert: HoldfastDiskFillsUp
         expr: |
           etcd_mvcc_db_total_size_in_bytes{job="holdfast"} > 0.9 * etcd_server_quota_backend_bytes{job="holdfast"}

@@ -6,6 +6,7 @@
 
 #include "base/seeded_bug.h"
 #include "raft/quorum.h"
+#include "rpc/auth/audit_log.h"
 #include "rpc/propose.h"
 
 namespace holdfast::rpc {
@@ -218,6 +219,7 @@ Call::Call(ServiceContext& context, Request request, const CallOptions& options,
       pause_(kFirstPause) {}
 
 Call::~Call() {
+  if (audited_user_) audit(fail(is_sent_ || may_have_acted_ ? Errc::kUnknown : Errc::kCancelled, ""));
   if (pending_) pending_->call_ = nullptr;
   if (place_ != 0) order_->end(place_, is_under_way_);
 }
@@ -225,6 +227,8 @@ Call::~Call() {
 void Call::start() {
   times_.begun = context_.loop.now();
   deadline_ = times_.begun + options_.timeout;
+  if (context_.audit != nullptr && options_.caller && options_.protocol != Protocol::kPeer)
+    audited_user_.emplace();
   if (options_.reach == Reach::kCluster) {
     if (Result<void> fits = check_size(request_, context_); !fits) return finish(fail(fits.error()));
   }
@@ -240,6 +244,7 @@ void Call::start() {
 Duration Call::remaining() const { return std::max<Duration>(deadline_ - context_.loop.now(), Duration(0)); }
 
 void Call::attempt() {
+  if (audited_user_) note_user();
   const node::Node& node = context_.node;
   const AnsweredBy by = answered_by(request_);
   if (by == AnsweredBy::kThisMember) return attempt_here(remaining());
@@ -256,6 +261,7 @@ void Call::attempt() {
     return attempt_here(std::min<Duration>(remaining(), kPatienceHere));
   }
   if (options_.reach == Reach::kThisMember) return finish(fail(not_leader_here(node)));
+  if (audited_user_ && lacks_audited_user()) return catch_up_and_retry();
   find_leader();
 }
 
@@ -304,6 +310,14 @@ void Call::attempt_here(Duration within) {
   passed_to_ = MemberId();
   times_.sent_at(context_.loop.recent());
   std::visit([&](const auto& asked) { run(context_, asked, options_, within, Pending(*this)); }, request_);
+}
+
+void Call::catch_up_and_retry() {
+  context_.node.linearizable_read(remaining(), guard([this](Result<void> confirmed) {
+                                    if (!confirmed) return settle(std::move(confirmed.error()));
+                                    has_caught_up_ = true;
+                                    attempt();
+                                  }));
 }
 
 void Call::find_leader() {
@@ -391,7 +405,7 @@ void Call::ended_here(Result<Answer> answer) {
       if (answer && user_ != read_as)
         return settle({Errc::kUnavailable, "the caller's user changed; try again"});
     }
-    if (answer) context_.gate.filter(user_, request_, *answer);
+    if (answer) context_.gate.filter(*options_.caller, user_, request_, *answer);
   }
   if (!answer) return settle(std::move(answer.error()));
   finish(std::move(answer));
@@ -427,7 +441,24 @@ void Call::settle(Error error) {
 void Call::finish(Result<Answer> answer) {
   if (place_ != 0) order_->end(std::exchange(place_, 0), answer || is_unknown(answer.error().code));
   measure(answer);
+  if (audited_user_) audit(answer);
   answered(std::move(answer));
+}
+
+void Call::note_user() {
+  const std::string_view name = audited_user(context_, *options_.caller, user_, request_);
+  if (!name.empty()) audited_user_ = name;
+}
+
+bool Call::lacks_audited_user() const {
+  return audited_user_ == "" && !has_caught_up_ && !options_.caller->token_hash.empty() &&
+         !std::holds_alternative<KeepAlive>(request_) && password_user(request_) == nullptr;
+}
+
+void Call::audit(const Result<Answer>& answer) {
+  if (audited_user_ == "") note_user();
+  const std::string user = std::exchange(audited_user_, std::nullopt).value_or("");
+  context_.audit->record(context_.wall_time(), {*options_.caller, options_.protocol, user}, request_, answer);
 }
 
 void Call::measure(const Result<Answer>& answer) {

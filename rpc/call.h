@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "base/callback.h"
@@ -97,6 +98,11 @@ class Call {
   /// Counts it, and tells of it if it took long.
   void measure(const Result<Answer>& answer);
   void tell_slow(const Result<Answer>& answer, Instant ended) const;
+  /// Stores the name of the caller's user for the audit log, because the call may remove that user.
+  void note_user();
+  /// True if the audit log needs the user of a token that this member may not have applied yet.
+  bool lacks_audited_user() const;
+  void audit(const Result<Answer>& answer);
   void attempt();
   void attempt_here(Duration within);
   Result<void> check_rights();
@@ -104,6 +110,7 @@ class Call {
   /// This member may lack the login or the right that the caller was told of: it brings itself up to date
   /// first.
   void confirm_refusal(Duration within);
+  void catch_up_and_retry();
   void find_leader();
   void pass_on(const node::LeaderInfo& leader);
   /// Returns: whether it may go to that leader now; else it has been seen to.
@@ -130,8 +137,10 @@ class Call {
   bool is_under_way_ = false;     // there
 
   UserId user_;
-  std::uint64_t judged_at_ = 0;  // the revision of the rights by which it was let in here
-  std::shared_ptr<void> login_;  // in use while it waits: Gate::hold()
+  std::uint64_t judged_at_ = 0;              // the revision of the rights by which it was let in here
+  std::shared_ptr<void> login_;              // in use while it waits: Gate::hold()
+  std::optional<std::string> audited_user_;  // set until the call is passed to the audit log, if there is one
+  bool has_caught_up_ = false;
 
   bool tried_here_ = false;  // without leading
   bool is_sent_ = false;     // somebody who can carry it out has it, in the attempt under way

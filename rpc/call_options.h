@@ -28,6 +28,8 @@ struct Caller {
   mutable std::string last_token = {};
   mutable std::shared_ptr<const Caller> with_last_token = {};  ///< owners: this one and its calls
 
+  std::string dns_client = {};  ///< for the audit log: "host:port" of a DNS client, whose `address` is "dns"
+
   friend bool operator==(const Caller&, const Caller&) = default;
 };
 
@@ -36,6 +38,9 @@ constexpr milliseconds kDefaultCallTimeout{5000};
 
 /// Whether a call that is the leader's to answer is passed on, or refused.
 enum class Reach { kCluster, kThisMember };
+
+/// How a call reached this member. kPeer: another member forwarded the call, and audits it.
+enum class Protocol : std::uint8_t { kCapnp, kHttp, kEtcd, kDns, kPeer };
 
 /// What goes with every call, whatever it asks for.
 struct CallOptions {
@@ -48,6 +53,7 @@ struct CallOptions {
   Term term;
   /// A refusal is not confirmed with the leader first: the caller needs its answer before start() returns.
   bool at_once = false;
+  Protocol protocol = Protocol::kCapnp;
 
   node::FairTaskQueue::Owner connection() const { return caller ? caller->connection : 0; }
 };

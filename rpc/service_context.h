@@ -31,6 +31,8 @@
 
 namespace holdfast::rpc {
 
+class AuditLog;
+
 namespace etcd {
 struct Method;
 }
@@ -73,7 +75,6 @@ struct Identity {
   std::string client_endpoint;
   std::vector<raft::Member> founders = {};  ///< of the cluster; empty: not known here
   bool members_use_tls = false;             ///< between each other
-  bool checks_members = false;              ///< its members' port takes only who proves to be one
 };
 
 /// What a member says of its data directory, and makes from it.
@@ -146,8 +147,10 @@ struct ServiceContext {
   EventCache<InstanceEvents> instance_events;
   Counters counters;
   SlowCalls slow_calls;
-  const node::MemberTraffic* traffic = nullptr;        ///< with the other members; null: not counted
-  std::function<std::vector<BufferUse>()> buffer_use;  ///< empty: there are no budgets
+  const node::MemberTraffic* traffic = nullptr;             ///< with the other members; null: not counted
+  std::function<std::vector<BufferUse>()> buffer_use;       ///< empty: there are no budgets
+  std::function<PeerAuthentication()> peer_authentication;  ///< empty: peers are not authenticated
+  AuditLog* audit = nullptr;                                ///< null: there is no audit log
   Gate gate;
 
   /// Charges the running task of `answers` for the bytes that it has encoded or copied.
@@ -161,6 +164,7 @@ struct ServiceContext {
 
   // What every answer may say of this member. All else that a protocol wants to know is a request.
   Term term() const { return node.term(); }
+  WallTime wall_time() const { return node.wall_time(); }
   Revision revision() const { return node.machine().revision(); }  ///< the newest that it has
   Revision first_watchable() const { return node.machine().first_watchable(); }
   bool has_users() const { return node.machine().auth().revision() != 0; }

@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "base/limits.h"
+#include "rpc/auth/audit_log.h"
+#include "rpc/auth/warn_list.h"
 #include "rpc/call.h"
 #include "rpc/page.h"
 #include "rpc/service_context.h"
@@ -34,10 +36,13 @@ Watch::Watch(ServiceContext& context, const CallOptions& options, bool is_counte
       connection_(options.connection()),
       is_counted_(is_counted),
       caller_(options.caller),
+      protocol_(options.protocol),
       user_(user),
-      uses_(std::move(uses)),
+      read_(std::make_unique<OpenRead>(context.gate.warn_list(), caller_.get(), user, std::move(uses))),
       login_(caller_ ? context.gate.hold(*caller_) : nullptr) {
   if (is_counted_) ++context_.watches[connection_].count;
+  if (context_.audit != nullptr && caller_)
+    audited_user_ = audited_user(context_, *caller_, user_, WatchKeys{});
 }
 
 Watch::~Watch() {
@@ -66,10 +71,21 @@ std::optional<Error> Watch::lost_right() {
   if (table.revision() == judged_at_ || !caller_) return std::nullopt;
   // A certificate stands for whom the table says; a token for whom it stood, also when it has ended.
   if (caller_->token_hash.empty() || !user_) user_ = context_.gate.user_of(*caller_);
-  if (const Result<void> allowed = context_.gate.check(*caller_, user_, uses_); !allowed)
+  if (const Result<void> allowed = context_.gate.check(*caller_, user_, read_->uses()); !allowed) {
+    audit_denial(allowed.error());
     return allowed.error();
+  }
   judged_at_ = table.revision();
   return std::nullopt;
+}
+
+void Watch::audit_denial(const Error& denial) {
+  if (!audited_user_) return;
+  const Use& use = read_->uses().front();
+  const Request request = use.what == Use::What::kKeys ? Request(WatchKeys{{use.range, {}}})
+                                                       : Request(WatchService{use.range.begin});
+  context_.audit->record(context_.wall_time(), {*caller_, protocol_, *audited_user_}, request, fail(denial));
+  audited_user_.reset();
 }
 
 node::ConfigBatch Watch::take_keys(std::size_t most_bytes) {

@@ -18,6 +18,7 @@
 namespace holdfast::rpc {
 
 struct ServiceContext;
+class OpenRead;
 class Pending;
 
 /// The size at which a batch of a watch ends. A batch of keys always contains complete revisions.
@@ -62,13 +63,16 @@ class Watch final : private node::WatchSink {
 
   void ready() override { tell_again(); }
   std::optional<Error> lost_right();
+  void audit_denial(const Error& denial);
 
   ServiceContext& context_;
   const node::FairTaskQueue::Owner connection_;
   const bool is_counted_;
   const std::shared_ptr<const Caller> caller_;  // owners: see CallOptions
+  const Protocol protocol_;
   UserId user_;
-  const std::vector<state::Use> uses_;
+  std::optional<std::string> audited_user_;  // set until a denial is audited, if there is an audit log
+  const std::unique_ptr<OpenRead> read_;
   std::uint64_t judged_at_ = 0;        // a revision of the rights
   const std::shared_ptr<void> login_;  // Gate::hold()
   node::WatchId in_hub_ = 0;

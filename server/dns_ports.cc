@@ -35,7 +35,7 @@ class DnsPorts::Connection final : private net::ByteStream::Handler {
 
   Connection(DnsPorts& ports, net::Socket socket)
       : ports_(ports),
-        caller_(ports.responder_->admit()),
+        caller_(ports.responder_->admit(socket.remote().to_string())),
         local_(dns_address(socket.local().host)),
         stream_(std::move(socket), *this),
         closing_(ports.loop_) {}

@@ -7,6 +7,7 @@
 #include <iostream>
 
 #include "net/event_loop.h"
+#include "server/audit_file.h"
 #include "server/certificate_watch.h"
 #include "server/encryption.h"
 #include "server/logging.h"
@@ -70,6 +71,14 @@ int run(const Parsed& parsed) {
   const auto encryption = load_encryption(options, logging);
   if (!encryption) return not_started(encryption.error());
   CertificateWatch certificates(loop, *encryption, logging, manager);
+  std::unique_ptr<AuditFile> audit_file;
+  std::optional<rpc::AuditLog> audit_log;
+  if (!options.audit_log.empty()) {
+    auto opened = AuditFile::open(options.audit_log, loop, logging);
+    if (!opened) return not_started(opened.error());
+    audit_file = *std::move(opened);
+    audit_log.emplace(*audit_file, options.audit_reads);
+  }
   auto server = Server::open(options, *encryption, loop, logging, [&](int ended_with) {
     status = ended_with;
     asio::error_code ignored;
@@ -78,14 +87,17 @@ int run(const Parsed& parsed) {
   });
   if (!server) return not_started(server.error());
   running = server->get();
+  if (audit_log) running->set_audit_log(*audit_log);
   running->start();
   {
     const StatusReport report(loop, running->node(), manager);
     loop.run();
   }
   // Whatever was too slow to finish in time would be waited for here: a disk that hangs, for ever.
-  if ((*server)->was_cut_short()) _exit(status);
-  server->reset();
+  const bool was_cut_short = running->was_cut_short();
+  if (!was_cut_short) server->reset();  // before the audit log closes, because this ends the last calls
+  const bool is_audit_blocked = audit_file && !audit_file->close();
+  if (was_cut_short || is_audit_blocked) _exit(status);
   return status;
 }
 

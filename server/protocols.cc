@@ -81,7 +81,7 @@ std::shared_ptr<const rpc::Caller> Protocols::admit(const net::Socket& socket) {
 }
 
 schema::Holdfast::Client Protocols::api(const std::shared_ptr<const rpc::Caller>& caller) {
-  return api_server_.offer(caller).bootstrap.castAs<schema::Holdfast>();
+  return api_server_.offer(caller, rpc::Protocol::kHttp).bootstrap.castAs<schema::Holdfast>();
 }
 
 }  // namespace holdfast::server

@@ -28,6 +28,7 @@
 #include "server/protocols.h"
 #include "server/secrets.h"
 #include "server/start/boot.h"
+#include "server/start/peer_check.h"
 #include "server/start/promotion.h"
 
 namespace holdfast::server {
@@ -55,6 +56,8 @@ class Server final : private kj::TaskSet::ErrorHandler {
   /// Requires: not inside a handler or promise of the loop.
   ~Server() noexcept(false);
 
+  /// Call before start(). `log` must outlive the server.
+  void set_audit_log(rpc::AuditLog& log) { api_server_->context().audit = &log; }
   void start();
   /// Hands leadership over, answers those that wait, writes a last image. Takes a few seconds at most.
   void stop();
@@ -117,6 +120,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<Backups> backups_;
   Argon2Secrets secrets_{loop_};
+  PeerCheck peer_check_{options_, encryption_, logging_};
   std::unique_ptr<rpc::ApiServer> api_server_;
   std::unique_ptr<Promotion> promotion_;
   std::unique_ptr<Protocols> protocols_;

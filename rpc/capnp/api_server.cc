@@ -16,8 +16,8 @@ ApiServer::ApiServer(net::EventLoop& loop, node::Node& node, Identity identity, 
   if (member_calls) member_call_server_.emplace(context_, *member_calls);
 }
 
-net::Offer ApiServer::offer(std::shared_ptr<const Caller> caller) {
-  return offer_api(kj::refcounted<ClientConnection>(context_, std::move(caller)));
+net::Offer ApiServer::offer(std::shared_ptr<const Caller> caller, Protocol protocol) {
+  return offer_api(kj::refcounted<ClientConnection>(context_, std::move(caller), protocol));
 }
 
 void ApiServer::stop() {

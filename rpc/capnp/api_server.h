@@ -52,7 +52,7 @@ class ApiServer {
             net::Encryption to_members = {}, const RequestLimits& limits = {});
 
   /// What a connection of `caller`, whom context() has admitted, is offered.
-  net::Offer offer(std::shared_ptr<const Caller> caller);
+  net::Offer offer(std::shared_ptr<const Caller> caller, Protocol protocol = Protocol::kCapnp);
   /// For other protocols that are served beside this one.
   ServiceContext& context() { return context_; }
   /// The node is stopping: calls that wait for as long as it takes are refused.

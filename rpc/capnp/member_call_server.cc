@@ -57,6 +57,7 @@ Callback<void()> MemberCallServer::serve(MemberId from, const Blob& bytes,
   // Connections of several members may have the same number: they are told apart by and large.
   if (call->caller) call->caller->connection += from.value() * std::uint64_t{0x9e3779b97f4a7c15};
   call->options.caller = std::move(call->caller);
+  call->options.protocol = Protocol::kPeer;
   const std::uint64_t number = ++last_;
   auto served = std::make_unique<ServedCall>(*this, number, *call->method, *std::move(call->request),
                                              call->options, std::move(answered));

@@ -1,11 +1,16 @@
 #include "rpc/dns/responder.h"
 
+#include <arpa/inet.h>
+
+#include <array>
 #include <chrono>
 #include <map>
 #include <utility>
 #include <vector>
 
+#include "base/endpoint.h"
 #include "base/letter_case.h"
+#include "rpc/auth/warn_list.h"
 #include "rpc/call_sequence.h"
 
 namespace holdfast::rpc::dns {
@@ -19,6 +24,13 @@ constexpr std::uint16_t kFirstUnprivilegedPort = 1024;
 constexpr std::chrono::minutes kBetweenWarnings{1};
 // A member that can reach a quorum catches up within this time, and so never serves what it stored earlier.
 constexpr std::chrono::seconds kWaitBeforeServingStale{2};
+
+std::shared_ptr<const Caller> with_client(Caller caller, const Address& address, std::uint16_t port) {
+  std::array<char, INET6_ADDRSTRLEN> host{};
+  ::inet_ntop(address.size() == 4 ? AF_INET : AF_INET6, address.data(), host.data(), host.size());
+  caller.dns_client = Endpoint{host.data(), port}.to_string();
+  return std::make_shared<const Caller>(std::move(caller));
+}
 
 }  // namespace
 
@@ -37,12 +49,14 @@ Responder::Responder(ServiceContext& context, Settings settings, LogSink& loggin
       datagrams_(admit()),
       zone_(settings_.zone, Random(settings_.seed).next()),
       rate_limit_(settings_.rate, settings_.seed),
-      calls_(std::make_unique<CallSequence>(context)) {}
+      calls_(std::make_unique<CallSequence>(context)) {
+  context.gate.warn_list().set_dns_caller(datagrams_);
+}
 
 Responder::~Responder() = default;
 
-std::shared_ptr<const Caller> Responder::admit() {
-  return context_.admit({.address = "dns", .user = settings_.user});
+std::shared_ptr<const Caller> Responder::admit(std::string client) {
+  return context_.admit({.address = "dns", .user = settings_.user, .dns_client = std::move(client)});
 }
 
 void Responder::answer_datagram(std::string_view bytes, const Address& from, std::uint16_t from_port,
@@ -51,7 +65,10 @@ void Responder::answer_datagram(std::string_view bytes, const Address& from, std
   // Services such as chargen reply to anything, and would to our error, for ever.
   if (!query || (query->name.empty() && from_port < kFirstUnprivilegedPort)) return send("");
   const bool is_admitted = rate_limit_.admit(from, context_.loop.recent()) && waiting_ < kMaxWaiting;
-  if (is_admitted) return answer(*std::move(query), datagrams_, to, std::move(send));
+  if (is_admitted) {
+    auto caller = context_.audit != nullptr ? with_client(*datagrams_, from, from_port) : datagrams_;
+    return answer(*std::move(query), std::move(caller), to, std::move(send));
+  }
   // No larger than the query, so it amplifies nothing.
   Reply reply(*query, query->fault);
   reply.mark_truncated();
@@ -109,6 +126,7 @@ void Responder::list_services(std::unique_ptr<Pending> pending) {
   CallOptions options;
   options.caller = pending->caller;
   options.at_once = true;
+  options.protocol = Protocol::kDns;
   ++waiting_;
   calls_->ask(std::move(list), options,
               [this, pending = std::move(pending)](const Result<Answer>& listed) mutable {

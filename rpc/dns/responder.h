@@ -60,7 +60,7 @@ class Responder {
   void answer_datagram(std::string_view bytes, const Address& from, std::uint16_t from_port,
                        const Address& to, Send send);
   /// For a new connection over TCP, which takes turns with all other clients. Owners: it and its calls.
-  std::shared_ptr<const Caller> admit();
+  std::shared_ptr<const Caller> admit(std::string client = {});
   /// Requires: the connection's last query has been answered.
   void answer_on_connection(std::string_view bytes, std::shared_ptr<const Caller> connection,
                             const Address& to, Send send);

@@ -36,6 +36,7 @@ CallOptions Invocation::options() const {
   CallOptions options;
   options.timeout = std::min<Duration>(timeout.value_or(kDefaultTimeout), limits::kMaxCallTimeout);
   options.caller = caller;
+  options.protocol = Protocol::kEtcd;
   return options;
 }
 

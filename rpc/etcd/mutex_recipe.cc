@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/limits.h"
+#include "rpc/auth/audit_log.h"
 
 namespace holdfast::rpc::etcd {
 
@@ -42,6 +43,17 @@ Result<void> check_right_to(const std::string& key, Revision put_at, ServiceCont
   const Request write = DeleteRange{config::Delete{config::KeyRange::one(key), {}}};
   // The caller is identified as for a read, because a waiter keeps its place when its token expires.
   return context.gate.check(*options.caller, context.gate.identify(options, GetRange{}), write);
+}
+
+/// Audits the denial of a waiter as that of a write to the waiter's key.
+void audit_denied_waiter(const std::string& key, const Error& denial, ServiceContext& context,
+                         const CallOptions& options) {
+  if (context.audit == nullptr) return;
+  const Request write = Transact{{{}, {state::PutStep{key, {}, {}}}, {}}, {}};
+  const Caller& caller = *options.caller;
+  context.audit->record(context.wall_time(),
+                        {caller, options.protocol, audited_user(context, caller, caller.proven, write)},
+                        write, fail(denial));
 }
 
 }  // namespace
@@ -129,8 +141,10 @@ void MutexRecipe::found(const RangePage& page) {
   if (!is_there) return fail_with(asked_.lost);
   previous_.reset();
   if (page.entries.size() > 1) previous_ = page.entries.back();
-  if (auto allowed = check_right_to(key_, put_at_, context_, options_); !allowed)
+  if (auto allowed = check_right_to(key_, put_at_, context_, options_); !allowed) {
+    audit_denied_waiter(key_, allowed.error(), context_, options_);
     tell(refuse(status_of(allowed.error())));
+  }
   if (!done_) return clean_up();
   if (previous_) return wait(page.revision.next());
   is_first_ = true;

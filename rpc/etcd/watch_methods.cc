@@ -150,6 +150,7 @@ CallOptions WatchStream::options() const {
   CallOptions options;
   options.timeout = kConfirmTimeout;
   options.caller = caller_;
+  options.protocol = Protocol::kEtcd;
   options.at_once = true;
   return options;
 }

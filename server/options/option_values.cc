@@ -122,6 +122,12 @@ Applied apply_restore(const std::string& text, Options& options) {
   return {};
 }
 
+Applied apply_audit_log(const std::string& text, Options& options) {
+  if (text.empty()) return fail(Errc::kInvalidArgument, "the path of the audit log is empty");
+  options.audit_log = text;
+  return {};
+}
+
 Applied apply_request_bytes(const std::string& text, Options& options) {
   const auto size = parse_size(text);
   if (!size) return fail(size.error());
@@ -369,6 +375,12 @@ std::vector<OptionValue> options_of_logging() {
        "Log requests that take at least this long, with a breakdown of their latency. 0 disables this log "
        "[100ms]",
        apply_slow},
+      {"audit-log", "FILE",
+       "Append a JSON line to this file for each write, administrative action, login and denied request. "
+       "SIGHUP reopens the file",
+       apply_audit_log},
+      {"audit-reads", "", "Also write reads to the audit log",
+       [](const std::string& text, Options& options) { return apply_switch(text, options.audit_reads); }},
   };
 }
 
@@ -470,6 +482,8 @@ Result<void> check_together(const Options& options) {
                 "--join cannot be combined with --cluster; use --join to join a running cluster, or "
                 "--cluster to bootstrap a new one");
   }
+  if (options.audit_reads && options.audit_log.empty())
+    return fail(Errc::kInvalidArgument, "--audit-reads requires --audit-log FILE");
   if (options.rejoin && options.join.empty()) {
     return fail(Errc::kInvalidArgument,
                 "--rejoin needs --join HOST:PORT, the client address of another member");

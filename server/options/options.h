@@ -72,6 +72,8 @@ struct Options {
   bool force_new_cluster = false;           ///< found a new cluster with this member's data alone
   LogLevel log_level = LogLevel::kInfo;
   LogFormat log_format = LogFormat::kText;
+  std::filesystem::path audit_log;  ///< empty: there is no audit log
+  bool audit_reads = false;
   milliseconds slow{100};  ///< calls that take as long leave a line in the log; zero: none does
   milliseconds election_timeout{800};
   milliseconds heartbeat_interval{100};

@@ -1,6 +1,7 @@
 #include <map>
 #include <string>
 
+#include "rpc/auth/audit_log.h"
 #include "rpc/http/metrics/metrics.h"
 #include "rpc/methods.h"
 
@@ -153,6 +154,8 @@ void add_holdfast_metrics(const ServiceContext& context, Metrics& out) {
   add_service_health(context, out);
   add_applied(context.node.counters(), out);
   add_calls(context.counters, out);
+  out.counter("holdfast_audit_dropped_lines_total", "Lines that could not be written to the audit log.",
+              context.audit != nullptr ? static_cast<double>(context.audit->dropped()) : 0);
   if (context.buffer_use) add_buffers(context.buffer_use(), out);
   add_memory(context.node.memory(), out);
   add_disk(context.data_directory, out);

@@ -1,0 +1,250 @@
+#include "rpc/auth/audit_log.h"
+
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <span>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "base/text.h"
+#include "rpc/auth/audit_line.h"
+#include "rpc/service_context.h"
+
+namespace holdfast::rpc {
+
+namespace {
+
+// When more logins have been logged, the set is cleared, and each login is logged once more.
+constexpr std::size_t kMaxLoggedLogins = 10'000;
+
+enum class Category : std::uint8_t { kLogin, kAdmin, kWrite, kRenewal, kRead };
+
+// The names in the log, in the order of their enums. DO NOT CHANGE: programs read the log.
+constexpr auto kCategoryNames =
+    std::to_array<std::string_view>({"login", "admin", "write", "renewal", "read"});
+constexpr auto kProtocolNames = std::to_array<std::string_view>({"capnp", "http", "etcd", "dns", "peer"});
+constexpr auto kActionNames = std::to_array<std::string_view>(
+    {"add_user", "remove_user", "set_password", "revoke_tokens", "grant_roles", "revoke_roles", "add_names",
+     "remove_names", "add_role", "remove_role", "grant_permissions", "set_permissions", "revoke_permissions",
+     "enable", "warn", "disable"});
+static_assert(kActionNames.size() == static_cast<std::size_t>(auth::Change::Action::kDisable) + 1);
+
+template <typename Enum>
+std::string_view name_in(std::span<const std::string_view> names, Enum value) {
+  const auto index = static_cast<std::size_t>(value);
+  return index < names.size() ? names[index] : "invalid";
+}
+
+/// The category follows from the method's row and from its uses, so a new method needs no code here.
+Category category_of(const Request& request, std::span<const Use> uses) {
+  if (std::holds_alternative<LogIn>(request)) return Category::kLogin;
+  if (std::holds_alternative<KeepAlive>(request)) return Category::kRenewal;
+  const auto has = [uses](Use::How how) {
+    return std::any_of(uses.begin(), uses.end(), [how](const Use& use) { return use.how == how; });
+  };
+  if (has(Use::How::kAdminister)) return Category::kAdmin;
+  if (has(Use::How::kWrite)) return Category::kWrite;
+  if (std::holds_alternative<Transact>(request)) return Category::kRead;
+  const IfLost if_lost =
+      std::visit([]<typename Asked>(const Asked&) { return RowOf<Asked>::kIfLost; }, request);
+  return if_lost == IfLost::kAskAgain ? Category::kRead : Category::kWrite;
+}
+
+// --- Resources
+
+std::string lease_text(LeaseId lease) { return hex(lease.value(), 16); }
+
+/// Keys, services and locks have the syntax of a permission's scope.
+std::string resource_text(const Use& use) {
+  switch (use.what) {
+    case Use::What::kKeys:
+    case Use::What::kServices:
+    case Use::What::kLocks:
+    case Use::What::kCluster:
+      return scope_text(static_cast<Right::Kind>(use.what), use.range.begin, use.range.end);
+    case Use::What::kLeases:
+    case Use::What::kRenewal:
+    case Use::What::kSession:
+      return "lease:" + lease_text(use.lease);
+    case Use::What::kUser:
+      return "user:" + use.range.begin;
+    case Use::What::kRole:
+      return "role:" + use.range.begin;
+    case Use::What::kLogin:
+      break;
+  }
+  return {};
+}
+
+template <typename Asked, typename... Types>
+constexpr bool kIsOneOf = (std::is_same_v<Asked, Types> || ...);
+
+/// The resource of a request whose permission check names none, or names only the cluster. Empty otherwise.
+template <typename Asked>
+std::string target_of(const Asked& asked, std::string_view user, const Answer* answer) {
+  if constexpr (kIsOneOf<Asked, LogIn, LogOut, ChangePassword>) {
+    return "user:" + std::string(user.empty() ? "(unknown)" : user);
+  } else if constexpr (kIsOneOf<Asked, IssueToken>) {
+    return "user:" + asked.user;
+  } else if constexpr (kIsOneOf<Asked, ChangeAuth>) {
+    if (asked.change.is_of_mode()) return {};
+    return (asked.change.is_of_user() ? "user:" : "role:") + asked.change.name;
+  } else if constexpr (kIsOneOf<Asked, AddMember, PromoteMember, RemoveMember, ReplaceMember,
+                                TransferLeadership>) {
+    return "member:" + asked.name;
+  } else if constexpr (kIsOneOf<Asked, state::GrantLease>) {
+    const LeaseId lease = answer != nullptr ? std::get<state::LeaseGranted>(*answer).lease : asked.id;
+    return lease ? "lease:" + lease_text(lease) : "";
+  } else if constexpr (kIsOneOf<Asked, ListInstances>) {
+    // A DNS query lists the empty name first.
+    return asked.any_case && asked.services.size() > 1 ? "service:" + asked.services[1] : "";
+  } else {
+    return {};
+  }
+}
+
+/// Writes "resource". For a request that uses several, also writes them all, by the type of access.
+void add_resources(AuditLine& line, std::vector<Use> uses) {
+  if (uses.empty()) return line.text("resource", "");
+  // A lease that a key, an instance or a lock is attached to is a detail of that resource.
+  if (uses.front().what < Use::What::kCluster)
+    std::erase_if(uses, [](const Use& use) { return use.what == Use::What::kLeases; });
+  const auto changes = [](const Use& use) { return use.how != Use::How::kRead; };
+  const auto first_change = std::find_if(uses.begin(), uses.end(), changes);
+  line.text("resource", resource_text(first_change != uses.end() ? *first_change : uses.front()));
+  if (uses.size() == 1) return;
+
+  std::sort(uses.begin(), uses.end(), [](const Use& a, const Use& b) {
+    return std::tie(b.how, a.what, a.range.begin, a.range.end, a.lease) <
+           std::tie(a.how, b.what, b.range.begin, b.range.end, b.lease);
+  });
+  uses.erase(std::unique(uses.begin(), uses.end()), uses.end());
+  const auto first_read = std::partition_point(uses.begin(), uses.end(), changes);
+  line.list("writes", std::span(uses.begin(), first_read), resource_text);
+  line.list("reads", std::span(first_read, uses.end()), resource_text);
+}
+
+// --- Details. Each field is selected explicitly, so that no value or secret can reach the log.
+
+void add_lease(AuditLine& line, LeaseId lease) {
+  if (lease) line.text("lease", lease_text(lease));
+}
+
+void add_auth_change(AuditLine& line, const auth::Change& change) {
+  using enum auth::Change::Action;
+  line.text("action", name_in(kActionNames, change.action));
+  const bool has_roles = change.action == kGrantRoles || change.action == kRevokeRoles;
+  line.list(has_roles ? "roles" : "names", change.items, std::identity());
+  line.list("permissions", change.rights, right_text);
+}
+
+template <typename Asked>
+void add_request_details(AuditLine& line, const Asked& asked, bool succeeded) {
+  if constexpr (kIsOneOf<Asked, config::Put, state::CancelAcquire>) {
+    add_lease(line, asked.lease);
+  } else if constexpr (kIsOneOf<Asked, AcquireLock>) {
+    add_lease(line, asked.acquire.lease);
+  } else if constexpr (kIsOneOf<Asked, state::ReleaseLock, lock::Unlock>) {
+    if (asked.token) line.number("fencing_token", asked.token.value());
+  } else if constexpr (kIsOneOf<Asked, state::RegisterInstance>) {
+    line.text("instance", asked.instance.id);
+    add_lease(line, asked.instance.lease);
+  } else if constexpr (kIsOneOf<Asked, state::DeregisterInstance, state::SetMaintenance,
+                                state::MarkInstance>) {
+    line.text("instance", asked.id);
+  } else if constexpr (kIsOneOf<Asked, ChangeAuth>) {
+    add_auth_change(line, asked.change);
+  } else if constexpr (kIsOneOf<Asked, state::RevokeToken>) {
+    if (succeeded) line.text("token_id", asked.id);  // a rejected ID may be a token that was pasted
+  } else if constexpr (kIsOneOf<Asked, AddMember>) {
+    line.text("peer_address", asked.peer_address);
+  } else if constexpr (kIsOneOf<Asked, ReplaceMember>) {
+    line.text("replacement", asked.new_name);
+  }
+}
+
+template <typename Answered>
+void add_answer_details(AuditLine& line, const Answered& answer) {
+  if constexpr (kIsOneOf<Answered, state::Done, state::Deleted, TransactionAnswer, node::Grant>)
+    line.number("revision", answer.revision.value());
+  if constexpr (kIsOneOf<Answered, state::Deleted>) line.number("deleted", answer.count);
+  if constexpr (kIsOneOf<Answered, TransactionAnswer>) line.boolean("succeeded", answer.succeeded);
+  if constexpr (kIsOneOf<Answered, node::Grant>) line.number("fencing_token", answer.token.value());
+  if constexpr (kIsOneOf<Answered, IssuedToken>) line.text("token_id", answer.id);
+}
+
+}  // namespace
+
+void AuditLog::record(WallTime time, const Origin& origin, const Request& request,
+                      const Result<Answer>& answer) {
+  const bool is_denied = !answer && is_access_refusal(answer.error().code);
+  if (!is_denied && (std::holds_alternative<KeepAlive>(request) || is_reused_login(request, answer))) return;
+  std::vector<Use> uses = uses_of(request);
+  const Category category = category_of(request, uses);
+  // A read that needs no permission is a probe, or a client's discovery of the members.
+  if (!is_denied && category == Category::kRead && (!includes_reads_ || uses.empty())) return;
+
+  // The leader has accepted the password, also if this member does not know the user yet.
+  const std::string* const authenticated = answer ? password_user(request) : nullptr;
+  const std::string_view user = authenticated != nullptr ? *authenticated : origin.user;
+  const Caller& caller = origin.caller;
+  AuditLine line(line_, time);
+  line.text("user", user);
+  if (!caller.user.empty() && origin.protocol != Protocol::kDns) line.text("certificate", caller.user);
+  line.text("address", origin.protocol == Protocol::kDns ? caller.dns_client : caller.address);
+  line.text("protocol", name_in(kProtocolNames, origin.protocol));
+  line.text("category", name_in(kCategoryNames, category));
+  line.text("method", Methods::kNames[request.index()]);
+  line.text("outcome", answer ? "ok" : name_of(answer.error().code));
+  std::visit(
+      [&](const auto& asked) {
+        const std::string target = target_of(asked, user, answer ? &*answer : nullptr);
+        target.empty() ? add_resources(line, std::move(uses)) : line.text("resource", target);
+        add_request_details(line, asked, answer.has_value());
+      },
+      request);
+  if (answer) std::visit([&](const auto& answered) { add_answer_details(line, answered); }, *answer);
+  sink_.write(line.finish());
+}
+
+/// HTTP Basic authentication logs in for every request, and normally receives the same token again.
+bool AuditLog::is_reused_login(const Request& request, const Result<Answer>& answer) {
+  const auto* const login = std::get_if<LogIn>(&request);
+  if (login == nullptr || !login->reuse) return false;
+  if (!answer) return answer.error().code == Errc::kAuthOff;
+  if (logged_logins_.size() == kMaxLoggedLogins) logged_logins_.clear();
+  const std::string& token = std::get<IssuedToken>(*answer).text;
+  return !logged_logins_.insert(token.substr(token.find('.') + 1)).second;
+}
+
+const std::string* password_user(const Request& request) {
+  if (const auto* const login = std::get_if<LogIn>(&request)) return &login->user;
+  const auto* const change = std::get_if<ChangePassword>(&request);
+  return change != nullptr ? &change->user : nullptr;
+}
+
+std::string_view audited_user(const ServiceContext& context, const Caller& caller, UserId user,
+                              const Request& request) {
+  if (!context.has_users()) return {};
+  const auth::AuthTable& table = context.node.machine().auth();
+  if (const std::string* const name = password_user(request)) {
+    user = table.id_of(*name);
+  } else if (!user) {
+    user = context.gate.user_of(caller);
+  }
+  const auth::User* const known = table.find(user);
+  return known != nullptr ? std::string_view(known->name) : std::string_view();
+}
+
+std::string dropped_lines_marker(WallTime time, std::uint64_t count) {
+  std::string text;
+  AuditLine line(text, time);
+  line.text("category", "gap");
+  line.number("dropped", count);
+  line.finish();
+  return text;
+}
+
+}  // namespace holdfast::rpc
