@@ -2,7 +2,7 @@
 """What a put, a get and a lock cost a member, counted in instructions by valgrind: no clock, so the same on a busy machine.
 
     count.py            counts and compares with baseline.json; exit 1 if one has grown by more than a fifth, or if users add
-                        more than a tenth to a put, or if a lock and unlock costs too much beside a put; 77 if it cannot say
+                        more than a tenth to a put or the audit log more than 15%, or if a lock and unlock costs too much beside a put; 77 if it cannot say
     count.py --print    counts only
     count.py --renew    counts three times and makes the medians the new baseline
 
@@ -30,9 +30,10 @@ BASELINE = HERE / "baseline.json"
 RENEW = "tests/cost/count.py --renew"
 # Far above what one count differs from the next (see README.md), well below what is worth a look.
 TOLERANCE = 0.20
-# What users may add to a put. Figures with this ending are compared with those without it, not with the baseline.
-USERS_TOLERANCE = 0.10
+# What users and the audit log may add to a put. Figures with these endings are compared with those without, not with the baseline.
 WITH_USERS = "_with_users"
+WITH_AUDIT = "_with_audit"
+FEATURES = {WITH_USERS: ("users", 0.10), WITH_AUDIT: ("audit lines", 0.15)}
 # The most that a lock and unlock may cost the three members together, in puts of the same count. The count is 1.2 to 1.4.
 LOCK_IN_PUTS = 1.6
 MORE_COUNTS = 2
@@ -56,8 +57,8 @@ class CountedCluster(WithUsers):
 
     counting = False
 
-    def __init__(self, members, users=False):
-        super().__init__(members)
+    def __init__(self, members, users=False, options=()):
+        super().__init__(members, options=options)
         self.users = users
 
     def __enter__(self):
@@ -117,10 +118,10 @@ class CountedCluster(WithUsers):
         return {name: int(re.search(r"Collected : (\d+)", self.log(name)).group(1)) for name in self.names}
 
 
-def run(loads, users=False):
+def run(loads, users=False, options=()):
     """Returns: what the leader has executed, and a follower."""
     for _ in range(1 + MORE_RUNS):
-        with CountedCluster(members=3, users=users) as cluster:
+        with CountedCluster(members=3, users=users, options=options) as cluster:
             before = cluster.elected()
             leader = before[-1]
             for operation, total in loads:
@@ -133,18 +134,20 @@ def run(loads, users=False):
 
 
 def count():
-    """Five runs: one with a burst of puts, and four with many puts, gets, puts of a user, or locks besides. What a start, an end, a
-    first burst and an image cost is in all of them. Returns: instructions an operation."""
+    """Six runs: one with a burst of puts, and five with many puts, gets, puts of a user, audited puts, or locks besides. What a start,
+    an end, a first burst and an image cost is in all of them. Returns: instructions an operation."""
     first, puts, gets = ("put", BURST), ("put", PUTS), ("get", GETS)
     # One after the other: members that wait for a core tear their bursts, and miss their timeouts.
     bare, written, read, by_user = run([first]), run([first, puts]), run([first, gets]), run([first, puts], users=True)
     locked = run([first, ("lock", LOCKS)])
+    audited = run([first, puts], options=("--audit-log", os.devnull))
 
     def each(more, role, operations):
         return round((more[role] - bare[role]) / operations)
     return {"put_leader": each(written, "leader", PUTS), "put_follower": each(written, "follower", PUTS),
             "get_leader": each(read, "leader", GETS),
             "lock_leader": each(locked, "leader", LOCKS), "lock_follower": each(locked, "follower", LOCKS),
+            "put_leader" + WITH_AUDIT: each(audited, "leader", PUTS),
             "put_leader" + WITH_USERS: each(by_user, "leader", PUTS), "put_follower" + WITH_USERS: each(by_user, "follower", PUTS)}
 
 
@@ -160,7 +163,7 @@ def renew():
     for each in counts:
         print(json.dumps(each))
     figures = {name: round(statistics.median(each[name] for each in counts)) for name in counts[0]
-               if not name.endswith(WITH_USERS) and not name.startswith("lock_")}
+               if not name.endswith(tuple(FEATURES)) and not name.startswith("lock_")}
     BASELINE.write_text(json.dumps({"compiler": compiler(), "instructions": figures}, indent=2) + "\n")
     print(f"{BASELINE.relative_to(TOP)} says now: {json.dumps(figures)}")
 
@@ -177,14 +180,15 @@ def verdict(baseline, counted):
     return lines, grown
 
 
-def verdict_on_users(counted):
-    """Returns: what to tell, a line a figure, and to which figures users add too much."""
+def verdict_on_features(counted):
+    """Returns: a line for each figure, and a line for each feature that adds too much."""
     lines, costly = [], []
-    for name in (name for name in counted if name.endswith(WITH_USERS)):
-        without = counted[name.removesuffix(WITH_USERS)]
-        lines.append(f"{name}: {counted[name]} instructions, {without} without users ({counted[name] / without - 1:+.1%})")
-        if counted[name] > without * (1 + USERS_TOLERANCE):
-            costly.append(name)
+    for ending, (feature, tolerance) in FEATURES.items():
+        added = {name: counted[name] / counted[name.removesuffix(ending)] - 1 for name in counted if name.endswith(ending)}
+        lines += [f"{name}: {counted[name]} instructions, {counted[name.removesuffix(ending)]} without {feature} ({share:+.1%})"
+                  for name, share in added.items()]
+        if names := [name for name, share in added.items() if share > tolerance]:
+            costly.append(f"{feature} add more than {tolerance:.0%}: {', '.join(names)}")
     return lines, costly
 
 
@@ -201,17 +205,15 @@ def compare():
     counted = count()
     lines, grown = verdict(baseline["instructions"], counted)
     for _ in range(MORE_COUNTS):
-        if not grown and not verdict_on_users(counted)[1] and lock_in_puts(counted) <= LOCK_IN_PUTS:
+        if not grown and not verdict_on_features(counted)[1] and lock_in_puts(counted) <= LOCK_IN_PUTS:
             break
         # What comes in between, an election or a burst that was torn, only adds: the lowest count is the best one.
         again = count()
         counted = {name: min(counted[name], again[name]) for name in counted}
         lines, grown = verdict(baseline["instructions"], counted)
-    user_lines, costly = verdict_on_users(counted)
-    print(*lines, *user_lines, sep="\n")
+    feature_lines, costly = verdict_on_features(counted)
+    print(*lines, *feature_lines, *costly, sep="\n")
     print(f"a lock and unlock costs {lock_in_puts(counted):.2f} puts, and the limit is {LOCK_IN_PUTS}")
-    if costly:
-        print(f"users add more than {USERS_TOLERANCE:.0%}: {', '.join(costly)}")
     if grown:
         print(f"grown by more than {TOLERANCE:.0%}: {', '.join(grown)}. If that is meant, say why in the commit, with the new "
               f"baseline: {RENEW}")

@@ -45,6 +45,11 @@ class Verdict(unittest.TestCase):
     def test_what_was_disturbed_is_counted_again(self):
         self.assertEqual(self.run_main(counts=[(2000, 500), (1500, 610), (1001, 900)])[0], 0)
 
+    def test_the_audit_log_may_add_15_percent_to_a_put(self):
+        self.assertEqual(count.verdict_on_features({"put_leader": 1000, "put_leader_with_audit": 1149})[1], [])
+        self.assertEqual(count.verdict_on_features({"put_leader": 1000, "put_leader_with_audit": 1151})[1],
+                         ["audit lines add more than 15%: put_leader_with_audit"])
+
     def test_users_may_add_a_tenth_to_the_put_of_the_same_count(self):
         self.assertEqual(self.run_main(counts=[(1100, 500, 1209)])[0], 0)
         self.assertEqual(self.run_main(counts=[(900, 500, 1100), (900, 500, 989)])[0], 0)
@@ -89,7 +94,7 @@ class Run(unittest.TestCase):
         elections = iter(elections)
 
         class Members:
-            def __init__(self, members, users):
+            def __init__(self, members, users, options):
                 self.seen = list(next(elections))
 
             def __enter__(self):

@@ -8,6 +8,7 @@
 
 #include "tests/rpc/cluster.h"
 #include "tests/rpc/fake_secrets.h"
+#include "tests/rpc/http/recorded_audit.h"
 
 namespace holdfast::test {
 
@@ -21,9 +22,13 @@ class RightsWalk {
   /// Granted by the user "owner". The key shop/leased is attached to it.
   static constexpr LeaseId kOwnersLease{77};
 
-  explicit RightsWalk(std::size_t members) : cluster(members), secrets_(cluster.members.front()->loop) {
+  explicit RightsWalk(std::size_t members, bool audits_reads = true)
+      : audit(audits_reads), cluster(members), secrets_(cluster.members.front()->loop) {
     using enum auth::Change::Action;
-    for (const auto& member : cluster.members) member->server->context().gate.open(secrets_, cluster.logging);
+    for (const auto& member : cluster.members) {
+      member->server->context().gate.open(secrets_, cluster.logging);
+      member->server->context().audit = &audit.log;
+    }
     wait_until([this] { return machine().feature_level() == state::kSupportedLevel; });
     for (const Kind& kind : kinds()) {
       apply(auth::Change{kAddUser, kind.user, {}, {}, FakeSecrets::hash_of("pw")});
@@ -38,13 +43,16 @@ class RightsWalk {
   }
 
   /// Lets every kind of caller ask. `ask` is given a token, which may be empty, and returns kAdmitted or
-  /// what else became of the call.
+  /// what else became of the call. Also checks the audit lines.
   void check(const std::string& method, const std::string& allowed,
              const std::function<std::string(const std::string& token)>& ask) {
     const auto expect = [&](const std::string& caller, bool may, Errc refusal) {
       restore();
       INFO(method << ", asked by " << (caller.empty() ? "nobody" : caller));
-      CHECK(ask(caller) == (may || allowed == kEverybody ? kAdmitted : verdict_of(refusal)));
+      const std::string expected = may || allowed == kEverybody ? kAdmitted : verdict_of(refusal);
+      audit.lines.clear();
+      CHECK(ask(caller) == expected);
+      check_audit(caller == "ended" ? "" : caller, expected, allowed);
     };
     expect("", false, Errc::kNotLoggedIn);
     expect("ended", false, Errc::kInvalidToken);
@@ -88,9 +96,27 @@ class RightsWalk {
     REQUIRE(reply);
   }
 
+  RecordedAudit audit;             ///< of all members
+  std::string protocol = "capnp";  ///< that the audit lines must have
   Cluster cluster;
 
  private:
+  void check_audit(const std::string& user, const std::string& verdict, const std::string& allowed) {
+    INFO(nlohmann::json(audit.lines).dump());
+    std::size_t denials = 0;
+    for (const nlohmann::json& line : audit.lines) {
+      // A stream of the previous case may end only now.
+      if (line.at("outcome") == "unknown" || line.at("outcome") == "cancelled") continue;
+      const bool has_password = line.at("method") == "log_in" || line.at("method") == "change_password";
+      CHECK(line.at("user") == (has_password ? "reader" : user));
+      CHECK(line.at("protocol") == protocol);
+      CHECK_THAT(line.dump(), !Catch::Contains("pw"));
+      if (line.at("outcome") == verdict) ++denials;
+    }
+    CHECK(denials == (verdict == kAdmitted ? 0 : 1));
+    if (allowed == kAdministrator) CHECK(!audit.lines.empty());
+  }
+
   /// Its one role and its token have its name.
   struct Kind {
     std::string user;
@@ -116,6 +142,7 @@ class RightsWalk {
 
   const state::Machine& machine() { return cluster.leader().node->machine(); }
 
+ protected:
   /// Puts back what an admitted call may have taken.
   void restore() {
     const state::Machine& now = machine();
@@ -129,6 +156,7 @@ class RightsWalk {
     apply(config::Put{"shop/leased", {}, kOwnersLease, {}});
   }
 
+ private:
   FakeSecrets secrets_;
 };
 

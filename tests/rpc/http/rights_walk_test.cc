@@ -87,6 +87,9 @@ std::vector<std::pair<rpc::Request, const char*>> table_cases() {
       {LogOut{}, kAnyUser},
       {IssueToken{"reader", std::chrono::hours(1)}, kAdministrator},
       {ChangeAuth{{auth::Change::Action::kGrantRights, "spare", {}, {right}}}, "range-admin cluster-admin"},
+      {ChangePassword{"reader", "pw", "pw"}, kEverybody},
+      {ListTokens{"reader"}, "reader cluster-admin"},
+      {state::RevokeToken{"reader", "0123456789abcdef"}, "reader cluster-admin"},
       {ShowAuth{ShowAuth::Subject::kUser, "reader"}, "reader cluster-admin"},
       {CheckRight{"reader", right}, "reader cluster-admin"},
       {OwnStatus{}, kEverybody},
@@ -97,6 +100,45 @@ std::vector<std::pair<rpc::Request, const char*>> table_cases() {
       {MakeBackup{}, kAdministrator},
       {ShowCaller{}, kEverybody},
       {ShowUsage{}, kAdministrator}};
+}
+
+/// The methods of table_cases() by the category and resource of their audit line, when root calls them. Lease
+/// IDs are omitted.
+const std::map<std::string, std::set<std::string>> kAuditLines = {
+    {"no line",
+     {"keep_alive", "newest_revision", "list_members", "await_endpoints", "own_status", "check_health",
+      "read_metrics", "show_caller"}},
+    {"login user:reader", {"log_in"}},
+    {"write key:shop/k", {"put", "delete_range", "transact"}},
+    {"write lease:", {"grant_lease", "revoke_lease"}},
+    {"write lock:shop/l",
+     {"acquire_lock", "cancel_acquire", "release_lock", "proclaim", "ask_to_resign", "downgrade_lock"}},
+    {"write service:shop/web",
+     {"register_instance", "deregister_instance", "set_maintenance", "mark_instance"}},
+    {"write user:reader", {"change_password", "revoke_token"}},
+    {"write user:root", {"log_out"}},
+    {"admin cluster",
+     {"compact", "hash_keys", "digest_state", "write_checkpoint", "make_backup", "show_usage"}},
+    {"admin lock:shop/l", {"unlock"}},
+    {"admin member:n1", {"add_member"}},
+    {"admin member:none", {"promote_member", "remove_member", "replace_member", "transfer_leadership"}},
+    {"admin role:spare", {"change_auth"}},
+    {"admin user:reader", {"issue_token"}},
+    {"read ", {"find_revision", "list_leases", "list_lease_ids", "list_services"}},
+    {"read cluster", {"show_status"}},
+    {"read key:shop/k", {"get_range", "list_changes", "watch_keys"}},
+    {"read lease:", {"show_lease", "list_attached_keys"}},
+    {"read lock:shop/l", {"show_locks", "check_lock", "inspect_locks"}},
+    {"read service:shop/web", {"list_instances", "resolve_service", "watch_service"}},
+    {"read user:reader", {"show_auth", "check_right", "list_tokens"}}};
+
+std::string category_and_resource(const std::vector<nlohmann::json>& lines, const std::string& method) {
+  if (lines.empty()) return "no line";
+  REQUIRE(lines.size() == 1);
+  CHECK(lines.front().at("method") == method);
+  const std::string resource = lines.front().at("resource");
+  return lines.front().at("category").get<std::string>() + " " +
+         (resource.starts_with("lease:") ? "lease:" : resource);
 }
 
 // --- Cap'n Proto and /v1/
@@ -164,6 +206,9 @@ const std::vector<NativeCase> kNativeCases = {
     {"auth/change", kAdministrator, R"({"action":"setPassword","name":"reader","password":"pw"})"},
     {"auth/change", "range-admin cluster-admin",
      R"({"action":"grantRights","name":"spare","rights":[{"read":true,"begin":"shop/","end":"shop0"}]})"},
+    {"auth/changePassword", kEverybody, R"({"user":"reader","currentPassword":"pw","newPassword":"pw"})"},
+    {"auth/listTokens", "reader cluster-admin", R"({"user":"reader"})"},
+    {"auth/revokeToken", "reader cluster-admin", R"({"user":"reader","id":"0123456789abcdef"})"},
     {"auth/show", kAnyUser},
     {"auth/show", "reader cluster-admin", R"({"subject":"role","name":"reader"})"},
     {"auth/show", kAdministrator, R"({"subject":"users","name":"reader"})"},
@@ -349,6 +394,7 @@ TEST_CASE("every method of the call layer admits who has the right, and nobody e
   RightsWalk walk(1);
   rpc::ServiceContext& context = walk.cluster.leader().server->context();
   std::set<std::string_view> left(rpc::Methods::kNames.begin(), rpc::Methods::kNames.end());
+  std::map<std::string, std::set<std::string>> audited;
   for (const auto& one : table_cases()) {
     const std::string name(rpc::Methods::kNames.at(one.first.index()));
     left.erase(name);
@@ -363,7 +409,9 @@ TEST_CASE("every method of the call layer admits who has the right, and nobody e
       walk.wait_until([&] { return !verdict.empty(); });
       return verdict;
     });
+    audited[category_and_resource(walk.audit.lines, name)].insert(name);  // root calls last
   }
+  CHECK(audited == kAuditLines);
   CHECK(left == std::set<std::string_view>());
 }
 
@@ -395,6 +443,7 @@ TEST_CASE("every method of Cap'n Proto admits who has the right, and nobody else
 
 TEST_CASE_METHOD(HttpWalk, "every method of /v1/ admits who has the right, and nobody else") {
   std::set<std::string> left;
+  protocol = "http";
   for (const auto& [name, method] : rpc::http::native_methods()) left.insert(name);
   for (const NativeCase& one : kNativeCases) {
     left.erase(one.method);
@@ -422,6 +471,7 @@ TEST_CASE_METHOD(HttpWalk, "every method of etcd's API admits who has the right,
   REQUIRE(ask("POST", "/v1/cluster/addMember", R"({"name":"n2","peerAddress":"n2:2380"})", {}).status == 200);
   const std::string learner = std::to_string(cluster.leader().node->membership().learners.at(0).id.value());
   std::set<std::string> left;
+  protocol = "etcd";
   for (const auto* method : rpc::etcd::all_methods())
     left.insert("/" + std::string(method->service) + "/" + std::string(method->name));
   for (EtcdCase one : kEtcdCases) {
