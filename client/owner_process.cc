@@ -6,6 +6,7 @@
 #include <array>
 
 #include "base/check.h"
+#include "holdfast/lock_types.h"
 
 namespace holdfast::sdk {
 namespace {
@@ -41,10 +42,10 @@ std::uint64_t number_of_this_thread() {
   return number;
 }
 
-std::string host_and_pid() {
+}  // namespace holdfast::sdk
+
+std::string holdfast::client::default_owner() {
   std::array<char, 128> host{};
   const bool has_host = ::gethostname(host.data(), host.size() - 1) == 0;
   return (has_host ? std::string(host.data()) + ":" : "") + std::to_string(::getpid());
 }
-
-}  // namespace holdfast::sdk

@@ -3,7 +3,6 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
-#include <string>
 #include <utility>
 
 namespace holdfast::sdk {
@@ -26,9 +25,6 @@ class OwnerProcess {
 
 /// Identifies the calling thread. Unlike a thread id, the number is never reused.
 std::uint64_t number_of_this_thread();
-
-/// "HOST:PID", or only the pid if the host name is not available.
-std::string host_and_pid();
 
 /// As std::make_shared(), for a T that several threads use: a forked child never destroys its copy.
 template <typename T, typename... Args>

@@ -380,12 +380,6 @@ void add_exit_status(CLI::App& command, const std::string& name, int& target,
 
 }  // namespace
 
-std::string label_of_this_process() {
-  std::array<char, 128> host{};
-  if (gethostname(host.data(), host.size() - 1) != 0) return std::to_string(getpid());
-  return std::string(host.data()) + ":" + std::to_string(getpid());
-}
-
 void add_holding_options(CLI::App& command, LockArguments& arguments) {
   CLI::Option* try_once = command.add_flag("--try", arguments.try_once,
                                            "Fail immediately instead of waiting (see --busy-status)");
@@ -408,7 +402,7 @@ void add_holding_options(CLI::App& command, LockArguments& arguments) {
 
 int take_and_hold(Context& context, const LockArguments& given) {
   LockArguments arguments = given;
-  if (arguments.owner.empty()) arguments.owner = label_of_this_process();
+  if (arguments.owner.empty()) arguments.owner = client::default_owner();
   const bool has_command = !context.command.empty();
   if (arguments.signal_command_only && !has_command)
     return wrong_usage("--signal-command-only needs a COMMAND after --");

@@ -36,9 +36,6 @@ void add_holding_options(CLI::App& command, LockArguments& arguments);
 /// Returns: the exit status.
 int take_and_hold(Context& context, const LockArguments& given);
 
-/// "build-7:4711": enough to find this process.
-std::string label_of_this_process();
-
 /// Of a holder, or a past one, that was unlocked: "unlocked by user ana: its machine hangs".
 std::string unlock_text(const auto& holder) {
   return "unlocked by " + holder.unlocked_by +

@@ -256,7 +256,7 @@ struct UnlockArguments {
 
 int run_unlock(Context& context, const UnlockArguments& arguments) {
   client::UnlockOptions options = arguments.options;
-  if (options.by.empty()) options.by = label_of_this_process();
+  if (options.by.empty()) options.by = client::default_owner();
   if (const auto done = context.connect().unlock(arguments.name, options); !done) return fail(done.error());
   context.output.show(
       [&] {

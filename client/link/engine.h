@@ -98,7 +98,7 @@ class Engine final : private kj::TaskSet::ErrorHandler {
   net::EventLoop& loop_;
   const client::Options& options_;
   const net::Encryption encryption_;
-  const std::string default_owner_ = host_and_pid();
+  const std::string default_owner_ = client::default_owner();
   Wakeups wakeups_;
   Channel calls_;
   Channel keepalives_;

@@ -9,6 +9,9 @@
 
 namespace holdfast::client {
 
+/// The label of this process in locks: "HOST:PID", or only the pid if the host name is not available.
+std::string default_owner();
+
 using std::chrono::milliseconds;
 
 struct LockHolder {
