@@ -52,6 +52,7 @@ Json to_json(const client::KeyValue& entry) {
   json["version"] = entry.version;
   json["lease"] = lease_text(entry.lease);
   json["changed"] = time_json(entry.changed);
+  json["changed_by"] = entry.changed_by;
   return json;
 }
 
@@ -77,6 +78,7 @@ Json to_json(const client::WatchEvent& event, bool with_previous) {
 namespace {
 
 constexpr std::size_t kShownOfValue = 40;  // of a value
+constexpr std::ptrdiff_t kUserColumn = 3;
 
 std::string what_changed(const client::WatchEvent& event) {
   if (event.type == client::WatchEvent::Type::kDelete) return "deleted";
@@ -87,18 +89,25 @@ std::string what_changed(const client::WatchEvent& event) {
 }  // namespace
 
 std::string to_text(const std::vector<client::WatchEvent>& changes, Moment now) {
-  Table table({"REVISION", "TIME", "AGE", "KEY", "CHANGE", "FROM", "TO"});
+  const bool has_users = std::ranges::any_of(
+      changes, [](const client::WatchEvent& event) { return !event.entry.changed_by.empty(); });
+  const auto row = [has_users](std::vector<std::string> cells) {
+    if (!has_users) cells.erase(cells.begin() + kUserColumn);
+    return cells;
+  };
+  Table table(row({"REVISION", "TIME", "AGE", "USER", "KEY", "CHANGE", "FROM", "TO"}));
   for (const client::WatchEvent& event : changes) {
     const bool has_time = event.entry.changed != Moment();
     const bool is_put = event.type == client::WatchEvent::Type::kPut;
     const bool is_change = is_put && event.previous && event.previous->value != event.entry.value;
     const std::size_t begin =
         is_change ? begin_of_difference(event.previous->value, event.entry.value, kShownOfValue) : 0;
-    table.add({std::to_string(event.entry.mod_revision), has_time ? moment_text(event.entry.changed) : "-",
-               has_time ? about(std::max(now - event.entry.changed, std::chrono::milliseconds(0))) : "-",
-               event.entry.key, what_changed(event),
-               event.previous ? excerpt(event.previous->value, begin, kShownOfValue) : "-",
-               is_put ? excerpt(event.entry.value, begin, kShownOfValue) : "-"});
+    table.add(
+        row({std::to_string(event.entry.mod_revision), has_time ? moment_text(event.entry.changed) : "-",
+             has_time ? about(std::max(now - event.entry.changed, std::chrono::milliseconds(0))) : "-",
+             or_dash(event.entry.changed_by), event.entry.key, what_changed(event),
+             event.previous ? excerpt(event.previous->value, begin, kShownOfValue) : "-",
+             is_put ? excerpt(event.entry.value, begin, kShownOfValue) : "-"}));
   }
   return table.text();
 }

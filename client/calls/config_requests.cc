@@ -218,7 +218,8 @@ client::KeyValue read_key_value(schema::Config::KeyValue::Reader entry) {
           entry.getModRevision(),
           entry.getVersion(),
           {entry.getLease()},
-          changed};
+          changed,
+          string_of(entry.getChangedBy())};
 }
 
 client::WatchEvent read_event(schema::Config::Change::Reader change) {

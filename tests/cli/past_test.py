@@ -67,7 +67,7 @@ class History(SingleNode):
         found = self.ok("history", "told")
         self.assert_keys(found, "changes")
         changes = found["changes"]
-        self.assert_keys(changes[0], "type", "key", "value", "create_revision", "mod_revision", "version", "changed", "previous")
+        self.assert_keys(changes[0], "type", "key", "value", "create_revision", "mod_revision", "version", "changed", "changed_by", "previous")
         self.assertEqual([(change["type"], change["value"], change["previous"] and change["previous"]["value"], change["mod_revision"])
                           for change in changes],
                          [("delete", "", "green", first + 3), ("put", "green", "blue", first + 1), ("put", "blue", None, first)])

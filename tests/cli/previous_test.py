@@ -55,7 +55,8 @@ class Previous(SingleNode):
         self.ok("del", "watched/a")
         watcher = self.spawn("watch", "watched/", "--prefix", "--prev", "--from-revision", first)
         events = [watcher.json() for _ in range(3)]
-        self.assert_keys(events[0], "type", "key", "value", "create_revision", "mod_revision", "version", "changed", "previous")
+        self.assert_keys(events[0], "type", "key", "value", "create_revision", "mod_revision", "version", "changed", "changed_by",
+                         "previous")
         self.assertEqual([event["previous"] and event["previous"]["value"] for event in events], [None, "1", "2"])
         text = self.spawn("watch", "watched/a", "--prev", "--from-revision", first, options=())
         self.assertEqual([text.line() for _ in range(3)],

@@ -8,7 +8,7 @@ from cluster import eventually
 from single_node import SingleNode
 
 LEASE = re.compile(r"^[0-9a-f]{16}$")
-ENTRY = ("key", "value", "create_revision", "mod_revision", "version", "lease", "changed")
+ENTRY = ("key", "value", "create_revision", "mod_revision", "version", "lease", "changed", "changed_by")
 
 
 class Config(SingleNode):
@@ -22,7 +22,7 @@ class Config(SingleNode):
         entry = found["entries"][0]
         self.assert_keys(entry, *ENTRY)
         self.assertEqual(entry, {"key": "shape/moxi", "value": "lalala", "create_revision": put["revision"],
-                                 "mod_revision": put["revision"], "version": 1, "lease": "", "changed": entry["changed"]})
+                                 "mod_revision": put["revision"], "version": 1, "lease": "", "changed": entry["changed"], "changed_by": ""})
         self.assertLess(abs(entry["changed"] - time.time()), 600)
 
         again = self.ok("put", "shape/moxi", "more")

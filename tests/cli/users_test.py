@@ -199,6 +199,17 @@ class Enabled(unittest.TestCase):
         self.assertEqual((holder.end(), holder.errors(), cluster.lock("gil")[0]), (0, "", []))
         cluster.ok_as("gil", "lease", "revoke", lease)
 
+    def test_history_and_watches_show_who_changed_a_key(self):
+        cluster, token = self.cluster, self.team("jon")
+        watch = cluster.watch_as(token, "jon")
+        cluster.ok_as(token, "put", "jon", "1")
+        self.assertEqual(cluster.ok("get", "jon")["entries"][0]["changed_by"], "jon")
+        cluster.ok("del", "jon")
+        self.assertEqual([watch.json()["changed_by"] for _ in range(2)], ["jon", "root"])
+        deletion, put, _ = cluster.ok("history", "jon")["changes"]
+        self.assertEqual((deletion["changed_by"], deletion["previous"]["changed_by"], put["changed_by"]), ("root", "jon", "jon"))
+        self.assertRegex(cluster.run("history", "jon", text=True).out.decode(), r"AGE +USER +KEY .*\n.* root +jon +deleted.*\n.* jon +jon +changed")
+
     def test_v1_takes_basic_and_bearer(self):
         cluster, token = self.cluster, self.team("hal")
         put = {"put": {"key": "hal", "value": "1"}}

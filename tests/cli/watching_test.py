@@ -13,14 +13,14 @@ class Watching(SingleNode):
         self.ok("put", "elsewhere", "x")
         third = self.ok("del", "events/a")["revision"]
         event = watcher.json()
-        self.assert_keys(event, "type", "key", "value", "create_revision", "mod_revision", "version", "changed")
+        self.assert_keys(event, "type", "key", "value", "create_revision", "mod_revision", "version", "changed", "changed_by")
         self.assertEqual(event, {"type": "put", "key": "events/a", "value": "1", "create_revision": first,
-                                 "mod_revision": first, "version": 1, "changed": event["changed"]})
+                                 "mod_revision": first, "version": 1, "changed": event["changed"], "changed_by": ""})
         event = watcher.json()
         self.assertEqual((event["value"], event["create_revision"], event["mod_revision"], event["version"]),
                          ("2", first, second, 2))
         event = watcher.json()
-        self.assert_keys(event, "type", "key", "value", "create_revision", "mod_revision", "version", "changed")
+        self.assert_keys(event, "type", "key", "value", "create_revision", "mod_revision", "version", "changed", "changed_by")
         self.assertEqual((event["type"], event["key"], event["value"], event["mod_revision"]),
                          ("delete", "events/a", "", third))
 
@@ -53,7 +53,7 @@ class Watching(SingleNode):
         self.ok("put", b"raw\xff", b"\xfe")
         event = watcher.json()
         self.assert_keys(event, "type", "key_base64", "value_base64", "create_revision", "mod_revision", "version",
-                         "changed")
+                         "changed", "changed_by")
         self.assertEqual(base64.b64decode(event["value_base64"]), b"\xfe")
 
     def test_the_timeout_does_not_end_a_watch(self):

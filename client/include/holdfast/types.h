@@ -25,6 +25,7 @@ struct KeyValue {
   std::uint64_t version = 0;
   LeaseId lease;
   std::chrono::sys_time<milliseconds> changed = {};  ///< by the cluster's clock; the epoch: not known
+  std::string changed_by = {};  ///< the user who made the put or deletion; empty: not known
 };
 
 struct PutOptions {
