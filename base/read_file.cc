@@ -9,6 +9,8 @@
 #include <cerrno>
 #include <cstdint>
 #include <cstring>
+#include <filesystem>
+#include <system_error>
 
 #include "base/limits.h"
 #include "base/text.h"
@@ -91,6 +93,13 @@ Result<std::string> read_secret_file(const std::string& path) {
   if (!is_utf8(line) || line.find('\0') != std::string::npos)
     return fail(Errc::kInvalidArgument, path + " is not UTF-8 text; save it as UTF-8");
   return line;
+}
+
+std::string path_for_rereading(const std::string& path) {
+  struct stat status {};
+  if (path == "-" || (stat(path.c_str(), &status) == 0 && !S_ISREG(status.st_mode))) return "";
+  std::error_code error;
+  return std::filesystem::absolute(path, error);
 }
 
 }  // namespace holdfast

@@ -23,5 +23,8 @@ Result<void> check_toml_nesting(std::string_view text);
 /// A password or a token as a file has it: the first line, without its end or a byte order mark.
 /// Errors: kInvalidArgument, which names the file and nothing of its content.
 Result<std::string> read_secret_file(const std::string& path);
+/// Returns: the absolute path, with symbolic links unresolved so that a link can be replaced. Empty if the
+/// file can be read only once, such as a pipe or "-".
+std::string path_for_rereading(const std::string& path);
 
 }  // namespace holdfast

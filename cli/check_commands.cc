@@ -107,7 +107,7 @@ class CheckDaemon {
 
   /// Tells of an outage once.
   bool outlasts(const client::Error& error) {
-    if (!is_outage(error)) return false;
+    if (!is_outage(error) && !context_.awaits_rotation(error)) return false;
     if (!std::exchange(is_in_outage_, true)) complain(error.message + "; retrying");
     return true;
   }
@@ -119,13 +119,10 @@ class CheckDaemon {
   }
 
   client::Result<client::Lock> take_lock() {
-    std::array<char, 256> host{};
-    gethostname(host.data(), host.size() - 1);
     const std::string name = check_daemon_lock(arguments_.service);
     client::LockOptions options;
     options.queue = false;
     options.ttl = arguments_.ttl;
-    options.owner = std::string(host.data()) + ":" + std::to_string(getpid());
     options.keep_waiting = [this] { return !is_ended(); };
     auto lock = client_.lock(name, options);
     if (lock || lock.error().code != client::Errc::kLockHeld) return lock;

@@ -43,6 +43,11 @@ client::Client Context::connect_for_many() const {
   return client::Client(std::move(settings));
 }
 
+bool Context::awaits_rotation(const client::Error& error) const {
+  return (error.code == Errc::kInvalidToken && !options.credentials.token_file.empty()) ||
+         (error.code == Errc::kWrongPassword && !options.credentials.password_file.empty());
+}
+
 std::vector<std::pair<std::string, std::string>> Context::exports() const {
   std::string endpoints;
   for (const std::string& endpoint : options.endpoints)

@@ -51,6 +51,8 @@ struct Context {
   /// One for many writes, each of which takes effect once although the leader changes meanwhile. If no
   /// timeout was given, calls wait for a minute.
   client::Client connect_for_many() const;
+  /// Whether `error` rejects a secret that is read again, so that a running command should keep trying.
+  bool awaits_rotation(const client::Error& error) const;
   /// Variables by which `holdfast` inside of COMMAND reaches the same cluster.
   std::vector<std::pair<std::string, std::string>> exports() const;
 };

@@ -57,6 +57,7 @@ int keep_alive(Context& context, const LeaseArguments& arguments) {
   client::Client client = context.connect();
   milliseconds ttl{0};
   Clock::time_point kept_until{};
+  bool was_rejected = false;
   while (true) {
     const Clock::time_point asked = Clock::now();
     const auto kept = client.keep_alive({arguments.lease});
@@ -73,10 +74,13 @@ int keep_alive(Context& context, const LeaseArguments& arguments) {
                             return Json{{"lease", lease}, {"ttl_ms", ttl.count()}};
                           });
       if (arguments.once || !context.output.is_complete()) return kDone;
+    } else if (context.awaits_rotation(kept.error()) && Clock::now() < kept_until) {
+      if (!was_rejected) complain(kept.error().message + "; retrying");
     } else {
       const int status = fail(kept.error());
       if (arguments.once || status != kUnavailable || Clock::now() >= kept_until) return status;
     }
+    was_rejected = !kept && context.awaits_rotation(kept.error());
     if (stopped_within(signals, kept ? ttl / 3 : std::max<milliseconds>(ttl / 20, milliseconds(10))))
       return kDone;
   }

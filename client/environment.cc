@@ -67,11 +67,12 @@ std::string apply_user(const std::string& text, Options& options) {
   return "";
 }
 
-template <std::string Credentials::*kSecret>
+template <std::string Credentials::*kSecret, std::string Credentials::*kPath>
 std::string apply_secret_file(const std::string& path, Options& options) {
   const auto secret = read_secret_file(path);
   if (!secret) return secret.error().message;
   options.credentials.*kSecret = *secret;
+  options.credentials.*kPath = path_for_rereading(path);
   return "";
 }
 
@@ -89,8 +90,8 @@ constexpr struct {
     {"HOLDFAST_CRL", apply_file<&TlsOptions::crl>},
     {"HOLDFAST_AUTO_TLS", apply_auto_tls},
     {"HOLDFAST_USER", apply_user},
-    {"HOLDFAST_PASSWORD_FILE", apply_secret_file<&Credentials::password>},
-    {"HOLDFAST_TOKEN_FILE", apply_secret_file<&Credentials::token>},
+    {"HOLDFAST_PASSWORD_FILE", apply_secret_file<&Credentials::password, &Credentials::password_file>},
+    {"HOLDFAST_TOKEN_FILE", apply_secret_file<&Credentials::token, &Credentials::token_file>},
 };
 
 }  // namespace

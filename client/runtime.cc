@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/endpoint.h"
+#include "client/calls/secret.h"
 #include "client/clock.h"
 #include "client/link/encryption.h"
 
@@ -73,6 +74,9 @@ std::optional<client::Error> Runtime::start() {
   auto encryption = encryption_of(options_.tls);
   if (!encryption) {
     return refuse(encryption.error().message);
+  }
+  if (const auto loaded = load_secret_files(options_.credentials); !loaded) {
+    return refuse(loaded.error().message);
   }
   try {
     std::random_device device;

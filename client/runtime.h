@@ -120,7 +120,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
  private:
   std::optional<client::Error> start();
 
-  const client::Options options_;
+  client::Options options_;  ///< constant, except that start() loads the secret files
   const std::shared_ptr<WaitRows> rows_ = std::make_shared<WaitRows>();  // owners: see Waiter
   OwnerProcess owner_;
   std::mutex starting_;  ///< held while the thread is started

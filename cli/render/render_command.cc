@@ -160,7 +160,7 @@ class Renderer {
       if (now >= due || (due == Time::max() && write_retry_.is_due())) {
         due = latest = Time::max();
         const auto done = update();
-        if (!done && !may_pass(done.error().code)) return fail(done.error());
+        if (!done && !outlasts(done.error())) return fail(done.error());
         if (!done) due = latest = BootClock::now() + seconds(1);
       }
       if (reload_retry_.is_due()) reload();
@@ -183,6 +183,11 @@ class Renderer {
     });
   }
 
+  /// Credentials that are rejected from the start are a mistake, not a rotation.
+  bool outlasts(const client::Error& error) const {
+    return may_pass(error.code) || (was_accepted_ && context_.awaits_rotation(error));
+  }
+
   bool is_told_to_end() {
     if (const auto signal = signals_.take()) end_signal_ = signal->number;
     return end_signal_ != 0;
@@ -193,10 +198,12 @@ class Renderer {
     const auto answers = read_sources();
     const bool was_answered = std::exchange(is_answered_, answers.has_value());
     if (!answers) {
-      if (was_answered && may_pass(answers.error().code))
-        complain(answers.error().message + "; no files are written until the cluster is available");
+      if (was_answered && outlasts(answers.error()))
+        complain(answers.error().message + "; no files are written until the " +
+                 (may_pass(answers.error().code) ? "cluster is available" : "credentials are accepted"));
       return tl::unexpected(answers.error());
     }
+    was_accepted_ = true;
     if (!was_answered) complain("the cluster is available");
     if (write_files(*answers)) reload();
     return {};
@@ -325,6 +332,7 @@ class Renderer {
   Retry write_retry_;
   Retry reload_retry_;
   bool exceeded_limit_ = false;  // in any template
+  bool was_accepted_ = false;    ///< the sources were read at least once
   bool is_answered_ = true;
   int end_signal_ = 0;
 };

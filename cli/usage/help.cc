@@ -86,6 +86,8 @@ constexpr std::string_view kExamples[] = {
     "user revoke ana shop",
     "user cert web uri:spiffe://shop.example/web",
     "user token ana --ttl 365d",
+    "user token ana --revoke-id 5f0c2a9e41d7b386",
+    "user tokens ana",
     "user list",
     "role add shop",
     "role remove shop",

@@ -5,10 +5,13 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
 #include <iostream>
+#include <memory>
+#include <optional>
 
 #include "base/read_file.h"
 #include "cli/arguments.h"
@@ -34,28 +37,78 @@ fs::path directory_of_logins() {
   return {};
 }
 
-/// Returns: the newest file that fits; empty: none does.
-std::string find_saved_login(const Options& options) {
+struct SavedLogin {
+  std::string path;  ///< empty: there is no saved login
+  std::string token;
+  std::string user;
+};
+
+/// Returns: the newest login that may be sent to `endpoints`. An empty `user` matches every user.
+SavedLogin find_saved_login(const fs::path& directory, const std::vector<std::string>& endpoints,
+                            const std::string& user) {
   std::error_code error;
+  SavedLogin found;
   std::pair<fs::file_time_type, std::string> newest(fs::file_time_type::min(), "");
-  for (const auto& entry : fs::directory_iterator(directory_of_logins(), error)) {
+  for (const auto& entry : fs::directory_iterator(directory, error)) {
     if (!entry.is_regular_file(error)) continue;
     const std::vector<std::string> lines = CLI::detail::split(read_file(entry.path()).value_or(""), '\n');
-    if (lines.size() < 3 || (!options.user.empty() && options.user != lines[1])) continue;
+    if (lines.size() < 3 || (!user.empty() && user != lines[1])) continue;
     const std::vector<std::string> known = split_list(lines[2]);
     const auto is_known = [&known](const std::string& one) {
       return std::count(known.begin(), known.end(), one) > 0;
     };
-    if (std::all_of(options.endpoints.begin(), options.endpoints.end(), is_known))
-      newest = std::max(newest, {entry.last_write_time(error), entry.path()});
+    const std::pair candidate(entry.last_write_time(error), entry.path().string());
+    if (!std::all_of(endpoints.begin(), endpoints.end(), is_known) || candidate < newest) continue;
+    newest = candidate;
+    found = {entry.path(), lines[0], lines[1]};
   }
-  return newest.second;
+  return found;
+}
+
+bool has_client_certificate(const client::TlsOptions& tls) {
+  std::error_code error;
+  return tls.use != client::TlsOptions::Use::kOff &&
+         (!tls.cert.empty() || fs::exists(fs::path(tls.certs) / "cert.pem", error));
+}
+
+/// A rejected login is replaced by a newer login of the same user, or else by the certificate if
+/// `may_use_certificate`.
+client::Credentials credentials_of(const SavedLogin& login, const std::vector<std::string>& endpoints,
+                                   bool may_use_certificate) {
+  const auto is_reported = std::make_shared<std::atomic<bool>>(false);  // owners: all clients of the command
+  const auto reload = [directory = fs::path(login.path).parent_path(), user = login.user, endpoints,
+                       may_use_certificate,
+                       is_reported](const std::string& rejected) -> std::optional<std::string> {
+    const SavedLogin newest = find_saved_login(directory, endpoints, user);
+    if (!newest.path.empty() && newest.token != rejected) return newest.token;
+    if (!may_use_certificate) return rejected;
+    if (!is_reported->exchange(true))
+      complain("the saved login of " + user + " has expired or was revoked; using the client certificate");
+    return "";
+  };
+  return {.token = login.token, .token_file = login.path, .reload_token = reload};
 }
 
 client::Result<std::string> read_secret(const std::string& path) {
   const auto secret = read_secret_file(path);
   if (!secret) return invalid(secret.error().message);
   return *secret;
+}
+
+/// From the token file, the password file or the terminal. Empty if the options name no user or token.
+client::Result<client::Credentials> read_credentials(const Options& options) {
+  if (!options.token_file.empty()) {
+    return read_secret(options.token_file).map([&options](const std::string& token) {
+      return client::Credentials{.token = token, .token_file = path_for_rereading(options.token_file)};
+    });
+  }
+  if (options.user.empty()) return {};
+  const std::string& file = options.password_file;
+  return read_password(file, "password for " + options.user).map([&](const std::string& password) {
+    return client::Credentials{.user = options.user,
+                               .password = password,
+                               .password_file = file.empty() ? "" : path_for_rereading(file)};
+  });
 }
 
 /// A signal takes effect when the terminal shows what is typed again.
@@ -145,13 +198,16 @@ client::Result<void> end_token(Options options, const std::string& file) {
 /// Ends every saved login that fits, or an older one, perhaps of another user, would take its place.
 int log_out(Context& context, const NoArguments&) {
   const Options& options = context.options;
-  std::string file = options.token_file.empty() ? find_saved_login(options) : options.token_file;
+  const auto next_saved = [&options] {
+    return find_saved_login(directory_of_logins(), options.endpoints, options.user).path;
+  };
+  std::string file = options.token_file.empty() ? next_saved() : options.token_file;
   if (file.empty()) return fail({client::Errc::kNotLoggedIn, "not logged in at these endpoints"});
   while (!file.empty()) {
     if (const auto ended = end_token(options, file); !ended) return fail(ended.error());
     std::error_code error;
     const bool was_saved = fs::path(file).parent_path() == directory_of_logins() && fs::remove(file, error);
-    file = was_saved ? find_saved_login(options) : "";
+    file = was_saved ? next_saved() : "";
   }
   context.output.show([] { return "logged out\n"; }, [] { return Json::object(); });
   return kDone;
@@ -180,16 +236,26 @@ client::Result<void> find_credentials(Options& options, const std::vector<std::s
     return invalid(
         "--password-file before the command requires --user; to set a new password, put --password-file "
         "after the command");
-  const bool has_password = !options.user.empty() && !options.password_file.empty();
-  if (!has_password && options.token_file.empty()) options.token_file = find_saved_login(options);
-  const bool has_token = !has_password && !options.token_file.empty();
-  if (!has_token && options.user.empty()) return {};
-  const auto secret = has_token ? read_secret(options.token_file)
-                                : read_password(options.password_file, "password for " + options.user);
-  if (!secret) return tl::unexpected(secret.error());
-  options.credentials =
-      has_token ? client::Credentials{.token = *secret} : client::Credentials{options.user, *secret};
-  (has_token ? options.password_file : options.token_file).clear();  // COMMAND is to be the same user
+  if (!options.user.empty() && !options.password_file.empty()) {
+    options.token_file.clear();
+  } else if (options.token_file.empty()) {
+    const SavedLogin login = find_saved_login(directory_of_logins(), options.endpoints, options.user);
+    const bool may_use_certificate = (is_typed("--certs") || is_typed("--cert")) && !is_typed("--user") &&
+                                     has_client_certificate(options.tls);
+    options.token_file = login.path;
+    if (!login.path.empty())
+      options.credentials = credentials_of(login, options.endpoints, may_use_certificate);
+  }
+  if (options.credentials.token.empty()) {
+    auto credentials = read_credentials(options);
+    if (!credentials) return tl::unexpected(credentials.error());
+    options.credentials = *std::move(credentials);
+  }
+  if (!options.token_file.empty()) options.password_file.clear();  // COMMAND is to be the same user
+  const std::string file = options.token_file.empty() ? options.password_file : options.token_file;
+  options.credentials.on_rejected = [file](const client::Error& error) {
+    complain(error.message + "; retrying until " + file + " is updated");
+  };
   return {};
 }
 

@@ -5,6 +5,8 @@
 
 #include "cli/arguments.h"
 #include "cli/command.h"
+#include "cli/input_file.h"
+#include "cli/moment.h"
 #include "cli/quoted_text.h"
 #include "cli/table.h"
 #include "cli/users/credentials.h"
@@ -23,20 +25,26 @@ struct AuthArguments {
   std::string access;
   std::vector<std::string> scopes;
   std::string password_file;
+  std::string current_password_file;
+  std::optional<std::string> token_id;  ///< --revoke-id
   bool no_password = false;
   bool undoes = false;  ///< --remove, --revoke
   bool warns = false;
   std::optional<milliseconds> ttl;
 };
 
-int send_change(Context& context, const client::AuthChange& change, const std::string& done) {
-  if (const auto changed = context.connect().change_auth(change); !changed) return fail(changed.error());
+int show_change(Context& context, const client::AuthChange& change, const std::string& done) {
   const std::string kind = change.action < Action::kAddRole ? "user" : "role";
   context.output.show([&] { return kind + " " + printable(change.name) + done + "\n"; },
                       [&] {
                         return Json{{kind, change.name}};
                       });
   return kDone;
+}
+
+int send_change(Context& context, const client::AuthChange& change, const std::string& done) {
+  const auto changed = context.connect().change_auth(change);
+  return changed ? show_change(context, change, done) : fail(changed.error());
 }
 
 int change(Context& context, const AuthArguments& arguments) {
@@ -50,33 +58,110 @@ int change(Context& context, const AuthArguments& arguments) {
   return send_change(context, wanted, arguments.done);
 }
 
-int change_with_password(Context& context, const AuthArguments& arguments) {
+client::Result<client::AuthChange> with_new_password(const AuthArguments& arguments) {
   client::AuthChange wanted = arguments.change;
-  if (!arguments.no_password) {
-    if (wanted.name.find(':') != std::string::npos)
-      return wrong_usage(
-          "the name of a user with a password must not contain a colon; type the password at the prompt, or "
-          "use --password-file");
-    const auto password = read_password(arguments.password_file, "new password for " + wanted.name);
-    if (!password) return wrong_usage(password.error().message);
-    if (arguments.password_file.empty() && read_password("", "repeat the password").value_or("") != *password)
-      return wrong_usage("the passwords do not match");
-    wanted.password = *password;
+  if (arguments.no_password) return wanted;
+  if (wanted.name.find(':') != std::string::npos)
+    return invalid(
+        "the name of a user with a password must not contain a colon; type the password at the prompt, or "
+        "use --password-file");
+  const auto password = read_password(arguments.password_file, "new password for " + wanted.name);
+  if (!password) return tl::unexpected(password.error());
+  if (arguments.password_file.empty() && read_password("", "repeat the password").value_or("") != *password)
+    return invalid("the passwords do not match");
+  wanted.password = *password;
+  return wanted;
+}
+
+int add_user(Context& context, const AuthArguments& arguments) {
+  const auto wanted = with_new_password(arguments);
+  return wanted ? send_change(context, *wanted, arguments.done) : wrong_usage(wanted.error().message);
+}
+
+/// Whether the caller, who failed to set the password of `user` with `error`, is that user or could be.
+bool is_own_password(client::Client& client, const std::string& user, const client::Error& error) {
+  if (error.code != client::Errc::kPermissionDenied) return error.code == client::Errc::kNotLoggedIn;
+  const auto caller = client.show_auth(AuthSubject::kCaller);
+  return caller && !caller->users.empty() && caller->users.front().name == user;
+}
+
+/// An administrator sets any password. Other users change their own password, given the current password.
+int change_password(Context& context, const AuthArguments& arguments) {
+  const auto wanted = with_new_password(arguments);
+  if (!wanted) return wrong_usage(wanted.error().message);
+  client::Client client = context.connect();
+  client::Result<std::string> current;
+  if (arguments.current_password_file.empty()) {
+    auto set = client.change_auth(*wanted);
+    if (set) return show_change(context, *wanted, arguments.done);
+    if (arguments.no_password || !is_own_password(client, wanted->name, set.error()))
+      return fail(set.error());
+    const client::Credentials& credentials = context.options.credentials;
+    if (credentials.user == wanted->name) current = credentials.password;
+    if (current->empty() && !is_interactive()) {
+      set.error().message += "; to change your own password, pass --current-password-file";
+      return fail(set.error());
+    }
   }
-  return send_change(context, wanted, arguments.done);
+  if (current->empty())
+    current = read_password(arguments.current_password_file, "current password for " + wanted->name);
+  if (!current) return wrong_usage(current.error().message);
+  const auto changed = client.change_password(wanted->name, *current, wanted->password);
+  return changed ? show_change(context, *wanted, arguments.done) : fail(changed.error());
+}
+
+int revoke_token(Context& context, const std::string& user, const std::string& id) {
+  // The message omits the argument, which may be the token itself.
+  constexpr std::size_t kIdDigits = 16;
+  if (id.size() != kIdDigits || id.find_first_not_of("0123456789abcdef") != std::string::npos)
+    return wrong_usage(
+        "--revoke-id must be a token ID of 16 hex digits; holdfast user tokens USER lists the IDs");
+  if (const auto revoked = context.connect().revoke_token(user, id); !revoked) return fail(revoked.error());
+  context.output.show([&] { return "user " + printable(user) + ": token " + id + " revoked\n"; },
+                      [&] {
+                        return Json{{"user", user}, {"id", id}};
+                      });
+  return kDone;
 }
 
 int issue_token(Context& context, const AuthArguments& arguments) {
-  if (arguments.undoes)
-    return send_change(context, {Action::kEndTokens, arguments.change.name}, ": all tokens ended");
+  const std::string& user = arguments.change.name;
+  if (arguments.undoes) return send_change(context, {Action::kEndTokens, user}, ": all tokens ended");
+  if (arguments.token_id) return revoke_token(context, user, *arguments.token_id);
   if (!arguments.ttl)
     return wrong_usage("--ttl is required to set the token's lifetime, for example --ttl 365d");
-  const auto token = context.connect().issue_token(arguments.change.name, *arguments.ttl);
-  if (!token) return fail(token.error());
-  context.output.show([&] { return *token + "\n"; },
+  const auto issued = context.connect().issue_token_with_id(user, *arguments.ttl);
+  if (!issued) return fail(issued.error());
+  // Standard output contains only the token, so that it can be redirected to a token file.
+  if (context.output.format() == Format::kText && !issued->id.empty())
+    complain("the token's ID is " + issued->id);
+  context.output.show([&] { return issued->token + "\n"; },
                       [&] {
-                        return Json{{"user", arguments.change.name}, {"token", *token}};
+                        return Json{{"user", user}, {"token", issued->token}, {"id", issued->id}};
                       });
+  return kDone;
+}
+
+const char* kind_of(const client::TokenInfo& token) { return token.is_login ? "login" : "issued"; }
+
+int list_tokens(Context& context, const AuthArguments& arguments) {
+  const auto tokens = context.connect().list_tokens(arguments.change.name);
+  if (!tokens) return fail(tokens.error());
+  const auto text = [&] {
+    Table table({"ID", "KIND", "EXPIRES", "CURRENT"});
+    for (const client::TokenInfo& token : *tokens)
+      table.add({token.id, kind_of(token), moment_text(token.expires), token.is_current ? "yes" : "no"});
+    return table.text();
+  };
+  const auto token_json = [](const client::TokenInfo& token) {
+    return Json{{"id", token.id},
+                {"kind", kind_of(token)},
+                {"expires", time_json(token.expires)},
+                {"current", token.is_current}};
+  };
+  context.output.show(text, [&] {
+    return Json{{"user", arguments.change.name}, {"tokens", list_json(*tokens, token_json)}};
+  });
   return kDone;
 }
 
@@ -205,13 +290,14 @@ struct Definition {
                     "and key-range:BEGIN..END for a range")
         ->required();
   }
-  void with_password() {
+  /// Returns: --no-password.
+  CLI::Option* with_password() {
     CLI::Option* file = command
                             .add_option("--password-file", arguments->password_file,
                                         "File that contains the new password; - is standard input. To pass "
                                         "your own password, put another --password-file before the command")
                             ->type_name("FILE");
-    command
+    return command
         .add_flag("--no-password", arguments->no_password,
                   "Allow the user to authenticate only with a certificate or a token")
         ->excludes(file);
@@ -225,7 +311,7 @@ struct Definition {
 };
 
 void add_users(CLI::App& users, Chosen& chosen) {
-  Definition(users, chosen, "add", "Add a user", change_with_password)
+  Definition(users, chosen, "add", "Add a user", add_user)
       .of("USER")
       .does(Action::kAddUser, " added")
       .with_password();
@@ -233,11 +319,16 @@ void add_users(CLI::App& users, Chosen& chosen) {
       .of("USER")
       .does(Action::kRemoveUser, " removed")
       .command.alias("rm");
-  Definition(users, chosen, "passwd", "Change a user's password and revoke the user's tokens",
-             change_with_password)
-      .of("USER")
-      .does(Action::kSetPassword, ": password changed")
-      .with_password();
+  Definition passwd(users, chosen, "passwd", "Change a user's password and revoke the user's tokens",
+                    change_password);
+  CLI::Option* no_password =
+      passwd.of("USER").does(Action::kSetPassword, ": password changed").with_password();
+  passwd.command
+      .add_option("--current-password-file", passwd.arguments->current_password_file,
+                  "File that contains the user's current password, which allows the change without the "
+                  "permission to administer the cluster (default: prompt for it if necessary)")
+      ->type_name("FILE")
+      ->excludes(no_password);
   Definition(users, chosen, "grant", "Grant roles to a user", change)
       .of("USER")
       .does(Action::kGrantRoles, ": granted")
@@ -256,7 +347,15 @@ void add_users(CLI::App& users, Chosen& chosen) {
                    issue_token);
   CLI::Option* ttl = add_duration(token.of("USER").command, "--ttl", token.arguments->ttl, Zero::kRefused,
                                   "Lifetime of the token");
-  token.with_undo("--revoke", "Revoke all tokens and logins of the user instead")->excludes(ttl);
+  CLI::Option* revoke =
+      token.with_undo("--revoke", "Revoke all tokens and logins of the user instead")->excludes(ttl);
+  token.command
+      .add_option_function<std::string>(
+          "--revoke-id", [arguments = token.arguments](const std::string& id) { arguments->token_id = id; },
+          "Revoke only the token or login with this ID instead")
+      ->type_name("ID")
+      ->excludes(ttl, revoke);
+  Definition(users, chosen, "tokens", "List the IDs of a user's tokens and logins", list_tokens).of("USER");
   Definition(users, chosen, "list", "List all users, or show one user's permissions",
              list<AuthSubject::kUser, AuthSubject::kUsers>)
       .of("USER", false)
@@ -308,13 +407,16 @@ const char* mode_text(client::AuthMode mode) {
 
 std::string open_ports_warning(const client::ClusterStatus& status) {
   std::vector<std::string> open;
+  std::string causes;
   for (const client::MemberInfo& member : status.members) {
     if (member.healthy && !member.checks_members) open.push_back(member.name);
+    if (!member.shared_ca.empty()) causes += "; on " + member.name + ", " + one_line(member.shared_ca);
   }
   if (open.empty()) return "";
   return "anyone who can reach the peer port of " + joined(open, ", ") +
          " has root access; start all members with --peer-secret-file, or use peer TLS with a CA that does "
-         "not sign client certificates (--certs)";
+         "not sign client certificates (--certs)" +
+         causes;
 }
 
 void add_user_commands(CLI::App& app, Chosen& chosen) {

@@ -27,6 +27,15 @@ Result<void> without_flag(const Result<bool>& done) {
   return done ? Result<void>() : tl::unexpected(done.error());
 }
 
+std::vector<TokenInfo> read_token_list(schema::Auth::TokenList::Reader list) {
+  std::vector<TokenInfo> tokens;
+  for (const auto token : list.getTokens()) {
+    const std::chrono::sys_time<milliseconds> expires{milliseconds(token.getExpiresMs())};
+    tokens.push_back({string_of(token.getId()), token.getLogin(), expires, token.getCurrent()});
+  }
+  return tokens;
+}
+
 }  // namespace
 
 Result<Right> parse_right(std::string_view access, std::string_view scope) {
@@ -97,17 +106,73 @@ Result<void> Client::log_out() {
   return without_flag(call_auth<bool>(*impl_->runtime, "log out", Repeat::kHarmless, ask));
 }
 
+Result<void> Client::change_password(std::string user, std::string current_password,
+                                     std::string new_password) {
+  const auto ask = [user, current = std::move(current_password), new_password](const sdk::Attempt& attempt) {
+    auto request = attempt.link.auth().changePasswordRequest();
+    attempt.fill(request.initCall());
+    request.setUser(as_text(user));
+    request.setCurrentPassword(as_text(current));
+    request.setNewPassword(as_text(new_password));
+    return sdk::ask_for_outcome<bool>(kj::mv(request), is_done);
+  };
+  const auto start = [ask, user = std::move(user), password = std::move(new_password)](sdk::Engine& engine) {
+    const sdk::Request about{.what = "change the password",
+                             .repeat = Repeat::kNever,
+                             .deadline = engine.call_deadline(),
+                             .is_login = true};
+    return engine.caller()
+        .call<bool>(about, ask)
+        .then([&engine, user, password](holdfast::Result<bool> done) {
+          if (done) engine.login().password_changed(user, password);
+          return done;
+        });
+  };
+  return without_flag(impl_->runtime->run<bool>(start, holdfast::Errc::kUnknown));
+}
+
 Result<std::string> Client::issue_token(std::string user, milliseconds ttl) {
+  return issue_token_with_id(std::move(user), ttl).map([](IssuedToken issued) {
+    return std::move(issued.token);
+  });
+}
+
+Result<IssuedToken> Client::issue_token_with_id(std::string user, milliseconds ttl) {
   const auto ask = [user = std::move(user), ttl](const sdk::Attempt& attempt) {
     auto request = attempt.link.auth().issueTokenRequest();
     attempt.fill(request.initCall());
     request.setUser(as_text(user));
     request.setTtlMs(count_of(ttl));
-    return sdk::ask_for_outcome<std::string>(kj::mv(request),
-                                             [](auto ok) { return string_of(ok.getToken()); });
+    return sdk::ask_for_outcome<IssuedToken>(kj::mv(request), [](auto ok) {
+      return IssuedToken{string_of(ok.getToken()), string_of(ok.getId())};
+    });
   };
-  return call_auth<std::string>(*impl_->runtime, "issue a token", Repeat::kHarmless,
+  return call_auth<IssuedToken>(*impl_->runtime, "issue a token", Repeat::kHarmless,
                                 ask);  // one that is lost serves nobody
+}
+
+Result<std::vector<TokenInfo>> Client::list_tokens(std::string user) {
+  using Tokens = std::vector<TokenInfo>;
+  const auto ask = [user = std::move(user)](const sdk::Attempt& attempt, const std::string& cursor) {
+    auto request = attempt.link.auth().listTokensRequest();
+    attempt.fill(request.initCall());
+    request.setUser(as_text(user));
+    return sdk::ask_for_page<Tokens>(kj::mv(request), cursor, read_token_list);
+  };
+  return impl_->runtime->run<Tokens>([ask](sdk::Engine& engine) {
+    return sdk::read_pages<Tokens>(engine, {"list tokens", ask, sdk::append_items<TokenInfo>});
+  });
+}
+
+Result<void> Client::revoke_token(std::string user, std::string id) {
+  const auto ask = [user = std::move(user), id = std::move(id)](const sdk::Attempt& attempt) {
+    auto request = attempt.link.auth().revokeTokenRequest();
+    attempt.fill(request.initCall());
+    request.setUser(as_text(user));
+    request.setId(as_text(id));
+    return sdk::ask_for_outcome<bool>(kj::mv(request), is_done);
+  };
+  return without_flag(call_auth<bool>(*impl_->runtime, "revoke a token", Repeat::kNever, ask));
 }
 
 }  // namespace holdfast::client

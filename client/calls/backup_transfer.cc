@@ -163,16 +163,16 @@ kj::Promise<Result<client::BackupInfo>> BackupTransfer::ask(kj::Own<Link> link) 
       .catch_([](kj::Exception&& exception) -> Begun { return fail(lost(exception)); })
       .exclusiveJoin(silent_.addBranch().then(
           []() -> Begun { return fail(Errc::kUnavailable, "the member stopped responding"); }))
-      .then([this, &used](Begun begun) { return settle(used, std::move(begun)); })
+      .then([this, &used, sent_at = now()](Begun begun) { return settle(used, std::move(begun), sent_at); })
       .attach(kj::mv(link));
 }
 
-kj::Promise<Result<client::BackupInfo>> BackupTransfer::settle(Link& link, Begun begun) {
+kj::Promise<Result<client::BackupInfo>> BackupTransfer::settle(Link& link, Begun begun, Instant sent_at) {
   if (begun) {
     return begun;
   }
   const Instant at = now();
-  if (at < retry_.deadline() && engine_.login().retries_after(begun.error().code)) return begin();
+  if (at < retry_.deadline() && engine_.login().retries_after(begun.error().code, sent_at)) return begin();
   const Decision decision = retry_.after(Outcome::error(begun.error().code), at);
   if (decision.elsewhere && begun.error().code != Errc::kOverloaded) {
     engine_.calls().leave(link, begun.error().message);

@@ -31,7 +31,7 @@ class BackupTransfer final : public Task {
   using Begun = Result<client::BackupInfo>;
 
   kj::Promise<Begun> ask(kj::Own<Link> link);
-  kj::Promise<Begun> settle(Link& link, Begun begun);
+  kj::Promise<Begun> settle(Link& link, Begun begun, Instant sent_at);
 
   Engine& engine_;
   const std::uint64_t number_;

@@ -16,6 +16,7 @@ using session::Repeat;
 namespace {
 
 constexpr int kMostLogins = 2;
+constexpr milliseconds kRewritePollInterval{100};
 
 /// With another member to try, no attempt takes more than half of what is left; but each gets a fair chance.
 constexpr milliseconds kFairChance{500};
@@ -39,7 +40,7 @@ milliseconds for_the_member(Duration limit) {
 }
 
 Request with_stamp(Request request, bool have_sessions) {
-  if (request.repeat == Repeat::kNever && have_sessions) {
+  if (request.repeat == Repeat::kNever && have_sessions && !request.is_login) {
     request.repeat = Repeat::kStamped;
   }
   return request;
@@ -132,8 +133,16 @@ void Call::await_login() {
       });
   when(caller_.login_.ensure().exclusiveJoin(kj::mv(late)), [this](Result<void> done) {
     if (done) return attempt();
+    if (retry_after_rewrite(done.error().code)) return;
     give(retry_.ambiguous() ? unknown(done.error().message) : named(done.error().code, done.error().message));
   });
+}
+
+bool Call::retry_after_rewrite(Errc code) {
+  const bool has_time = now() + kRewritePollInterval + kFairChance < request_.deadline;
+  if (request_.is_login || !has_time || !caller_.login_.awaits_rewrite(code)) return false;
+  when(caller_.loop_.timer().afterDelay(delay(kRewritePollInterval)), [this] { attempt(); });
+  return true;
 }
 
 void Call::attempt() {
@@ -262,6 +271,7 @@ void Call::decide(Got got) {
     ++logins_;
     return await_login();
   }
+  if (retry_after_rewrite(got.error->code)) return;
   const Instant at = now();
   const Decision decision = retry_.after(got.outcome, at);
   const bool no_good = decision.elsewhere && got.outcome.kind == Outcome::Kind::kError &&

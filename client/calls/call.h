@@ -27,7 +27,7 @@ struct Request {
   Instant deadline = kNever;
   /// The request names a lease other than the session's, so lease_not_found may mean that one.
   bool names_lease = false;
-  bool is_login = false;  ///< and so does not wait for one
+  bool is_login = false;  ///< or carries a password itself: needs no login and no session
 };
 
 /// One try at one member.
@@ -80,6 +80,8 @@ class Call : private net::DirectQuestion::Listener {
   void when(kj::Promise<T> promise, Next next);
   void attempt();
   void await_login();
+  /// Returns: whether another attempt follows, because the file of the rejected secret is being rewritten.
+  bool retry_after_rewrite(Errc code);
   void send();
   void answered(kj::Maybe<kj::Exception> failure, capnp::AnyPointer::Reader results) override;
   void lost(std::string why);

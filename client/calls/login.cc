@@ -32,26 +32,32 @@ kj::Promise<Result<std::string>> log_in(Caller& caller, std::string user, std::s
       });
 }
 
-Login::Login(Caller& caller, client::Credentials credentials, milliseconds timeout)
+Login::Login(Caller& caller, const client::Credentials& credentials, milliseconds timeout,
+             Callback<void(const Error&)> on_rejected)
     : caller_(caller),
-      credentials_(std::move(credentials)),
+      user_(credentials.user),
       timeout_(timeout),
-      is_due_(!credentials_.user.empty() && token().empty()) {
-  credentials_.token = std::string(trimmed(token()));
-}
+      on_rejected_(std::move(on_rejected)),
+      password_(Secret::password_of(credentials)),
+      configured_token_(Secret::token_of(credentials)),
+      token_(trimmed(credentials.token)),
+      is_due_(!user_.empty() && credentials.token.empty()) {}
 
 void Login::look_again() {
-  if (credentials_.password.empty() || !token().empty() || is_under_way_ ||
-      now() < tried_at_ + kWhileAuthIsOff)
+  if (password_.value().empty() || !token_.empty() || is_under_way_ || now() < tried_at_ + kWhileAuthIsOff)
     return;
+  reload_password();
   begin();
 }
 
 kj::Promise<Result<void>> Login::ensure() {
   if (!is_due_) return Result<void>();
-  if (failure_ && failure_->code == Errc::kWrongPassword && now() < tried_at_ + kAfterWrongPassword)
-    return Result<void>(fail(*failure_));
-  if (!is_under_way_) begin();
+  if (!is_under_way_) {
+    reload_password();
+    if (failure_ && failure_->code == Errc::kWrongPassword && now() < tried_at_ + kAfterWrongPassword)
+      return Result<void>(fail(*failure_));
+    begin();
+  }
   return trying_.addBranch().then([this] { return failure_ ? fail(*failure_) : Result<void>(); });
 }
 
@@ -63,23 +69,71 @@ void Login::begin() {
     // A client may have its password before the cluster has users, or a version that knows of them.
     if (!got && got.error().code != Errc::kAuthOff && got.error().code != Errc::kNotEnabled) {
       failure_ = got.error();
-      if (failure_->code == Errc::kWrongPassword && credentials_.password.empty())
-        failure_->message = "user " + credentials_.user + " was specified without a password or a token";
+      if (failure_->code == Errc::kWrongPassword && password_.value().empty())
+        failure_->message = "user " + user_ + " was specified without a password or a token";
       return;
     }
     failure_.reset();
     is_due_ = false;
-    credentials_.token = got.value_or("");
+    token_ = got.value_or("");
   };
-  trying_ =
-      log_in(caller_, credentials_.user, credentials_.password, now() + timeout_).then(kj::mv(take)).fork();
+  trying_ = try_password(now() + timeout_).then(kj::mv(take)).fork();
+}
+
+/// Also tries a password that was written to the file during the login.
+kj::Promise<Result<std::string>> Login::try_password(Instant deadline) {
+  return log_in(caller_, user_, password_.value(), deadline)
+      .then([this, deadline](Result<std::string> token) -> kj::Promise<Result<std::string>> {
+        const bool is_wrong = !token && token.error().code == Errc::kWrongPassword;
+        if (is_wrong && now() < deadline && reload_password()) return try_password(deadline);
+        return token;
+      });
+}
+
+bool Login::reload_password() {
+  if (!password_.reload()) return false;
+  failure_.reset();
+  is_rejection_reported_ = false;
+  return true;
+}
+
+bool Login::reload_token() {
+  if (!configured_token_.reload()) return false;
+  token_ = trimmed(configured_token_.value());
+  tried_at_ = now();
+  is_rejection_reported_ = false;
+  return true;
 }
 
 bool Login::retries_after(Errc code, Instant sent_at) {
-  if (credentials_.password.empty() || !is_access_refusal(code) || code == Errc::kWrongPassword) return false;
+  if (!is_access_refusal(code) || code == Errc::kWrongPassword) return false;
   if (sent_at < tried_at_) return true;  // there is a newer token
-  if (code == Errc::kPermissionDenied && !token().empty()) return false;
+  if (code == Errc::kInvalidToken && reload_token()) return true;
+  if (password_.value().empty() || (code == Errc::kPermissionDenied && !token_.empty())) return false;
   return is_due_ = true;
+}
+
+const Secret* Login::secret_rejected_by(Errc code) const {
+  if (code == Errc::kWrongPassword) return &password_;
+  return code == Errc::kInvalidToken ? &configured_token_ : nullptr;
+}
+
+bool Login::awaits_rotation(const Error& error) {
+  const Secret* const secret = secret_rejected_by(error.code);
+  if (secret == nullptr || !secret->has_source()) return false;
+  if (!std::exchange(is_rejection_reported_, true)) on_rejected_(error);
+  return true;
+}
+
+bool Login::awaits_rewrite(Errc code) const {
+  const Secret* const secret = secret_rejected_by(code);
+  return secret != nullptr && secret->is_being_rewritten();
+}
+
+void Login::password_changed(const std::string& user, std::string password) {
+  if (user != user_ || password_.has_source()) return;
+  password_.set(std::move(password));
+  failure_.reset();
 }
 
 }  // namespace holdfast::sdk

@@ -5,8 +5,10 @@
 #include <optional>
 #include <string>
 
+#include "base/callback.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "client/calls/secret.h"
 #include "holdfast/users.h"
 
 namespace holdfast::sdk {
@@ -17,31 +19,51 @@ class Caller;
 kj::Promise<Result<std::string>> log_in(Caller& caller, std::string user, std::string password,
                                         Instant deadline);
 
+/// The pause between attempts of work that waits for a rejected secret to be replaced.
+constexpr milliseconds kRotationRetryInterval{500};
+
 /// The token that a client's calls show, and a new one when members refuse it. Thread: the I/O thread.
 class Login {
  public:
-  Login(Caller& caller, client::Credentials credentials, milliseconds timeout);
+  Login(Caller& caller, const client::Credentials& credentials, milliseconds timeout,
+        Callback<void(const Error&)> on_rejected);
 
   /// Empty: there is none, or none is needed.
-  const std::string& token() const { return credentials_.token; }
+  const std::string& token() const { return token_; }
   bool is_due() const { return is_due_; }
   /// While no login was needed: tries one in the background, once a minute.
   void look_again();
   /// Logs in if that is due, once for all who wait. Errors: kWrongPassword; no member served in time.
   kj::Promise<Result<void>> ensure();
   /// A call that was sent at `sent_at` ended so. Returns: true if it is worth repeating after ensure().
-  bool retries_after(Errc code, Instant sent_at = kNever);
+  bool retries_after(Errc code, Instant sent_at);
+  /// Whether `error` rejects a secret that can be replaced, so that long-running work should keep trying.
+  /// Reports each such secret to `on_rejected` once.
+  bool awaits_rotation(const Error& error);
+  /// Whether `code` rejects a secret whose file is probably being rewritten, so that a call should wait.
+  bool awaits_rewrite(Errc code) const;
+  void password_changed(const std::string& user, std::string password);
 
  private:
   void begin();
+  kj::Promise<Result<std::string>> try_password(Instant deadline);
+  bool reload_password();
+  bool reload_token();
+  /// Returns: null if `code` does not reject a secret.
+  const Secret* secret_rejected_by(Errc code) const;
 
   Caller& caller_;
-  client::Credentials credentials_;
+  const std::string user_;
   const milliseconds timeout_;
+  Callback<void(const Error&)> on_rejected_;
+  Secret password_;
+  Secret configured_token_;
+  std::string token_;  ///< the configured token, or that of the last login
+  bool is_rejection_reported_ = false;
   bool is_due_;
   bool is_under_way_ = false;
-  Instant tried_at_ = Instant::min();  ///< when the last try ended
-  std::optional<Error> failure_;       ///< of that
+  Instant tried_at_ = Instant::min();  ///< when the last try ended, or the token was reloaded
+  std::optional<Error> failure_;       ///< of the last try
   kj::ForkedPromise<void> trying_ = nullptr;
 };
 

@@ -276,6 +276,7 @@ void LeaseKeeper::refused(const std::vector<LeaseId>& batch, Error why, Instant 
 
 /// A member that serves has refused them, so nothing extends these leases, and none will say that they ended.
 void LeaseKeeper::give_up(const std::vector<LeaseId>& batch, const Error& why) {
+  login_.awaits_rotation(why);  // reports the rejection; keepalives are retried in any case
   const Instant at = now();
   for (const LeaseId lease : batch) {
     const auto found = kept_.find(lease);

@@ -173,8 +173,8 @@ kj::Promise<Result<HeldLock>> LockClaim::wait_over(kj::Own<Link> link) {
     }));
   }
   // The link goes with this attempt: there may be thousands of them before the lock is granted.
-  return waiting.then([this, link = kj::mv(link)](Ended ended) mutable {
-    return after_attempt(*link, std::move(ended.outcome), ended.silent);
+  return waiting.then([this, link = kj::mv(link), sent_at = now()](Ended ended) mutable {
+    return after_attempt(*link, std::move(ended.outcome), ended.silent, sent_at);
   });
 }
 
@@ -187,15 +187,16 @@ Exchange<LockGrant> LockClaim::ask(const Attempt& attempt) {
   return ask_for_lock(attempt, wish_, lease_, number_, wait);
 }
 
-kj::Promise<Result<HeldLock>> LockClaim::after_attempt(Link& link, Result<LockGrant> outcome, bool silent) {
+kj::Promise<Result<HeldLock>> LockClaim::after_attempt(Link& link, Result<LockGrant> outcome, bool silent,
+                                                       Instant sent_at) {
   if (outcome) {
     return granted(*outcome);
   }
   Error& error = outcome.error();
-  if (engine_.login().retries_after(error.code)) {
+  if (engine_.login().retries_after(error.code, sent_at)) {
     return engine_.login().ensure().then([this](Result<void> done) -> kj::Promise<Held> {
       if (!done && !outlasts(done.error())) return Held(fail(named(done.error().code, done.error().message)));
-      return after(kBeforeNewLease, &LockClaim::queue);
+      return after(done ? kBeforeNewLease : kDuringOutage, &LockClaim::queue);
     });
   }
   // On full disks nobody joins a queue; but an earlier attempt may have.
@@ -234,8 +235,9 @@ Instant LockClaim::reach_deadline() const {
 }
 
 bool LockClaim::outlasts(const Error& why) {
-  const bool waits = options_.outlast_outages && options_.queue && !time_is_over();
-  if (!waits || !may_pass(why.code) || engine_.calls().is_refused()) {
+  if (!options_.queue || time_is_over()) return false;
+  if (asked_ && engine_.login().awaits_rotation(why)) return true;
+  if (!options_.outlast_outages || !may_pass(why.code) || engine_.calls().is_refused()) {
     return false;
   }
   trouble_.reset();

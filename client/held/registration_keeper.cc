@@ -435,8 +435,10 @@ kj::Promise<void> RegistrationKeeper::register_again() {
           stop(std::move(done.error()));
           return kj::READY_NOW;
         }
+        const bool awaits_rotation = !done && was_taken_ && engine_.login().awaits_rotation(done.error());
         // One that was taken before outlasts a refused certificate: a renewed one brings it back.
-        if (!done && (was_taken_ ? is_access_refusal(done.error().code) : !may_pass(done.error()))) {
+        if (!done && !awaits_rotation &&
+            (was_taken_ ? is_access_refusal(done.error().code) : !may_pass(done.error()))) {
           revoke_later();
           stop({is_access_refusal(done.error().code) ? Errc::kPermissionDenied : Errc::kInvalidArgument,
                 std::move(done.error().message),
@@ -446,9 +448,8 @@ kj::Promise<void> RegistrationKeeper::register_again() {
         if (!done && done.error().code == Errc::kLeaseNotFound) {
           revoke_later();
         }
-        return engine_.loop().timer().afterDelay(delay(Duration(kBetweenRegistrations))).then([this]() {
-          return register_again();
-        });
+        const Duration pause = awaits_rotation ? kRotationRetryInterval : kBetweenRegistrations;
+        return engine_.loop().timer().afterDelay(delay(pause)).then([this]() { return register_again(); });
       });
 }
 

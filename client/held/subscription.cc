@@ -85,6 +85,7 @@ kj::Promise<void> Subscription::serve_over(kj::Own<Link> link) {
   auto member_ended = kj::newPromiseAndFulfiller<Error>();
   member_ended_ = kj::mv(member_ended.fulfiller);
   Link& used = *link;
+  sent_at_ = now();
   auto subscribed =
       kj::evalNow([this, &used]() {
         return subscribe(Attempt{used, engine_.login().token(), engine_.options().call_timeout, {}});
@@ -124,7 +125,8 @@ kj::Promise<void> Subscription::again(Link* link, Error error) {
   if (over_) {
     return kj::READY_NOW;
   }
-  if (engine_.login().retries_after(error.code)) {
+  if (engine_.login().retries_after(error.code, sent_at_) ||
+      (begun_ && engine_.login().awaits_rotation(error))) {
     error.code = Errc::kUnavailable;
     link = nullptr;  // the member is not to blame
   }

@@ -52,6 +52,7 @@ class Subscription : public Task {
   bool over_ = false;
   bool begun_ = false;
   IfUnavailable if_unavailable_ = IfUnavailable::kGiveUp;
+  Instant sent_at_ = kNever;  ///< of the last request to a member
   Instant served_since_ = kNever;
   session::Retry retry_;
   kj::Own<kj::PromiseFulfiller<Result<void>>> beginning_;  ///< null once begin() is done

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "client/calls/errors.h"
 #include "client/calls/requests.h"
 #include "client/clock.h"
 
@@ -18,7 +19,11 @@ Engine::Engine(net::EventLoop& loop, const client::Options& options, net::Encryp
       keepalives_(loop, session::Endpoints(options.endpoints, Random(seed + 1)), options.connect_timeout,
                   encryption_),
       caller_(loop, calls_, login_, Random(seed + 2)),
-      login_(caller_, options.credentials, options.call_timeout),
+      login_(caller_, options.credentials, options.call_timeout,
+             [this](const Error& why) {
+               if (const auto& on_rejected = options_.credentials.on_rejected)
+                 notify([on_rejected, error = to_public(why)] { on_rejected(error); });
+             }),
       keeper_(loop, keepalives_, login_),
       stamps_(loop, caller_, keeper_, options.session_ttl, options.call_timeout),
       leader_finder_(loop, calls_, keepalives_),

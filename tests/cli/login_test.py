@@ -3,6 +3,7 @@ import pathlib
 import shutil
 import signal
 import termios
+import time
 import unittest
 
 from cluster import BIN, eventually
@@ -69,6 +70,60 @@ class Logins(unittest.TestCase):
                 self.assertIn("log in again", cluster.refusal(token, "whoami"))
             lasting = cluster.issue("job")
         self.assertIn("invalid user name or password", cluster.refusal("job", "whoami"))
+
+    def test_tokens_are_listed_and_revoked_by_id(self):
+        cluster = self.cluster
+        cluster.add_user("ci")
+        issued = cluster.run("user", "token", "ci", "--ttl", "1h", text=True)
+        self.assertRegex(issued.out.decode(), r"^\S+\n$")
+        old, old_id = cluster.file("old", issued.out.decode()), issued.err.decode().split()[-1]
+        second = cluster.ok("user", "token", "ci", "--ttl", "2h")
+        new = cluster.file("new", second["token"])
+        self.log_in("ci")
+
+        listed = {token["id"]: token for token in cluster.ok_as(new, "user", "tokens", "ci")["tokens"]}
+        self.assertEqual(sorted(token["kind"] for token in listed.values()), ["issued", "issued", "login"])
+        self.assertEqual([token["id"] for token in listed.values() if token["current"]], [second["id"]])
+        self.assertAlmostEqual(listed[old_id]["expires"], time.time() + 3600, delta=600)
+        self.assertRegex(cluster.run("user", "tokens", "ci", text=True).out.decode(), rf"(?m)^{old_id} +issued .* no$")
+        for words in (("tokens", "ci"), ("token", "ci", "--revoke-id", old_id)):
+            self.assertIn("lacks the permission", cluster.refusal("bob", "user", *words))
+
+        self.assertEqual(cluster.ok_as(new, "user", "token", "ci", "--revoke-id", old_id), {"user": "ci", "id": old_id})
+        self.assertIn("log in again", cluster.refusal(old, "whoami"))
+        self.assertIn(old_id, cluster.refusal(new, "user", "token", "ci", "--revoke-id", old_id))
+        for mistake in ("", second["token"]):
+            done = cluster.run("user", "token", "ci", "--revoke-id", mistake)
+            self.assertEqual((done.status, second["token"].encode() in done.err), (2, False), done)
+        self.assertEqual(self.whoami("--token-file", new), "ci")
+
+    def test_users_change_their_own_password_with_files(self):
+        cluster = self.cluster
+        cluster.add_user("dan")
+        token = cluster.issue("dan")
+        second, third = (cluster.file(name, password_of(name)) for name in ("second", "third"))
+        passwd = ("user", "passwd", "dan", "--password-file")
+        self.assertIn("--current-password-file", cluster.refusal(token, *passwd, second))
+        self.assertIn("invalid user name or password", cluster.refusal(token, *passwd, second, "--current-password-file", third))
+        self.assertNotIn("--current-password-file", cluster.refusal("bob", *passwd, second))
+
+        self.assertEqual(cluster.ok_as("dan", *passwd, second), {"user": "dan"})
+        self.assertIn("log in again", cluster.refusal(token, "whoami"))
+        for who, current, new in ((token, second, third), (None, third, second)):
+            cluster.ok_as(who, *passwd, new, "--current-password-file", current)
+            self.assertEqual(self.whoami("--user", "dan", "--password-file", new), "dan")
+
+    def test_users_change_their_own_password_at_the_terminal(self):
+        self.cluster.add_user("eva")
+        self.cluster.variables = {}
+        self.log_in("eva")
+        new = password_of("new")
+        changing = self.at_terminal("user", "passwd", "eva")
+        changing.see("new password for eva: ")
+        shown = changing.enter(new, "repeat the password: ") + changing.enter(new, "current password for eva: ")
+        shown += changing.enter(password_of("eva"), "password changed")
+        self.cluster.check_no_secret(shown.encode(), "the terminal")
+        self.assertEqual((changing.end(), self.whoami("--user", "eva", "--password-file", self.cluster.file("new", new))), (0, "eva"))
 
     def test_the_command_line_comes_before_variables(self):
         cluster = self.cluster

@@ -2,19 +2,22 @@
 
 #include <catch2/catch.hpp>
 #include <chrono>
+#include <fstream>
 #include <map>
 #include <string>
 
 #include "holdfast/client.h"
+#include "tests/temporary_directory.h"
 
 using namespace holdfast::client;
 using namespace std::chrono_literals;
 
 namespace {
 
-constexpr const char* kNames[] = {"HOLDFAST_ENDPOINTS", "HOLDFAST_TIMEOUT", "HOLDFAST_TLS",
-                                  "HOLDFAST_CERTS",     "HOLDFAST_CA",      "HOLDFAST_CERT",
-                                  "HOLDFAST_KEY",       "HOLDFAST_CRL",     "HOLDFAST_AUTO_TLS"};
+constexpr const char* kNames[] = {"HOLDFAST_ENDPOINTS",     "HOLDFAST_TIMEOUT",   "HOLDFAST_TLS",
+                                  "HOLDFAST_CERTS",         "HOLDFAST_CA",        "HOLDFAST_CERT",
+                                  "HOLDFAST_KEY",           "HOLDFAST_CRL",       "HOLDFAST_AUTO_TLS",
+                                  "HOLDFAST_PASSWORD_FILE", "HOLDFAST_TOKEN_FILE"};
 
 /// With these variables alone.
 Result<Options> read(const std::map<std::string, std::string>& variables, Options defaults = {}) {
@@ -69,6 +72,19 @@ TEST_CASE("every variable sets its option, whatever blanks are around it") {
   CHECK(read({{"HOLDFAST_TIMEOUT", "2m"}})->call_timeout == 2min);
   CHECK(read({{"HOLDFAST_TIMEOUT", "90"}})->call_timeout == 90s);
   CHECK(read({{"HOLDFAST_TIMEOUT", "1h"}})->connect_timeout == 1s);
+}
+
+TEST_CASE("a variable that names a secret file sets the secret and the path") {
+  const TemporaryDirectory directory;
+  std::ofstream(directory.file("password")) << "sesame\n";
+  std::ofstream(directory.file("token")) << "abc.1\n";
+  const auto options = read({{"HOLDFAST_PASSWORD_FILE", directory.file("password")},
+                             {"HOLDFAST_TOKEN_FILE", directory.file("token")}});
+  REQUIRE(options);
+  CHECK(options->credentials.password == "sesame");
+  CHECK(options->credentials.password_file == directory.file("password"));
+  CHECK(options->credentials.token == "abc.1");
+  CHECK(options->credentials.token_file == directory.file("token"));
 }
 
 TEST_CASE("a variable that cannot be read is refused by its name") {

@@ -151,6 +151,11 @@ class Client {
   Result<void> log_out();
   /// Returns: a token that ends after `ttl`, for a program that cannot log in.
   Result<std::string> issue_token(std::string user, milliseconds ttl);
+  Result<IssuedToken> issue_token_with_id(std::string user, milliseconds ttl);
+  Result<std::vector<TokenInfo>> list_tokens(std::string user);
+  Result<void> revoke_token(std::string user, std::string id);  ///< Errors: kNotGranted, kNotEnabled.
+  /// Needs no login. Revokes all of the user's tokens and logins. Errors: kWrongPassword, kNotEnabled.
+  Result<void> change_password(std::string user, std::string current_password, std::string new_password);
 
   // Cluster.
   Result<ClusterStatus> status();

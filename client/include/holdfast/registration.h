@@ -35,7 +35,7 @@ struct RegisterOptions {
   /// that. kInstanceNotFound: somebody deregistered it, and it is not registered again. kNotHolder: another
   /// process registered its id; it is registered again once that one has gone. Else its lease was lost, and
   /// it is registered again under another one.
-  /// kPermissionDenied, as it registers again, is final.
+  /// kPermissionDenied, as it registers again, is final. A rejected secret that has a file is retried.
   std::function<void(const Error&)> on_lost = {};
   bool re_register = true;  ///< off: whatever ends the registration is final
   /// If no member serves within the call timeout, register_instance() succeeds all the same, without a lease,

@@ -1,6 +1,9 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +20,28 @@ struct Credentials {
   std::string user = {};
   std::string password = {};
   std::string token = {};  ///< of log_in() or issue_token(), in their place
+  /// Files whose first line is the secret. A file is read before the first call unless the secret is set, and
+  /// again whenever the cluster rejects the secret. A pipe is read only once.
+  std::string password_file = {};
+  std::string token_file = {};
+  /// Replaces the repeated reads of `token_file`, for a token that is stored elsewhere. Returns: the current
+  /// token; an empty string to continue without a token; nullopt if the token is unavailable.
+  /// Thread: the client's I/O thread, which the function must not block.
+  std::function<std::optional<std::string>(const std::string& rejected)> reload_token = {};
+  /// Runs on the client's executor, once per rejected secret, when a watch, a lock, a lease or a registration
+  /// starts to wait for the secret to be replaced.
+  std::function<void(const Error&)> on_rejected = {};
+};
+
+struct IssuedToken {
+  std::string token;
+  std::string id;  ///< not secret; empty if the member is older than version 0.4
+};
+struct TokenInfo {
+  std::string id;
+  bool is_login = false;                                          ///< false: an issued token
+  std::chrono::sys_time<std::chrono::milliseconds> expires = {};  ///< each use extends a login
+  bool is_current = false;                                        ///< the token that this client uses
 };
 
 /// What may be done to a range of names.

@@ -6,6 +6,7 @@ import subprocess
 import unittest
 
 from cluster import PATIENCE, Cluster, eventually
+from with_users import WithUsers
 
 
 class Guest(unittest.TestCase):
@@ -53,6 +54,13 @@ class Guest(unittest.TestCase):
 
     def test_a_nested_reader_follows_the_enclosing_hold(self):
         self.run_lock_programs("nested-reader", "second-reader-of-a-thread", "lose-nested-reader", "outlive-outer-holder")
+
+    def test_a_client_changes_a_password_without_a_login_and_follows_its_own_change(self):
+        with WithUsers(members=1) as cluster:
+            cluster.file("ana.password", "first")
+            cluster.add_user("ana", "write keys:")
+            cluster.enable()
+            self.expect_success(cluster.spawn_program("library_guest", "change-password", cluster.endpoints))
 
     def test_a_program_that_calls_exit_when_its_lock_is_lost_ends(self):
         program = self.start("exit-when-lost")

@@ -177,6 +177,19 @@ int connect_in_vain(const Options& plain) {
   return 0;
 }
 
+/// Requires: authentication is enabled, and ana has the password "first".
+int change_password(const Options& anonymous) {
+  Options options = anonymous;
+  options.call_timeout = 15s;
+  expect(Client(options).change_password("ana", "first", "second").has_value(), "the change needs a login");
+  options.credentials = {.user = "ana", .password = "second"};
+  Client client(options);
+  expect(client.put("key", "1").has_value(), "the new password is rejected");
+  expect(client.change_password("ana", "second", "third").has_value(), "the second change failed");
+  expect(client.put("key", "2").has_value(), "the client does not use the password that it has set");
+  return 0;
+}
+
 }  // namespace
 
 int main(int count, char** words) {
@@ -189,6 +202,7 @@ int main(int count, char** words) {
       {"use-missing-value", use_missing_value},
       {"run-out-of-descriptors", run_out_of_descriptors},
       {"connect-in-vain", connect_in_vain},
+      {"change-password", change_password},
   };
   const auto program = count == 3 ? programs.find(words[1]) : programs.end();
   if (program == programs.end()) return 64;
