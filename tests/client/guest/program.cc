@@ -97,6 +97,9 @@ void use_in_child(const Options& options) {
 }
 
 int fork_child(const Options& options) {
+#ifdef __SANITIZE_ADDRESS__
+  return kSkipped;  // fork() can copy a held lock of ASan's allocator, which deadlocks the child
+#endif
   take_global_lock(options);
   auto watch = global_client->watch("key");
   expect(watch.has_value(), "the watch did not begin");
