@@ -202,7 +202,7 @@ int AuditFile::append(std::string_view& lines) {
   lines.remove_prefix(complete);
   // A full disk accepts part of a line. Remove that part, or else end it before the next line.
   const auto partial = static_cast<off_t>(written.size() - complete);
-  has_partial_line_ = partial > 0 && ::ftruncate(file_, ::lseek(file_, 0, SEEK_CUR) - partial) != 0;
+  has_partial_line_ = partial > 0 && ::ftruncate(file_, ::lseek(file_, -partial, SEEK_CUR)) != 0;
   return error;
 }
 

@@ -102,7 +102,8 @@ class Requests(unittest.TestCase):
                 client.connect(("127.0.0.1", port))
                 client.send(b"\0\1\0\0\0\1\0\0\0\0\0\0\3web\7service\10holdfast\0\0\1\0\1")
                 client.recv(512)
-                cluster.await_line(protocol="dns", outcome="not_logged_in", resource="service:web", address=f"127.0.0.1:{client.getsockname()[1]}")
+                cluster.await_line(protocol="dns", outcome="not_logged_in", resource="service:web",
+                                   address=f"127.0.0.1:{client.getsockname()[1]}")
 
     def test_an_etcd_lock_waiter_that_loses_its_permission_is_a_denial(self):
         with Audited(members=1) as cluster:

@@ -2,7 +2,8 @@
 """What a put, a get and a lock cost a member, counted in instructions by valgrind: no clock, so the same on a busy machine.
 
     count.py            counts and compares with baseline.json; exit 1 if one has grown by more than a fifth, or if users add
-                        more than a tenth to a put or the audit log more than 15%, or if a lock and unlock costs too much beside a put; 77 if it cannot say
+                        more than a tenth to a put or the audit log more than 15%, or if a lock and unlock costs too much
+                        beside a put; 77 if it cannot say
     count.py --print    counts only
     count.py --renew    counts three times and makes the medians the new baseline
 
