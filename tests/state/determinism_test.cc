@@ -13,7 +13,7 @@ TEST_CASE("the same commands give every machine the same digest, whatever else i
     Machine second;
     RandomCommands commands(seed, false);
     std::uint64_t changed = 0;
-    for (int i = 0; i < 1000; ++i) {
+    for (int i = 0; i < 1200; ++i) {
       const Blob bytes = encode(commands.next(first)).value();
       const Index index = first.applied().next();
       const Applied one = first.apply(index, bytes);
