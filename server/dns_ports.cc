@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "net/byte_stream.h"
+#include "rpc/auth/warn_list.h"
+#include "rpc/service_context.h"
 
 namespace holdfast::server {
 namespace {
@@ -148,6 +150,7 @@ void DnsPorts::start(rpc::ServiceContext& context, std::uint64_t seed) {
                                     .seed = seed};
   if (!given.no_host_lookup) settings.look_up_host = std::bind_front(&HostCache::look_up, &hosts_);
   responder_ = std::make_unique<dns::Responder>(context, std::move(settings), logging_);
+  context.gate.warn_list().set_dns_caller(responder_->admit());
   logging_.write(LogLevel::kInfo, "serving_dns",
                  {{"name", context.identity.name},
                   {"listen", to_text(addresses_of(listeners_))},

@@ -10,7 +10,6 @@
 
 #include "base/endpoint.h"
 #include "base/letter_case.h"
-#include "rpc/auth/warn_list.h"
 #include "rpc/call_sequence.h"
 
 namespace holdfast::rpc::dns {
@@ -49,9 +48,7 @@ Responder::Responder(ServiceContext& context, Settings settings, LogSink& loggin
       datagrams_(admit()),
       zone_(settings_.zone, Random(settings_.seed).next()),
       rate_limit_(settings_.rate, settings_.seed),
-      calls_(std::make_unique<CallSequence>(context)) {
-  context.gate.warn_list().set_dns_caller(datagrams_);
-}
+      calls_(std::make_unique<CallSequence>(context)) {}
 
 Responder::~Responder() = default;
 
