@@ -93,7 +93,7 @@ kj::Promise<Result<std::string>> Login::try_password(Instant deadline) {
 bool Login::reload_password() {
   if (!password_.reload()) return false;
   failure_.reset();
-  is_rejection_reported_ = false;
+  is_rejection_reported_ = is_user_removed_ = false;
   return true;
 }
 
@@ -101,7 +101,7 @@ bool Login::reload_token() {
   if (!configured_token_.reload()) return false;
   token_ = trimmed(configured_token_.value());
   tried_at_ = now();
-  is_rejection_reported_ = false;
+  is_rejection_reported_ = is_user_removed_ = false;
   return true;
 }
 
@@ -120,7 +120,7 @@ const Secret* Login::secret_rejected_by(Errc code) const {
 
 bool Login::awaits_rotation(const Error& error) {
   const Secret* const secret = secret_rejected_by(error.code);
-  if (secret == nullptr || !secret->has_source()) return false;
+  if (secret == nullptr || !secret->has_source() || is_user_removed_) return false;
   if (!std::exchange(is_rejection_reported_, true)) on_rejected_(error);
   return true;
 }

@@ -42,6 +42,8 @@ class Login {
   bool awaits_rotation(const Error& error);
   /// Whether `code` rejects a secret whose file is probably being rewritten, so that a call should wait.
   bool awaits_rewrite(Errc code) const;
+  /// No new secret is expected for a user who was removed.
+  void user_removed() { is_user_removed_ = true; }
   void password_changed(const std::string& user, std::string password);
 
  private:
@@ -59,7 +61,10 @@ class Login {
   Secret password_;
   Secret configured_token_;
   std::string token_;  ///< the configured token, or that of the last login
+  // Both apply to the current secret.
   bool is_rejection_reported_ = false;
+  bool is_user_removed_ = false;
+
   bool is_due_;
   bool is_under_way_ = false;
   Instant tried_at_ = Instant::min();  ///< when the last try ended, or the token was reloaded

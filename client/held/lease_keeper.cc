@@ -268,6 +268,8 @@ void LeaseKeeper::failed(const std::vector<LeaseId>& batch) {
 
 void LeaseKeeper::refused(const std::vector<LeaseId>& batch, Error why, Instant sent_at) {
   failed(batch);
+  // A user needs no permission to renew the user's own leases.
+  if (why.code == Errc::kPermissionDenied) login_.user_removed();
   if (!login_.retries_after(why.code, sent_at)) return give_up(batch, why);
   tasks_.add(login_.ensure().then([this, batch](Result<void> done) {
     if (!done && is_access_refusal(done.error().code)) give_up(batch, done.error());

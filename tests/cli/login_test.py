@@ -79,7 +79,7 @@ class Logins(unittest.TestCase):
         old, old_id = cluster.file("old", issued.out.decode()), issued.err.decode().split()[-1]
         second = cluster.ok("user", "token", "ci", "--ttl", "2h")
         new = cluster.file("new", second["token"])
-        self.log_in("ci")
+        cluster.log_in("ci")
 
         listed = {token["id"]: token for token in cluster.ok_as(new, "user", "tokens", "ci")["tokens"]}
         self.assertEqual(sorted(token["kind"] for token in listed.values()), ["issued", "issued", "login"])
@@ -91,7 +91,7 @@ class Logins(unittest.TestCase):
 
         self.assertEqual(cluster.ok_as(new, "user", "token", "ci", "--revoke-id", old_id), {"user": "ci", "id": old_id})
         self.assertIn("log in again", cluster.refusal(old, "whoami"))
-        self.assertIn(old_id, cluster.refusal(new, "user", "token", "ci", "--revoke-id", old_id))
+        self.assertIn("no token with that ID", cluster.refusal(new, "user", "token", "ci", "--revoke-id", old_id))
         for mistake in ("", second["token"]):
             done = cluster.run("user", "token", "ci", "--revoke-id", mistake)
             self.assertEqual((done.status, second["token"].encode() in done.err), (2, False), done)

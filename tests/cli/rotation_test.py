@@ -104,7 +104,7 @@ class Rotation(unittest.TestCase):
 
     def start_long_running_commands(self, secret):
         cluster, name = self.cluster, secret.user
-        lease = cluster.ok("lease", "grant", "12s", options=secret.options)["lease"]
+        lease = cluster.ok("lease", "grant", "20s", options=secret.options)["lease"]
         running = {
             "holder": secret.spawn("lock", name, "--ttl", "20s", stdin=subprocess.PIPE),
             "keep-alive": secret.spawn("lease", "keep-alive", lease),
@@ -132,8 +132,11 @@ class Rotation(unittest.TestCase):
         for command in running.values():
             self.await_rejection(command)
         eventually(lambda: not self.instances() and not cluster.lock("busy")[1], "the short leases expire")
+        while running["keep-alive"].has_output():
+            running["keep-alive"].line()
 
         update(secret)
+        self.assertEqual(running["keep-alive"].json()["ttl_ms"], 20000)
         self.assertEqual(running["watch"].json()["value"], "green")
         self.await_rendered(secret, "green")
         eventually(self.instances, "the instance is registered again")
@@ -145,7 +148,6 @@ class Rotation(unittest.TestCase):
         running["holder"].process.stdin.close()
         for name in ("elect", "holder"):
             self.assertEqual(running[name].end(), 0, running[name].errors())
-        self.assertIsNone(running["keep-alive"].process.poll(), running["keep-alive"].errors())
         self.assertEqual(running["watch"].errors().count("\n"), 1, running["watch"].errors())
 
     def test_commands_wait_for_a_token_file_that_is_updated_late(self):
