@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "rpc/http/answer.h"
 #include "rpc/http/gateway/etcd_paths.h"
+#include "rpc/http/login.h"
 #include "rpc/http/origin.h"
 
 namespace holdfast::rpc::http {
@@ -109,7 +110,8 @@ kj::Promise<void> Routes::answer(kj::HttpMethod verb, kj::StringPtr url, const k
                       value_of(headers, kj::HttpHeaderId::HOST).value_or(""), client_.access);
   if (!refusal.empty()) return refuse(response, 403, refusal);
   if (service != nullptr) {
-    return service->request(verb, url, headers, body, response);
+    auto answered = service->request(verb, url, headers, body, response);
+    return verifies_password(path) ? answered.exclusiveJoin(when_login_abandoned(client_)) : kj::mv(answered);
   }
   if (path != "/" && path != "*") {
     return refuse(response, 404, "unknown path " + abbreviated(path) + "; available: " + std::string(kPages));

@@ -4,6 +4,7 @@ import http.client
 import json
 import resource
 import shutil
+import socket
 import subprocess
 import threading
 import time
@@ -87,7 +88,13 @@ class Logins(unittest.TestCase):
             link.close()
         began = time.monotonic()
         self.assert_logins_succeed("bob")
-        self.assertLess(time.monotonic() - began, 4, "the guesses would otherwise stay queued until their timeout of 5 s")
+        self.assertLess(time.monotonic() - began, 4, "1 s until the guesses are dropped, and one delay of at most 2 s")
+
+    def test_a_client_that_closes_only_its_sending_side_is_logged_in(self):
+        for route in self.routes:
+            link = send_login(*route, "root", password_of("root"))
+            link.sock.shutdown(socket.SHUT_WR)
+            self.assertEqual(read_response(link)[0], 200, route)
 
     def test_a_thousand_simultaneous_logins_each_get_a_token(self):
         hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
