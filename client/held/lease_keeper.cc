@@ -178,6 +178,7 @@ void LeaseKeeper::arm() {
 }
 
 kj::Promise<void> LeaseKeeper::send(std::vector<LeaseId> batch, Duration patience) {
+  login_.look_again();  // so that warn mode stops listing a client that only renews leases
   auto patient = std::chrono::duration_cast<milliseconds>(patience);
   return channel_.link(now() + patience)
       .then([this, batch, patient](Result<kj::Own<Link>> linked) -> kj::Promise<void> {
