@@ -78,11 +78,20 @@ int add_user(Context& context, const AuthArguments& arguments) {
   return wanted ? send_change(context, *wanted, arguments.done) : wrong_usage(wanted.error().message);
 }
 
-/// Whether the caller, who failed to set the password of `user` with `error`, is that user or could be.
-bool is_own_password(client::Client& client, const std::string& user, const client::Error& error) {
-  if (error.code != client::Errc::kPermissionDenied) return error.code == client::Errc::kNotLoggedIn;
+/// Whether the caller is `user` or could be, and is not an administrator. Trying the administrator's method
+/// instead would write a denial to the audit log.
+bool needs_current_password(client::Client& client, const std::string& user) {
   const auto caller = client.show_auth(AuthSubject::kCaller);
-  return caller && !caller->users.empty() && caller->users.front().name == user;
+  if (!caller) return caller.error().code == client::Errc::kNotLoggedIn;
+  if (caller->mode != client::AuthMode::kOn || caller->users.empty() || caller->users.front().name != user)
+    return false;
+  for (const client::RoleInfo& role : caller->roles) {
+    for (const client::Right& right : role.rights) {
+      if (right.kind == client::Right::Kind::kCluster && (right.access & client::Right::kAdminister) != 0)
+        return false;
+    }
+  }
+  return true;
 }
 
 /// An administrator sets any password. Other users change their own password, given the current password.
@@ -92,14 +101,13 @@ int change_password(Context& context, const AuthArguments& arguments) {
   client::Client client = context.connect();
   client::Result<std::string> current;
   if (arguments.current_password_file.empty()) {
-    auto set = client.change_auth(*wanted);
-    if (set) return show_change(context, *wanted, arguments.done);
-    if (arguments.no_password || !is_own_password(client, wanted->name, set.error()))
-      return fail(set.error());
+    const bool is_own = !arguments.no_password && needs_current_password(client, wanted->name);
     const client::Credentials& credentials = context.options.credentials;
     if (credentials.user == wanted->name) current = credentials.password;
-    if (current->empty() && !is_interactive()) {
-      set.error().message += "; to change your own password, pass --current-password-file";
+    if (!is_own || (current->empty() && !is_interactive())) {
+      auto set = client.change_auth(*wanted);
+      if (set) return show_change(context, *wanted, arguments.done);
+      if (is_own) set.error().message += "; to change your own password, pass --current-password-file";
       return fail(set.error());
     }
   }
@@ -113,7 +121,7 @@ int change_password(Context& context, const AuthArguments& arguments) {
 int revoke_token(Context& context, const std::string& user, const std::string& id) {
   // The message omits the argument, which may be the token itself.
   constexpr std::size_t kIdDigits = 16;
-  if (id.size() != kIdDigits || id.find_first_not_of("0123456789abcdef") != std::string::npos)
+  if (id.size() != kIdDigits || id.find_first_not_of("0123456789abcdefABCDEF") != std::string::npos)
     return wrong_usage(
         "--revoke-id must be a token ID of 16 hex digits; holdfast user tokens USER lists the IDs");
   if (const auto revoked = context.connect().revoke_token(user, id); !revoked) return fail(revoked.error());
