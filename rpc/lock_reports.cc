@@ -177,9 +177,9 @@ Result<Answer> as_answer(Result<LockReport> report) {
 /// A call that waits for a lock to change, or for its time to be over. The call owns it.
 class LockFollower {
  public:
-  static void start(ServiceContext& context, const InspectLocks& asked, const Caller* caller, Duration wait,
-                    Pending pending) {
-    const auto follower = std::make_shared<LockFollower>(context, asked, caller, std::move(pending));
+  static void start(ServiceContext& context, const InspectLocks& asked, const CallOptions& options,
+                    Duration wait, Pending pending) {
+    const auto follower = std::make_shared<LockFollower>(context, asked, options, std::move(pending));
     follower->pending_.reached(Pending::Point::kQueued);
     follower->pending_.keep(follower);
     follower->timer_ = context.loop.after(wait, [self = follower.get()] { self->answer(); });
@@ -187,11 +187,13 @@ class LockFollower {
         asked.lock, asked.holders_only, [self = follower.get()](const Result<void>&) { self->answer(); });
   }
 
-  LockFollower(ServiceContext& context, const InspectLocks& asked, const Caller* caller, Pending pending)
+  LockFollower(ServiceContext& context, const InspectLocks& asked, const CallOptions& options,
+               Pending pending)
       : context_(context),
         asked_(asked),
         pending_(std::move(pending)),
-        read_(context.gate.warn_list(), caller, pending_.user(), uses_of(asked)) {}
+        read_(context.gate.warn_list(), options.caller.get(), options.protocol, pending_.user(),
+              uses_of(asked)) {}
   ~LockFollower() { context_.node.grants().forget(id_); }
   LockFollower(const LockFollower&) = delete;
   LockFollower& operator=(const LockFollower&) = delete;
@@ -238,11 +240,11 @@ void InspectLocks::start(ServiceContext& context, const CallOptions& options, Du
                          Pending pending) const {
   if (Result<void> valid = validate(); !valid) return pending.end(fail(std::move(valid).error()));
   const Duration patience = std::min<Duration>(std::min(wait, limits::kMaxCallTimeout), options.timeout / 2);
-  auto look = [&context, this, caller = options.caller.get(), patience](Pending in_turn) {
+  auto look = [&context, this, &options, patience](Pending in_turn) {
     Result<LockReport> report = report_of(*this, context, in_turn.user());
     if (!report || report->digest != seen || patience == Duration(0))
       return in_turn.end(as_answer(std::move(report)));
-    LockFollower::start(context, *this, caller, patience, std::move(in_turn));
+    LockFollower::start(context, *this, options, patience, std::move(in_turn));
   };
   context.node.linearizable_read(
       within, [look, cost = cost_of(*this), pending = std::move(pending)](Result<void> confirmed) mutable {

@@ -38,7 +38,8 @@ Watch::Watch(ServiceContext& context, const CallOptions& options, bool is_counte
       caller_(options.caller),
       protocol_(options.protocol),
       user_(user),
-      read_(std::make_unique<OpenRead>(context.gate.warn_list(), caller_.get(), user, std::move(uses))),
+      read_(std::make_unique<OpenRead>(context.gate.warn_list(), caller_.get(), options.protocol, user,
+                                       std::move(uses))),
       login_(caller_ ? context.gate.hold(*caller_) : nullptr) {
   if (is_counted_) ++context_.watches[connection_].count;
   if (context_.audit != nullptr && caller_)

@@ -138,20 +138,24 @@ void WarnList::scan() {
     if (last_dropped_ < oldest) last_dropped_.reset();
     const std::string before = std::exchange(dns_problem_, dns_problem());
     if (!dns_problem_.empty() && dns_problem_ != before) log(kDnsClient, dns_problem_);
+    const bool is_new_scan = !is_scanning();
+    if (is_new_scan && !readers_.empty()) rechecks_left_ = reads_.size();
     scan_reads();
-    scan_leases();
+    if (is_new_scan || leases_.next || !leases_.result) scan_leases();
   } else {
     recent_.clear();
     last_dropped_.reset();
     dns_problem_.clear();
     leases_ = {};
   }
-  const bool has_more = is_warning() && (has_unchecked_reads() || leases_.next);
+  const bool has_more = is_warning() && (is_scanning() || has_unchecked_reads());
   next_scan_ = context_.loop.after(has_more ? Duration(kBetweenSlices) : kBetweenScans, [this] {
     const auto fired = std::move(next_scan_);
     scan();
   });
 }
+
+bool WarnList::is_scanning() const { return rechecks_left_ > 0 || leases_.next; }
 
 // --- Requests
 
@@ -193,10 +197,11 @@ void WarnList::add_recent(const Caller& caller, UserId user, const std::string& 
 
 // --- Open watches and observers
 
-OpenRead::OpenRead(WarnList& list, const Caller* caller, UserId user, std::vector<Use> uses)
+OpenRead::OpenRead(WarnList& list, const Caller* caller, Protocol protocol, UserId user,
+                   std::vector<Use> uses)
     : list_(list),
       uses_(std::move(uses)),
-      entry_(list.reads_.insert(list.reads_.begin(), {caller, user, uses_})) {}
+      entry_(list.reads_.insert(list.reads_.begin(), {caller, user, uses_, protocol})) {}
 
 OpenRead::~OpenRead() {
   list_.unlist(*entry_);
@@ -208,28 +213,34 @@ bool WarnList::has_unchecked_reads() const {
 }
 
 void WarnList::scan_reads() {
-  const state::Tables& tables = context_.node.machine().tables();
-  for (std::size_t done = 0; done < kItemsPerSlice && has_unchecked_reads(); ++done) {
+  rechecks_left_ = std::min(rechecks_left_, reads_.size());
+  for (std::size_t done = 0; done < kItemsPerSlice && (rechecks_left_ > 0 || has_unchecked_reads()); ++done) {
+    if (rechecks_left_ > 0) --rechecks_left_;
     reads_.splice(reads_.end(), reads_, reads_.begin());
-    Read& read = reads_.back();
-    read.checked_at = tables.auth.revision();
-    if (read.caller == nullptr) continue;
-    // A read keeps the user of its token after the token has expired.
-    if (read.caller->token_hash.empty() || !read.user) read.user = context_.gate.user_of(*read.caller);
-    const auto missing = std::find_if(read.uses.begin(), read.uses.end(), [&](const Use& use) {
-      return !state::has_access(tables, read.user, use);
-    });
-    if (missing == read.uses.end()) {
-      unlist(read);
-      continue;
-    }
-    const auto [entry, is_new] = readers_.try_emplace(client_name(*read.caller, read.user));
-    entry->second.reason = missing_permission(read.user, *missing, "an open watch");
-    ++entry->second.count;
-    if (is_new) log(entry->first, entry->second.reason);
-    unlist(read);
-    read.denied = entry;
+    check_read(reads_.back());
   }
+}
+
+void WarnList::check_read(Read& read) {
+  const state::Tables& tables = context_.node.machine().tables();
+  read.checked_at = tables.auth.revision();
+  if (read.caller == nullptr) return;
+  // No client can log in while authentication is off. The library logs in later on the same connection, and
+  // reopens a denied watch with that login.
+  const bool has_logged_in = read.protocol == Protocol::kCapnp && read.caller->with_last_token;
+  const Caller& caller = has_logged_in ? *read.caller->with_last_token : *read.caller;
+  // A read keeps the user of its token after the token has expired.
+  if (caller.token_hash.empty() || !read.user) read.user = context_.gate.user_of(caller);
+  const auto missing = std::find_if(read.uses.begin(), read.uses.end(), [&](const Use& use) {
+    return !state::has_access(tables, read.user, use);
+  });
+  if (missing == read.uses.end()) return unlist(read);
+  const auto [entry, is_new] = readers_.try_emplace(client_name(caller, read.user));
+  entry->second.reason = missing_permission(read.user, *missing, "an open watch");
+  ++entry->second.count;
+  if (is_new) log(entry->first, entry->second.reason);
+  unlist(read);
+  read.denied = entry;
 }
 
 void WarnList::unlist(Read& read) {

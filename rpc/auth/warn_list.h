@@ -22,7 +22,7 @@ namespace holdfast::rpc {
 /// as event=would_refuse. Entries have four sources:
 ///
 ///     denied requests and shortened lists   reported by the gate; listed for ten minutes
-///     open watches and observers            scanned after each change of permissions; listed until closed
+///     open watches and observers            scanned repeatedly; listed until they are closed or permitted
 ///     leases with attachments               scanned repeatedly by the leader; listed until they expire
 ///     the DNS listener                      listed while --dns-user is unusable
 ///
@@ -70,6 +70,7 @@ class WarnList {
     const Caller* caller;
     UserId user;
     std::span<const Use> uses;
+    Protocol protocol;
     std::uint64_t checked_at = 0;  ///< a revision of the permissions
     std::optional<ByClient::iterator> denied = {};
   };
@@ -81,8 +82,10 @@ class WarnList {
   bool is_warning() const;
   std::string client_name(const Caller& caller, UserId user) const;
   void add_recent(const Caller& caller, UserId user, const std::string& reason);
+  bool is_scanning() const;
   bool has_unchecked_reads() const;
   void scan_reads();
+  void check_read(Read& read);
   void unlist(Read& read);
   void scan_leases();
   void check_lease(const lease::Lease& lease, LeaseNeeds& needs);
@@ -99,6 +102,7 @@ class WarnList {
 
   std::list<Read> reads_;  // unchecked reads come first
   ByClient readers_;
+  std::size_t rechecks_left_ = 0;  // of the running scan, which looks for clients that have logged in
 
   struct LeaseScan {
     std::optional<LeaseId> next;          // where the running scan continues
@@ -108,7 +112,7 @@ class WarnList {
   };
   LeaseScan leases_;
 
-  std::shared_ptr<const Caller> dns_caller_;  // owners: this list and the DNS responder; null: no DNS
+  std::shared_ptr<const Caller> dns_caller_;  // null: the member does not serve DNS
   std::string dns_problem_;
 };
 
@@ -116,7 +120,7 @@ class WarnList {
 class OpenRead {
  public:
   /// `caller` outlives this object. A null caller is the member itself, which needs no permission.
-  OpenRead(WarnList& list, const Caller* caller, UserId user, std::vector<Use> uses);
+  OpenRead(WarnList& list, const Caller* caller, Protocol protocol, UserId user, std::vector<Use> uses);
   ~OpenRead();
   OpenRead(const OpenRead&) = delete;
   OpenRead& operator=(const OpenRead&) = delete;

@@ -28,21 +28,26 @@ TEST_CASE_METHOD(Gates, "a cluster that only warns lets everybody pass, and name
 using WarnLines = std::vector<std::string>;
 
 TEST_CASE_METHOD(Gates, "warn mode lists a silent watch or observer until it is closed or permitted") {
-  const std::string ana = log_in();
   change({{kDisable}});
   const WatchKeys watch{{config::KeyRange::one("b/k"), {}}};
   auto anonymous = answer_to<OpenedWatch>(follower(), "", watch).watch;
-  const auto of_ana = answer_to<OpenedWatch>(leader(), ana, watch).watch;
+  const auto connection = showing(leader(), "");
+  const auto logs_in_later = begin(leader(), connection, watch);
   follower().context.gate.warn_list().scan();
   change({{kWarn}});
   pass(seconds(601));
   CHECK(follower().told.lines.size() == 1);
   CHECK(follower().context.gate.would_refuse() ==
         WarnLines{"client: is not authenticated, and needs the permission read key:b/k for an open watch"});
+  const std::string ana = log_in();
+  CHECK(leader().context.gate.would_refuse() == follower().context.gate.would_refuse());
+  leader().context.gate.with_token(connection, ana);
   CHECK(leader().context.gate.would_refuse() ==
         WarnLines{"ana at client: lacks the permission read key:b/k for an open watch"});
   anonymous.reset();
-  change({{kGrantRights, "a", {}, {*parse_right("read", "key:b/k")}}, {kDisable}});
+  change({{kGrantRights, "a", {}, {*parse_right("read", "key:b/k")}}});
+  CHECK(leader().context.gate.would_refuse().empty());
+  change({{kDisable}});
 
   InspectLocks observe{"b/l", true};
   observe.seen = answer_to<LockReport>(follower(), "", observe).digest;
@@ -53,17 +58,15 @@ TEST_CASE_METHOD(Gates, "warn mode lists a silent watch or observer until it is 
         WarnLines{"client: is not authenticated, and needs the permission read lock:b/l for an open watch"});
   observer.reset();
   CHECK(follower().context.gate.would_refuse().empty());
-  CHECK(leader().context.gate.would_refuse().empty());
 }
 
 TEST_CASE_METHOD(Gates, "warn mode lists a lease whose client may not write what is attached") {
-  const std::string ana = log_in();
+  const LeaseId of_ana = lease_of(log_in());
   change({{kDisable}});
-  const LeaseId of_ana = lease_of(ana);
   const LeaseId anonymous = lease_of("");
   const LeaseId empty = lease_of("");
   for (const std::string lock : {"a/1", "a/2", "b/1"})
-    REQUIRE(ask(leader(), ana, claim(lock, of_ana)) == "ok");
+    REQUIRE(ask(leader(), "", claim(lock, of_ana)) == "ok");
   const auto waiter = begin(follower(), showing(follower(), ""), claim("a/1", anonymous));
   change({{kWarn}});
   const std::string needs = ": is not authenticated, and needs the permission write lock:a/1 for lease " +
@@ -74,7 +77,7 @@ TEST_CASE_METHOD(Gates, "warn mode lists a lease whose client may not write what
   change({{kGrantRights, "a", {}, {*parse_right("write", "lock:b/1")}}});
   REQUIRE(ask(follower(), "", KeepAlive{{anonymous, empty}}) == "ok");
   CHECK(leader().context.gate.would_refuse() == WarnLines{"client" + needs});
-  REQUIRE(ask(follower(), ana, KeepAlive{{anonymous}}) == "ok");
+  REQUIRE(ask(follower(), log_in(), KeepAlive{{anonymous}}) == "ok");
   CHECK(leader().context.gate.would_refuse().empty());
 }
 
@@ -101,14 +104,28 @@ TEST_CASE_METHOD(Gates, "warn mode lists a user whose list would be shorter") {
   }
 }
 
+TEST_CASE_METHOD(Gates, "warn mode scans many leases in slices, and removes a lease that has expired") {
+  change({{kDisable}});
+  for (int count = 0; count < 600; ++count)
+    REQUIRE(ask(leader(), "", config::Put{"k" + std::to_string(count), {}, lease_of(""), {}}) == "ok");
+  change({{kWarn}});
+  Gate& gate = leader().context.gate;
+  CHECK_THAT(gate.would_refuse().at(0), Catch::Contains("still being checked"));
+  pass(milliseconds(100));
+  CHECK_THAT(gate.would_refuse().at(0),
+             Catch::Contains("write key:k0 for lease") && Catch::Contains("1 of 600"));
+  pass(minutes(61));
+  CHECK(gate.would_refuse().empty());
+}
+
 TEST_CASE_METHOD(Gates, "the warn list says that it is incomplete or cut off") {
   change({{kWarn}});
   Gate& gate = leader().context.gate;
   std::deque<Caller> callers;
   std::deque<OpenRead> reads;
   for (int host = 0; host < 2000; ++host)
-    reads.emplace_back(gate.warn_list(), &callers.emplace_back(Caller{std::to_string(host) + ":1"}), UserId(),
-                       uses_of(kGet));
+    reads.emplace_back(gate.warn_list(), &callers.emplace_back(Caller{std::to_string(host) + ":1"}),
+                       Protocol::kCapnp, UserId(), uses_of(kGet));
   CHECK_THAT(gate.would_refuse().back(), Catch::Contains("still being checked"));
   pass(milliseconds(100));
   const std::string cut = "more clients: the list is cut off at 100 entries";
