@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <string>
 #include <string_view>
 
@@ -18,8 +19,8 @@ class AuditLine {
   /// Lists accept no more items once the line has this size.
   static constexpr std::size_t kFullBytes = 32 * 1024;
 
-  /// Replaces the contents of `out`, which must outlive this object.
-  AuditLine(std::string& out, WallTime time);
+  /// Builds the line in `buffer`, which only grows and must outlive this object.
+  AuditLine(std::string& buffer, WallTime time);
 
   void text(std::string_view name, std::string_view value);
   void number(std::string_view name, std::uint64_t value);
@@ -29,25 +30,35 @@ class AuditLine {
   void list(std::string_view name, const Items& items, const TextOf& text_of) {
     if (items.empty()) return;
     begin_field(name);
-    out_ += '[';
+    append("[");
     for (const auto& item : items) {
-      if (out_.size() >= kFullBytes) {
+      if (size_ >= kFullBytes) {
         is_truncated_ = true;
         break;
       }
-      if (out_.back() != '[') out_ += ',';
+      if (buffer_[size_ - 1] != '[') append(",");
       append_string(text_of(item));
     }
-    out_ += ']';
+    append("]");
   }
-  /// Returns: the complete line, including its newline.
+  /// Returns: the complete line, including its newline. Valid until the buffer is used again.
   std::string_view finish();
 
  private:
+  /// Inlined, this takes a fraction of the instructions of std::string::append().
+  void append(std::string_view bytes) {
+    if (size_ + bytes.size() > buffer_.size()) buffer_.resize(2 * (size_ + bytes.size()));
+    std::memcpy(buffer_.data() + size_, bytes.data(), bytes.size());
+    size_ += bytes.size();
+  }
+  void append_timestamp(WallTime time);
+  /// Appends the first character of `text` as JSON. Returns: the number of bytes consumed.
+  std::size_t append_escaped(std::string_view text);
   void begin_field(std::string_view name);
   void append_string(std::string_view value);
 
-  std::string& out_;
+  std::string& buffer_;
+  std::size_t size_ = 0;  // of the line, at the start of buffer_
   bool is_truncated_ = false;
 };
 

@@ -243,8 +243,7 @@ std::string dropped_lines_marker(WallTime time, std::uint64_t count) {
   AuditLine line(text, time);
   line.text("category", "gap");
   line.number("dropped", count);
-  line.finish();
-  return text;
+  return std::string(line.finish());
 }
 
 }  // namespace holdfast::rpc
