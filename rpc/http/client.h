@@ -32,6 +32,7 @@ struct Client {
   CallOptions options() const {
     CallOptions options;
     options.caller = caller;
+    options.protocol = Protocol::kHttp;
     return options;
   }
 };
