@@ -10,6 +10,7 @@
 #include <chrono>
 #include <climits>
 #include <csignal>
+#include <fstream>
 #include <system_error>
 #include <utility>
 
@@ -37,6 +38,16 @@ Result<kj::AutoCloseFd> open_for_append(const std::filesystem::path& path) {
               "cannot open \"" + path.string() + "\": " + std::generic_category().message(error) +
                   (error == ENXIO ? "; if this is a FIFO, start its reader first"
                                   : "; use a file in an existing directory that holdfastd may write to"));
+}
+
+/// A power failure can leave a file whose last line is incomplete.
+bool ends_with_partial_line(const std::filesystem::path& path) {
+  std::error_code error;
+  if (path == "/dev/stdout" || !std::filesystem::is_regular_file(path, error)) return false;
+  std::ifstream file(path, std::ios::binary);
+  char last = '\n';
+  file.seekg(-1, std::ios::end).get(last);
+  return last != '\n';
 }
 
 /// The first lines that a pipe accepts atomically, or the first line if that line is longer. The server log
@@ -75,7 +86,11 @@ Result<std::unique_ptr<AuditFile>> AuditFile::open(const std::filesystem::path& 
 }
 
 AuditFile::AuditFile(std::filesystem::path path, kj::AutoCloseFd file, net::EventLoop& loop, LogSink& logging)
-    : path_(std::move(path)), logging_(logging), hangups_(loop.io(), SIGHUP), file_(std::move(file)) {}
+    : path_(std::move(path)),
+      logging_(logging),
+      hangups_(loop.io(), SIGHUP),
+      file_(std::move(file)),
+      has_partial_line_(ends_with_partial_line(path_)) {}
 
 AuditFile::~AuditFile() {
   request_stop();
@@ -166,7 +181,12 @@ void AuditFile::reopen() {
                           {{"error", file.error().message},
                            {"explanation", "the old file stays in use until the next SIGHUP"}});
   }
-  file_ = *std::move(file);
+  use(*std::move(file));
+}
+
+void AuditFile::use(kj::AutoCloseFd file) {
+  file_ = std::move(file);
+  has_partial_line_ = ends_with_partial_line(path_);
   logging_.write(LogLevel::kInfo, "audit_log_reopened", {{"file", path_.string()}});
 }
 
@@ -191,6 +211,12 @@ int AuditFile::append(std::string_view& lines) {
   if (lines.empty()) return 0;
   struct stat status = {};
   if (::fstat(file_, &status) != 0) return errno;
+  if (S_ISREG(status.st_mode) && status.st_nlink == 0 && path_ != "/dev/stdout") {
+    // The file was deleted, so its lines would be lost without notice.
+    auto file = open_for_append(path_);
+    if (!file || ::fstat(*file, &status) != 0) return ENOENT;
+    use(*std::move(file));
+  }
   const bool is_regular = S_ISREG(status.st_mode);
   std::string_view newline = has_partial_line_ ? "\n" : "";
   if (const int error = write_fully(file_, is_regular, newline); error != 0) return error;

@@ -51,6 +51,7 @@ class AuditFile final : public rpc::AuditSink {
   // These run on the writer thread.
   void run();
   void reopen();
+  void use(kj::AutoCloseFd file);
   void write_batch(std::string_view lines);
   void mark_gap();
   /// Removes the lines that were written from the front of `lines`. Returns: zero, or the errno.

@@ -46,7 +46,7 @@ class AuditLine {
 
  private:
   /// Inlined, this takes a fraction of the instructions of std::string::append().
-  void append(std::string_view bytes) {
+  [[gnu::always_inline]] void append(std::string_view bytes) {
     if (size_ + bytes.size() > buffer_.size()) buffer_.resize(2 * (size_ + bytes.size()));
     std::memcpy(buffer_.data() + size_, bytes.data(), bytes.size());
     size_ += bytes.size();

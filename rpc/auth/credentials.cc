@@ -6,6 +6,7 @@
 
 #include "auth/token_id.h"
 #include "rpc/auth/requests.h"
+#include "rpc/auth/warn_list.h"
 #include "rpc/propose.h"
 
 namespace holdfast::rpc {
@@ -97,14 +98,11 @@ PasswordQueue::Attempt queued_attempt(const SharedPasswordCall& call, std::strin
 }
 
 void verify_password(const SharedPasswordCall& call, const std::string& user, const std::string& password,
-                     bool always_hash, Callback<void()> then) {
+                     bool always_hash, Callback<void(bool is_correct)> then) {
   auto verified = [call, user, then = std::move(then)](Result<bool> is_correct) mutable {
     if (!is_correct) return call->pending.end(fail(is_correct.error()));
-    if (!*is_correct) {
-      call->context.gate.tell_wrong_password({call->host(), user});
-      return call->pending.end(state::wrong_password());
-    }
-    if (call->pending.is_wanted()) then();
+    if (!*is_correct) call->context.gate.tell_wrong_password({call->host(), user});
+    if (call->pending.is_wanted()) then(*is_correct);
   };
   call->context.gate.passwords().verify(
       {queued_attempt(call, user, password), call->stored_hash(user), always_hash, std::move(verified)});
@@ -117,6 +115,16 @@ void hash_password(const SharedPasswordCall& call, const std::string& password,
                                         if (!hash) return call->pending.end(fail(hash.error()));
                                         then(*std::move(hash));
                                       });
+}
+
+/// Warn mode must not break a client that has a wrong password. After kAuthOff, clients continue without a
+/// login, as they do while authentication is off.
+tl::unexpected<Error> reject_login(const PasswordCall& call, const std::string& user) {
+  tl::unexpected<Error> wrong = state::wrong_password();
+  if (call.table().mode() != auth::Mode::kWarn || !call.options.caller) return wrong;
+  call.context.gate.warn_list().add_denial(*call.options.caller, call.table().id_of(user), wrong.value());
+  return fail(Errc::kAuthOff,
+              wrong.value().message + "; requests need no login while authentication only warns");
 }
 
 void log_in(const SharedPasswordCall& call, const LogIn& login) {
@@ -132,12 +140,15 @@ void log_in(const SharedPasswordCall& call, const LogIn& login) {
   // A remembered login is returned only after the verification, so that the rate limit covers the lookup.
   const bool always_hash =
       call->table().tokens().size() >= kMaxTokensForCachedLogins && !gate.find_login(reuse_key);
-  verify_password(call, login.user, login.password, always_hash, [call, user = login.user, hash, reuse_key] {
-    if (const auto token = call->context.gate.find_login(reuse_key))
-      return call->pending.end(Answer(issued_token(call->context, *token)));
-    add_token<state::LeaseGranted>(call->context, {{}, user, limits::kLoginTtl, hash}, call->options,
-                                   call->remaining(), std::move(call->pending), reuse_key);
-  });
+  verify_password(call, login.user, login.password, always_hash,
+                  [call, user = login.user, hash, reuse_key](bool is_correct) {
+                    if (!is_correct) return call->pending.end(reject_login(*call, user));
+                    if (const auto token = call->context.gate.find_login(reuse_key))
+                      return call->pending.end(Answer(issued_token(call->context, *token)));
+                    add_token<state::LeaseGranted>(call->context, {{}, user, limits::kLoginTtl, hash},
+                                                   call->options, call->remaining(), std::move(call->pending),
+                                                   reuse_key);
+                  });
 }
 
 void change_password(const SharedPasswordCall& call, const ChangePassword& change) {
@@ -153,9 +164,11 @@ void change_password(const SharedPasswordCall& call, const ChangePassword& chang
     write(call->context, state::ReplacePassword{user, current_hash, std::move(hash)}, call->options,
           call->remaining(), std::move(call->pending));
   };
-  verify_password(
-      call, change.user, change.current_password, /*always_hash=*/false,
-      [call, password = change.new_password, replace] { hash_password(call, password, replace); });
+  verify_password(call, change.user, change.current_password, /*always_hash=*/false,
+                  [call, password = change.new_password, replace](bool is_correct) {
+                    if (!is_correct) return call->pending.end(state::wrong_password());
+                    hash_password(call, password, replace);
+                  });
 }
 
 }  // namespace

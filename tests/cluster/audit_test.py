@@ -149,6 +149,25 @@ class File(unittest.TestCase):
             cluster.await_line(resource="key:restarted")
             self.assertEqual([line["resource"] for line in cluster.lines(method="put")], ["key:new", "key:restarted"])
 
+    def test_a_deleted_file_is_created_again(self):
+        with Audited(members=1) as cluster:
+            cluster.audit_path().unlink()
+            cluster.ok("put", "after", "v")
+            eventually(cluster.audit_path().exists, "the file exists again")
+            cluster.await_line(resource="key:after")
+
+    def test_a_partial_line_from_a_power_failure_does_not_corrupt_the_next_line(self):
+        with Audited(members=1) as cluster:
+            cluster.kill("n1", signal.SIGTERM)
+            cluster.audit_path().write_text('{"time":"2026')
+            cluster.start("n1")
+            cluster.await_ready("n1")
+            cluster.ok("put", "after", "v")
+            eventually(lambda: "key:after" in cluster.audit_path().read_text(), "the put is logged")
+            partial, *lines = cluster.audit_path().read_text().splitlines()
+            self.assertEqual(partial, '{"time":"2026')
+            self.assertIn("key:after", [json.loads(line)["resource"] for line in lines])
+
     def test_a_blocked_file_drops_lines_and_marks_the_gap(self):
         with WithPipe(members=1) as cluster:
             puts = 0

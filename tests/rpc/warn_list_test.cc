@@ -27,6 +27,16 @@ TEST_CASE_METHOD(Gates, "a cluster that only warns lets everybody pass, and name
 
 using WarnLines = std::vector<std::string>;
 
+TEST_CASE_METHOD(Gates, "warn mode lists a wrong password, and lets its client continue without a login") {
+  change({{kWarn}});
+  CHECK(ask(follower(), "", LogIn{"ana", "typo"}) == "auth_off");
+  CHECK(leader().context.gate.would_refuse() == WarnLines{"ana at client: invalid user name or password"});
+  CHECK(ask(follower(), "", ChangePassword{"ana", "typo", "new"}) == "wrong_password");
+  CHECK(tokens() == 0);
+  change({{kEnable}});
+  CHECK(ask(follower(), "", LogIn{"ana", "typo"}) == "wrong_password");
+}
+
 TEST_CASE_METHOD(Gates, "warn mode lists a silent watch or observer until it is closed or permitted") {
   change({{kDisable}});
   const WatchKeys watch{{config::KeyRange::one("b/k"), {}}};
