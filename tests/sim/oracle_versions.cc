@@ -49,6 +49,9 @@ void Oracle::check_transaction(const state::Command& command, const state::Appli
   if (!transaction || !applied.fresh || !applied.reply) return;
   ran.after = machine_.revision();
   ran.time = machine_.wall_time();
+  if (command.author && machine_.feature_level() >= state::level::kChangedBy) {
+    if (const auth::User* const author = machine_.auth().find(command.author->user)) ran.user = author->name;
+  }
   if (run(*transaction, ran, versions_) != versions_.at(ran.after)) {
     return verdict_.fail(
         Invariant::kTransactions,

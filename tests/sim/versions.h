@@ -33,6 +33,7 @@ struct RanTransaction {
   Revision after;              ///< the same if it changed nothing
   std::vector<bool> branches;  ///< that it took: branches_of()
   WallTime time{0};            ///< of its changes
+  std::string user = {};       ///< that the changes record
 };
 
 }  // namespace holdfast::sim
