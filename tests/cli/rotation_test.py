@@ -171,8 +171,8 @@ class Rotation(unittest.TestCase):
         for secret in self.secrets():
             holder = secret.spawn("lock", "deploy", stdin=subprocess.PIPE)
             holder.line()
+            secret.path.write_text("")  # first, so that no renewal finds the revoked secret in the file
             secret.revoke()
-            secret.path.write_text("")
             holder.process.stdin.close()
             threading.Timer(0.3, secret.rewrite).start()
             self.assertEqual((holder.end(), holder.errors(), self.cluster.lock("deploy")[0]), (0, "", []))
