@@ -17,7 +17,7 @@ namespace {
 using Watcher = schema::Config::Watcher;
 using Parked = std::vector<kj::Own<kj::PromiseFulfiller<void>>>;
 
-/// What a client's watcher hears.
+/// What a client's watcher hears. Must outlive the Rpc, which may own the watcher.
 struct Heard {
   int changes = 0;
   int gone = 0;              // watchers that were let go of
@@ -68,9 +68,9 @@ Watching watch(Rpc& rpc, Heard& heard) {
 }
 
 TEST_CASE("a watcher is called past the RPC system, over and over, one call at a time") {
+  Heard heard;
   Rpc rpc(GENERATE(Route::kDirect, Route::kDirectBoth));
   rpc.connect_client();
-  Heard heard;
   auto opened = watch(rpc, heard);
   REQUIRE(rpc.calls.watched != nullptr);
   Watched& watched = *rpc.calls.watched;
@@ -130,9 +130,9 @@ TEST_CASE(
 }
 
 TEST_CASE("one call is written once for many watchers, of a connection or of several") {
+  Heard heard;
   Rpc rpc(GENERATE(Route::kDirect, Route::kDirectBoth));
   rpc.connect_client();
-  Heard heard;
   std::vector<Watching> opened;
   std::vector<Watched*> watched;
   for (int i = 0; i < 20; ++i) {
@@ -146,9 +146,9 @@ TEST_CASE("one call is written once for many watchers, of a connection or of sev
 }
 
 TEST_CASE("where calls go through the RPC system, so does a watcher") {
+  Heard heard;
   Rpc rpc(Route::kRpcSystem);
   rpc.connect_client();
-  Heard heard;
   auto opened = watch(rpc, heard);
   REQUIRE(rpc.calls.watched != nullptr);
   CHECK(rpc.calls.watched->line == nullptr);
@@ -166,10 +166,10 @@ TEST_CASE("a watcher whose capability is only promised is the RPC system's") {
 }
 
 TEST_CASE("a dropped handle takes back the call under way and lets go of the watcher") {
+  Heard heard;
   Rpc rpc(GENERATE(Route::kDirect, Route::kDirectBoth));
   rpc.connect_client();
   Parked parked;
-  Heard heard;
   heard.parked = &parked;
   {
     auto opened = watch(rpc, heard);
@@ -184,9 +184,9 @@ TEST_CASE("a dropped handle takes back the call under way and lets go of the wat
 }
 
 TEST_CASE("what a watcher throws is what its caller is told") {
+  Heard heard;
   Rpc rpc(GENERATE(Route::kDirect, Route::kDirectBoth));
   rpc.connect_client();
-  Heard heard;
   heard.fails = true;
   auto opened = watch(rpc, heard);
   Watched& watched = *rpc.calls.watched;
@@ -200,10 +200,10 @@ TEST_CASE("what a watcher throws is what its caller is told") {
 TEST_CASE("a connection that ends lets go of watchers and handles, on both sides") {
   const Route route = GENERATE(Route::kDirect, Route::kDirectBoth);
   const bool by_server = GENERATE(false, true);
+  Heard heard;
   Rpc rpc(route);
   rpc.connect_client();
   Parked parked;
-  Heard heard;
   heard.parked = &parked;
   auto opened = watch(rpc, heard);
   rpc.calls.watched->line->call(*telling(1));
@@ -244,9 +244,9 @@ class PromptListening final : public Watcher::Server, public InlineHandler {
 };
 
 TEST_CASE("a prompt watcher answers before it returns, throws, or lets a call take its usual way") {
+  Heard heard;
   Rpc rpc(Route::kDirectBoth);
   rpc.connect_client();
-  Heard heard;
   auto request = rpc.config->watchRequest();
   request.setWatcher(host(kj::heap<PromptListening>(heard)));
   auto opened = wait_for(rpc.loop, request.send().then([](Watching&& answer) { return kj::mv(answer); }));
@@ -274,9 +274,9 @@ TEST_CASE("a prompt watcher answers before it returns, throws, or lets a call ta
 TEST_CASE("a call larger than a frame is refused where it is made, and the next one goes") {
   FramedStreamOptions small;
   small.max_frame_bytes = 10'000;
+  Heard heard;
   Rpc rpc(Route::kDirectBoth, {}, small);
   rpc.connect_client();
-  Heard heard;
   auto opened = watch(rpc, heard);
   Watched& watched = *rpc.calls.watched;
   CHECK_THROWS_WITH(watched.line->call(*telling(1, 20'000)), Catch::Contains("at most 10000"));
