@@ -5,6 +5,7 @@
 #include <chrono>
 
 #include "tests/net/loopback.h"
+#include "tests/sanitized.h"
 
 namespace holdfast::net::test {
 namespace {
@@ -112,8 +113,8 @@ TEST_CASE("listeners opened with the same options share one cap") {
 
 // Not under the sanitizers: UndefinedBehaviorSanitizer looks at an object by way of a pipe, and takes it for
 // a damaged one where there are no descriptors.
-#ifndef __SANITIZE_ADDRESS__
 TEST_CASE("a listener outlives a time without descriptors") {
+  if (holdfast::test::kSanitized) return;
   EventLoop loop;
   EventCounter log;
   Listener::Options options;
@@ -139,7 +140,6 @@ TEST_CASE("a listener outlives a time without descriptors") {
   CHECK(log.events.front() == "accept_failed");
   run_until(loop, [&] { return accepted == 1; });
 }
-#endif
 
 TEST_CASE("a listener may be destroyed by what it has accepted") {
   EventLoop loop;
