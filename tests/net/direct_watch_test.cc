@@ -17,7 +17,7 @@ namespace {
 using Watcher = schema::Config::Watcher;
 using Parked = std::vector<kj::Own<kj::PromiseFulfiller<void>>>;
 
-/// What a client's watcher hears. Must outlive the Rpc, which may own the watcher.
+/// Counts the calls that a client's watcher receives. Must outlive the Rpc, which may own the watcher.
 struct Heard {
   int changes = 0;
   int gone = 0;              // watchers that were let go of
