@@ -5,7 +5,6 @@
 #include <chrono>
 
 #include "tests/net/loopback.h"
-#include "tests/sanitized.h"
 
 namespace holdfast::net::test {
 namespace {
@@ -113,8 +112,13 @@ TEST_CASE("listeners opened with the same options share one cap") {
 
 // Not under the sanitizers: UndefinedBehaviorSanitizer looks at an object by way of a pipe, and takes it for
 // a damaged one where there are no descriptors.
+#ifdef __has_feature
+#if __has_feature(address_sanitizer)
+#define HOLDFAST_CLANG_ASAN
+#endif
+#endif
+#if !defined(__SANITIZE_ADDRESS__) && !defined(HOLDFAST_CLANG_ASAN)
 TEST_CASE("a listener outlives a time without descriptors") {
-  if (holdfast::test::kSanitized) return;
   EventLoop loop;
   EventCounter log;
   Listener::Options options;
@@ -140,6 +144,7 @@ TEST_CASE("a listener outlives a time without descriptors") {
   CHECK(log.events.front() == "accept_failed");
   run_until(loop, [&] { return accepted == 1; });
 }
+#endif
 
 TEST_CASE("a listener may be destroyed by what it has accepted") {
   EventLoop loop;
