@@ -70,12 +70,19 @@ enum class Errc : std::uint16_t {
 /// The name a user reads: "lease_not_found".
 std::string_view name_of(Errc code);
 
+/// Distinguishes causes that share a code.
+enum class Reason : std::uint8_t {
+  kNone,
+  kSessionExpired,  ///< with kLeaseNotFound: the missing lease is the call's session
+};
+
 struct Error {
   Errc code = Errc::kInvalidArgument;
   /// One sentence that names the thing, the limit and the way out.
   std::string message;
   /// kCompacted: the lowest revision that can still be watched from. kRevisionMismatch: the key's revision.
   Revision revision = {};
+  Reason reason = Reason::kNone;
 
   friend bool operator==(const Error&, const Error&) = default;
 };

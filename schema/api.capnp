@@ -9,6 +9,7 @@ struct Error {
   code @0 :UInt16;
   message @1 :Text;
   revision @2 :UInt64;
+  reason @3 :Text;                 # A more specific cause than the code, or empty. The only value is `session_expired`.
 }
 
 struct Outcome(T) {
@@ -26,6 +27,13 @@ struct Call {
   sequence @2 :UInt64;
   acknowledgedBelow @3 :UInt64;
   token @4 :Text;                  # of Auth.logIn or Auth.issueToken; without one, the client's certificate says who it is
+  wait @5 :Wait;                   # Turns a read into a blocking read. Only reads that return `changedRevision` accept it.
+}
+
+# Makes a read wait until its result has changed. See docs/BLOCKING_READS.md.
+struct Wait {
+  after @0 :UInt64;                # The `changedRevision` of the previous response.
+  maxMs @1 :UInt32;                # The longest wait in milliseconds, at most 10 minutes. 0 waits for one minute.
 }
 
 struct Done {
@@ -108,6 +116,27 @@ interface Config {
   changes @6 (call :Call, range :Range0, before :UInt64, limit :UInt64, after :Data) -> (outcome :Outcome(ChangeList));
   # The newest revision that was made at this time or earlier, by the leaders' clocks. Unix time.
   revisionAt @7 (call :Call, timeMs :UInt64) -> (outcome :Outcome(Done));
+  # Lists one level of keys below a prefix, without their values.
+  browse @8 (call :Call, prefix :Data, separator :Data, serializable :Bool, page :Page) -> (outcome :Outcome(Listing));
+  # Finds the keys below a prefix whose names contain a text. Each call examines a bounded number of keys.
+  search @9 (call :Call, prefix :Data, text :Data, ignoreCase :Bool, serializable :Bool, page :Page)
+      -> (outcome :Outcome(Listing));
+
+  # One page of key names, in ascending order.
+  struct Listing {
+    entries @0 :List(ListedKey);                        # The keys and folders.
+    revision @1 :UInt64;                                # The revision at which the page was read.
+    changedRevision @2 :UInt64;                         # The revision at which the result last changed, or a later one. Pass it as `call.wait.after`.
+    page @3 :PageEnd;                                   # The cursor of the next page.
+  }
+  # A key without its value, or a folder of keys.
+  struct ListedKey {
+    key @0 :Data;                                       # The complete key, or the folder's prefix including the separator.
+    folder @1 :Bool;                                    # True for a folder. The following fields are then 0.
+    valueSize @2 :UInt64;                               # The size of the value in bytes.
+    modRevision @3 :UInt64;                             # The revision of the key's last change.
+    lease @4 :UInt64;                                   # The key's lease, or 0.
+  }
 
   struct Range0 { begin @0 :Data; end @1 :Data; }      # [begin, end); empty end: to the last key
   struct Put {
@@ -137,6 +166,7 @@ interface Config {
     more @2 :Bool;                                      # there are further keys: ask again from behind the last
     entries @3 :List(KeyValue);
     epoch @4 :UInt64;                                   # in which the revision was made
+    changedRevision @5 :UInt64;                         # The revision at which the result last changed, or a later one. Pass it as `call.wait.after`.
   }
   struct KeyValue {
     key @0 :Data; value @1 :Data;
@@ -158,7 +188,8 @@ interface Config {
   interface Watcher {
     # The next call is made when this one has returned: a slow watcher slows only itself. Without changes it says only
     # how far the watch has come. epoch: of the newest revision that was seen with this call.
-    changes @0 (changes :List(Change), nextRevision :UInt64, epoch :UInt64) -> ();
+    # more: the last revision in this event continues in the next event.
+    changes @0 (changes :List(Change), nextRevision :UInt64, epoch :UInt64, more :Bool) -> ();
     # The watch is over; error.revision is where to resume or, if compacted, the lowest revision there is.
     ended @1 (error :Error) -> ();
   }
@@ -279,9 +310,13 @@ interface Registry {
     near @7 :Text;                 # a zone: the nearest come first, within each page
     id @8 :Text;                   # looks up one instance; empty: any
   }
-  struct ServiceList { services @0 :List(Service); revision @1 :UInt64; page @2 :PageEnd; }
-  struct Service { name @0 :Text; instances @1 :UInt64; }
-  struct InstanceList { instances @0 :List(Instance); revision @1 :UInt64; page @2 :PageEnd; routing @3 :Routing; }
+  struct ServiceList { services @0 :List(Service); revision @1 :UInt64; page @2 :PageEnd; changedRevision @3 :UInt64; }
+  struct Service {
+    name @0 :Text; instances @1 :UInt64;
+    passing @2 :UInt64; warning @3 :UInt64; critical @4 :UInt64;   # instances in rotation, by health
+    maintenance @5 :UInt64;                                        # instances in maintenance, whatever their health
+  }
+  struct InstanceList { instances @0 :List(Instance); revision @1 :UInt64; page @2 :PageEnd; routing @3 :Routing; changedRevision @4 :UInt64; }
   # Which instances of the service receive traffic, before any filter.
   enum Routing {
     unknown @0;                    # a watch of all services, or a member before 0.4.0, which ignores `routable`
@@ -357,7 +392,7 @@ interface Locks {
     token @0 :UInt64; revision @1 :UInt64;
     outerLease @2 :UInt64;                              # not 0: a nested reader uses this lease's hold, and must not release it
   }
-  struct LockList { locks @0 :List(Lock); revision @1 :UInt64; page @2 :PageEnd; }
+  struct LockList { locks @0 :List(Lock); revision @1 :UInt64; page @2 :PageEnd; changedRevision @3 :UInt64; }
   struct Lock {
     lock @0 :Text; holders @1 :List(Holder); queue @2 :List(Waiter);
     permits @3 :UInt32;                                 # of a semaphore: the smallest number that a holder named
@@ -378,6 +413,7 @@ interface Locks {
     cycles @3 :List(Cycle);
     digest @4 :UInt64;                                  # of all but revision and durations
     page @5 :PageEnd;
+    changedRevision @6 :UInt64;                         # The revision at which the result last changed, or a later one. Pass it as `call.wait.after`.
   }
   struct PastHolder {
     token @0 :UInt64; mode @1 :Mode; owner @2 :Text; waitedMs @3 :UInt64; heldMs @4 :UInt64;
@@ -482,6 +518,9 @@ interface Cluster {
     # Problems that do not make the member unhealthy. Cluster.status lists them under conditions instead.
     warnings @24 :List(Condition);
     sharedCa @25 :Text;            # why the peer port trusts certificates of the client port; empty if it does not
+    version @26 :Text;             # The member's version of Holdfast. Older versions leave it empty.
+    featureLevel @27 :UInt16;      # The feature level that is enabled in the cluster, as this member has applied it.
+    maxFeatureLevel @28 :UInt16;   # The highest feature level that this member supports.
   }
   # In bytes. limit: the member's --max-memory. quota: what the state may use on all members. 0: no limit.
   struct Memory { limit @0 :UInt64; quota @1 :UInt64; state @2 :UInt64; }
