@@ -60,6 +60,16 @@ std::string memory_text(const client::ClusterStatus& status) {
   return table.text();
 }
 
+std::string versions_text(const client::ClusterStatus& status) {
+  Table table({"SOFTWARE", "VERSION", "FEATURE-LEVEL", "MAX-LEVEL"});
+  for (const client::MemberInfo& member : status.members) {
+    if (member.version.empty()) continue;
+    table.add({member.name, member.version, std::to_string(member.feature_level),
+               std::to_string(member.max_feature_level)});
+  }
+  return table.text();
+}
+
 /// Members of older versions give no reasons.
 std::string condition_text(bool healthy, const std::vector<client::Condition>& conditions) {
   if (conditions.empty()) return healthy ? "ok" : "not healthy";
@@ -80,7 +90,7 @@ std::string to_text(const client::ClusterStatus& status) {
   }
   return "cluster " + id_text(status.cluster_id) + ", " +
          (status.leader.empty() ? "no leader" : "leader " + status.leader) + "\n" + table.text() +
-         memory_text(status) + storage_text(status);
+         memory_text(status) + versions_text(status) + storage_text(status);
 }
 
 Json conditions_json(const std::vector<client::Condition>& conditions) {
@@ -159,6 +169,10 @@ Json to_json(const client::ClusterStatus& status) {
     one["memory"] = member.memory ? to_json(*member.memory) : Json();
     one["checks_members"] = member.checks_members;
     one["would_refuse"] = member.would_refuse;
+    const bool has_version = !member.version.empty();
+    one["version"] = has_version ? Json(member.version) : Json();
+    one["feature_level"] = has_version ? Json(member.feature_level) : Json();
+    one["max_feature_level"] = has_version ? Json(member.max_feature_level) : Json();
   }
   const client::MemberInfo* member = history_of(status);
   json["history"] = member ? history_json(*member) : Json();

@@ -42,6 +42,8 @@ void ServiceIndex::change(const std::string& name, const Instance& instance, boo
   is_added ? service.health.add(instance) : service.health.remove(instance);
   const auto count = [is_added](std::size_t& number) { is_added ? ++number : --number; };
   if (instance.health == Health::kWarning) count(service.warning);
+  if (!instance.maintenance && !is_critical(instance))
+    count(instance.health == Health::kWarning ? service.warning_in_rotation : service.passing_in_rotation);
   if (needs_check_daemon(instance)) count(service.needing_daemon);
   const Check& check = instance.check;
   if (is_critical(instance) && check.remove_after > milliseconds(0)) {

@@ -25,6 +25,8 @@ class ServiceIndex {
   struct Service {
     HealthCount health;
     std::size_t warning = 0;
+    std::size_t passing_in_rotation = 0;  ///< passing, and not in maintenance
+    std::size_t warning_in_rotation = 0;
     std::size_t needing_daemon = 0;  ///< see needs_check_daemon()
     Deadlines removals;              ///< by id
   };

@@ -130,7 +130,7 @@ Result<AttachedKeys> ListAttachedKeys::look(ServiceContext& context) const {
   return keys ? AttachedKeys{{keys->begin(), keys->end()}} : AttachedKeys();
 }
 
-Result<LeaseIds> ListLeaseIds::look(ServiceContext& context) const {
+Result<LeaseIds> ListLocalLeaseIds::look(ServiceContext& context) const {
   std::vector<std::pair<milliseconds, LeaseId>> live;
   for (const auto& [id, lease] : context.node.machine().leases().all()) {
     if (!lease.ending && lease.owner != lease::kOfLogin) live.emplace_back(context.node.remaining(id), id);
@@ -141,8 +141,17 @@ Result<LeaseIds> ListLeaseIds::look(ServiceContext& context) const {
   return answer;
 }
 
-void ListLeaseIds::filter(ServiceContext& context, UserId user, LeaseIds& ids) {
+void ListLocalLeaseIds::filter(ServiceContext& context, UserId user, LeaseIds& ids) {
   std::erase_if(ids.leases, [&](LeaseId lease) { return !may_read(context, user, lease); });
+}
+
+Result<LeaseIds> ListLeaseIds::look(ServiceContext& context) const {
+  constexpr std::size_t kMaxLeases = kMaxAnswerBytes / sizeof(LeaseId);
+  if (context.node.machine().leases().all().size() > kMaxLeases) {
+    return fail(Errc::kLimitExceeded,
+                "the leader lists at most " + std::to_string(kMaxLeases) + " lease IDs");
+  }
+  return ListLocalLeaseIds().look(context);
 }
 
 }  // namespace holdfast::rpc

@@ -67,16 +67,22 @@ struct ListAttachedKeys {
   Result<AttachedKeys> look(ServiceContext& context) const;
 };
 
-/// All leases, however many. The first to end comes first, as far as the member that is asked knows: only the
-/// leader counts.
 struct LeaseIds {
   std::vector<LeaseId> leases;
 };
-struct ListLeaseIds {
+/// All leases, however many, from the member that received the call. Only the leader tracks the remaining
+/// times, so the order on a follower is approximate.
+struct ListLocalLeaseIds {
   static constexpr bool serializable = false;
 
   Result<LeaseIds> look(ServiceContext& context) const;
   static void filter(ServiceContext& context, UserId user, LeaseIds& ids);
+};
+/// All leases from the leader, in the order in which they expire. An internal method.
+/// Errors: kLimitExceeded, if the list might not fit in a message; kNotEnabled, if the leader is too old.
+struct ListLeaseIds {
+  Result<LeaseIds> look(ServiceContext& context) const;
+  static constexpr auto filter = ListLocalLeaseIds::filter;
 };
 
 }  // namespace holdfast::rpc

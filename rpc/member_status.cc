@@ -4,8 +4,10 @@
 #include <map>
 #include <utility>
 
+#include "base/version.h"
 #include "raft/quorum.h"
 #include "rpc/service_context.h"
+#include "state/feature_level.h"
 
 namespace holdfast::rpc {
 
@@ -69,6 +71,9 @@ MemberStatus own_status(const ServiceContext& context) {
     status.checks_members = peers.checks_members;
     status.shared_ca = std::move(peers.shared_ca);
   }
+  status.version = release_version();
+  status.feature_level = context.node.machine().feature_level();
+  status.max_feature_level = state::kSupportedLevel;
   status.would_refuse = context.gate.would_refuse();
   const node::MemoryStatus memory = context.node.memory();
   status.memory = {memory.limit_bytes, memory.quota_bytes, memory.use.total()};

@@ -68,6 +68,10 @@ struct MemberStatus {
   /// Separate from `conditions`, because released clients treat a member with any condition as unhealthy.
   std::vector<node::Condition> warnings;
   std::string shared_ca;  ///< see PeerAuthentication
+  // Empty and zero if the member did not respond or runs a version before 0.4.0.
+  std::string version;                  ///< of Holdfast
+  std::uint16_t feature_level = 0;      ///< enabled in the cluster, as far as this member has applied the log
+  std::uint16_t max_feature_level = 0;  ///< the highest that this member supports
 };
 
 struct ClusterStatus {

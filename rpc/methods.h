@@ -13,6 +13,7 @@
 #include "node/grants.h"
 #include "rpc/auth/requests.h"
 #include "rpc/auth/tokens.h"
+#include "rpc/browse.h"
 #include "rpc/cluster.h"
 #include "rpc/keys.h"
 #include "rpc/leases.h"
@@ -35,7 +36,7 @@ enum class AnsweredBy {
   kThisMember,  ///< always the one that was called
 };
 
-/// What a call means that was passed on to a leader which is gone before it answered.
+/// What happens to a forwarded call if the leader fails before it responds.
 enum class IfLost {
   kUnknown,   ///< a write: it may have taken effect
   kRepeat,    ///< a write that does no more when it is made twice: it is made again, as long as there is time
@@ -56,7 +57,6 @@ struct Name {
     std::copy_n(text, kSize, letters.data());
   }
   constexpr std::string_view view() const { return {letters.data(), kSize - 1}; }
-
   std::array<char, kSize> letters = {};
 };
 
@@ -103,6 +103,8 @@ using Methods = Table<
     Row<"transact", Transact, TransactionAnswer, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
     Row<"list_changes", ListChanges, node::ChangesPage, Filter::kNone, AnsweredBy::kAnyMember>,
     Row<"find_revision", FindRevision, state::Done, Filter::kNone, AnsweredBy::kAnyMember>,
+    Row<"browse_keys", BrowseKeys, KeyListing, Filter::kInRead, AnsweredBy::kAnyMember>,
+    Row<"search_keys", SearchKeys, KeyListing, Filter::kInRead, AnsweredBy::kAnyMember>,
     Row<"watch_keys", WatchKeys, OpenedWatch, Filter::kNone, AnsweredBy::kThisMember>,
     Row<"hash_keys", HashKeys, KeysHash, Filter::kNone, AnsweredBy::kThisMember>,
     // Leases
@@ -113,7 +115,8 @@ using Methods = Table<
     Row<"keep_alive", KeepAlive, KeptAlive, Filter::kNone, AnsweredBy::kLeader>,
     Row<"show_lease", ShowLease, LeaseDetails, Filter::kNone, AnsweredBy::kLeader>,
     Row<"list_leases", ListLeases, LeaseList, Filter::kAfterRead, AnsweredBy::kLeader>,
-    Row<"list_lease_ids", ListLeaseIds, LeaseIds, Filter::kAfterRead, AnsweredBy::kThisMember>,
+    Row<"list_lease_ids", ListLeaseIds, LeaseIds, Filter::kAfterRead, AnsweredBy::kLeader>,
+    Row<"list_local_lease_ids", ListLocalLeaseIds, LeaseIds, Filter::kAfterRead, AnsweredBy::kThisMember>,
     Row<"list_attached_keys", ListAttachedKeys, AttachedKeys, Filter::kNone, AnsweredBy::kThisMember>,
     // Locks
     Row<"acquire_lock", AcquireLock, node::Grant, Filter::kNone, AnsweredBy::kLeader, IfLost::kRepeat>,
@@ -184,12 +187,11 @@ using Answer =
                  InstanceList, Position, MemberList, MemberChanged, LeadershipTransferred, MemberStatus,
                  ClusterStatus, OpenedWatch, KeysHash, LeaseIds, AttachedKeys, Endpoints, Health, Admitted,
                  StateDigest, std::shared_ptr<const Backup>, Caller, IssuedToken, AuthView, RightVerdict,
-                 LockChecked, LockReport, ListedInstances, Usage, TokenList>;
-
-/// Errors: of the request itself. Nothing was tried.
-Result<void> validate(const Request& request);
+                 LockChecked, LockReport, ListedInstances, Usage, TokenList, KeyListing>;
 
 using state::Use;
+/// Errors: of the request itself. Nothing was tried.
+Result<void> validate(const Request& request);
 /// Each row has a function for this in uses.cc. None: everybody may ask.
 std::vector<Use> uses_of(const Request& request);
 /// The keys that the answer to a transaction may show.

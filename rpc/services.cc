@@ -12,7 +12,18 @@ namespace holdfast::rpc {
 
 namespace {
 
-constexpr std::size_t kServiceBytes = 16;  // in a list of services, beside the name
+// In a list of services, without the name. The counts by health are left out, so that a list without pages
+// has the same capacity as in earlier releases. Such a list still fits in limits::kMaxAnswerFrameBytes.
+constexpr std::size_t kServiceBytes = 16;
+
+InstanceCounts instance_counts(const registry::ServiceIndex::Service& service) {
+  const HealthCount& health = service.health;
+  return {.instances = health.all(),
+          .passing = service.passing_in_rotation,
+          .warning = service.warning_in_rotation,
+          .critical = health.in_rotation() - service.passing_in_rotation - service.warning_in_rotation,
+          .maintenance = health.all() - health.in_rotation()};
+}
 
 }  // namespace
 
@@ -20,7 +31,7 @@ Result<ServiceList> ListServices::look(ServiceContext& context, UserId user) con
   auto pager = Pager::open(page);
   if (!pager) return fail(pager.error());
   const state::Machine& machine = context.node.machine();
-  const auto& services = machine.registry().services();
+  const auto& services = machine.registry().summaries();
   const auth::NameRanges readable = context.gate.readable(user, Right::Kind::kServices);
   ServiceList list{{}, machine.revision()};
   for (auto next = services.lower_bound(pager->start().name);
@@ -29,7 +40,7 @@ Result<ServiceList> ListServices::look(ServiceContext& context, UserId user) con
       pager->stop_at({.name = next->first});
       break;
     }
-    list.services.emplace_back(*next);
+    list.services.emplace_back(next->first, instance_counts(next->second));
   }
   return pager->finish(std::move(list), "the services");
 }

@@ -15,10 +15,20 @@ namespace holdfast::rpc {
 
 struct ServiceContext;
 
+/// The listed instances of a service. An instance in maintenance is not counted under its health. A leader
+/// before 0.4.0 reports only `instances`.
+struct InstanceCounts {
+  std::uint64_t instances = 0;
+  std::uint64_t passing = 0;
+  std::uint64_t warning = 0;
+  std::uint64_t critical = 0;
+  std::uint64_t maintenance = 0;
+};
 struct ServiceList {
-  std::vector<std::pair<std::string, std::uint64_t>> services;  ///< with the number of their instances
+  std::vector<std::pair<std::string, InstanceCounts>> services;
   Revision revision;
   PageEnd page = {};
+  Revision changed = {};  ///< the revision at which the result last changed, or a later one
 };
 struct ListServices {
   bool serializable = false;
@@ -36,6 +46,7 @@ struct InstanceList {
   Revision revision;
   PageEnd page = {};
   std::optional<Routing> routing = {};  ///< none: from a member before 0.4.0
+  Revision changed = {};                ///< see ServiceList
 };
 struct ResolveService {
   std::string service;

@@ -2,7 +2,8 @@
 
 #include "rpc/methods.h"
 
-/// What each method touches. A row of the table without its function here does not compile.
+/// What each method touches. A row of the table without its function here does not compile. A list
+/// needs only a login if its row has a Filter.
 namespace holdfast::rpc {
 
 namespace {
@@ -23,10 +24,12 @@ class RequestUses : public state::Uses {
   }
   void add(const ListChanges& list) { keys(How::kRead, list.range); }
   void add(const FindRevision&) { login(); }
+  void add(const BrowseKeys&) { login(); }
+  void add(const SearchKeys&) { login(); }
   void add(const WatchKeys& watch) { keys(How::kRead, watch.options.range); }
   void add(const HashKeys&) { cluster(How::kAdminister); }
 
-  // --- Leases. A list needs only a login if its row has a Filter.
+  // --- Leases
   void add(const KeepAlive& request) {
     for (const LeaseId id : request.leases) found.push_back({How::kWrite, What::kRenewal, {}, id});
     if (found.empty()) login();
@@ -34,6 +37,7 @@ class RequestUses : public state::Uses {
   void add(const ShowLease& show) { lease(How::kRead, show.lease); }
   void add(const ListLeases&) { login(); }
   void add(const ListLeaseIds&) { login(); }
+  void add(const ListLocalLeaseIds&) { login(); }
   void add(const ListAttachedKeys& list) { lease(How::kRead, list.lease); }
 
   // --- Locks

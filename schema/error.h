@@ -1,6 +1,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "base/result.h"
@@ -10,14 +11,26 @@
 /// The two forms of an error: base/result.h inside, schema/api.capnp on the wire.
 namespace holdfast {
 
+/// The text of `reason` on the wire. Empty for Reason::kNone.
+constexpr std::string_view name_of(Reason reason) {
+  return reason == Reason::kSessionExpired ? "session_expired" : "";
+}
+
+/// A reason from a later version reads as Reason::kNone.
+constexpr Reason reason_named(std::string_view name) {
+  return name == name_of(Reason::kSessionExpired) ? Reason::kSessionExpired : Reason::kNone;
+}
+
 inline void write_error(const Error& error, schema::Error::Builder out) {
   out.setCode(static_cast<std::uint16_t>(error.code));
   out.setMessage(as_text(error.message));
   out.setRevision(error.revision.value());
+  if (error.reason != Reason::kNone) out.setReason(as_text(std::string(name_of(error.reason))));
 }
 
 inline Error read_error(schema::Error::Reader error) {
-  return {static_cast<Errc>(error.getCode()), string_of(error.getMessage()), Revision(error.getRevision())};
+  return {static_cast<Errc>(error.getCode()), string_of(error.getMessage()), Revision(error.getRevision()),
+          reason_named(error.getReason().cStr())};
 }
 
 /// A method without an outcome refuses a caller by an exception: "permission_denied: ...".

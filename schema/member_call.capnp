@@ -1,9 +1,11 @@
 @0x89c8927c18a4e216;
-# A client's call on its way from one member to another: docs/formats/PEER.md. It names a method of api.capnp, and has
-# that method's parameters and results, so that whatever can be asked can be passed on.
+# A client's call on its way from one member to another: docs/formats/PEER.md. It names a method of api.capnp or of
+# Internal, and carries that method's parameters and results.
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("holdfast::schema");
+
+using Api = import "api.capnp";
 
 struct MemberCall {
   interfaceId @0 :UInt64;
@@ -28,4 +30,13 @@ struct MemberAnswer {
     results @0 :AnyPointer;
     unknownMethod @1 :Void;        # the answering member's version has no such method, and did nothing
   }
+}
+
+# Methods that members forward to each other, and that are not public API. No capability has this interface, so only a
+# MemberCall can name these methods.
+interface Internal {
+  # All leases that the caller may read, in the order in which they expire. For etcd's LeaseLeases.
+  leaseIds @0 (call :Api.Call) -> (outcome :Api.Outcome(LeaseIds));
+
+  struct LeaseIds { leases @0 :List(UInt64); }
 }

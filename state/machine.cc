@@ -44,7 +44,7 @@ Applied Machine::apply(Index index, const Blob& bytes) {
              !admitted && !HOLDFAST_SEEDED_BUG(rights_not_checked_at_apply)) {
     applied.reply = fail(std::move(admitted).error());
   } else if (const LeaseId session = command->stamp.session; session && !machine.leases.is_live(session)) {
-    applied.reply = no_lease(session);
+    applied.reply = session_expired(session);
   } else if (session && machine.leases.find(session)->chosen) {
     applied.reply = no_session(session);
   } else {

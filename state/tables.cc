@@ -83,6 +83,12 @@ tl::unexpected<Error> no_lease(LeaseId lease) {
               "lease " + text_of(lease) + " has expired, was revoked or never existed; grant a new one");
 }
 
+tl::unexpected<Error> session_expired(LeaseId session) {
+  Error error = no_lease(session).value();
+  error.reason = Reason::kSessionExpired;
+  return fail(std::move(error));
+}
+
 tl::unexpected<Error> lease_exists(LeaseId lease) {
   return fail(Errc::kLeaseExists, "lease " + text_of(lease) +
                                       " already exists; choose another ID, or let the cluster assign one");

@@ -110,6 +110,8 @@ struct Tables {
 
 /// The refusal of what needs a live lease.
 tl::unexpected<Error> no_lease(LeaseId lease);
+/// The same as no_lease(), with Reason::kSessionExpired. This error is never a stored outcome.
+tl::unexpected<Error> session_expired(LeaseId session);
 /// The refusal of an id that is taken.
 tl::unexpected<Error> lease_exists(LeaseId lease);
 /// The refusal of a lease whose id was chosen.

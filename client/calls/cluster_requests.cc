@@ -66,6 +66,9 @@ client::ClusterStatus read_status(schema::Cluster::Status::Reader status) {
     info.auth_mode = static_cast<client::AuthMode>(member.getAuthMode());
     info.checks_members = member.getChecksMembers();
     info.shared_ca = string_of(member.getSharedCa());
+    info.version = string_of(member.getVersion());
+    info.feature_level = member.getFeatureLevel();
+    info.max_feature_level = member.getMaxFeatureLevel();
     info.would_refuse = read_texts(member.getWouldRefuse());
     if (const auto memory = member.getMemory(); member.hasMemory())
       info.memory = {memory.getLimit(), memory.getQuota(), memory.getState()};

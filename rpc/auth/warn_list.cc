@@ -43,6 +43,20 @@ class HiddenItem {
 
   HiddenItem(const state::Tables& tables, UserId user) : tables_(tables), user_(user) {}
 
+  /// A folder is hidden if it contains no key that the user may read.
+  Found in(const KeyListing& listing) const {
+    const auth::NameRanges names = readable(Right::Kind::kKeys);
+    const config::Rows& rows = tables_.config.all();
+    const auto has_readable_key = [&](const std::string& folder) {
+      const auto row = names.seek(rows, rows.lower_bound(folder));
+      return row != rows.end() && row->first.starts_with(folder);
+    };
+    for (const ListedKey& entry : listing.entries) {
+      if (entry.is_folder ? !has_readable_key(entry.key) : !names.contains(entry.key))
+        return "key:" + entry.key;
+    }
+    return std::nullopt;
+  }
   Found in(const ServiceList& list) const { return service_in(list.services); }
   Found in(const ListedInstances& list) const { return service_in(list.services); }
   Found in(const LockList& list) const { return lock_in(list.locks); }

@@ -102,6 +102,9 @@ MemberStatus read_status(schema::Cluster::MemberStatus::Reader in) {
   status.auth_mode = read_enum<auth::Mode>(in.getAuthMode());
   status.checks_members = in.getChecksMembers();
   status.shared_ca = string_of(in.getSharedCa());
+  status.version = string_of(in.getVersion());
+  status.feature_level = in.getFeatureLevel();
+  status.max_feature_level = in.getMaxFeatureLevel();
   status.would_refuse = read_texts(in.getWouldRefuse());
   if (const auto memory = in.getMemory(); in.hasMemory())
     status.memory = {memory.getLimit(), memory.getQuota(), memory.getState()};
@@ -137,6 +140,9 @@ void write_status(const MemberStatus& status, schema::Cluster::MemberStatus::Bui
   out.setAuthMode(static_cast<schema::Auth::Mode>(status.auth_mode));
   out.setChecksMembers(status.checks_members);
   if (!status.shared_ca.empty()) out.setSharedCa(as_text(status.shared_ca));
+  out.setVersion(as_text(status.version));
+  out.setFeatureLevel(status.feature_level);
+  out.setMaxFeatureLevel(status.max_feature_level);
   write_texts(status.would_refuse, out.initWouldRefuse(status.would_refuse.size()));
   if (!status.memory) return;
   auto memory = out.initMemory();

@@ -149,6 +149,61 @@ struct RevisionAtMethod : AnsweredWithRevision {
   }
 };
 
+struct AnsweredWithListing {
+  static void fill(const KeyListing& listing, Config::Listing::Builder ok) {
+    ok.setRevision(listing.revision.value());
+    auto entries = ok.initEntries(static_cast<unsigned>(listing.entries.size()));
+    for (unsigned i = 0; i < entries.size(); ++i) {
+      const ListedKey& entry = listing.entries[i];
+      entries[i].setKey(as_data(entry.key));
+      entries[i].setFolder(entry.is_folder);
+      entries[i].setValueSize(entry.value_bytes);
+      entries[i].setModRevision(entry.mod_revision.value());
+      entries[i].setLease(entry.lease.value());
+    }
+  }
+  static KeyListing parse(Config::Listing::Reader ok) {
+    KeyListing listing{{}, Revision(ok.getRevision())};
+    for (const auto entry : ok.getEntries()) {
+      listing.entries.push_back({string_of(entry.getKey()), entry.getFolder(), entry.getValueSize(),
+                                 Revision(entry.getModRevision()), LeaseId(entry.getLease())});
+    }
+    return listing;
+  }
+};
+
+struct BrowseMethod : AnsweredWithListing {
+  using Params = Config::BrowseParams;
+  using Results = Config::BrowseResults;
+  using Request = BrowseKeys;
+
+  static BrowseKeys read(Params::Reader params) {
+    return {string_of(params.getPrefix()), string_of(params.getSeparator()), params.getSerializable()};
+  }
+  static void write(const BrowseKeys& request, Params::Builder params) {
+    params.setPrefix(as_data(request.prefix));
+    params.setSeparator(as_data(request.separator));
+    params.setSerializable(request.serializable);
+  }
+};
+
+struct SearchMethod : AnsweredWithListing {
+  using Params = Config::SearchParams;
+  using Results = Config::SearchResults;
+  using Request = SearchKeys;
+
+  static SearchKeys read(Params::Reader params) {
+    return {string_of(params.getPrefix()), string_of(params.getText()), params.getIgnoreCase(),
+            params.getSerializable()};
+  }
+  static void write(const SearchKeys& request, Params::Builder params) {
+    params.setPrefix(as_data(request.prefix));
+    params.setText(as_data(request.text));
+    params.setIgnoreCase(request.ignore_case);
+    params.setSerializable(request.serializable);
+  }
+};
+
 }  // namespace
 
 std::vector<ApiMethod> config_methods() {
@@ -159,6 +214,8 @@ std::vector<ApiMethod> config_methods() {
           api_method<Config, TransactMethod>("transact"),
           api_method<Config, ChangesMethod>("changes"),
           api_method<Config, RevisionAtMethod>("revisionAt"),
+          api_method<Config, BrowseMethod>("browse"),
+          api_method<Config, SearchMethod>("search"),
           local_method<Config>("watch", watch_config)};
 }
 

@@ -120,14 +120,22 @@ struct ServicesMethod {
     ok.setRevision(list.revision.value());
     auto out = ok.initServices(static_cast<unsigned>(list.services.size()));
     for (unsigned i = 0; i < out.size(); ++i) {
-      out[i].setName(as_text(list.services[i].first));
-      out[i].setInstances(list.services[i].second);
+      const auto& [name, counts] = list.services[i];
+      out[i].setName(as_text(name));
+      out[i].setInstances(counts.instances);
+      out[i].setPassing(counts.passing);
+      out[i].setWarning(counts.warning);
+      out[i].setCritical(counts.critical);
+      out[i].setMaintenance(counts.maintenance);
     }
   }
   static ServiceList parse(Registry::ServiceList::Reader ok) {
     ServiceList list{{}, Revision(ok.getRevision())};
     for (const auto service : ok.getServices()) {
-      list.services.emplace_back(string_of(service.getName()), service.getInstances());
+      list.services.emplace_back(
+          string_of(service.getName()),
+          InstanceCounts{service.getInstances(), service.getPassing(), service.getWarning(),
+                         service.getCritical(), service.getMaintenance()});
     }
     return list;
   }

@@ -191,15 +191,46 @@ class TimeToLive final : public Work {
   CallSequence calls_;
 };
 
-struct Leases {
-  using Asked = pb::LeaseLeasesRequest;
-  using Answered = pb::LeaseLeasesResponse;
-
-  static Outcome<Request> read(const Asked&, const ServiceContext&) { return ListLeaseIds{}; }
-  static void write(const Answer& answer, const ServiceContext& context, Answered& out) {
-    write_header(context, *out.mutable_header());
-    for (const LeaseId id : std::get<LeaseIds>(answer).leases) out.add_leases()->set_id(number_of(id));
+/// Like etcd, lists the leases in the order in which they expire, which only the leader knows. If the leader
+/// is too old or the list is too long to be forwarded, this member lists the leases in an approximate order.
+class LeaseLeases final : public Work, private Call {
+ public:
+  static std::unique_ptr<Work> begin(const Invocation& invocation, Responder& responder,
+                                     const google::protobuf::Message*) {
+    auto call = std::make_unique<LeaseLeases>(invocation.context, invocation.options(), responder, false);
+    call->start();
+    return call;
   }
+  LeaseLeases(ServiceContext& context, const CallOptions& options, Responder& responder, bool is_local)
+      : Call(context, is_local ? Request(ListLocalLeaseIds{}) : Request(ListLeaseIds{}), options, nullptr),
+        context_(context),
+        options_(options),
+        responder_(responder),
+        is_local_(is_local) {}
+
+ private:
+  void answered(Result<Answer> answer) override {
+    if (!answer) return failed(answer.error());
+    pb::LeaseLeasesResponse out;
+    write_header(context_, *out.mutable_header());
+    for (const LeaseId id : std::get<LeaseIds>(*answer).leases) out.add_leases()->set_id(number_of(id));
+    responder_.send(out);
+    responder_.end({});
+  }
+  void failed(const Error& error) {
+    const bool leader_cannot_list = error.code == Errc::kNotEnabled || error.code == Errc::kLimitExceeded;
+    if (is_local_ || !leader_cannot_list) return responder_.end(status_of(error));
+    fallback_ = std::make_unique<LeaseLeases>(context_, options_, responder_, true);
+    fallback_->start();
+  }
+  bool has_room() const override { return responder_.has_room(); }
+  void when_room(Callback<void()> then) override { responder_.when_room(std::move(then)); }
+
+  ServiceContext& context_;
+  const CallOptions options_;
+  Responder& responder_;
+  const bool is_local_;
+  std::unique_ptr<LeaseLeases> fallback_;
 };
 
 std::unique_ptr<Work> keep_alive(const Invocation& invocation, Responder& responder,
@@ -217,7 +248,8 @@ Methods lease_methods() {
        &keep_alive},
       {kLeaseService, "LeaseTimeToLive", pb::LeaseTimeToLiveRequest::default_instance(), false, false,
        &TimeToLive::begin},
-      translated<Leases>(kLeaseService, "LeaseLeases")};
+      {kLeaseService, "LeaseLeases", pb::LeaseLeasesRequest::default_instance(), false, false,
+       &LeaseLeases::begin}};
   return methods;
 }
 

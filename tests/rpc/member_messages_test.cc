@@ -33,6 +33,9 @@ MemberStatus status() {
   status.auth_mode = auth::Mode::kWarn;
   status.checks_members = true;
   status.shared_ca = "the same key";
+  status.version = "1.2.3";
+  status.feature_level = 9;
+  status.max_feature_level = 10;
   status.would_refuse = {"h: does not log in"};
   return status;
 }
@@ -80,10 +83,12 @@ std::vector<Answer> answers() {
           page(),
           transacted(),
           changes(),
+          KeyListing{{{"a/", true}, {"k", false, 3, Revision(4), LeaseId(5)}}, Revision(7), "next"},
           state::LeaseGranted{LeaseId(1), milliseconds(2)},
           KeptAlive{{milliseconds(1), milliseconds(0)}, {LeaseId(2)}, {2, 0}},
           LeaseDetails{LeaseId(1), milliseconds(9), milliseconds(8), {"key a"}, true},
           LeaseList{{{LeaseId(1), milliseconds(9), milliseconds(8), {}}}, Revision(7)},
+          LeaseIds{{LeaseId(2), LeaseId(1)}},
           node::Grant{Token(5), Revision(6)},
           LockList{{{"l", {holder}, {waiter}}}, Revision(7)},
           LockChecked{true, Revision(7)},
@@ -92,7 +97,7 @@ std::vector<Answer> answers() {
                      {{{"l", LeaseId(3), "you", "me"}}},
                      77,
                      Revision(7)},
-          ServiceList{{{"web", 2}}, Revision(7), "next"},
+          ServiceList{{{"web", {10, 1, 2, 3, 4}}}, Revision(7), "next"},
           InstanceList{{sample_instance()}, Revision(8)},
           Position{{}, Revision(9), 3},
           members,
@@ -193,7 +198,8 @@ TEST_CASE("every answer of another member is the same on this side") {
 
 TEST_CASE("an error comes back as it was") {
   const Request request{NewestRevision{}};
-  const Error error{Errc::kUnavailable, "no quorum", Revision(4)};
+  const Error error{Errc::kUnavailable, "no quorum", Revision(4),
+                    GENERATE(Reason::kNone, Reason::kSessionExpired)};
   const auto answer =
       decode_member_answer(method_for(request), encode_member_answer(method_for(request), fail(error)));
   REQUIRE_FALSE(answer);

@@ -45,6 +45,8 @@ transact: read keys k; read keys k..l; read keys k; read keys k; read keys k; re
         R"(read keys x..y; read keys a..b;
 list_changes: read keys a..b;
 find_revision: login;
+browse_keys: login;
+search_keys: login;
 watch_keys: read keys w/..w0;
 hash_keys: administer cluster;
 grant_lease: login;
@@ -53,6 +55,7 @@ keep_alive: write renewal 1; write renewal 2;
 show_lease: read leases 12;
 list_leases: login;
 list_lease_ids: login;
+list_local_lease_ids: login;
 list_attached_keys: read leases 13;
 acquire_lock: write locks l; write locks m; write leases 3;
 cancel_acquire: write locks l;

@@ -100,12 +100,14 @@ TEST_CASE_METHOD(Gates, "warn mode lists a user whose list would be shorter") {
   wish.instance.lease = lease_of(root);
   REQUIRE(ask(leader(), root, wish) == "ok");
   REQUIRE(ask(leader(), root, claim("b/l", wish.instance.lease)) == "ok");
+  for (const char* key : {"a/k", "b/k"}) REQUIRE(ask(leader(), root, config::Put{key, {}, {}, {}}) == "ok");
   change({{kWarn}});
   const std::string lease = "lease " + hex(wish.instance.lease.value(), 16);
   const std::vector<std::pair<Request, std::string>> lists = {
       {ListServices{}, "service:b/s"}, {ListInstances{}, "service:b/s"},
       {ShowLocks{}, "lock:b/l"},       {InspectLocks{}, "lock:b/l"},
-      {ListLeases{}, lease},           {ListLeaseIds{}, lease}};
+      {ListLeases{}, lease},           {ListLeaseIds{}, lease},
+      {BrowseKeys{}, "key:b/"},        {SearchKeys{}, "key:b/k"}};
   for (const auto& [request, hidden] : lists) {
     for (const std::string& token : {root, ana}) REQUIRE(ask(leader(), token, request) == "ok");
     CHECK(leader().context.gate.would_refuse() ==

@@ -55,6 +55,10 @@ struct MemberInfo {
   std::optional<MemoryUse> memory = {};  ///< not set if the member did not respond or runs an older version
   /// Explains why the peer port trusts certificates of the client port. Empty if the CAs are separate.
   std::string shared_ca = {};
+  // Empty and zero if the member did not respond or runs a version before 0.4.0.
+  std::string version = {};             ///< of Holdfast
+  std::uint16_t feature_level = 0;      ///< enabled in the cluster, as far as this member has applied the log
+  std::uint16_t max_feature_level = 0;  ///< the highest that this member supports
 };
 /// How one of the options' endpoints is.
 struct EndpointHealth {

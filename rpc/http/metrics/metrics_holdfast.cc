@@ -1,12 +1,23 @@
 #include <map>
 #include <string>
 
+#include "base/version.h"
 #include "rpc/auth/audit_log.h"
 #include "rpc/http/metrics/metrics.h"
 #include "rpc/methods.h"
+#include "state/feature_level.h"
 
 namespace holdfast::rpc::http {
 namespace {
+
+void add_versions(const state::Machine& machine, Metrics& out) {
+  out.gauge("holdfast_build_info", "Always 1. The label contains this member's version of Holdfast.", 1,
+            {{"version", std::string(release_version())}});
+  out.gauge("holdfast_feature_level", "The cluster's feature level, as this member has applied it.",
+            machine.feature_level());
+  out.gauge("holdfast_max_feature_level", "The highest feature level that this member supports.",
+            state::kSupportedLevel);
+}
 
 void add_state(const ServiceContext& context, Metrics& out) {
   const state::Machine& machine = context.node.machine();
@@ -150,6 +161,7 @@ void add_holdfast_metrics(const ServiceContext& context, Metrics& out) {
     out.gauge("holdfast_condition", "1 for each active health condition, by name.", 1,
               {{"name", condition.name}});
   }
+  add_versions(context.node.machine(), out);
   add_state(context, out);
   add_service_health(context, out);
   add_applied(context.node.counters(), out);
