@@ -15,7 +15,7 @@ namespace holdfast::net {
 namespace {
 
 // What a connection is read into: it grows with what comes, since thousands may be idle.
-constexpr std::size_t kSmallestRead = 4 * limits::kKiB;
+constexpr std::size_t kSmallestRead = 1 * limits::kKiB;
 constexpr std::size_t kLargestRead = 64 * limits::kKiB;
 // Written at once; then others have their turn.
 constexpr std::size_t kMaxBytesPerTurn = 512 * limits::kKiB;

@@ -43,15 +43,14 @@ bool came_over_loopback(const net::Socket& socket) {
 std::unique_ptr<net::ServedConnection> Protocols::serve(net::Protocol spoken, net::Socket socket,
                                                         Callback<void()> closed) {
   rpc::ServiceContext& context = api_server_.context();
-  const rpc::http::Access access{true, came_over_loopback(socket), socket.has_verified_certificate(),
-                                 host_names_, socket.is_encrypted()};
+  const rpc::http::Access access{
+      true,         came_over_loopback(socket), socket.has_verified_certificate(), host_names_,
+      proxy_names_, socket.is_encrypted()};
   const std::shared_ptr<const rpc::Caller> caller = admit(socket);
   switch (spoken) {
-    case net::Protocol::kHttp2: {
-      auto api = [this, caller] { return this->api(caller); };
-      return std::make_unique<rpc::http::Http2Connection>(loop_, context, std::move(api), std::move(socket),
-                                                          access, caller, std::move(closed));
-    }
+    case net::Protocol::kHttp2:
+      return std::make_unique<rpc::http::Http2Connection>(loop_, context, std::move(socket), access, caller,
+                                                          std::move(closed));
     case net::Protocol::kHttp1:
       return serve_http(std::move(socket), access, caller, std::move(closed));
     case net::Protocol::kCapnp:
@@ -70,18 +69,14 @@ std::unique_ptr<net::ServedConnection> Protocols::serve_http(net::Socket socket,
                                                              const rpc::http::Access& access,
                                                              const std::shared_ptr<const rpc::Caller>& caller,
                                                              Callback<void()> closed) {
-  return std::make_unique<rpc::http::HttpConnection>(loop_, api_server_.context(), api(caller),
-                                                     std::move(socket), access, caller, std::move(closed));
+  return std::make_unique<rpc::http::HttpConnection>(loop_, api_server_.context(), std::move(socket), access,
+                                                     caller, std::move(closed));
 }
 
 std::shared_ptr<const rpc::Caller> Protocols::admit(const net::Socket& socket) {
   tls::Holder holder = socket.certificate_holder();
   return api_server_.context().admit(
       {socket.remote().to_string(), std::move(holder.name), std::move(holder.names)});
-}
-
-schema::Holdfast::Client Protocols::api(const std::shared_ptr<const rpc::Caller>& caller) {
-  return api_server_.offer(caller, rpc::Protocol::kHttp).bootstrap.castAs<schema::Holdfast>();
 }
 
 }  // namespace holdfast::server

@@ -40,9 +40,13 @@ class CapnpConnection final : public net::ServedConnection {
 /// gRPC API, or HTTP/1.1. Thread: the loop's.
 class Protocols {
  public:
-  /// `host_names`: see rpc::http::Access.
-  Protocols(net::EventLoop& loop, rpc::ApiServer& api_server, std::vector<std::string> host_names = {})
-      : loop_(loop), api_server_(api_server), host_names_(std::move(host_names)) {}
+  /// `host_names`, `proxy_names`: see rpc::http::Access.
+  Protocols(net::EventLoop& loop, rpc::ApiServer& api_server, std::vector<std::string> host_names = {},
+            std::vector<std::string> proxy_names = {})
+      : loop_(loop),
+        api_server_(api_server),
+        host_names_(std::move(host_names)),
+        proxy_names_(std::move(proxy_names)) {}
 
   /// `closed` runs once, when the connection is over; the owner then destroys it later.
   std::unique_ptr<net::ServedConnection> serve(net::Protocol spoken, net::Socket socket,
@@ -56,12 +60,11 @@ class Protocols {
                                                     Callback<void()> closed);
   /// Who is at the other end of a connection.
   std::shared_ptr<const rpc::Caller> admit(const net::Socket& socket);
-  /// Holdfast's own API, for that client.
-  schema::Holdfast::Client api(const std::shared_ptr<const rpc::Caller>& caller);
 
   net::EventLoop& loop_;
   rpc::ApiServer& api_server_;
   const std::vector<std::string> host_names_;
+  const std::vector<std::string> proxy_names_;
 };
 
 }  // namespace holdfast::server

@@ -233,9 +233,9 @@ void Server::make_api_server() {
   };
   api_server_->context().traffic = &transport_->traffic();
   api_server_->context().buffer_use = [this] { return buffer_budgets_.use(); };
-  std::vector<std::string> host_names = options_.allow_host;
+  std::vector<std::string> host_names;
   if (options_.advertise) host_names.push_back(options_.advertise->host);
-  protocols_ = std::make_unique<Protocols>(loop_, *api_server_, std::move(host_names));
+  protocols_ = std::make_unique<Protocols>(loop_, *api_server_, std::move(host_names), options_.allow_host);
 }
 
 void Server::tell_restored(const Backup& backup) {

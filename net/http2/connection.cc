@@ -61,6 +61,7 @@ std::vector<HttpField> HttpHead::fields() const {
 void HttpHead::clear() {
   text_.clear();
   places_.clear();
+  is_truncated = false;
 }
 
 void HttpHead::add(std::string_view name, std::string_view value) {
@@ -135,16 +136,18 @@ struct Http2Connection::Callbacks {
 
   static int on_begin(nghttp2_session*, const nghttp2_frame*, void* user) {
     connection(user).head_.clear();
-    connection(user).is_head_cut_ = false;
     return 0;
   }
   static int on_header(nghttp2_session*, const nghttp2_frame*, const std::uint8_t* name,
                        std::size_t name_size, const std::uint8_t* value, std::size_t value_size, std::uint8_t,
                        void* user) {
     HttpHead& head = connection(user).head_;
-    bool& is_cut = connection(user).is_head_cut_;
-    is_cut = is_cut || head.bytes() + name_size + value_size > kMaxHeadBytes;
-    if (!is_cut) head.add(text_of(name, name_size), text_of(value, value_size));
+    if (head.is_truncated) return 0;
+    head.is_truncated = head.bytes() + name_size + value_size > kMaxHeadBytes;
+    // The start of an oversized path still selects the format of the error.
+    constexpr std::size_t kKeptBytes = 256;
+    head.add(text_of(name, name_size).substr(0, head.is_truncated ? kKeptBytes : name_size),
+             text_of(value, value_size).substr(0, head.is_truncated ? kKeptBytes : value_size));
     return 0;
   }
   static int on_frame(nghttp2_session*, const nghttp2_frame* frame, void* user) {
@@ -204,8 +207,9 @@ struct Http2Connection::Callbacks {
 };
 
 Http2Connection::Http2Connection(Socket socket, Http2Service& service, std::size_t max_request_bytes,
-                                 Callback<void()> closed)
+                                 Callback<void()> closed, Http2Service* for_truncated_heads)
     : service_(service),
+      for_truncated_heads_(for_truncated_heads),
       closed_(std::move(closed)),
       session_(Callbacks::new_session(this), nghttp2_session_del),
       partial_charge_(socket.accounts().requests),
@@ -307,12 +311,12 @@ void Http2Connection::open(std::int32_t number) {
     nghttp2_submit_rst_stream(session_.get(), NGHTTP2_FLAG_NONE, number, NGHTTP2_REFUSED_STREAM);
     return;
   }
-  if (is_head_cut_) {
+  if (head_.is_truncated && !for_truncated_heads_) {
     const std::array<HttpField, 1> refused{{{":status", "431"}}};
     return Http2Stream(*this, number).answer(refused, false);
   }
   Request& request = requests_.try_emplace(number, *this, number).first->second;
-  request.exchange = service_.open(request.stream, head_);
+  request.exchange = (head_.is_truncated ? *for_truncated_heads_ : service_).open(request.stream, head_);
   // A watch is never a complete request, and a healthy client may have thousands of watches.
   if (!request.exchange->lasts()) request.overhead = kStreamOverheadBytes + head_.bytes();
   overhead_ += request.overhead;

@@ -37,6 +37,8 @@ class HttpHead {
   void add(std::string_view name, std::string_view value);
   std::size_t bytes() const { return text_.size(); }
 
+  bool is_truncated = false;  ///< the fields exceeded the size limit, and some are missing
+
  private:
   struct Place {
     std::size_t name;
@@ -112,8 +114,10 @@ class Http2Service {
 class Http2Connection final : public ServedConnection, private ByteStream::Handler {
  public:
   /// `closed` runs once, when the connection is over; the owner destroys this later, not inside it.
+  /// `for_truncated_heads` rejects the requests whose head is too large. If it is null, they get status 431
+  /// without a body.
   Http2Connection(Socket socket, Http2Service& service, std::size_t max_request_bytes,
-                  Callback<void()> closed);
+                  Callback<void()> closed, Http2Service* for_truncated_heads = nullptr);
   ~Http2Connection() override;
 
   std::uint64_t received() const override { return received_; }
@@ -150,10 +154,10 @@ class Http2Connection final : public ServedConnection, private ByteStream::Handl
   void update_charge() { partial_charge_.set(held_ - answering_ + overhead_); }
 
   Http2Service& service_;
+  Http2Service* const for_truncated_heads_;
   Callback<void()> closed_;
   const std::unique_ptr<nghttp2_session, void (*)(nghttp2_session*)> session_;
-  HttpHead head_;             // of the request that is arriving: they come one after the other
-  bool is_head_cut_ = false;  // it was too large
+  HttpHead head_;  // of the request that is arriving: they come one after the other
   std::unordered_map<std::int32_t, Request> requests_;
   std::uint64_t received_ = 0;
   std::size_t held_ = 0;       // bytes of all requests' bodies

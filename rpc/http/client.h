@@ -6,8 +6,10 @@
 
 #include <memory>
 
+#include "base/result.h"
 #include "net/socket.h"
 #include "rpc/call_options.h"
+#include "rpc/capnp/client_connection.h"
 #include "rpc/http/origin.h"
 #include "rpc/service_context.h"
 #include "schema/api.capnp.h"
@@ -15,34 +17,45 @@
 /// HTTP on the clients' port.
 namespace holdfast::rpc::http {
 
-/// Who asks, as the services behind the paths see it: a connection in HTTP/1.1, or a request in HTTP/2.
-/// Thread: the loop's.
+/// Implemented by a transport that limits how many requests of a connection are processed at a time.
+class WaitingRequest {
+ public:
+  /// Errors: kOverloaded if the connection has reached its limit on waiting requests.
+  virtual Result<void> check_wait_limit() const = 0;
+  /// Gives the request's turn to another request. Idempotent.
+  virtual void start_waiting() = 0;
+
+ protected:
+  ~WaitingRequest() = default;
+};
+
+/// The client of a request, as handlers see it. HTTP/1.1 has one per connection, and HTTP/2 has one per
+/// request. Thread: the loop's.
 struct Client {
   ServiceContext& context;
   kj::Timer& timer;
   const kj::HttpHeaderTable& headers;
   std::shared_ptr<const Caller> caller;  ///< owners: its connection and its calls
-  schema::Holdfast::Client api;          ///< Holdfast's own, as a Cap'n Proto client would have it
-  kj::ForkedPromise<void> gone;  ///< done when the caller has gone, or this member stops: streams end then
+  kj::Own<ClientConnection> connection;  ///< for calls of the Cap'n Proto API
+  kj::ForkedPromise<void> gone;          ///< resolves when the client disconnects or this member stops
   Access access = {};
   net::BufferAccounts accounts = {};  ///< of its connection
+  WaitingRequest* waiting = nullptr;  ///< null in HTTP/1.1
   bool is_stopping = false;           ///< this member
 
-  /// Of calls that are made for it.
+  /// The options of calls that are made for this client.
   CallOptions options() const {
     CallOptions options;
     options.caller = caller;
     options.protocol = Protocol::kHttp;
     return options;
   }
-};
 
-// What answers under the paths of each. The client outlives them. Only kj::Own destroys all of such a
-// service.
-kj::Own<kj::HttpService> etcd_gateway(Client& client);  ///< /v3/..., /v3beta/...
-kj::Own<kj::HttpService> native_api(Client& client);    ///< /v1/...
-kj::Own<kj::HttpService> health_pages(Client& client);  ///< /version, /health, /livez, /readyz
-kj::Own<kj::HttpService> metrics_page(Client& client);  ///< /metrics
-kj::Own<kj::HttpService> targets_page(Client& client);  ///< /prometheus/sd
+  Result<void> check_wait_limit() const { return waiting ? waiting->check_wait_limit() : Result<void>(); }
+  /// Marks the request as waiting for an event, so that it does not delay other requests of its connection.
+  void start_waiting() {
+    if (waiting) waiting->start_waiting();
+  }
+};
 
 }  // namespace holdfast::rpc::http

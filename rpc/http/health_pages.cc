@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -8,7 +9,8 @@
 #include "rpc/capnp/api_call.h"
 #include "rpc/etcd/header.h"
 #include "rpc/http/answer.h"
-#include "rpc/http/client.h"
+#include "rpc/http/handlers.h"
+#include "rpc/http/url.h"
 #include "rpc/http/v1/native_json.h"
 
 namespace holdfast::rpc::http {
@@ -23,8 +25,12 @@ struct Alarm {
 };
 constexpr Alarm kAlarms[] = {{"short_of_space", "NOSPACE"}, {"state_disputed", "CORRUPT"}};
 
-bool contains(const std::vector<std::string_view>& names, std::string_view name) {
-  return std::find(names.begin(), names.end(), name) != names.end();
+/// Whether the query contains the parameter. Without `value`, any value matches.
+bool has_parameter(const HttpRequest& request, std::string_view name,
+                   std::optional<std::string_view> value = {}) {
+  return std::ranges::any_of(parse_query(request.query), [&](const QueryParameter& parameter) {
+    return parameter.name == name && (!value || parameter.value == *value);
+  });
 }
 
 /// /readyz and /livez: what was looked at, and why it is not well.
@@ -33,108 +39,92 @@ struct Check {
   std::string failure;  ///< empty: none
 };
 
-class HealthPages final : public kj::HttpService {
- public:
-  explicit HealthPages(Client& client) : client_(client) {}
-
-  kj::Promise<void> request(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& /*headers*/,
-                            kj::AsyncInputStream& /*body*/, Response& response) override {
-    const std::string path(path_of(url));
-    if (verb != kj::HttpMethod::GET && verb != kj::HttpMethod::HEAD) {
-      return send_refusal(response, client_.headers, 405, path + " accepts only GET");
-    }
-    if (path == "/version") {
-      return json(response, 200,
-                  R"({"etcdserver":")" + std::string(etcd::kServerVersion) + R"(","etcdcluster":")" +
-                      std::string(etcd::kClusterVersion) + R"("})");
-    }
-    return path == "/health" ? health(url, response) : checks(url, path == "/readyz", response);
-  }
-
- private:
-  kj::Promise<void> json(Response& response, unsigned status, std::string text) {
-    return send_answer(response, client_.headers, status, "application/json", std::move(text));
-  }
-
-  /// Empty: linearizable reads through this member succeed.
-  kj::Promise<std::string> why_no_read() {
-    CallOptions options = client_.options();
-    options.timeout = kReadTime;
-    return ask(client_.context, NewestRevision{}, options).then([](const Result<Answer>& answer) {
-      return answer ? std::string() : answer.error().message;
-    });
-  }
-  kj::Promise<Health> health_now() {
-    return ask(client_.context, CheckHealth{}, client_.options()).then([](Result<Answer> answer) {
-      return answer ? std::get<Health>(*std::move(answer)) : Health();
-    });
-  }
-
-  kj::Promise<void> health(kj::StringPtr url, Response& response);
-  kj::Promise<void> checks(kj::StringPtr url, bool is_ready, Response& response);
-
-  Client& client_;
-};
-
-/// etcd's: alarms, and a read, which needs a leader.
-kj::Promise<void> HealthPages::health(kj::StringPtr url, Response& response) {
-  const auto say = [this, &response](std::string_view reason) {
-    Counters& counters = client_.context.counters;
-    (reason.empty() ? counters.healthy : counters.unhealthy).add();
-    std::string text = R"({"health":")";
-    text += reason.empty() ? "true" : "false";
-    text += R"(","reason":)";
-    write_json_text(reason, text);
-    return json(response, reason.empty() ? 200 : 503, text + "}");
-  };
-  return health_now().then([this, url, say](const Health& now) -> kj::Promise<void> {
-    const auto excluded = parameters(url, "exclude");
-    for (const node::Condition& condition : now.conditions) {
-      for (const Alarm& alarm : kAlarms) {
-        if (condition.name != alarm.condition || contains(excluded, alarm.name)) continue;
-        return say("ALARM " + std::string(alarm.name) + ": " + condition.reason);
-      }
-    }
-    if (contains(parameters(url, "serializable"), "true")) return say("");
-    return why_no_read().then([this, say](const std::string& why) {
-      if (why.empty()) return say("");
-      return say(client_.context.leader() ? "QGET ERROR:" + why : "RAFT NO LEADER");
-    });
+/// Empty: linearizable reads through this member succeed.
+kj::Promise<std::string> why_no_read(Client& client) {
+  CallOptions options = client.options();
+  options.timeout = kReadTime;
+  return ask(client.context, NewestRevision{}, options).then([](const Result<Answer>& answer) {
+    return answer ? std::string() : answer.error().message;
   });
 }
 
-/// /livez fails for nothing that a restart would not help; /readyz for all that `holdfast health` names.
-kj::Promise<void> HealthPages::checks(kj::StringPtr url, bool is_ready, Response& response) {
-  const auto tell = [this, &response, path = std::string(path_of(url)),
-                     is_verbose = !parameters(url, "verbose").empty()](const std::vector<Check>& made) {
-    std::string text;
-    bool is_well = true;
-    for (const Check& check : made) {
-      is_well = is_well && check.failure.empty();
-      text += check.failure.empty() ? "[+]" + check.name + " ok\n"
-                                    : "[-]" + check.name + " failed: " + check.failure + "\n";
-    }
-    text += path + (is_well ? " check passed\n" : " check failed\n");
-    return send_answer(response, client_.headers, is_well ? 200 : 503, "text/plain; charset=utf-8",
-                       is_well && !is_verbose ? "ok" : text);
-  };
-  if (!is_ready) return tell({{"serializable_read", ""}});
-  return health_now().then([this, url, tell](const Health& now) -> kj::Promise<void> {
-    const auto excluded = parameters(url, "exclude");
-    std::vector<Check> made{{"serializable_read", ""}};
-    for (const node::Condition& condition : now.conditions) {
-      if (!contains(excluded, condition.name)) made.push_back({condition.name, condition.reason});
-    }
-    if (contains(excluded, "linearizable_read")) return tell(made);
-    return why_no_read().then([tell, made = std::move(made)](std::string why) mutable {
-      made.push_back({"linearizable_read", std::move(why)});
-      return tell(made);
-    });
+kj::Promise<Health> current_health(Client& client) {
+  return ask(client.context, CheckHealth{}, client.options()).then([](Result<Answer> answer) {
+    return answer ? std::get<Health>(*std::move(answer)) : Health();
   });
+}
+
+/// `reason`: why the member is unhealthy; empty if it is healthy.
+kj::Promise<void> send_health(Client& client, Response& response, std::string_view reason) {
+  Counters& counters = client.context.counters;
+  (reason.empty() ? counters.healthy : counters.unhealthy).add();
+  std::string text = R"({"health":")";
+  text += reason.empty() ? "true" : "false";
+  text += R"(","reason":)";
+  write_json_text(reason, text);
+  return send_answer(response, client.headers, reason.empty() ? 200 : 503, "application/json", text + "}");
+}
+
+kj::Promise<void> send_checks(Client& client, const HttpRequest& request, Response& response,
+                              const std::vector<Check>& checks) {
+  std::string text;
+  bool passed = true;
+  for (const Check& check : checks) {
+    passed = passed && check.failure.empty();
+    text += check.failure.empty() ? "[+]" + check.name + " ok\n"
+                                  : "[-]" + check.name + " failed: " + check.failure + "\n";
+  }
+  text += std::string(request.path) + (passed ? " check passed\n" : " check failed\n");
+  return send_answer(response, client.headers, passed ? 200 : 503, "text/plain; charset=utf-8",
+                     passed && !has_parameter(request, "verbose") ? "ok" : text);
 }
 
 }  // namespace
 
-kj::Own<kj::HttpService> health_pages(Client& client) { return kj::heap<HealthPages>(client); }
+kj::Promise<void> serve_version(Client& client, const HttpRequest& /*request*/, Response& response) {
+  return send_answer(response, client.headers, 200, "application/json",
+                     R"({"etcdserver":")" + std::string(etcd::kServerVersion) + R"(","etcdcluster":")" +
+                         std::string(etcd::kClusterVersion) + R"("})");
+}
+
+/// As in etcd, checks the alarms and a read, which needs a leader.
+kj::Promise<void> serve_health(Client& client, const HttpRequest& request, Response& response) {
+  return current_health(client).then([&client, &request, &response](const Health& health) {
+    for (const node::Condition& condition : health.conditions) {
+      for (const Alarm& alarm : kAlarms) {
+        if (condition.name != alarm.condition || has_parameter(request, "exclude", alarm.name)) continue;
+        return send_health(client, response, "ALARM " + std::string(alarm.name) + ": " + condition.reason);
+      }
+    }
+    if (has_parameter(request, "serializable", "true")) return send_health(client, response, "");
+    return why_no_read(client).then([&client, &response](const std::string& why) {
+      if (why.empty()) return send_health(client, response, "");
+      return send_health(client, response, client.context.leader() ? "QGET ERROR:" + why : "RAFT NO LEADER");
+    });
+  });
+}
+
+/// Does not fail for problems that a restart cannot fix.
+kj::Promise<void> serve_livez(Client& client, const HttpRequest& request, Response& response) {
+  return send_checks(client, request, response, {{"serializable_read", ""}});
+}
+
+/// Fails for every condition that `holdfast health` reports.
+kj::Promise<void> serve_readyz(Client& client, const HttpRequest& request, Response& response) {
+  return current_health(client).then([&client, &request, &response](const Health& health) {
+    std::vector<Check> checks{{"serializable_read", ""}};
+    for (const node::Condition& condition : health.conditions) {
+      if (has_parameter(request, "exclude", condition.name)) continue;
+      checks.push_back({condition.name, condition.reason});
+    }
+    if (has_parameter(request, "exclude", "linearizable_read")) {
+      return send_checks(client, request, response, checks);
+    }
+    return why_no_read(client).then([&client, &request, &response, checks](std::string why) mutable {
+      checks.push_back({"linearizable_read", std::move(why)});
+      return send_checks(client, request, response, checks);
+    });
+  });
+}
 
 }  // namespace holdfast::rpc::http

@@ -27,7 +27,8 @@ class Http2Requests::Exchange final : public net::Http2Exchange {
 
 std::unique_ptr<net::Http2Exchange> Http2Requests::open(net::Http2Stream& stream, const net::HttpHead& head) {
   if (!client_) {
-    client_.emplace(Client{context_, timer_, Routes::headers(), caller_, api_(),
+    client_.emplace(Client{context_, timer_, Routes::headers(), caller_,
+                           kj::refcounted<ClientConnection>(context_, caller_, Protocol::kHttp),
                            kj::Promise<void>(kj::NEVER_DONE).fork(), access_, accounts_});
   }
   return std::make_unique<Exchange>(*this, kj::heap<Http2Request>(*client_, turns_, stream, head));
@@ -40,16 +41,16 @@ void Http2Requests::let_go(kj::Own<Http2Request> request) {
   }
 }
 
-Http2Connection::Http2Connection(net::EventLoop& loop, ServiceContext& context,
-                                 Callback<schema::Holdfast::Client()> api, net::Socket socket,
+Http2Connection::Http2Connection(net::EventLoop& loop, ServiceContext& context, net::Socket socket,
                                  const Access& access, const std::shared_ptr<const Caller>& caller,
                                  Callback<void()> closed)
     : loop_(loop),
       closed_(std::move(closed)),
-      requests_(context, loop.timer(), caller, access, socket.accounts(), std::move(api)),
+      requests_(context, loop.timer(), caller, access, socket.accounts()),
       grpc_(context, caller, access.is_encrypted, &requests_, socket.accounts()) {
-  connection_.emplace(std::move(socket), grpc_, etcd::max_message_bytes(context.limits),
-                      [this] { loop_.post(lifetime_.guard([this] { ended(); })); });
+  connection_.emplace(
+      std::move(socket), grpc_, etcd::max_message_bytes(context.limits),
+      [this] { loop_.post(lifetime_.guard([this] { ended(); })); }, &requests_);
 }
 
 void Http2Connection::stop() {

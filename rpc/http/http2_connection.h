@@ -18,22 +18,19 @@
 #include "rpc/http/http2_request.h"
 #include "rpc/http/origin.h"
 #include "rpc/service_context.h"
-#include "schema/api.capnp.h"
 
 namespace holdfast::rpc::http {
 
 /// The requests of one connection in HTTP/2 that are not gRPC's: any number at once. Thread: the loop's.
 class Http2Requests final : public net::Http2Service, private kj::TaskSet::ErrorHandler {
  public:
-  /// `api`: asked for Holdfast's own, once there is a request.
   Http2Requests(ServiceContext& context, kj::Timer& timer, std::shared_ptr<const Caller> caller,
-                const Access& access, net::BufferAccounts accounts, Callback<schema::Holdfast::Client()> api)
+                const Access& access, net::BufferAccounts accounts)
       : context_(context),
         timer_(timer),
         caller_(std::move(caller)),
         access_(access),
         accounts_(std::move(accounts)),
-        api_(std::move(api)),
         left_(*this) {}
 
   std::unique_ptr<net::Http2Exchange> open(net::Http2Stream& stream, const net::HttpHead& head) override;
@@ -51,7 +48,6 @@ class Http2Requests final : public net::Http2Service, private kj::TaskSet::Error
   const std::shared_ptr<const Caller> caller_;  // owners: its connection and its calls
   const Access access_;
   const net::BufferAccounts accounts_;
-  Callback<schema::Holdfast::Client()> api_;
   std::optional<Client> client_;  // once there was a request
   AnswerTurns turns_;
   kj::TaskSet left_;  // by their clients
@@ -60,11 +56,10 @@ class Http2Requests final : public net::Http2Service, private kj::TaskSet::Error
 /// A connection that speaks HTTP/2: etcd's API as gRPC, and all that HTTP/1.1 has.
 class Http2Connection final : public net::ServedConnection {
  public:
-  /// `api`: see Http2Requests. `closed` runs once, when the connection is over; it may destroy this.
+  /// `closed` runs once, when the connection is over; it may destroy this.
   /// `context` and `loop` outlive the connection.
-  Http2Connection(net::EventLoop& loop, ServiceContext& context, Callback<schema::Holdfast::Client()> api,
-                  net::Socket socket, const Access& access, const std::shared_ptr<const Caller>& caller,
-                  Callback<void()> closed);
+  Http2Connection(net::EventLoop& loop, ServiceContext& context, net::Socket socket, const Access& access,
+                  const std::shared_ptr<const Caller>& caller, Callback<void()> closed);
   ~Http2Connection() noexcept override {}  // what KJ's types throw when destroyed is a bug here
 
   std::uint64_t received() const override { return connection_ ? connection_->received() : received_; }

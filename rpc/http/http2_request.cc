@@ -12,6 +12,8 @@
 #include "base/limits.h"
 #include "rpc/http/answer.h"
 #include "rpc/http/gateway/etcd_paths.h"
+#include "rpc/http/route_table.h"
+#include "rpc/http/url.h"
 
 namespace holdfast::rpc::http {
 
@@ -19,21 +21,43 @@ namespace {
 
 // Most answers are small; the largest, a page of keys as text, has some MiB.
 constexpr std::size_t kMostTurns = 64;
+// Both limits leave capacity for lease renewals. A connection has 10,000 streams, and its flow-control window
+// closes when the bodies of its unanswered requests exceed half of kMaxConnectionCallBytes.
+constexpr std::size_t kMaxWaitingRequests = 9000;
+constexpr std::size_t kMaxWaitingBytes = limits::kMaxConnectionCallBytes / 4;
 
 }  // namespace
 
 kj::Promise<kj::Own<AnswerTurns::Turn>> AnswerTurns::next() {
   if (taken_ < kMostTurns) return kj::heap<Turn>(*this);
   auto waiting = kj::newPromiseAndFulfiller<kj::Own<Turn>>();
-  waiting_.push_back(kj::mv(waiting.fulfiller));
+  queue_.push_back(kj::mv(waiting.fulfiller));
   return kj::mv(waiting.promise);
+}
+
+AnswerTurns::Wait::Wait(AnswerTurns& turns, std::size_t body_bytes) : turns_(turns), body_bytes_(body_bytes) {
+  ++turns_.waiting_requests_;
+  turns_.waiting_bytes_ += body_bytes_;
+}
+
+AnswerTurns::Wait::~Wait() {
+  --turns_.waiting_requests_;
+  turns_.waiting_bytes_ -= body_bytes_;
+}
+
+Result<void> AnswerTurns::check_wait_limit() const {
+  if (waiting_requests_ < kMaxWaitingRequests && waiting_bytes_ < kMaxWaitingBytes) return {};
+  return fail(Errc::kOverloaded, "this connection has reached its limit of " +
+                                     std::to_string(kMaxWaitingRequests) + " waiting requests or " +
+                                     std::to_string(kMaxWaitingBytes) +
+                                     " bytes in their bodies; open another connection");
 }
 
 void AnswerTurns::ended() {
   --taken_;
-  while (!waiting_.empty() && taken_ < kMostTurns) {
-    auto next = kj::mv(waiting_.front());
-    waiting_.pop_front();
+  while (!queue_.empty() && taken_ < kMostTurns) {
+    auto next = kj::mv(queue_.front());
+    queue_.pop_front();
     if (next->isWaiting()) next->fulfill(kj::heap<Turn>(*this));
   }
 }
@@ -41,8 +65,8 @@ void AnswerTurns::ended() {
 namespace {
 
 constexpr std::size_t kWriteAhead = 64 * limits::kKiB;
-// A request that got no turn for so long is refused; one that has no answer for so long waits for something,
-// a lock say, and gives its turn to others.
+// A request that gets no turn within kTurnTime is rejected. A request that has no response after kWorkTime,
+// for example because the cluster has no leader, gives up its turn.
 constexpr kj::Duration kTurnTime = 5 * kj::SECONDS;
 constexpr kj::Duration kWorkTime = 1 * kj::SECONDS;
 
@@ -59,11 +83,19 @@ kj::String copy(std::string_view text) { return kj::heapString(text.data(), text
 
 Http2Request::Http2Request(Client& connection, AnswerTurns& turns, net::Http2Stream& stream,
                            const net::HttpHead& head)
-    : client_{connection.context, connection.timer,     connection.headers, connection.caller,
-              connection.api,     gone_.promise.fork(), connection.access,  connection.accounts},
+    : client_{connection.context,
+              connection.timer,
+              connection.headers,
+              connection.caller,
+              kj::addRef(*connection.connection),
+              gone_.promise.fork(),
+              connection.access,
+              connection.accounts,
+              this},
       routes_(client_),
       turns_(turns),
       stream_(&stream),
+      address_(normal_address(head.find(":path"))),
       headers_(connection.headers),
       body_([this](std::size_t bytes) { taken(bytes); }) {
   running_ = kj::evalLater([this, head]() { return run(head); })
@@ -73,13 +105,17 @@ Http2Request::Http2Request(Client& connection, AnswerTurns& turns, net::Http2Str
 }
 
 kj::Promise<void> Http2Request::run(const net::HttpHead& head) {
+  is_head_ = head.find(":method") == "HEAD";
+  if (head.is_truncated) {
+    if (error_format_of(address_) == ErrorFormat::kCoded) return reject(kLargeHeaders, kHeadersTooLarge);
+    return send_answer(*this, headers_, kLargeHeaders, "");
+  }
   for (const net::HttpField& field : head.fields()) {
     if (!field.name.starts_with(':')) headers_.add(copy(field.name), copy(field.value));
   }
   const std::string_view authority = head.find(":authority");
   if (!authority.empty()) headers_.set(kj::HttpHeaderId::HOST, copy(authority));
-  address_ = normal_address(head.find(":path"));
-  has_end_ = !takes_stream(path_of(address_.c_str()));
+  has_end_ = !takes_stream(path_of(address_));
   is_held_back_ = Routes::asks_to_continue(headers_);
   const std::string_view length = head.find("content-length");
   std::uint64_t bytes = 0;
@@ -89,11 +125,10 @@ kj::Promise<void> Http2Request::run(const net::HttpHead& head) {
   KJ_IF_MAYBE (verb, kj::tryParseHttpMethod(method.c_str())) {
     return answer(*verb);
   }
-  return send_refusal(*this, client_.headers, 501, "Unrecognized request method.");
+  return reject(501, "Unrecognized request method.");
 }
 
 kj::Promise<void> Http2Request::answer(kj::HttpMethod verb) {
-  is_head_ = verb == kj::HttpMethod::HEAD;
   auto late = client_.timer.afterDelay(kTurnTime).then([]() -> kj::Promise<kj::Own<AnswerTurns::Turn>> {
     return KJ_EXCEPTION(OVERLOADED,
                         "too many requests on this connection are waiting for the client to read a response");
@@ -109,9 +144,18 @@ kj::Promise<void> Http2Request::answer(kj::HttpMethod verb) {
   });
 }
 
+void Http2Request::start_waiting() {
+  turn_ = nullptr;
+  if (stream_ && !wait_) wait_.emplace(turns_, held_);
+}
+
+kj::Promise<void> Http2Request::reject(unsigned status, std::string_view why) {
+  return send_rejection(*this, client_.headers, error_format_of(address_), status, why);
+}
+
 kj::Promise<void> Http2Request::fail(const kj::Exception& why) {
   if (!has_answered_ && why.getType() != kj::Exception::Type::DISCONNECTED) {
-    return send_refusal(*this, client_.headers, status_of(why), why.getDescription().cStr());
+    return reject(status_of(why), why.getDescription().cStr());
   }
   breaks_off_ = true;
   return kj::READY_NOW;
@@ -126,6 +170,7 @@ void Http2Request::end() {
 
 kj::Maybe<kj::Promise<void>> Http2Request::leave() {
   stream_ = nullptr;
+  wait_.reset();
   gone_.fulfiller->fulfill();
   if (!is_whole_ || has_ended_ || is_streaming_) return nullptr;
   KJ_IF_MAYBE (room, room_) {
@@ -165,9 +210,8 @@ void Http2Request::refuse() {
   body_.discard();
   body_.end();
   if (has_answered_) return stream_->reset();
-  running_ = send_refusal(*this, client_.headers, 503, kTooManyPartialRequests)
-                 .then([this] { end(); })
-                 .eagerlyEvaluate([](kj::Exception&&) {});
+  running_ =
+      reject(503, kTooManyPartialRequests).then([this] { end(); }).eagerlyEvaluate([](kj::Exception&&) {});
 }
 
 kj::Promise<std::size_t> Http2Request::tryRead(void* buffer, std::size_t least, std::size_t most) {
@@ -188,9 +232,10 @@ kj::Own<kj::AsyncOutputStream> Http2Request::send(unsigned status, kj::StringPtr
   is_streaming_ = length == nullptr;
   KJ_IF_MAYBE (bytes, length) {
     left_ = is_head_ ? 0 : *bytes;
-    texts.emplace_back("content-length", std::to_string(*bytes));
+    if (status != 304) texts.emplace_back("content-length", std::to_string(*bytes));
   }
   if (is_streaming_) turn_ = nullptr;
+  if (wait_) wait_.emplace(turns_, 0);  // the body is released below
   std::vector<net::HttpField> fields;
   for (const auto& [name, value] : texts) fields.push_back({name, value});
   if (stream_) {

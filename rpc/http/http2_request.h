@@ -19,8 +19,9 @@
 
 namespace holdfast::rpc::http {
 
-/// Bounds what the answers of one connection hold in memory while its client does not take them: only so many
-/// of its requests are carried out at once, the others wait in order. Thread: the loop's.
+/// Limits how many requests of one connection are processed at a time, which bounds the memory of responses
+/// that the client does not read. Further requests are queued in order. A request that waits for an event
+/// gives up its turn and counts toward a separate limit. Thread: the loop's.
 class AnswerTurns {
  public:
   /// Of a request, until it is destroyed.
@@ -34,21 +35,37 @@ class AnswerTurns {
     AnswerTurns& turns_;
   };
 
+  /// Counts a request as waiting until it is destroyed.
+  class Wait {
+   public:
+    Wait(AnswerTurns& turns, std::size_t body_bytes);
+    ~Wait();
+    KJ_DISALLOW_COPY(Wait);
+
+   private:
+    AnswerTurns& turns_;
+    const std::size_t body_bytes_;
+  };
+
   /// The turns do not outlive this.
   kj::Promise<kj::Own<Turn>> next();
+  Result<void> check_wait_limit() const;
 
  private:
   void ended();
 
   std::size_t taken_ = 0;
-  std::deque<kj::Own<kj::PromiseFulfiller<kj::Own<Turn>>>> waiting_;
+  std::deque<kj::Own<kj::PromiseFulfiller<kj::Own<Turn>>>> queue_;
+  std::size_t waiting_requests_ = 0;
+  std::size_t waiting_bytes_ = 0;  // of their bodies
 };
 
 /// One request over HTTP/2 as the routes see it: a body that is read, and an answer that waits while its
 /// client does not take it. Thread: the loop's.
 class Http2Request final : public kj::AsyncInputStream,
                            public kj::HttpService::Response,
-                           private kj::AsyncOutputStream {
+                           private kj::AsyncOutputStream,
+                           private WaitingRequest {
  public:
   /// `connection`: the caller as all its requests have it, but for `gone`. `turns` outlives this.
   Http2Request(Client& connection, AnswerTurns& turns, net::Http2Stream& stream, const net::HttpHead& head);
@@ -80,6 +97,11 @@ class Http2Request final : public kj::AsyncInputStream,
   kj::Promise<void> write(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> pieces) override;
   kj::Promise<void> whenWriteDisconnected() override { return kj::NEVER_DONE; }
 
+  // --- WaitingRequest
+  Result<void> check_wait_limit() const override { return turns_.check_wait_limit(); }
+  void start_waiting() override;
+
+  kj::Promise<void> reject(unsigned status, std::string_view why);
   kj::Promise<void> run(const net::HttpHead& head);
   kj::Promise<void> answer(kj::HttpMethod verb);
   kj::Promise<void> fail(const kj::Exception& why);
@@ -94,7 +116,7 @@ class Http2Request final : public kj::AsyncInputStream,
   AnswerTurns& turns_;
   net::Http2Stream* stream_;  // null: it has closed
 
-  std::string address_;
+  const std::string address_;
   kj::HttpHeaders headers_;
   ArrivedBytes body_;
   kj::Maybe<std::uint64_t> length_;  // of the body, if that was said
@@ -115,6 +137,7 @@ class Http2Request final : public kj::AsyncInputStream,
   kj::Maybe<kj::Own<kj::PromiseFulfiller<void>>> room_;  // for the write that waits
 
   kj::Maybe<kj::Own<AnswerTurns::Turn>> turn_;
+  std::optional<AnswerTurns::Wait> wait_;
   kj::Promise<void> patience_ = nullptr;
   kj::Promise<void> running_ = nullptr;  // goes first: it uses the others
 };

@@ -12,6 +12,8 @@
 #include "rpc/http/client.h"
 #include "rpc/http/gateway/etcd_paths.h"
 #include "rpc/http/io_stream.h"
+#include "rpc/http/route_table.h"
+#include "rpc/http/url.h"
 
 namespace holdfast::rpc::http {
 
@@ -23,7 +25,7 @@ class Http1Requests::UnderWay final : public kj::AsyncInputStream, public kj::Ht
       : requests_(requests),
         body_(body),
         response_(response),
-        is_message_stream_(takes_stream(path_of(normal_address(url.cStr()).c_str()))),
+        is_message_stream_(takes_stream(path_of(normal_address(url.cStr())))),
         is_held_back_(Routes::asks_to_continue(headers)) {
     requests_.stream_.release_request();
     requests_.is_answering_ = true;
@@ -86,12 +88,14 @@ kj::Promise<void> Http1Requests::request(kj::HttpMethod verb, kj::StringPtr url,
   if (headers.get(kj::HttpHeaderId::TRANSFER_ENCODING) != nullptr &&
       headers.get(kj::HttpHeaderId::CONTENT_LENGTH) != nullptr) {
     is_closing_ = true;
-    auto refused =
-        send_refusal(*under_way, client_.headers, 400, "both Content-Length and Transfer-Encoding are given");
+    auto refused = send_rejection(*under_way, client_.headers, error_format_of(url.cStr()), 400,
+                                  "both Content-Length and Transfer-Encoding are given");
     return refused.attach(kj::mv(under_way));
   }
   auto answered = routes_.request(verb, url, headers, *under_way, *under_way);
-  return answered.exclusiveJoin(when_given_up()).attach(kj::mv(under_way));
+  return answered.exclusiveJoin(when_given_up())
+      .then([this] { stream_.finish_request(); })
+      .attach(kj::mv(under_way));
 }
 
 kj::Promise<void> Http1Requests::when_given_up() {
@@ -109,8 +113,8 @@ constexpr kj::Duration kHeaderTime = 15 * kj::SECONDS;
 
 /// By hand, for what the server does not see as a request: one in plaintext where TLS is required, or with
 /// headers that it does not read to their end.
-std::string refusal(unsigned status, std::string_view why) {
-  const std::string body = "{\"error\":\"" + std::string(why) + "\"}\n";
+std::string raw_rejection(ErrorFormat format, unsigned status, std::string_view why) {
+  const std::string body = rejection_body(format, status, why);
   return "HTTP/1.1 " + std::to_string(status) + " " + reason_phrase(status).cStr() +
          "\r\nContent-Type: application/json\r\nConnection: close\r\nContent-Length: " +
          std::to_string(body.size()) + "\r\n\r\n" + body;
@@ -120,16 +124,16 @@ std::string refusal(unsigned status, std::string_view why) {
 
 class HttpConnection::Impl final : private kj::HttpServerErrorHandler, private kj::HttpServerCallbacks {
  public:
-  Impl(net::EventLoop& loop, ServiceContext& context, schema::Holdfast::Client api, net::Socket socket,
-       const Access& access, std::shared_ptr<const Caller> caller, Callback<void()> closed)
+  Impl(net::EventLoop& loop, ServiceContext& context, net::Socket socket, const Access& access,
+       const std::shared_ptr<const Caller>& caller, Callback<void()> closed)
       : loop_(loop),
         closed_(std::move(closed)),
         stream_(std::move(socket), [this](const std::optional<Error>& why) { ended(why); }),
         client_{context,
                 loop.timer(),
                 Routes::headers(),
-                std::move(caller),
-                kj::mv(api),
+                caller,
+                kj::refcounted<ClientConnection>(context, caller, Protocol::kHttp),
                 gone_.promise.fork(),
                 access,
                 stream_.accounts()},
@@ -165,6 +169,8 @@ class HttpConnection::Impl final : private kj::HttpServerErrorHandler, private k
     return settings;
   }
 
+  ErrorFormat error_format() const { return error_format_of(stream_.oldest_target()); }
+
   void ended(const std::optional<Error>& why) {
     ended_.fulfiller->fulfill();
     gone_.fulfiller->fulfill();
@@ -176,7 +182,7 @@ class HttpConnection::Impl final : private kj::HttpServerErrorHandler, private k
   void abort_with(unsigned status, std::string_view why) {
     serving_ = nullptr;
     stream_.end_reading();
-    stream_.write_now(refusal(status, why));
+    stream_.write_now(raw_rejection(error_format(), status, why));
     stream_.finish([this] { close_later(); });
   }
 
@@ -190,20 +196,22 @@ class HttpConnection::Impl final : private kj::HttpServerErrorHandler, private k
   // --- kj::HttpServerErrorHandler, kj::HttpServerCallbacks
   kj::Promise<void> handleClientProtocolError(kj::HttpHeaders::ProtocolError error,
                                               kj::HttpService::Response& response) override {
-    return send_refusal(response, client_.headers, error.statusCode, error.description.cStr());
+    return send_rejection(response, client_.headers, error_format(), error.statusCode,
+                          error.description.cStr());
   }
   kj::Promise<void> handleApplicationError(kj::Exception exception,
                                            kj::Maybe<kj::HttpService::Response&> response) override {
     if (exception.getType() == kj::Exception::Type::DISCONNECTED) return kj::READY_NOW;
     const unsigned status = status_of(exception);
     KJ_IF_MAYBE (answer, response) {
-      return send_refusal(*answer, client_.headers, status, exception.getDescription().cStr());
+      return send_rejection(*answer, client_.headers, error_format(), status,
+                            exception.getDescription().cStr());
     }
-    if (status == kLargeHeaders) stream_.write_now(refusal(status, "the request's headers are too large"));
+    if (status == kLargeHeaders) stream_.write_now(raw_rejection(error_format(), status, kHeadersTooLarge));
     return kj::READY_NOW;  // an answer that was begun breaks off
   }
   kj::Promise<void> handleNoResponse(kj::HttpService::Response& response) override {
-    return send_refusal(response, client_.headers, 500, "the request produced no response");
+    return send_rejection(response, client_.headers, error_format(), 500, "the request produced no response");
   }
   bool shouldClose() override { return requests_.is_closing(); }
 
@@ -220,11 +228,10 @@ class HttpConnection::Impl final : private kj::HttpServerErrorHandler, private k
   node::Lifetime lifetime_;
 };
 
-HttpConnection::HttpConnection(net::EventLoop& loop, ServiceContext& context, schema::Holdfast::Client api,
-                               net::Socket socket, const Access& access, std::shared_ptr<const Caller> caller,
+HttpConnection::HttpConnection(net::EventLoop& loop, ServiceContext& context, net::Socket socket,
+                               const Access& access, const std::shared_ptr<const Caller>& caller,
                                Callback<void()> closed)
-    : impl_(std::make_unique<Impl>(loop, context, kj::mv(api), std::move(socket), access, std::move(caller),
-                                   std::move(closed))) {}
+    : impl_(std::make_unique<Impl>(loop, context, std::move(socket), access, caller, std::move(closed))) {}
 HttpConnection::~HttpConnection() = default;
 
 std::uint64_t HttpConnection::received() const { return impl_->received(); }

@@ -14,7 +14,6 @@
 #include "rpc/http/origin.h"
 #include "rpc/http/routes.h"
 #include "rpc/service_context.h"
-#include "schema/api.capnp.h"
 
 namespace holdfast::rpc::http {
 
@@ -57,11 +56,10 @@ class Http1Requests final : public kj::HttpService {
 /// under its paths.
 class HttpConnection final : public net::ServedConnection {
  public:
-  /// `api`: for the methods that are answered through it. `closed` runs once, when the connection is over;
+  /// `closed` runs once, when the connection is over;
   /// it may destroy this. `context` and `loop` outlive the connection.
-  HttpConnection(net::EventLoop& loop, ServiceContext& context, schema::Holdfast::Client api,
-                 net::Socket socket, const Access& access, std::shared_ptr<const Caller> caller,
-                 Callback<void()> closed);
+  HttpConnection(net::EventLoop& loop, ServiceContext& context, net::Socket socket, const Access& access,
+                 const std::shared_ptr<const Caller>& caller, Callback<void()> closed);
   ~HttpConnection() override;
 
   std::uint64_t received() const override;

@@ -36,6 +36,10 @@ class IoStream final : public kj::AsyncIoStream, private net::ByteStream::Handle
   /// The bytes read so far are charged as a partly received request until this is called.
   void release_request();
 
+  /// See RequestFraming.
+  std::string_view oldest_target() const { return framing_.oldest_target(); }
+  void finish_request() { framing_.finish_request(); }
+
   const net::BufferAccounts& accounts() const { return stream_.accounts(); }
   bool was_refused() const { return stream_.was_refused(); }
   const Endpoint& remote() const { return stream_.remote(); }

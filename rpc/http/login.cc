@@ -1,16 +1,33 @@
 #include "rpc/http/login.h"
 
 #include <kj/debug.h>
+#include <strings.h>
 
+#include "base/text.h"
 #include "rpc/capnp/api_call.h"
+#include "rpc/http/answer.h"
 
 namespace holdfast::rpc::http {
 namespace {
 
 /// Not zero, because a client that has closed only its sending side still reads the response.
-constexpr kj::Duration kLoginTimeAfterDisconnect = 1 * kj::SECONDS;
+constexpr kj::Duration kTimeAfterDisconnect = 1 * kj::SECONDS;
 
 }  // namespace
+
+Authorization read_authorization(const kj::HttpHeaders& headers, const LoginPolicy& policy) {
+  const std::string_view header = find_header(headers, "Authorization").value_or("");
+  const std::string_view value = trimmed(header);
+  const std::string text(value.substr(value.rfind(' ') + 1));
+  Authorization credentials{.is_basic = strncasecmp(header.data(), "Basic ", 6) == 0};
+  if (!(credentials.is_basic ? policy.accepts_basic : policy.accepts_token)) return {};
+  if (!credentials.is_basic) {
+    credentials.text = text;
+  } else if (!read_base64(text, credentials.text)) {
+    credentials.text.clear();
+  }
+  return credentials;
+}
 
 kj::Promise<Result<std::string>> token_of(Client& client, const Authorization& shown) {
   // Without users Basic is for a proxy in front, and must not make a call need a leader.
@@ -19,7 +36,7 @@ kj::Promise<Result<std::string>> token_of(Client& client, const Authorization& s
   const std::size_t colon = shown.text.find(':');
   if (colon == std::string::npos)
     return Result<std::string>(fail(Errc::kNotLoggedIn, "Basic credentials must be USER:PASSWORD in base64"));
-  auto abandoned = when_login_abandoned(client).then([]() -> Result<Answer> { KJ_UNREACHABLE; });
+  auto abandoned = when_abandoned(client).then([]() -> Result<Answer> { KJ_UNREACHABLE; });
   return ask(client.context, LogIn{shown.text.substr(0, colon), shown.text.substr(colon + 1), true},
              client.options())
       .exclusiveJoin(kj::mv(abandoned))
@@ -32,16 +49,11 @@ kj::Promise<Result<std::string>> token_of(Client& client, const Authorization& s
       });
 }
 
-bool verifies_password(std::string_view path) {
-  return path == "/v1/auth/logIn" || path == "/v1/auth/changePassword" || path == "/v3/auth/authenticate" ||
-         path == "/v3beta/auth/authenticate";
-}
-
-kj::Promise<void> when_login_abandoned(Client& client) {
+kj::Promise<void> when_abandoned(Client& client) {
   return client.gone.addBranch()
       .then([&client]() -> kj::Promise<void> {
         if (client.is_stopping) return kj::NEVER_DONE;
-        return client.timer.afterDelay(kLoginTimeAfterDisconnect);
+        return client.timer.afterDelay(kTimeAfterDisconnect);
       })
       .then([]() -> kj::Promise<void> { return KJ_EXCEPTION(DISCONNECTED, "the client disconnected"); });
 }

@@ -25,20 +25,43 @@ bool is_address(std::string_view host) {
   return host.starts_with('[') || std::all_of(host.begin(), host.end(), is_of_v4);
 }
 
+bool is_listed(std::string_view name, std::span<const std::string> names) {
+  return std::ranges::any_of(names, [name](std::string_view listed) { return is_same_name(name, listed); });
+}
+
+/// "n1.example:2379" of "https://n1.example:2379". Empty for other schemes and for "null".
+std::string_view host_of_origin(std::string_view origin) {
+  for (const std::string_view scheme : {"http://", "https://"}) {
+    if (is_same_name(origin.substr(0, scheme.size()), scheme)) return origin.substr(scheme.size());
+  }
+  return {};
+}
+
+/// A proxy may replace Host with the member's address, so a page at a listed name is accepted unless the
+/// request shows that it is cross-origin. A page cannot forge Origin or Sec-Fetch-Site.
+bool is_behind_proxy(std::string_view name, const PageHeaders& page, const Access& access) {
+  if (!is_listed(name, access.proxy_names)) return false;
+  if (page.fetch_site) return *page.fetch_site == "same-origin";
+  const std::string_view target = without_port(page.host);
+  const bool is_other_port = target != page.host && is_same_name(target, name);
+  return !is_other_port;
+}
+
 }  // namespace
 
-std::string refusal_of_page(std::string_view path, std::optional<std::string_view> origin,
-                            std::string_view host, const Access& access) {
-  const bool is_etcds = path.starts_with("/v3/") || path.starts_with("/v3beta/");
-  if (!origin || !(path.starts_with("/v1/") || (is_etcds && access.is_certified))) return "";
-  const std::string site(host);
-  if (!is_same_name(*origin, "http://" + site) && !is_same_name(*origin, "https://" + site)) {
-    return "cross-origin requests from browsers are not allowed";
+std::string refusal_of_page(OriginPolicy policy, const PageHeaders& page, const Access& access) {
+  if (!page.origin || policy == OriginPolicy::kAny) return "";
+  if (policy == OriginPolicy::kAnyWithoutCertificate && !access.is_certified) return "";
+  const std::string_view site = host_of_origin(*page.origin);
+  const std::string_view name = without_port(site);
+  if (site.empty() || !is_same_name(site, page.host)) {
+    if (is_behind_proxy(name, page, access)) return "";
+    return "cross-origin requests from browsers are not allowed; if a reverse proxy serves both the page and "
+           "this API, add the proxy's host name to --allow-host";
   }
-  const std::string_view name = without_port(host);
-  const auto is_this = [name](std::string_view known) { return is_same_name(name, known); };
-  if (!access.is_on_loopback || is_address(name) || is_this("localhost") ||
-      std::any_of(access.host_names.begin(), access.host_names.end(), is_this)) {
+  // DNS rebinding: a site can point its own name at the loopback address.
+  if (!access.is_on_loopback || is_address(name) || is_same_name(name, "localhost") ||
+      is_listed(name, access.host_names) || is_listed(name, access.proxy_names)) {
     return "";
   }
   return "on a loopback address, browsers must use the host name localhost, not " + std::string(name) +

@@ -5,27 +5,37 @@
 #include <string>
 #include <string_view>
 
-/// Which web pages may call this member. Only browsers send an `Origin`: the site whose page asks.
+/// Decides which web pages may call this member. Only browsers send an `Origin` header.
 namespace holdfast::rpc::http {
 
-/// How a connection came, and what it is served.
+/// The properties of a connection that decide which requests it may make.
 struct Access {
-  bool has_api = true;          ///< else health and metrics alone
-  bool is_on_loopback = false;  ///< it came to an address that only this machine reaches
-  bool is_certified = false;    ///< the other side has shown a client's certificate
-  /// Of this member, beside localhost. They outlive the connection.
-  std::span<const std::string> host_names = {};
+  bool has_api = true;          ///< false: the port serves only health checks and metrics
+  bool is_on_loopback = false;  ///< the connection arrived on a loopback address
+  bool is_certified = false;    ///< the client presented a certificate
+  // The names outlive the connection.
+  std::span<const std::string> host_names = {};   ///< of this member, in addition to localhost
+  std::span<const std::string> proxy_names = {};  ///< of --allow-host
   bool is_encrypted = false;
 };
 
-/// Pages may call Holdfast's own methods only from the address that they ask, and on loopback only by
-/// `localhost`, an address, or a name of this member: a site can point a name of its own at its reader's
-/// loopback. etcd's gateway takes pages of any site, as etcd's does, but not on a connection with a client's
-/// certificate: a browser shows that for every page.
-///
-/// `origin`, `host`: the request's headers, "https://n1.example:2379" and "n1.example:2379".
-/// Returns: why the request is refused; empty: it is served.
-std::string refusal_of_page(std::string_view path, std::optional<std::string_view> origin,
-                            std::string_view host, const Access& access);
+enum class OriginPolicy {
+  /// Only pages that this member serves, directly or through a proxy in Access::proxy_names.
+  kSameOrigin,
+  /// Any page, as in etcd. With a client certificate, which a browser presents for every page: kSameOrigin.
+  kAnyWithoutCertificate,
+  /// Any page. Only for requests that change nothing and whose responses have no CORS headers.
+  kAny,
+};
+
+/// The headers that identify the page and the target of a request.
+struct PageHeaders {
+  std::optional<std::string_view> origin;           ///< "https://n1.example:2379"
+  std::string_view host;                            ///< "n1.example:2379"
+  std::optional<std::string_view> fetch_site = {};  ///< Sec-Fetch-Site, which browsers omit for plain HTTP
+};
+
+/// Returns: why the request is rejected, or an empty string if it is allowed.
+std::string refusal_of_page(OriginPolicy policy, const PageHeaders& page, const Access& access);
 
 }  // namespace holdfast::rpc::http

@@ -1,5 +1,3 @@
-#include <kj/encoding.h>
-
 #include <algorithm>
 #include <array>
 #include <cctype>
@@ -14,10 +12,10 @@
 #include "base/text.h"
 #include "rpc/capnp/api_call.h"
 #include "rpc/http/answer.h"
-#include "rpc/http/client.h"
 #include "rpc/http/fair_encoding.h"
+#include "rpc/http/handlers.h"
 #include "rpc/http/login.h"
-#include "rpc/http/v1/native_events.h"
+#include "rpc/http/url.h"
 #include "rpc/http/v1/native_json.h"
 
 /// /prometheus/sd: the instances as targets for Prometheus's http_sd_configs. docs/PROMETHEUS.md
@@ -36,18 +34,10 @@ struct TargetQuery {
 };
 
 /// A parameter that is misspelt or empty would select everything.
-Result<TargetQuery> read_target_query(kj::StringPtr url) {
+Result<TargetQuery> read_target_query(std::string_view text) {
   TargetQuery query;
-  std::string_view rest(url.begin(), url.size());
-  rest.remove_prefix(std::min(rest.size(), path_of(url).size() + 1));
-  while (!rest.empty()) {
-    const std::string_view parameter = rest.substr(0, rest.find('&'));
-    rest.remove_prefix(std::min(rest.size(), parameter.size() + 1));
-    const std::string_view name = parameter.substr(0, parameter.find('='));
-    const std::string_view escaped = parameter.substr(std::min(parameter.size(), name.size() + 1));
-    const auto decoded = kj::decodeWwwForm(kj::arrayPtr(escaped.data(), escaped.size()));
-    std::string value(decoded.begin(), decoded.size());
-    if (value.empty() || decoded.hadErrors) {
+  for (auto& [name, value, is_malformed] : parse_query(text)) {
+    if (value.empty() || is_malformed) {
       return fail(
           Errc::kInvalidArgument,
           "a parameter has no value, or a % without two hexadecimal digits; use the form ?service=web");
@@ -157,54 +147,38 @@ class TargetsText {
   std::string piece_ = "[";
 };
 
-class TargetsPage final : public kj::HttpService {
- public:
-  explicit TargetsPage(Client& client) : client_(client) {}
-
-  kj::Promise<void> request(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
-                            kj::AsyncInputStream& /*body*/, Response& response) override {
-    if (verb != kj::HttpMethod::GET) {
-      return send_error(response, client_.headers,
-                        {Errc::kInvalidArgument, "/prometheus/sd accepts only GET"}, 405);
-    }
-    Result<TargetQuery> query = read_target_query(url);
-    if (!query) return send_error(response, client_.headers, query.error());
-    auto listed =
-        token_of(client_, Authorization(headers))
-            .then([this, list = query->list](Result<std::string> token) -> kj::Promise<Result<Answer>> {
-              if (!token) return Result<Answer>(fail(std::move(token.error())));
-              CallOptions options = client_.options();
-              options.timeout = kTargetsTime;
-              options.caller = client_.context.gate.with_token(options.caller, *token);
-              return ask(client_.context, list, options);
-            });
-    return listed.then([this, &response, query = *std::move(query)](Result<Answer> answer) mutable {
-      if (!answer) return refuse(response, answer.error());
-      return send(response,
-                  kj::heap<TargetsText>(std::move(query), std::get<ListedInstances>(*std::move(answer))));
-    });
-  }
-
- private:
-  /// With any status but 200 Prometheus keeps the targets that it has.
-  kj::Promise<void> refuse(Response& response, const Error& error) {
-    const unsigned status = status_of(error.code);
-    return send_error(response, client_.headers, error, status < 500 ? status : 503);
-  }
-
-  kj::Promise<void> send(Response& response, kj::Own<TargetsText> text) {
-    kj::HttpHeaders headers(client_.headers);
-    headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
-    auto out = response.send(200, "OK", headers);
-    auto written = text->write_to(*out, client_);
-    return written.attach(kj::mv(out), kj::mv(text));
-  }
-
-  Client& client_;
-};
+kj::Promise<void> send_targets(Client& client, Response& response, kj::Own<TargetsText> text) {
+  kj::HttpHeaders headers(client.headers);
+  headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
+  auto out = response.send(200, "OK", headers);
+  auto written = text->write_to(*out, client);
+  return written.attach(kj::mv(out), kj::mv(text));
+}
 
 }  // namespace
 
-kj::Own<kj::HttpService> targets_page(Client& client) { return kj::heap<TargetsPage>(client); }
+kj::Promise<void> serve_targets(Client& client, const HttpRequest& request, Response& response) {
+  Result<TargetQuery> query = read_target_query(request.query);
+  if (!query) return send_error(response, client.headers, query.error());
+  auto listed =
+      token_of(client, request.credentials)
+          .then([&client, list = query->list](Result<std::string> token) -> kj::Promise<Result<Answer>> {
+            if (!token) return Result<Answer>(fail(std::move(token.error())));
+            CallOptions options = client.options();
+            options.timeout = kTargetsTime;
+            options.caller = client.context.gate.with_token(options.caller, *token);
+            return ask(client.context, list, options);
+          });
+  return listed.then([&client, &response, query = *std::move(query)](Result<Answer> answer) mutable {
+    if (!answer) {
+      // Prometheus keeps its current targets after any status other than 200.
+      const unsigned status = status_of(answer.error().code);
+      return send_error(response, client.headers, answer.error(), status < 500 ? status : 503);
+    }
+    return send_targets(
+        client, response,
+        kj::heap<TargetsText>(std::move(query), std::get<ListedInstances>(*std::move(answer))));
+  });
+}
 
 }  // namespace holdfast::rpc::http

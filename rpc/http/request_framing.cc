@@ -38,6 +38,8 @@ void RequestFraming::pass(std::string_view bytes, std::string& out) {
       case At::kStart:
         if (bytes[0] == '\r' || bytes[0] == '\n') break;
         at_ = At::kHead;
+        request_lines_.emplace_back();
+        is_in_request_line_ = true;
         [[fallthrough]];
       case At::kHead:
         taken = take_head(bytes, out);
@@ -66,6 +68,17 @@ void RequestFraming::pass(std::string_view bytes, std::string& out) {
   }
 }
 
+std::string_view RequestFraming::oldest_target() const {
+  if (request_lines_.empty()) return {};
+  std::string_view line = request_lines_.front();
+  line.remove_prefix(std::min(line.size(), line.find_first_not_of(" \t", line.find_first_of(" \t"))));
+  return line.substr(0, line.find_first_of(" \t\r"));
+}
+
+void RequestFraming::finish_request() {
+  if (!request_lines_.empty()) request_lines_.pop_front();
+}
+
 std::string_view RequestFraming::take_line(std::string_view bytes, bool& is_whole) {
   const std::size_t end = bytes.find('\n');
   is_whole = end != std::string_view::npos;
@@ -77,6 +90,8 @@ std::size_t RequestFraming::take_head(std::string_view bytes, std::string& out) 
   bool is_whole = false;
   const std::string_view piece = take_line(bytes, is_whole);
   out += piece;
+  if (is_in_request_line_ && !request_lines_.empty()) request_lines_.back() = line_;
+  if (is_whole) is_in_request_line_ = false;
   if (is_whole) is_empty_line(line_) ? end_head() : end_header_line();
   return piece.size();
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <list>
 #include <string>
 #include <string_view>
 
@@ -13,6 +14,11 @@ class RequestFraming {
  public:
   /// Appends to `out` what of `bytes` KJ may read.
   void pass(std::string_view bytes, std::string& out);
+
+  /// The start of the target of the oldest unfinished request, for errors that occur before KJ has parsed the
+  /// request. Empty if no such request has arrived.
+  std::string_view oldest_target() const;
+  void finish_request();
 
  private:
   enum class At { kStart, kHead, kBody, kChunkSize, kChunkExtension, kChunk, kChunkEnd, kTrailers, kUnknown };
@@ -30,6 +36,8 @@ class RequestFraming {
   void end_head();
 
   At at_ = At::kStart;
+  std::list<std::string> request_lines_;  // of unfinished requests; the connection's read-ahead bounds them
+  bool is_in_request_line_ = false;
   std::string line_;   // the beginning of the present one
   std::string field_;  // the one before it, with its further lines
   bool is_chunked_ = false;

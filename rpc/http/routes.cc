@@ -8,19 +8,18 @@
 
 #include "base/text.h"
 #include "rpc/http/answer.h"
+#include "rpc/http/gateway/etcd_exchange.h"
 #include "rpc/http/gateway/etcd_paths.h"
 #include "rpc/http/login.h"
 #include "rpc/http/origin.h"
+#include "rpc/http/route_table.h"
+#include "rpc/http/url.h"
 
 namespace holdfast::rpc::http {
 namespace {
 
 constexpr kj::Duration kBodyTime = 60 * kj::SECONDS;
 constexpr std::string_view kLateBody = "the request took too long to arrive";
-
-constexpr std::string_view kPages =
-    "POST /v1/SERVICE/METHOD (Holdfast's API; GET /v1/ lists it), POST /v3/... (etcd's JSON gateway), "
-    "GET /health, /livez, /readyz, /metrics, /version, /prometheus/sd";
 
 struct Table {
   kj::Own<kj::HttpHeaderTable> table;
@@ -43,12 +42,10 @@ std::optional<std::string_view> value_of(const kj::HttpHeaders& headers, kj::Htt
   return std::nullopt;
 }
 
-}  // namespace
-
-/// Of a request: it has to arrive in time.
-class Routes::Body final : public kj::AsyncInputStream {
+/// A request body that must arrive within kBodyTime.
+class TimedBody final : public kj::AsyncInputStream {
  public:
-  Body(kj::AsyncInputStream& body, kj::Timer& timer) : body_(body), timer_(timer) {}
+  TimedBody(kj::AsyncInputStream& body, kj::Timer& timer) : body_(body), timer_(timer) {}
 
   kj::Promise<std::size_t> tryRead(void* buffer, std::size_t least, std::size_t most) override {
     auto late = timer_.atTime(deadline_).then([]() -> kj::Promise<std::size_t> {
@@ -64,13 +61,62 @@ class Routes::Body final : public kj::AsyncInputStream {
   const kj::TimePoint deadline_ = timer_.now() + kBodyTime;
 };
 
-Routes::Routes(Client& client)
-    : client_(client),
-      etcd_(etcd_gateway(client)),
-      native_(native_api(client)),
-      health_(health_pages(client)),
-      metrics_(metrics_page(client)),
-      targets_(targets_page(client)) {}
+kj::Promise<void> reject_verb(const Client& client, const Route& route, std::string_view path,
+                              Response& response) {
+  const ErrorFormat format = route.errors.wrong_verb;
+  const std::string allowed = route.allowed_verbs();
+  auto headers =
+      format == ErrorFormat::kEtcd ? gateway_headers(client.headers) : kj::HttpHeaders(client.headers);
+  headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
+  headers.add("Allow", allowed.c_str());
+  const std::string message = abbreviated(path) + " accepts only " + allowed.substr(0, allowed.find(','));
+  return send_answer(response, headers, 405, rejection_body(format, 405, message));
+}
+
+kj::Promise<void> check_and_serve(Client& client, const Route& route, const HttpRequest& request,
+                                  Response& response) {
+  const auto reject = [&](unsigned status, std::string_view why) {
+    return send_rejection(response, client.headers, route.errors.others, status, why);
+  };
+  const std::size_t most = max_body_bytes(client);
+  if (request.body.tryGetLength().orDefault(0) > most) {
+    return reject(413, "the request exceeds the limit of " + std::to_string(most) + " bytes");
+  }
+  if (!client.access.has_api && route.ports == Ports::kClient) {
+    return reject(404, "this port serves only health checks and metrics; clients are served at " +
+                           client.context.identity.client_endpoint);
+  }
+  const PageHeaders page{value_of(request.headers, table().origin),
+                         value_of(request.headers, kj::HttpHeaderId::HOST).value_or(""),
+                         find_header(request.headers, "Sec-Fetch-Site")};
+  const std::string refusal = refusal_of_page(route.origin, page, client.access);
+  if (!refusal.empty()) return reject(403, refusal);
+  if (!route.allows(request.verb)) return reject_verb(client, route, request.path, response);
+  auto served = route.handler(client, request, response);
+  return route.login.has_password_in_body ? served.exclusiveJoin(when_abandoned(client)) : kj::mv(served);
+}
+
+/// Owns everything that an HttpRequest refers to.
+struct RoutedRequest {
+  RoutedRequest(kj::Timer& timer, kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
+                kj::AsyncInputStream& body)
+      : address(normal_address({url.begin(), url.size()})),
+        route(find_route(verb, path_of(address))),
+        timed_body(body, timer),
+        request{verb,
+                path_of(address),
+                query_of(address),
+                headers,
+                takes_stream(path_of(address)) ? body : timed_body,
+                read_authorization(headers, route.login)} {}
+
+  const std::string address;
+  const Route& route;
+  TimedBody timed_body;
+  const HttpRequest request;
+};
+
+}  // namespace
 
 const kj::HttpHeaderTable& Routes::headers() { return *table().table; }
 
@@ -80,59 +126,9 @@ bool Routes::asks_to_continue(const kj::HttpHeaders& headers) {
 
 kj::Promise<void> Routes::request(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
                                   kj::AsyncInputStream& body, Response& response) {
-  auto address = kj::heap<std::string>(normal_address({url.begin(), url.size()}));
-  const kj::StringPtr there(address->c_str(), address->size());
-  if (takes_stream(path_of(there))) {
-    return answer(verb, there, headers, body, response).attach(kj::mv(address));
-  }
-  auto timed = kj::heap<Body>(body, client_.timer);
-  auto answered = answer(verb, there, headers, *timed, response);
-  return answered.attach(kj::mv(timed), kj::mv(address));
-}
-
-kj::Promise<void> Routes::answer(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
-                                 kj::AsyncInputStream& body, Response& response) {
-  // JSON may need three bytes where a message has one.
-  const std::size_t most = 3 * client_.context.limits.frame_bytes();
-  if (body.tryGetLength().orDefault(0) > most) {
-    return refuse(response, 413, "the request exceeds the limit of " + std::to_string(most) + " bytes");
-  }
-
-  const std::string_view path = path_of(url);
-  kj::HttpService* const service = find(path);
-  if (!client_.access.has_api && service != health_.get() && service != metrics_.get()) {
-    return refuse(response, 404,
-                  "this port serves only health checks and metrics; clients are served at " +
-                      client_.context.identity.client_endpoint);
-  }
-  const std::string refusal =
-      refusal_of_page(path, value_of(headers, table().origin),
-                      value_of(headers, kj::HttpHeaderId::HOST).value_or(""), client_.access);
-  if (!refusal.empty()) return refuse(response, 403, refusal);
-  if (service != nullptr) {
-    auto answered = service->request(verb, url, headers, body, response);
-    return verifies_password(path) ? answered.exclusiveJoin(when_login_abandoned(client_)) : kj::mv(answered);
-  }
-  if (path != "/" && path != "*") {
-    return refuse(response, 404, "unknown path " + abbreviated(path) + "; available: " + std::string(kPages));
-  }
-  return send_answer(response, client_.headers, 200, "text/plain; charset=utf-8",
-                     "Holdfast\n" + std::string(kPages) + "\n");
-}
-
-kj::HttpService* Routes::find(std::string_view path) {
-  if (path.starts_with("/v3/") || path.starts_with("/v3beta/")) return etcd_.get();
-  if (path.starts_with("/v1/")) return native_.get();
-  if (path == "/metrics") return metrics_.get();
-  if (path == "/prometheus/sd") return targets_.get();
-  for (const std::string_view page : {"/health", "/livez", "/readyz", "/version"}) {
-    if (path == page) return health_.get();
-  }
-  return nullptr;
-}
-
-kj::Promise<void> Routes::refuse(Response& response, unsigned status, std::string_view why) {
-  return send_refusal(response, client_.headers, status, why);
+  auto routed = kj::heap<RoutedRequest>(client_.timer, verb, url, headers, body);
+  auto served = check_and_serve(client_, routed->route, routed->request, response);
+  return served.attach(kj::mv(routed));
 }
 
 unsigned status_of(const kj::Exception& exception) {

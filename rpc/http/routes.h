@@ -2,7 +2,6 @@
 
 #include <kj/compat/http.h>
 
-#include <memory>
 #include <string_view>
 
 #include "rpc/http/client.h"
@@ -11,6 +10,7 @@ namespace holdfast::rpc::http {
 
 /// What status_of() says when a request was not read because of its headers.
 constexpr unsigned kLargeHeaders = 431;
+constexpr std::string_view kHeadersTooLarge = "the request's headers are too large";
 /// Sent with status 503 when a partly received request is rejected to free memory.
 constexpr std::string_view kTooManyPartialRequests =
     "partly received requests use too much of this member's memory; this request had no effect, so retry it "
@@ -19,11 +19,11 @@ constexpr std::string_view kTooManyPartialRequests =
 /// side reads the answer: `nc -N` does.
 constexpr kj::Duration kAfterEnd = 5 * kj::SECONDS;
 
-/// Gives each request to the service that has its path, over HTTP/1.1 and HTTP/2 alike. What holds for all of
-/// them is done here: what a request may be, and how long it may take to arrive. The caller outlives it.
+/// Passes each request to the handler of its route, for both HTTP/1.1 and HTTP/2. Enforces the route's
+/// policies and the limits on the size and the arrival time of the body. The client outlives the Routes.
 class Routes final : public kj::HttpService {
  public:
-  explicit Routes(Client& client);
+  explicit Routes(Client& client) : client_(client) {}
 
   static const kj::HttpHeaderTable& headers();
   /// Does the client wait to be told that it may send the body?
@@ -33,19 +33,7 @@ class Routes final : public kj::HttpService {
                             kj::AsyncInputStream& body, Response& response) override;
 
  private:
-  class Body;
-
-  kj::HttpService* find(std::string_view path);
-  kj::Promise<void> answer(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
-                           kj::AsyncInputStream& body, Response& response);
-  kj::Promise<void> refuse(Response& response, unsigned status, std::string_view why);
-
   Client& client_;
-  kj::Own<kj::HttpService> etcd_;
-  kj::Own<kj::HttpService> native_;
-  kj::Own<kj::HttpService> health_;
-  kj::Own<kj::HttpService> metrics_;
-  kj::Own<kj::HttpService> targets_;
 };
 
 /// What tells the caller why its request failed.

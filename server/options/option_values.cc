@@ -295,8 +295,8 @@ std::vector<OptionValue> options_of_security() {
        "out the secret [required]",
        apply_peer_secret},
       {"allow-host", "NAME,...",
-       "Additional host names that browsers may use to reach this member on a loopback address, for example "
-       "the name of a reverse proxy. localhost and the host of --advertise are always allowed",
+       "Host names whose web pages may call this member, for example the name of a reverse proxy. localhost "
+       "and the host of --advertise need not be listed unless a proxy uses them",
        apply_allowed_hosts},
   };
 }

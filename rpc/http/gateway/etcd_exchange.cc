@@ -5,6 +5,7 @@
 
 #include "base/limits.h"
 #include "rpc/http/answer.h"
+#include "rpc/http/stream_response.h"
 #include "rpc/http/v1/native_json.h"
 
 namespace holdfast::rpc::http {
@@ -112,6 +113,7 @@ void EtcdExchange::leave() {
 
 void EtcdExchange::begin(const google::protobuf::Message* request) {
   if (status_) return;
+  if (method_.lasts()) client_.start_waiting();
   work_ = method_.begin(
       {.context = client_.context, .caller = caller_, .is_encrypted = client_.access.is_encrypted}, *this,
       request);
@@ -317,8 +319,13 @@ kj::Promise<void> EtcdExchange::write() {
   if (out_ == nullptr) {
     const bool is_whole = !method_.streams_answers && !keys_;
     if (is_whole && status_->is_ok() && work_) work_->delivered();
-    out_ = response_.send(http_status_, reason_phrase(http_status_), gateway_headers(client_.headers),
-                          is_whole ? kj::Maybe<std::uint64_t>(leaving_.size()) : nullptr);
+    kj::HttpHeaders headers = gateway_headers(client_.headers);
+    if (method_.streams_answers && http_status_ == 200) {
+      out_ = start_stream(client_, response_, kj::mv(headers));
+    } else {
+      out_ = response_.send(http_status_, reason_phrase(http_status_), headers,
+                            is_whole ? kj::Maybe<std::uint64_t>(leaving_.size()) : nullptr);
+    }
   }
   if (leaving_.empty()) {
     out_ = nullptr;

@@ -1,38 +1,23 @@
 #include "rpc/capnp/api_call.h"
 #include "rpc/http/answer.h"
-#include "rpc/http/client.h"
+#include "rpc/http/handlers.h"
 #include "rpc/http/metrics/metrics.h"
 
 namespace holdfast::rpc::http {
-namespace {
 
-class MetricsPage final : public kj::HttpService {
- public:
-  explicit MetricsPage(Client& client) : client_(client) {}
-
-  kj::Promise<void> request(kj::HttpMethod verb, kj::StringPtr /*url*/, const kj::HttpHeaders& /*headers*/,
-                            kj::AsyncInputStream& /*body*/, Response& response) override {
-    if (verb != kj::HttpMethod::GET && verb != kj::HttpMethod::HEAD) {
-      return send_refusal(response, client_.headers, 405, "/metrics accepts only GET");
-    }
-    return ask(client_.context, ReadMetrics{}, client_.options())
-        .then([this, &response](const Result<Answer>& admitted) {
-          if (!admitted) return send_refusal(response, client_.headers, 403, admitted.error().message);
-          Metrics metrics;
-          add_etcd_metrics(client_.context, metrics);
-          add_holdfast_metrics(client_.context, metrics);
-          add_process_metrics(metrics);
-          return send_answer(response, client_.headers, 200, "text/plain; version=0.0.4; charset=utf-8",
-                             metrics.text());
-        });
-  }
-
- private:
-  Client& client_;
-};
-
-}  // namespace
-
-kj::Own<kj::HttpService> metrics_page(Client& client) { return kj::heap<MetricsPage>(client); }
+kj::Promise<void> serve_metrics(Client& client, const HttpRequest& /*request*/, Response& response) {
+  return ask(client.context, ReadMetrics{}, client.options())
+      .then([&client, &response](const Result<rpc::Answer>& admitted) {
+        if (!admitted) {
+          return send_rejection(response, client.headers, ErrorFormat::kText, 403, admitted.error().message);
+        }
+        Metrics metrics;
+        add_etcd_metrics(client.context, metrics);
+        add_holdfast_metrics(client.context, metrics);
+        add_process_metrics(metrics);
+        return send_answer(response, client.headers, 200, "text/plain; version=0.0.4; charset=utf-8",
+                           metrics.text());
+      });
+}
 
 }  // namespace holdfast::rpc::http

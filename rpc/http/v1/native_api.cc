@@ -2,7 +2,6 @@
 #include <capnp/message.h>
 
 #include <algorithm>
-#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -10,11 +9,13 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "net/buffer_budget.h"
-#include "rpc/capnp/api_call.h"
+#include "rpc/capnp/api_service.h"
 #include "rpc/http/answer.h"
-#include "rpc/http/client.h"
 #include "rpc/http/fair_encoding.h"
+#include "rpc/http/handlers.h"
 #include "rpc/http/login.h"
+#include "rpc/http/static_files.h"
+#include "rpc/http/streams/stream_methods.h"
 #include "rpc/http/v1/native_events.h"
 #include "rpc/http/v1/native_json.h"
 #include "rpc/http/v1/native_methods.h"
@@ -30,6 +31,7 @@ using capnp::DynamicStruct;
 using Request = capnp::Request<DynamicStruct, DynamicStruct>;
 using Results = capnp::Response<DynamicStruct>;
 
+constexpr std::string_view kNativeRoot = "/v1/";
 constexpr std::size_t kPieceBytes = std::size_t{16} << 10U;
 // A response up to this size is encoded immediately, without waiting for a turn in the fair queue.
 constexpr std::size_t kSmallResponseBytes = std::size_t{4} << 10U;
@@ -68,16 +70,26 @@ kj::Promise<void> copy(schema::Cluster::File::Client file, std::uint64_t from, s
   });
 }
 
-/// The outcome's `ok`; without an outcome, the results. Errors: the outcome's.
-Result<DynamicStruct::Reader> ok_of(const Results& results) {
-  KJ_IF_MAYBE (field, results.getSchema().findFieldByName("outcome")) {
-    const auto outcome = results.get(*field).as<DynamicStruct>();
-    if (outcome.has("error")) {
-      return fail(read_error(outcome.get("error").as<DynamicStruct>().as<schema::Error>()));
-    }
-    return outcome.get("ok").as<DynamicStruct>();
+bool has_call(DynamicStruct::Reader params) {
+  return params.getSchema().findFieldByName("call") != nullptr && params.has("call");
+}
+
+schema::Call::Builder call_of(DynamicStruct::Builder params) {
+  return params.get("call").as<DynamicStruct>().as<schema::Call>();
+}
+
+/// Whether the request waits for a change and has no effect.
+bool is_long_poll(DynamicStruct::Reader params) {
+  if (has_call(params) && params.get("call").as<DynamicStruct>().as<schema::Call>().hasWait()) return true;
+  if (params.getSchema() == capnp::Schema::from<schema::Locks::InspectParams>()) {
+    return params.as<schema::Locks::InspectParams>().getWaitMs() != 0;
   }
-  return static_cast<const DynamicStruct::Reader&>(results);
+  return params.getSchema() == capnp::Schema::from<schema::Cluster::EndpointsParams>();
+}
+
+bool may_queue_for_lock(DynamicStruct::Reader params) {
+  return params.getSchema() == capnp::Schema::from<schema::Locks::AcquireParams>() &&
+         params.as<schema::Locks::AcquireParams>().getAcquire().getQueue();
 }
 
 /// Adds the request for what follows, if `ok` is not all that `body` asked for.
@@ -87,6 +99,8 @@ void add_next(const NativeMethod& method, std::string_view body, DynamicStruct::
   capnp::MallocMessageBuilder message;
   const auto request = message.initRoot<DynamicStruct>(method.method.getParamType());
   if (!read_json(body, request) || !turn_page(ok, request)) return;
+  // The following pages are returned immediately, even if the first page was a blocking read.
+  if (has_call(request.asReader())) call_of(request).disownWait();
   text.back() = ',';
   text += "\"next\":";
   write_json(request.asReader(), text);
@@ -124,149 +138,33 @@ kj::Promise<void> encode_rest(Client& client, ResponseText& json) {
       });
 }
 
-/// /v1/SERVICE/METHOD, by the schema. One connection's.
-class NativeApi final : public kj::HttpService {
- public:
-  explicit NativeApi(Client& client) : client_(client) {}
-
-  kj::Promise<void> request(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
-                            kj::AsyncInputStream& body, Response& response) override;
-
- private:
-  kj::Promise<void> refuse(Response& response, const Error& error) {
-    return send_error(response, client_.headers, error);
-  }
-  /// `body` is there until it is answered.
-  kj::Promise<void> call(const NativeMethod& method, std::string_view body, const std::string& token,
-                         Response& response);
-  kj::Promise<void> answer(const NativeMethod& method, std::string_view body, Results results,
-                           Response& response);
-  kj::Promise<void> stream(Request request, const NativeMethod& method, Response& response);
-  kj::Promise<void> download(const Results& results, Response& response);
-
-  /// Sends the request; `use` gets the results, or the caller what was thrown.
-  template <typename Use>
-  kj::Promise<void> send(Request request, Response& response, Use use) {
-    return request.send().then(kj::mv(use), [this, &response](const kj::Exception& exception) {
-      return refuse(response, error_of(exception));
-    });
-  }
-
-  DynamicCapability::Client& service(const NativeMethod& method);
-  /// JSON may need three bytes where a message has one: for text that Python's json module wrote, say.
-  std::size_t most_bytes() const { return 3 * client_.context.limits.frame_bytes(); }
-
-  Client& client_;
-  std::map<unsigned, DynamicCapability::Client> services_;  // by the method that returns each
-};
-
-kj::Promise<void> NativeApi::request(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
-                                     kj::AsyncInputStream& body, Response& response) {
-  constexpr std::string_view kRoot = "/v1/";
-  const std::string_view path = path_of(url);
-  const std::string_view name = path.substr(std::min(path.size(), kRoot.size()));
-  const bool reads = verb == kj::HttpMethod::GET || verb == kj::HttpMethod::HEAD;
-  if (reads && (name.empty() || name == "openapi.json")) {
-    return send_answer(response, client_.headers, 200, "application/json",
-                       name.empty() ? method_list() : openapi_document());
-  }
-  const auto found = native_methods().find(name);
-  if (found == native_methods().end()) {
-    return send_error(
-        response, client_.headers,
-        {Errc::kInvalidArgument, "there is no method at " + abbreviated(path) + "; GET /v1/ lists them"},
-        404);
-  }
-  if (verb != kj::HttpMethod::POST) {
-    return send_error(response, client_.headers,
-                      {Errc::kInvalidArgument, std::string(path) + " accepts only POST"}, 405);
-  }
-  const std::size_t most = most_bytes();
-  const Error too_large{Errc::kLimitExceeded,
-                        "the request exceeds the limit of " + std::to_string(most) + " bytes"};
-  if (body.tryGetLength().orDefault(0) > most) return refuse(response, too_large);
-  auto text = kj::heap<std::string>();
-  auto read = read_all(body, *text, most);
-  return read
-      .then([this, &method = found->second, &text = *text, &response, too_large,
-             shown = Authorization(headers)](bool whole) {
-        if (!whole) return refuse(response, too_large);
-        return token_of(client_, shown).then([this, &method, &text, &response](Result<std::string> token) {
-          return token ? call(method, text, *token, response) : refuse(response, token.error());
-        });
-      })
-      .attach(kj::mv(text));
-}
-
-kj::Promise<void> NativeApi::call(const NativeMethod& method, std::string_view body, const std::string& token,
-                                  Response& response) {
-  Request request = service(method).newRequest(method.method);
-  if (auto read = read_json(body, request); !read) return refuse(response, read.error());
-  if (!token.empty() && request.getSchema().findFieldByName("call") != nullptr) {
-    request.get("call").as<DynamicStruct>().as<schema::Call>().setToken(as_text(token));
-  }
-  switch (method.answer) {
-    case NativeMethod::Answer::kEvents:
-      return stream(kj::mv(request), method, response);
-    case NativeMethod::Answer::kFile:
-      return send(kj::mv(request), response,
-                  [this, &response](const Results& results) { return download(results, response); });
-    case NativeMethod::Answer::kResults:
-      break;
-  }
-  return send(kj::mv(request), response, [this, &method, body, &response](Results results) {
-    return answer(method, body, kj::mv(results), response);
-  });
-}
-
-kj::Promise<void> NativeApi::answer(const NativeMethod& method, std::string_view body, Results results,
-                                    Response& response) {
-  const auto ok = ok_of(results);
-  if (!ok) return refuse(response, ok.error());
-  auto json = kj::heap<ResponseText>(client_, *ok);
-  auto send_text = [this, &method, body, &response, ok = *ok, &text = json->text] {
+kj::Promise<void> send_results(Client& client, const NativeMethod& method, std::string_view body,
+                               Results results, Response& response) {
+  const auto ok = http::ok_of(results);
+  if (!ok) return send_error(response, client.headers, ok.error());
+  auto json = kj::heap<ResponseText>(client, *ok);
+  auto send_text = [&client, &method, body, &response, ok = *ok, &text = json->text] {
     add_next(method, body, ok, text);
-    return send_answer(response, client_.headers, 200, "application/json", std::move(text) + "\n");
+    return send_answer(response, client.headers, 200, "application/json", std::move(text) + "\n");
   };
   if (json->writer.write(json->text, kSmallResponseBytes)) return send_text();
   json->result_bytes = results.totalSize().wordCount * sizeof(capnp::word);
-  if (!may_encode_in_turns(client_.context, *json)) {
+  if (!may_encode_in_turns(client.context, *json)) {
     json->writer.write(json->text);
     json->charge.set(json->text.capacity());
     auto sent = send_text();
     return sent.attach(kj::mv(json));
   }
-  auto sent = encode_rest(client_, *json).then(kj::mv(send_text));
+  auto sent = encode_rest(client, *json).then(kj::mv(send_text));
   return sent.attach(kj::mv(json), kj::mv(results));
 }
 
-/// The first event has the results. The watch lasts as long as they do: they hold its handle.
-kj::Promise<void> NativeApi::stream(Request request, const NativeMethod& method, Response& response) {
-  auto events = kj::refcounted<EventStream>(client_);
-  for (const auto field : method.method.getParamType().getFields()) {
-    if (!field.getType().isInterface()) continue;
-    capnp::Capability::Client watcher(kj::Own<capnp::ClientHook>(kj::addRef(*events)));
-    request.set(field, watcher.castAs<DynamicCapability>(field.getType().asInterface()));
-  }
-  return send(kj::mv(request), response, [this, &response, events = kj::mv(events)](Results results) mutable {
-    const auto ok = ok_of(results);
-    if (!ok) return refuse(response, ok.error());
-    kj::HttpHeaders headers(client_.headers);
-    headers.set(kj::HttpHeaderId::CONTENT_TYPE, "text/event-stream");
-    headers.add("Cache-Control", "no-store");
-    auto out = response.send(200, "OK", headers);
-    events->begin(*ok);
-    auto written = events->write_to(*out, client_.timer).exclusiveJoin(client_.gone.addBranch());
-    return written.attach(kj::mv(events), kj::mv(out), kj::mv(results));
-  });
-}
-
-/// The length is said before the first byte, so a caller knows a file that broke off.
-kj::Promise<void> NativeApi::download(const Results& results, Response& response) {
-  const auto ok = ok_of(results);
-  if (!ok) return refuse(response, ok.error());
+/// The response has a Content-Length, so that the client can detect a truncated file.
+kj::Promise<void> send_backup(Client& client, const Results& results, Response& response) {
+  const auto ok = http::ok_of(results);
+  if (!ok) return send_error(response, client.headers, ok.error());
   const auto made = ok->as<schema::Cluster::Backup>();
-  kj::HttpHeaders headers(client_.headers);
+  kj::HttpHeaders headers(client.headers);
   headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/octet-stream");
   headers.add("Content-Disposition",
               kj::str("attachment; filename=\"holdfast-", made.getRevision(), ".backup\""));
@@ -275,18 +173,93 @@ kj::Promise<void> NativeApi::download(const Results& results, Response& response
   return copied.attach(kj::mv(out));
 }
 
-DynamicCapability::Client& NativeApi::service(const NativeMethod& method) {
-  const auto known = services_.find(method.service.getIndex());
-  if (known != services_.end()) return known->second;
-  schema::Holdfast::Client api = client_.api;  // a copy, as its conversion takes even what it is not given
-  auto asked = DynamicCapability::Client(kj::mv(api)).newRequest(method.service).send();
-  const auto field = method.service.getResultType().getFields()[0];
-  auto offered = asked.get(field).releaseAs<DynamicCapability>();
-  return services_.emplace(method.service.getIndex(), kj::mv(offered)).first->second;
+Request new_request(Client& client, const NativeMethod& method, std::size_t body_bytes) {
+  // Without a size hint, the library allocates and clears 8 KiB for every request.
+  const capnp::MessageSize hint{std::min<std::size_t>(48 + body_bytes / sizeof(capnp::word), 1024), 0};
+  const capnp::InterfaceSchema interface = method.method.getContainingInterface();
+  capnp::Capability::Client service(
+      kj::heap<ApiService>(kj::addRef(*client.connection), interface.getProto().getId(), Reach::kCluster));
+  return service.castAs<DynamicCapability>(interface).newRequest(method.method, hint);
+}
+
+/// `body` outlives the promise.
+kj::Promise<void> call_method(Client& client, const NativeMethod& method, std::string_view body,
+                              const std::string& token, Response& response) {
+  if (method.answer == NativeMethod::Answer::kStream) {
+    return serve_stream(client, method, body, token, response);
+  }
+  Request request = new_request(client, method, body.size());
+  if (auto read = read_json(body, request); !read) return send_error(response, client.headers, read.error());
+  if (!token.empty() && request.getSchema().findFieldByName("call") != nullptr) {
+    call_of(request).setToken(as_text(token));
+  }
+  if (method.answer == NativeMethod::Answer::kEvents) {
+    return stream_events(client, method, kj::mv(request), response);
+  }
+  const bool is_poll = is_long_poll(request.asReader());
+  if (is_poll || may_queue_for_lock(request.asReader())) {
+    const Result<void> allowed = client.check_wait_limit();
+    if (!allowed) return send_error(response, client.headers, allowed.error());
+    client.start_waiting();
+  }
+  kj::Promise<Results> called = request.send();
+  if (is_poll)
+    called = called.exclusiveJoin(when_abandoned(client).then([]() -> Results { KJ_UNREACHABLE; }));
+  return called.then(
+      [&client, &method, body, &response](Results results) {
+        if (method.answer == NativeMethod::Answer::kFile) return send_backup(client, results, response);
+        return send_results(client, method, body, kj::mv(results), response);
+      },
+      [&client, &response](const kj::Exception& exception) {
+        return send_error(response, client.headers, error_of(exception));
+      });
+}
+
+/// Requires: `path` starts with kNativeRoot.
+const NativeMethod* find_native_method(std::string_view path) {
+  const auto found = native_methods().find(path.substr(kNativeRoot.size()));
+  return found == native_methods().end() ? nullptr : &found->second;
+}
+
+const StaticFiles& native_documents() {
+  static const StaticFiles files{{"/v1/", "application/json", method_list()},
+                                 {"/v1/openapi.json", "application/json", openapi_document()}};
+  return files;
 }
 
 }  // namespace
 
-kj::Own<kj::HttpService> native_api(Client& client) { return kj::heap<NativeApi>(client); }
+bool is_native_method(std::string_view path) { return find_native_method(path) != nullptr; }
+bool is_native_document(std::string_view path) { return native_documents().contains(path); }
+
+kj::Promise<void> serve_native_method(Client& client, const HttpRequest& request, Response& response) {
+  auto body = kj::heap<std::string>();
+  auto read = read_all(request.body, *body, max_body_bytes(client));
+  return read
+      .then([&client, &request, &response, &text = *body](bool is_complete) {
+        if (!is_complete) {
+          return send_error(response, client.headers,
+                            {Errc::kLimitExceeded, "the request exceeds the limit of " +
+                                                       std::to_string(max_body_bytes(client)) + " bytes"});
+        }
+        // A waiting request keeps its body, and the buffer of a chunked body is much larger than the body.
+        if (text.size() < kPieceBytes) text.shrink_to_fit();
+        return token_of(client, request.credentials)
+            .then([&client, &request, &response, &text](Result<std::string> token) {
+              if (!token) return send_error(response, client.headers, token.error());
+              return call_method(client, *find_native_method(request.path), text, *token, response);
+            });
+      })
+      .attach(kj::mv(body));
+}
+
+kj::Promise<void> serve_native_document(Client& client, const HttpRequest& request, Response& response) {
+  return native_documents().serve(client, request, response);
+}
+
+kj::Promise<void> reject_native_method(Client& client, const HttpRequest& request, Response& response) {
+  return send_rejection(response, client.headers, ErrorFormat::kCoded, 404,
+                        "there is no method at " + abbreviated(request.path) + "; GET /v1/ lists them");
+}
 
 }  // namespace holdfast::rpc::http

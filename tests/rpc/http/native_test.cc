@@ -5,7 +5,7 @@
 #include <optional>
 #include <set>
 
-#include "rpc/http/client.h"
+#include "rpc/http/routes.h"
 #include "rpc/http/v1/native_methods.h"
 #include "tests/rpc/cluster.h"
 
@@ -29,15 +29,16 @@ class Http {
       : cluster_(cluster),
         caller_{member.server->context(),
                 cluster.loop.timer(),
-                *table_,
+                table_,
                 member.server->context().admit({"127.0.0.1:1"}),
-                member.server->offer(member.server->context().admit({"127.0.0.1:1"}))
-                    .bootstrap.castAs<schema::Holdfast>(),
+                kj::refcounted<rpc::ClientConnection>(member.server->context(),
+                                                      member.server->context().admit({"127.0.0.1:1"}),
+                                                      rpc::Protocol::kHttp),
                 gone_.promise.fork()} {}
 
   kj::Promise<kj::HttpClient::Response> send(kj::HttpMethod verb, const std::string& path,
                                              const std::string& body) {
-    auto request = client_->request(verb, path.c_str(), kj::HttpHeaders(*table_), body.size());
+    auto request = client_->request(verb, path.c_str(), kj::HttpHeaders(table_), body.size());
     if (body.empty()) return kj::mv(request.response);
     auto text = kj::heap<std::string>(body);
     // A request may be refused before all of it was read.
@@ -73,11 +74,11 @@ class Http {
 
  private:
   Cluster& cluster_;
-  kj::Own<kj::HttpHeaderTable> table_ = kj::HttpHeaderTable::Builder().build();
+  const kj::HttpHeaderTable& table_ = rpc::http::Routes::headers();
   kj::PromiseFulfillerPair<void> gone_ = kj::newPromiseAndFulfiller<void>();
   rpc::http::Client caller_;
-  kj::Own<kj::HttpService> service_ = rpc::http::native_api(caller_);
-  kj::Own<kj::HttpClient> client_ = kj::newHttpClient(*service_);
+  rpc::http::Routes routes_{caller_};
+  kj::Own<kj::HttpClient> client_ = kj::newHttpClient(routes_);
 };
 
 /// The server-sent events of a response.

@@ -3,6 +3,8 @@
 #include <catch2/catch.hpp>
 #include <vector>
 
+#include "rpc/http/route_table.h"
+
 namespace holdfast::rpc::http {
 
 TEST_CASE("which web pages may call a member") {
@@ -18,6 +20,7 @@ TEST_CASE("which web pages may call a member") {
     const char* host;
     bool is_on_loopback, is_certified;
     const char* refusal;
+    std::optional<std::string_view> fetch_site = {};
   };
   const Case cases[] = {
       // Programs, by whatever name.
@@ -48,16 +51,33 @@ TEST_CASE("which web pages may call a member") {
       {"/v3beta/kv/put", "http://evil.example", "n1.example:2379", false, true, kOther},
       {kEtcds, "https://n1.example:2379", "n1.example:2379", false, true, kServed},
       {kEtcds, "https://evil.example", "evil.example", true, true, kName},
+      // A proxy that replaces Host with the member's address or the name of its upstream, or drops the port.
+      {kOwn, "https://allowed.example", "127.0.0.1:2379", true, false, kServed},
+      {kOwn, "https://allowed.example:8443", "members", false, true, kServed, "same-origin"},
+      {kOwn, "http://allowed.example:8080", "allowed.example", true, false, kServed},
+      {kOwn, "https://allowed.example", "allowed.example:2379", false, false, kServed, "same-origin"},
+      {kOwn, "https://allowed.example", "127.0.0.1:2379", true, false, kOther, "cross-site"},
+      {kOwn, "https://allowed.example:444", "127.0.0.1:2379", true, false, kOther, "same-site"},
+      {kOwn, "http://allowed.example:8080", "allowed.example:2379", true, false, kOther},
+      {kOwn, "https://allowed.example.evil.example", "127.0.0.1:2379", true, false, kOther},
+      {kOwn, "https://evil.example", "127.0.0.1:2379", true, false, kOther, "same-origin"},
+      {kOwn, "https://evil.example", "allowed.example", true, false, kOther},
+      {kOwn, "http://localhost:3000", "127.0.0.1:2379", true, false, kOther},
+      {kOwn, "ftp://allowed.example", "127.0.0.1:2379", true, false, kOther},
+      // A path without a route has the strictest policy.
+      {"/v2/keys", "http://evil.example", "n1.example:2379", false, false, kOther},
       // Health and metrics change nothing.
       {"/readyz", "http://evil.example", "n1.example:2379", true, true, kServed},
   };
-  const std::vector<std::string> names = {"n1.example", "allowed.example"};
+  const std::vector<std::string> names = {"n1.example"};
+  const std::vector<std::string> proxies = {"allowed.example"};
   for (const Case& one : cases) {
     INFO(one.path << " from " << (one.origin ? one.origin : "a program") << " to " << one.host);
     std::optional<std::string_view> origin;
     if (one.origin != nullptr) origin = one.origin;
-    const Access access{true, one.is_on_loopback, one.is_certified, names};
-    const std::string refusal = refusal_of_page(one.path, origin, one.host, access);
+    const Access access{true, one.is_on_loopback, one.is_certified, names, proxies};
+    const std::string refusal = refusal_of_page(find_route(kj::HttpMethod::POST, one.path).origin,
+                                                {origin, one.host, one.fetch_site}, access);
     CHECK(refusal.empty() == std::string_view(one.refusal).empty());
     CHECK_THAT(refusal, Catch::Contains(one.refusal));
   }

@@ -1,0 +1,42 @@
+#pragma once
+
+#include <capnp/dynamic.h>
+#include <kj/compat/http.h>
+
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+
+/// Error responses.
+namespace holdfast::rpc::http {
+
+using Response = kj::HttpService::Response;
+
+enum class ErrorFormat {
+  kText,   ///< {"error":MESSAGE}
+  kCoded,  ///< {"error":{"code":..,"message":..}}
+  kEtcd,   ///< {"error":MESSAGE,"message":..,"code":NUMBER,"details":[]}
+};
+
+/// The body for a request that the HTTP layer rejects with `status`. The code is derived from the status.
+std::string rejection_body(ErrorFormat format, unsigned status, std::string_view message);
+kj::Promise<void> send_rejection(Response& response, const kj::HttpHeaderTable& table, ErrorFormat format,
+                                 unsigned status, std::string_view message);
+
+/// The HTTP status for an error code. After 4xx, 503 and 507, the request had no effect. After 504, the
+/// request may have taken effect.
+unsigned status_of(Errc code);
+
+/// Sends {"error":{"code":..,"message":..}}. `status`: 0 selects the status by the error's code.
+kj::Promise<void> send_error(Response& response, const kj::HttpHeaderTable& table, const Error& error,
+                             unsigned status = 0);
+
+/// The error of a call that threw `exception`.
+Error error_of(const kj::Exception& exception);
+
+/// The `ok` of the results' outcome, or the results themselves if the method has no outcome.
+/// Errors: the outcome's error.
+Result<capnp::DynamicStruct::Reader> ok_of(const capnp::Response<capnp::DynamicStruct>& results);
+
+}  // namespace holdfast::rpc::http

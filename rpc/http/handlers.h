@@ -1,0 +1,41 @@
+#pragma once
+
+#include <kj/compat/http.h>
+
+#include <string>
+#include <string_view>
+
+#include "rpc/http/client.h"
+#include "rpc/http/errors.h"
+#include "rpc/http/login.h"
+
+namespace holdfast::rpc::http {
+
+/// A request that has passed the checks of its route.
+struct HttpRequest {
+  kj::HttpMethod verb;
+  std::string_view path;   ///< "/v1/config/put"
+  std::string_view query;  ///< the text after the question mark; see parse_query()
+  const kj::HttpHeaders& headers;
+  kj::AsyncInputStream& body;
+  Authorization credentials;  ///< empty unless the route's login policy accepts them
+};
+
+/// JSON may need three bytes where a message has one, for example in text from Python's json module.
+inline std::size_t max_body_bytes(const Client& client) { return 3 * client.context.limits.frame_bytes(); }
+
+/// Responds to a request. The arguments outlive the promise. Handlers keep no state between requests.
+using Handler = kj::Promise<void>(Client& client, const HttpRequest& request, Response& response);
+
+// v1/native_api.cc
+Handler serve_native_method, serve_native_document, reject_native_method;
+bool is_native_method(std::string_view path);
+bool is_native_document(std::string_view path);
+
+// gateway/etcd_gateway.cc
+Handler serve_etcd_method, reject_etcd_method;
+
+// health_pages.cc, metrics/metrics_page.cc, prometheus_targets.cc
+Handler serve_health, serve_livez, serve_readyz, serve_version, serve_metrics, serve_targets;
+
+}  // namespace holdfast::rpc::http
