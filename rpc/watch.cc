@@ -28,7 +28,19 @@ node::WatchPlace place_of(ServiceContext& context, const CallOptions& call) {
   return place;
 }
 
+void uncount_watch(ServiceContext& context, node::FairTaskQueue::Owner connection) {
+  const auto open = context.watches.find(connection);
+  if (--open->second.count == 0) context.watches.erase(open);
+}
+
 }  // namespace
+
+Result<std::shared_ptr<void>> count_watch(ServiceContext& context, const CallOptions& call) {
+  if (auto room = check_room(context, call); !room) return fail(std::move(room.error()));
+  ++context.watches[call.connection()].count;
+  return std::shared_ptr<void>(
+      nullptr, [&context, connection = call.connection()](void*) { uncount_watch(context, connection); });
+}
 
 Watch::Watch(ServiceContext& context, const CallOptions& options, bool is_counted, UserId user,
              std::vector<Use> uses)
@@ -48,9 +60,7 @@ Watch::Watch(ServiceContext& context, const CallOptions& options, bool is_counte
 
 Watch::~Watch() {
   if (in_hub_ != 0) context_.node.watches().close(in_hub_);
-  if (!is_counted_) return;
-  const auto open = context_.watches.find(connection_);
-  if (--open->second.count == 0) context_.watches.erase(open);
+  if (is_counted_) uncount_watch(context_, connection_);
 }
 
 void Watch::tell(Listener& listener) {

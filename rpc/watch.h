@@ -81,6 +81,10 @@ class Watch final : private node::WatchSink {
   node::Lifetime lifetime_;
 };
 
+/// Counts a watch of another kind, such as a watch of locks, toward its connection's limit while the result
+/// exists. Errors: kLimitExceeded.
+Result<std::shared_ptr<void>> count_watch(ServiceContext& context, const CallOptions& call);
+
 struct OpenedWatch {
   std::shared_ptr<Watch> watch;  ///< owner: who asked for it
   Position before;               ///< of keys: what came up to here is not told

@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/seeded_bug.h"
 #include "node/earliest.h"
+#include "node/watch/watch_group.h"
 #include "state/history.h"
 
 namespace holdfast::node {
@@ -89,6 +90,7 @@ ConfigWatchers::ConfigWatchers(const state::Machine& machine, CheckpointStore& c
 void ConfigWatchers::open(WatchId id, ConfigWatchOptions options, Instant now) {
   Watcher& watcher = watchers_[id];
   watcher.wanted = std::move(options);
+  if (watcher.wanted.group) ++watcher.wanted.group->watches;
   const Revision from = watcher.wanted.from;
   watcher.next = watcher.resumes_at = std::max(from, Revision(1));
   if (HOLDFAST_SEEDED_BUG(watch_resumes_one_too_late) && from > Revision(1)) watcher.next = from.next();
@@ -102,7 +104,10 @@ bool ConfigWatchers::close(WatchId id) {
   if (found == watchers_.end()) return false;
   if (found->second.following) following_.remove(found->second.wanted.range, id);
   turns_.erase({found->second.turn, id});
+  Watcher closed = std::move(found->second);
   watchers_.erase(found);
+  if (closed.wanted.group) --closed.wanted.group->watches;
+  release_read(closed);
   return true;
 }
 
@@ -130,6 +135,7 @@ ConfigBatch ConfigWatchers::take(WatchId id, std::size_t most_bytes, Instant now
     return batch;
   }
   batch.ended = watcher.ended;
+  if (!watcher.reading_checkpoint) release_read(watcher);
   if (!watcher.following && !watcher.ended) catch_up(id, watcher);
   return batch;
 }
@@ -182,7 +188,9 @@ void ConfigWatchers::fall_behind(WatchId id, Watcher& watcher, Revision current)
 bool ConfigWatchers::must_fall_behind(const Watcher& watcher, const config::Change& last) const {
   if (lacks_previous(watcher.wanted, last)) return true;  // reading on, it finds that out
   if (HOLDFAST_SEEDED_BUG(slow_watcher_keeps_its_queue)) return false;
-  return watcher.queue.bytes() > bounds_.watch_queue_bytes;
+  const std::size_t watches = watcher.wanted.group ? watcher.wanted.group->watches : 1;
+  const std::size_t share = bounds_.watch_queue_bytes * WatchGroup::kMaxFullQueues / watches;
+  return watcher.queue.bytes() > std::min(bounds_.watch_queue_bytes, share);
 }
 
 void ConfigWatchers::count(Held& held) const {
@@ -288,8 +296,33 @@ void ConfigWatchers::scan_memory(Watcher& watcher, std::size_t most_bytes) {
   watcher.looked_at = 0;
 }
 
+bool ConfigWatchers::acquire_read(WatchId id, Watcher& watcher) {
+  WatchGroup* const group = watcher.wanted.group.get();
+  if (!group || watcher.holds_read) return true;
+  if (group->reads == WatchGroup::kMaxReads) {
+    if (!std::exchange(watcher.awaits_read, true)) group->waiting.push_back(id);
+    return false;
+  }
+  ++group->reads;
+  watcher.holds_read = true;
+  return true;
+}
+
+void ConfigWatchers::release_read(Watcher& watcher) {
+  if (!std::exchange(watcher.holds_read, false)) return;
+  WatchGroup& group = *watcher.wanted.group;
+  --group.reads;
+  while (group.reads < WatchGroup::kMaxReads && !group.waiting.empty()) {
+    const auto next = watchers_.find(group.waiting.front());
+    group.waiting.pop_front();
+    if (next == watchers_.end()) continue;
+    next->second.awaits_read = false;
+    if (!next->second.following) catch_up(next->first, next->second);
+  }
+}
+
 void ConfigWatchers::read_checkpoint(WatchId id, Watcher& watcher) {
-  if (watcher.reading_checkpoint) return;
+  if (watcher.reading_checkpoint || !acquire_read(id, watcher)) return;
   watcher.reading_checkpoint = true;
   // Memory has let go of the revision that it was in.
   watcher.queue.drop_from(watcher.next);
@@ -306,10 +339,13 @@ void ConfigWatchers::checkpoint_read(WatchId id, Reading& reading) {
   if (found == watchers_.end()) return;
   Watcher& watcher = found->second;
   watcher.reading_checkpoint = false;
-  if (watcher.following) return;  // it needed no history
+  if (watcher.following) return release_read(watcher);  // it needed no history
   // It may be another checkpoint's, or lack what was compacted meanwhile.
   const bool is_outdated = reading.replacements != replacements_ || reading.from != watcher.next;
-  if (is_outdated || watcher.next < machine_.first_watchable()) return catch_up(id, watcher);
+  if (is_outdated || watcher.next < machine_.first_watchable()) {
+    release_read(watcher);
+    return catch_up(id, watcher);
+  }
   INVARIANT(watcher.queue.empty(), "changes would come out of order");
   watcher.queue = std::move(reading.found);
   watcher.next = reading.to_the_end ? std::max(reading.next, reading.covered) : reading.next;
@@ -318,6 +354,7 @@ void ConfigWatchers::checkpoint_read(WatchId id, Reading& reading) {
   if (!watcher.queue.empty() || watcher.ended) {
     notify_(id);
   } else {
+    release_read(watcher);
     catch_up(id, watcher);
     if (watcher.following) notify_(id);  // it is to hear how far it has come
   }

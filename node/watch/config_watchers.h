@@ -67,6 +67,8 @@ class ConfigWatchers {
     Revision matched_at = {};  // the latest revision for which on_events() examined it
     bool following = false;
     bool reading_checkpoint = false;
+    bool holds_read = false;   // it counts in WatchGroup::reads
+    bool awaits_read = false;  // it is in WatchGroup::waiting
     WatchQueue queue = {};
     std::optional<Error> ended = {};
     // Of those that want to hear of their progress.
@@ -82,6 +84,9 @@ class ConfigWatchers {
   bool pass_over_compacted(Watcher& watcher) const;
   void end_without_previous(Watcher& watcher, Revision at) const;
   void scan_memory(Watcher& watcher, std::size_t most_bytes);
+  /// Returns false if the watcher has to wait for other watchers of its group.
+  static bool acquire_read(WatchId id, Watcher& watcher);
+  void release_read(Watcher& watcher);
   void read_checkpoint(WatchId id, Watcher& watcher);
   void checkpoint_read(WatchId id, Reading& reading);
   void follow(WatchId id, Watcher& watcher);

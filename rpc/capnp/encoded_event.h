@@ -40,6 +40,12 @@ class LocalWatcher : public capnp::ClientHook, public kj::Refcounted {
   /// Resolves when the watcher is ready for the next event. Reads the parameters that are not lists before it
   /// returns.
   virtual kj::Promise<void> send(const std::shared_ptr<EncodedEvent>& event) = 0;
+  /// The watch takes a batch only while this is true.
+  virtual bool has_room() const = 0;
+  /// Runs `then` in the connection's turn, while has_room() is true.
+  virtual void when_room(Callback<void()> then) = 0;
+  /// Null unless the watcher shares its stream with other watchers.
+  virtual std::shared_ptr<node::WatchGroup> group() const { return nullptr; }
 
  private:
   capnp::Request<capnp::AnyPointer, capnp::AnyPointer> newCall(std::uint64_t interface_id,

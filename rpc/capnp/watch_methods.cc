@@ -40,12 +40,15 @@ class WatcherCalls final : private kj::TaskSet::ErrorHandler {
   void flush_soon() {
     if (line_) line_->flush_soon();
   }
-  /// By the RPC system, which does not say how much waits: it has always room.
-  bool is_direct() const { return line_ != nullptr; }
+  /// Through the RPC system, which does not report how much is waiting, and therefore always has room.
+  bool is_indirect() const { return !line_ && !local_; }
   bool is_local() const { return local_ != nullptr; }
-  bool has_room() const { return !line_ || line_->has_room(); }
-  /// Requires: there is no room. The listener hears when there is.
-  void when_room() { line_->when_room(); }
+  bool has_room() const { return local_ ? local_->has_room() : !line_ || line_->has_room(); }
+  /// Requires: there is no room. A LocalWatcher runs `in_turn` when there is. Otherwise the listener is
+  /// notified.
+  void when_room(Callback<void()> in_turn) {
+    local_ ? local_->when_room(std::move(in_turn)) : line_->when_room();
+  }
 
  private:
   void taskFailed(kj::Exception&& exception) override { listener_.answered(kj::mv(exception), {}); }
@@ -109,6 +112,7 @@ class WatchStream : public schema::Handle::Server,
   bool is_busy_ = true;    // a call is not answered, or waits for room
   bool has_news_ = false;  // the watch has told of something that was not taken
   kj::Promise<void> started_ = nullptr;
+  node::Lifetime lifetime_;
 };
 
 // Each may have some MiB on its way to a client that does not read.
@@ -188,6 +192,7 @@ void KeysStream::send_slice() {
   const bool is_last = sent_of_batch_ == changes.size();
   told_ = is_last ? after_batch_ : changes[sent_of_batch_].revision();
   const Revision seen = is_last ? told_.previous() : changes[sent_of_batch_ - 1].revision();
+  params.setMore(!is_last && seen == told_);
   params.setNextRevision(told_.value());
   params.setEpoch(position_at(context(), seen).epoch);
   if (is_last) events_.reset();
@@ -236,18 +241,18 @@ void WatcherCalls::call(const std::shared_ptr<EncodedEvent>& event) {
 WatchStream::WatchStream(kj::Own<ClientConnection> connection, std::shared_ptr<Watch> watch,
                          capnp::Capability::Client watcher)
     : connection_(kj::mv(connection)), watch_(std::move(watch)), calls_(kj::mv(watcher), *this) {
-  if (!calls_.is_direct() && connection_->indirect_watches >= kMaxIndirectWatches) {
+  if (calls_.is_indirect() && connection_->indirect_watches >= kMaxIndirectWatches) {
     KJ_FAIL_REQUIRE(
         "too many watches on this connection have a watcher capability that is a promise or is not hosted by "
         "the client");
   }
-  connection_->indirect_watches += !calls_.is_direct();
+  connection_->indirect_watches += calls_.is_indirect();
   watch_->tell(*this);
   // The client's call is still being answered.
   started_ = kj::evalLater([this] { room(); }).eagerlyEvaluate(nullptr);
 }
 
-WatchStream::~WatchStream() noexcept(false) { connection_->indirect_watches -= !calls_.is_direct(); }
+WatchStream::~WatchStream() noexcept(false) { connection_->indirect_watches -= calls_.is_indirect(); }
 
 void WatchStream::call(const std::shared_ptr<EncodedEvent>& event) {
   if (!calls_.is_local()) context().charge_bytes(event->bytes);  // a LocalWatcher is charged piece by piece
@@ -267,7 +272,7 @@ void WatchStream::pump() {
   auto exception = kj::runCatchingExceptions([this] {
     if (!calls_.has_room()) {
       is_busy_ = true;
-      return calls_.when_room();
+      return calls_.when_room(lifetime_.guard([this] { pump(); }));
     }
     is_busy_ = next();
   });
@@ -349,6 +354,8 @@ kj::Promise<void> watch_config(ClientConnection& connection, RawContext context)
   context.allowCancellation();
   const auto params = context.getParams().getAs<ConfigParams>();
   WatchKeys asked{read_watch(params, Revision(params.getStartRevision()))};
+  if (const LocalWatcher* const local = LocalWatcher::of(params.getWatcher()))
+    asked.options.group = local->group();
   if (asked.options.from) {
     asked.seen = read_position(params.getSeen());
     return open_watch(connection, context, std::move(asked));

@@ -1,166 +1,86 @@
 #include "rpc/http/v1/native_events.h"
 
-#include <string_view>
+#include <string>
 #include <utility>
 
-#include "rpc/http/answer.h"
+#include "rpc/http/errors.h"
+#include "rpc/http/v1/event_stream.h"
 #include "rpc/http/v1/native_json.h"
-#include "schema/error.h"
 
 namespace holdfast::rpc::http {
 
 namespace {
 
-constexpr auto kLongestSilence = 15 * kj::SECONDS;
-
-/// The JSON of a list in the event's parameters, which all watchers share.
-std::shared_ptr<SharedText> json_of_list(const std::shared_ptr<EncodedEvent>& event, unsigned index,
-                                         const capnp::DynamicValue::Reader& list) {
-  auto encode = [writer = JsonWriter(list)](std::string& out, std::size_t bytes) mutable {
-    return writer.write(out, bytes);
-  };
-  return {event, &event->json_lists.try_emplace(index, std::move(encode)).first->second};
+/// The data of `leaderLost` and `leaderFound` after a `changes` event with these parameters. Older clients
+/// treat every event as `changes`, so the data repeats all fields except the changes themselves. Returns an
+/// empty text inside a revision, which delays those events until the revision is complete.
+std::string leader_data_after(capnp::DynamicStruct::Reader params) {
+  using KeyChanges = schema::Config::Watcher::ChangesParams;
+  if (params.getSchema() == capnp::Schema::from<KeyChanges>() && params.as<KeyChanges>().getMore()) return {};
+  std::string json = R"({"changes":[])";
+  for (const auto field : params.getSchema().getFields()) {
+    const kj::StringPtr name = field.getProto().getName();
+    if (name == "changes") continue;
+    json.append(",\"").append(name.cStr()).append("\":");
+    JsonWriter(params.get(field)).write(json);
+  }
+  return json + '}';
 }
+
+/// The same before the first `changes` event. A watch of instances has no position until that event, which
+/// follows immediately.
+std::string leader_data_at_start(capnp::DynamicStruct::Reader started) {
+  if (started.getSchema() != capnp::Schema::from<schema::Config::Watching>()) return {};
+  const auto watching = started.as<schema::Config::Watching>();
+  const auto event = new_event<schema::Config::Watcher>("changes");
+  auto params = event->call.params().initAs<schema::Config::Watcher::ChangesParams>();
+  params.setNextRevision(watching.getStartRevision());
+  params.setEpoch(watching.getSeen().getEpoch());
+  return leader_data_after(params_of(*event));
+}
+
+/// A watcher that has a stream to itself.
+class SoleWatcher final : public LocalWatcher {
+ public:
+  explicit SoleWatcher(EventStream& stream) : stream_(kj::addRef(stream)) {}
+
+  kj::Promise<void> send(const std::shared_ptr<EncodedEvent>& event) override {
+    if (event->method.getProto().getName() == "ended") {
+      stream_->end_source();
+    } else {
+      stream_->set_leader_data(leader_data_after(params_of(*event)));
+    }
+    return stream_->send(event);
+  }
+  bool has_room() const override { return stream_->has_room(); }
+  void when_room(Callback<void()> then) override { stream_->when_room(std::move(then)); }
+
+ private:
+  kj::Own<EventStream> stream_;
+};
 
 }  // namespace
 
-EventStream::EventStream(const Client& client)
-    : backlog_(client.context, client.options().connection(),
-               [this](std::string_view piece) {
-                 text_ += piece;
-                 if (awaited_) awaited_->fulfill();
-               }),
-      charge_(client.accounts.responses) {}
-
-void EventStream::begin(capnp::DynamicStruct::Reader results) {
-  std::string text = "event: started\ndata: ";
-  write_json(results, text);
-  text_ = text + "\n\n" + text_;
-}
-
-kj::Promise<void> EventStream::send(const std::shared_ptr<EncodedEvent>& event) {
-  const std::string name = event->method.getProto().getName().cStr();
-  const auto params =
-      event->call.params().asReader().getAs<capnp::DynamicStruct>(event->method.getParamType());
-  std::string text = "event: " + name + "\ndata: {";
-  for (const auto field : params.getSchema().getFields()) {
-    text.append(field.getIndex() == 0 ? "\"" : ",\"").append(field.getProto().getName().cStr()).append("\":");
-    if (field.getType().isList()) {
-      backlog_.add(std::exchange(text, {}));
-      backlog_.add(json_of_list(event, field.getIndex(), params.get(field)));
-    } else {
-      JsonWriter(params.get(field)).write(text);
-    }
+kj::Promise<void> stream_events(Client& client, const NativeMethod& method,
+                                capnp::Request<capnp::DynamicStruct, capnp::DynamicStruct> request,
+                                kj::HttpService::Response& response) {
+  auto stream = kj::refcounted<EventStream>(client, 1);
+  for (const auto field : method.method.getParamType().getFields()) {
+    if (!field.getType().isInterface()) continue;
+    capnp::Capability::Client watcher(kj::Own<capnp::ClientHook>(kj::refcounted<SoleWatcher>(*stream)));
+    request.set(field, watcher.castAs<capnp::DynamicCapability>(field.getType().asInterface()));
   }
-  backlog_.add(text + "}\n\n");
-  event_ = EventShare(event, event->bytes);
-  backlog_.start();
-  has_ended_ = name == "ended";
-  auto written = kj::newPromiseAndFulfiller<void>();
-  written_ = kj::mv(written.fulfiller);
-  return kj::mv(written.promise);
-}
-
-kj::Promise<void> EventStream::write_to(kj::AsyncOutputStream& out, kj::Timer& timer) {
-  auto write_more = [this, &out, &timer] { return write_to(out, timer); };
-  charge_.set(text_.capacity() + (backlog_.empty() ? 0 : event_.bytes()));
-  if (!text_.empty()) {
-    auto text = kj::heap<std::string>(std::exchange(text_, {}));
-    auto written = out.write(text->data(), text->size());
-    return written.attach(kj::mv(text)).then(kj::mv(write_more));
-  }
-  if (!backlog_.empty()) {
-    backlog_.resume();
-  } else if (written_) {
-    std::exchange(written_, {})->fulfill();
-    if (has_ended_) return kj::READY_NOW;
-  }
-  return wait_for_text(timer).then(kj::mv(write_more));
-}
-
-kj::Promise<void> EventStream::wait_for_text(kj::Timer& timer) {
-  auto awaited = kj::newPromiseAndFulfiller<void>();
-  awaited_ = kj::mv(awaited.fulfiller);
-  return awaited.promise.exclusiveJoin(timer.afterDelay(kLongestSilence).then([this] {
-    if (text_.empty() && backlog_.empty()) text_ = ":\n\n";
-  }));
-}
-
-unsigned status_of(Errc code) {
-  switch (code) {
-    case Errc::kInvalidArgument:
-      return 400;
-    case Errc::kNotLoggedIn:
-    case Errc::kInvalidToken:
-    case Errc::kWrongPassword:
-      return 401;
-    case Errc::kPermissionDenied:
-      return 403;
-    case Errc::kLimitExceeded:
-      return 413;
-    case Errc::kKeyNotFound:
-    case Errc::kLeaseNotFound:
-    case Errc::kServiceNotFound:
-    case Errc::kInstanceNotFound:
-    case Errc::kLockNotFound:
-    case Errc::kMemberNotFound:
-    case Errc::kFutureRevision:
-    case Errc::kUserNotFound:
-    case Errc::kRoleNotFound:
-    case Errc::kNotGranted:
-      return 404;
-    case Errc::kRevisionMismatch:
-    case Errc::kLockHeld:
-    case Errc::kNotHolder:
-    case Errc::kWaitTimedOut:
-    case Errc::kCancelled:
-    case Errc::kMemberExists:
-    case Errc::kNotCaughtUp:
-    case Errc::kChangeInProgress:
-    case Errc::kWouldLoseQuorum:
-    case Errc::kNotEnabled:
-    case Errc::kHistoryChanged:
-    case Errc::kLeaseExists:
-    case Errc::kAuthOff:
-    case Errc::kUserExists:
-    case Errc::kRoleExists:
-    case Errc::kWouldLockOut:
-      return 409;
-    case Errc::kCompacted:
-      return 410;
-    case Errc::kSessionWindowFull:
-    case Errc::kNotLeader:
-    case Errc::kUnavailable:
-    case Errc::kOverloaded:
-    case Errc::kNotCommitted:
-    case Errc::kStopping:
-      return 503;
-    case Errc::kDiskFull:
-      return 507;
-    case Errc::kUnknown:
-      return 504;
-    case Errc::kWrongCluster:
-    case Errc::kCorrupt:
-    case Errc::kStorage:
-    case Errc::kStateDiffers:
-      break;
-  }
-  return 500;
-}
-
-kj::Promise<void> send_error(Response& response, const kj::HttpHeaderTable& table, const Error& error,
-                             unsigned status) {
-  std::string body = "{\"error\":";
-  write_json(error, body);
-  return send_answer(response, table, status == 0 ? status_of(error.code) : status, "application/json",
-                     body + "}\n");
-}
-
-Error error_of(const kj::Exception& exception) {
-  if (auto refusal = access_refusal_in(exception)) return *refusal;
-  const Errc code =
-      exception.getType() == kj::Exception::Type::OVERLOADED ? Errc::kOverloaded : Errc::kUnknown;
-  return {code, std::string("the request was aborted: ") + exception.getDescription().cStr()};
+  return request.send().then(
+      [&client, &response, stream = kj::mv(stream)](capnp::Response<capnp::DynamicStruct> results) mutable {
+        const auto ok = http::ok_of(results);
+        if (!ok) return send_error(response, client.headers, ok.error());
+        stream->set_leader_data(leader_data_at_start(*ok));
+        auto written = stream->respond(client, response, *ok, {}).exclusiveJoin(client.gone.addBranch());
+        return written.attach(kj::mv(stream), kj::mv(results));  // the results hold the watch's handle
+      },
+      [&client, &response](const kj::Exception& exception) {
+        return send_error(response, client.headers, error_of(exception));
+      });
 }
 
 }  // namespace holdfast::rpc::http
