@@ -1,585 +1,1375 @@
 @0x9cf1540f4aea2860;
-# The client's API. Any node answers any call: one that is the leader's to answer is passed on, once.
+# The client API. Any member accepts any request, and forwards it to the leader, at most once, if necessary.
+#
+# The comments in this file are the descriptions in /v1/openapi.json, so they follow these rules:
+# - A comment comes after the declaration that it describes.
+# - A method's first sentence is its summary. Each parameter is described as "- name: Text.", except `call` and `page`.
+# - "Required." at the start of a text marks a field that a request must contain, or a struct that a response always contains.
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("holdfast::schema");
 
-# The numbers are those of base/result.h.
 struct Error {
-  code @0 :UInt16;
-  message @1 :Text;
+  # The cause of a failed request. See docs/ERRORS.md.
+
+  code @0 :UInt16;                  # Identifies the error. docs/ERRORS.md lists the names and their numbers.
+  message @1 :Text;                 # An explanation for people. Programs must not depend on the wording.
   revision @2 :UInt64;
-  reason @3 :Text;                 # A more specific cause than the code, or empty. The only value is `session_expired`.
+  # With `revision_mismatch`, the key's current revision. With `compacted`, the oldest available revision. When a watch of
+  # keys ends for another reason, the revision at which to resume. 0 or absent if the error has no revision.
+  reason @3 :Text;
+  # A more specific cause than the code. Empty or absent if there is none. The only value is `session_expired`, which comes
+  # with `lease_not_found` if the missing lease is the request's session.
 }
 
 struct Outcome(T) {
+  # The result of a method, or its error.
+
   union {
-    ok @0 :T;
-    error @1 :Error;
+    ok @0 :T;                       # The result of a successful request.
+    error @1 :Error;                # The cause of the failure.
   }
 }
 
-# Goes with every call.
 struct Call {
-  timeoutMs @0 :UInt32;            # how long the caller waits: for a leader, a quorum, an answer
-  # Exactly-once, for writes: see docs/GLOSSARY.md, session. session 0: none.
+  # Options that every request accepts. See docs/CLIENT_PROTOCOL.md.
+
+  timeoutMs @0 :UInt32;
+  # How long the member may wait for a leader, a quorum and the result, in milliseconds. At most 10 minutes. 0 selects 5,000.
   session @1 :UInt64;
-  sequence @2 :UInt64;
+  # The lease that makes a write take effect exactly once, however often it is sent. 0 sends the write without a session.
+  sequence @2 :UInt64;              # The number of this write in the session, starting at 1. A retry uses the same number.
   acknowledgedBelow @3 :UInt64;
-  token @4 :Text;                  # of Auth.logIn or Auth.issueToken; without one, the client's certificate says who it is
-  wait @5 :Wait;                   # Turns a read into a blocking read. Only reads that return `changedRevision` accept it.
+  # The client will never send a write with a lower sequence number again, so the cluster may forget those results.
+  token @4 :Text;
+  # A token from `auth/logIn` or `auth/issueToken`. Without a token, the client certificate identifies the user.
+  wait @5 :Wait;                    # Turns a read into a blocking read. Only reads that return `changedRevision` accept it.
 }
 
-# Makes a read wait until its result has changed. See docs/BLOCKING_READS.md.
 struct Wait {
-  after @0 :UInt64;                # The `changedRevision` of the previous response.
-  maxMs @1 :UInt32;                # The longest wait in milliseconds, at most 10 minutes. 0 waits for one minute.
+  # Makes a read wait until its result has changed. See docs/BLOCKING_READS.md.
+
+  after @0 :UInt64;                 # The `changedRevision` of the previous response.
+  maxMs @1 :UInt32;                 # The longest wait in milliseconds, at most 10 minutes. 0 waits for one minute.
 }
 
 struct Done {
-  revision @0 :UInt64;
-  epoch @1 :UInt64;                # of Cluster.revision only: see Position
+  # The result of a request that returns only a revision.
+
+  revision @0 :UInt64;              # The revision that the method describes. For a write, the revision after the write.
+  epoch @1 :UInt64;                 # The epoch of the revision. Only `cluster/revision` sets it. Other methods return 0.
 }
 
-# How far somebody has seen the history of one cluster. A watch from there is refused with history_changed where
-# that history is another one: the data was put back to an older copy, or wiped, or the cluster is another.
 struct Position {
-  clusterId @0 :UInt64;            # 0: any
-  revision @1 :UInt64;             # the newest that was seen
-  epoch @2 :UInt64;                # in which it was made: docs/GLOSSARY.md; 0: not known, and not compared
+  # How far a client has seen the history of a cluster. A watch from this position fails with `history_changed` if the
+  # history differs, because the data was restored from an older copy or wiped, or because the cluster is a different one.
+
+  clusterId @0 :UInt64;             # The ID of the cluster. 0 accepts any cluster.
+  revision @1 :UInt64;              # The newest revision that the client has seen.
+  epoch @2 :UInt64;
+  # The epoch in which that revision was created (see docs/GLOSSARY.md). 0 means unknown, and is not compared.
 }
 
-# Requests one page of a list. Without a page, the response is the complete list or the error limit_exceeded.
-# Each page is a separate read: an item that exists during all of them is returned exactly once.
 struct Page {
-  cursor @0 :Text;                 # PageEnd.next of the previous page; empty for the first page
-  limit @1 :UInt32;                # at most this many items; 0: as many as the member chooses
+  # Requests one page of a list. Without a page, the response is the complete list or the error `limit_exceeded`.
+  # Each page is a separate read. An item that exists during all of the reads is returned exactly once.
+
+  cursor @0 :Text;                  # The `page.next` of the previous response. Empty for the first page.
+  limit @1 :UInt32;                 # The largest number of items to return. 0 lets the member choose.
 }
 
-# Present in a response if the request had a Page. If it is absent, the response is the complete list, because the member
-# does not support pages.
 struct PageEnd {
-  next @0 :Text;                   # the cursor of the next page; empty on the last page. Any page may have no items
+  # The end of a page. A response contains it if the request had a `page`. If it is absent even then, the member does not
+  # support pages and the response is the complete list.
+
+  next @0 :Text;                    # The cursor of the next page. Empty on the last page. Any page may have no items.
 }
 
-# The bootstrap capability.
 interface Holdfast {
+  # The bootstrap capability.
+
   leases @0 () -> (leases :Leases);
+  # Returns the methods for leases.
+
   config @1 () -> (config :Config);
+  # Returns the methods for keys.
+
   registry @2 () -> (registry :Registry);
+  # Returns the methods for service discovery.
+
   locks @3 () -> (locks :Locks);
+  # Returns the methods for locks and elections.
+
   cluster @4 () -> (cluster :Cluster);
-  # The same services, answered by this node alone: never passed on, refused with not_leader instead. For members.
+  # Returns the methods for the cluster and its members.
+
   here @5 () -> (holdfast :Holdfast);
+  # Returns the same services, served by this member alone. A request is never forwarded, and fails with `not_leader`
+  # instead. Members use this capability to forward requests.
+
   auth @6 () -> (auth :Auth);
+  # Returns the methods for authentication.
 }
 
 # ---------------------------------------------------------------------------------------------------------------
 
 interface Leases {
-  # lease: the number that it is to have; 0: one that the cluster chooses. A chosen one cannot be a session.
-  grant @0 (call :Call, ttlMs :UInt64, lease :UInt64) -> (outcome :Outcome(Granted));
-  keepAlive @1 (call :Call, leases :List(UInt64)) -> (outcome :Outcome(KeptAlive));
-  revoke @2 (call :Call, lease :UInt64) -> (outcome :Outcome(Done));
-  show @3 (call :Call, lease :UInt64, page :Page) -> (outcome :Outcome(Lease));
-  list @4 (call :Call, page :Page) -> (outcome :Outcome(LeaseList));
+  # Leases expire unless they are renewed. Keys, service instances and locks are removed when their lease ends.
+  # See docs/LEASES.md.
 
-  struct Granted { lease @0 :UInt64; ttlMs @1 :UInt64; }
-  # ttlMs: one for each lease asked for, in that order; 0: the lease has ended or never was. ended: these leases.
-  # instances: how many services' instances are registered under each; empty below feature level 6.
-  struct KeptAlive { ttlMs @0 :List(UInt64); ended @1 :List(UInt64); instances @2 :List(UInt32); }
-  # more: the lease has further attachments. Request pages to read them all.
-  struct Lease {
-    lease @0 :UInt64; ttlMs @1 :UInt64; remainingMs @2 :UInt64; attached @3 :List(Text); more @4 :Bool; page @5 :PageEnd;
+  grant @0 (call :Call, ttlMs :UInt64, lease :UInt64) -> (outcome :Outcome(Granted));
+  # Creates a lease.
+  # - ttlMs: Required. The time to live in milliseconds, at least 100.
+  # - lease: The ID for the new lease. 0 lets the cluster choose. A lease with an ID from the client cannot be a session.
+
+  keepAlive @1 (call :Call, leases :List(UInt64)) -> (outcome :Outcome(KeptAlive));
+  # Renews leases. The request succeeds even if a lease has expired, so always check `ended`.
+  # - leases: Required. The IDs of the leases, at most 10,000.
+
+  revoke @2 (call :Call, lease :UInt64) -> (outcome :Outcome(Done));
+  # Ends a lease and removes everything that is attached to it.
+  # - lease: Required. The ID of the lease.
+
+  show @3 (call :Call, lease :UInt64, page :Page) -> (outcome :Outcome(Lease));
+  # Returns a lease with its attachments.
+  # - lease: Required. The ID of the lease.
+
+  list @4 (call :Call, page :Page) -> (outcome :Outcome(LeaseList));
+  # Lists the leases.
+
+  struct Granted {
+    # A new lease.
+
+    lease @0 :UInt64;               # The ID of the lease.
+    ttlMs @1 :UInt64;               # The granted time to live in milliseconds. Use this value to schedule renewals.
   }
-  struct LeaseList { leases @0 :List(Lease); revision @1 :UInt64; page @2 :PageEnd; }
+
+  struct KeptAlive {
+    # The result of a renewal.
+
+    ttlMs @0 :List(UInt64);
+    # The time to live in milliseconds of each requested lease, in the order of the request. 0 means that the lease has
+    # ended or never existed.
+    ended @1 :List(UInt64);         # The requested leases that have ended or never existed.
+    instances @2 :List(UInt32);
+    # The number of service instances that are registered under each requested lease. Empty below feature level 6.
+  }
+
+  struct Lease {
+    # A lease and its attachments.
+
+    lease @0 :UInt64;               # The ID of the lease.
+    ttlMs @1 :UInt64;               # The time to live in milliseconds.
+    remainingMs @2 :UInt64;         # The time in milliseconds until the lease expires, unless it is renewed.
+    attached @3 :List(Text);        # Descriptions of the keys, instances and locks that are attached to the lease.
+    more @4 :Bool;                  # True if the lease has further attachments. Request pages to read them all.
+    page @5 :PageEnd;               # The cursor of the next page of attachments.
+  }
+
+  struct LeaseList {
+    # A list of leases.
+
+    leases @0 :List(Lease);         # The leases.
+    revision @1 :UInt64;            # The revision at which the list was read.
+    page @2 :PageEnd;               # The cursor of the next page.
+  }
 }
 
 # ---------------------------------------------------------------------------------------------------------------
 
 interface Config {
+  # The key-value store, with transactions, history and watches. See docs/KEYS.md.
+
   put @0 (call :Call, put :Put) -> (outcome :Outcome(Done));
+  # Writes a key.
+  # - put: Required. The key, its value and an optional condition.
+
   get @1 (call :Call, get :Get) -> (outcome :Outcome(Range));
+  # Reads a key or a range of keys.
+  # - get: Required. The range and the options of the read.
+
   delete @2 (call :Call, delete :Delete) -> (outcome :Outcome(Deleted));
-  # Events of the range in order, each once, beginning at startRevision (0: from now on). They come as calls to
-  # watcher; the watch ends when the returned capability is dropped.
-  # A watch that goes on at another member says where it stood: seen.
+  # Deletes a key or a range of keys.
+  # - delete: Required. The range and an optional condition.
+
   watch @3 (call :Call, range :Range0, startRevision :UInt64, watcher :Watcher, seen :Position, options :WatchOptions)
       -> (outcome :Outcome(Watching));
-  # The history begins with firstRevision from now on, or behind the newest one if that is 0. Answers where it begins.
+  # Watches a range of keys. Each change is reported once, in revision order. The watch ends when the client closes the
+  # HTTP response, or drops the returned capability in Cap'n Proto.
+  # - range: Required. The keys to watch.
+  # - startRevision: The first revision to report. 0 reports only future changes.
+  # - watcher: Receives the events.
+  # - seen: The position of a resumed watch. The watch fails with `history_changed` if the cluster's history differs.
+  # - options: Filters, previous values and progress events.
+
   compact @4 (call :Call, firstRevision :UInt64) -> (outcome :Outcome(Done));
-  # All changes at one revision, or none.
+  # Discards old key history. Returns the revision at which the history starts.
+  # - firstRevision: The oldest revision to keep. 0 discards the complete history, including the newest revision.
+
   transact @5 (call :Call, transaction :Transaction) -> (outcome :Outcome(Transacted));
-  # Past changes of a range, the newest first, those of a revision in order of key, each with what it replaced.
-  # before: only those of lower revisions; 0: all. after, if it is not empty: and those of revision `before` whose keys
-  # come after this one. So the last change of an answer says where the next one begins.
+  # Runs a transaction. All of its changes are applied atomically at one revision, or none is applied.
+  # - transaction: Required. The comparisons and the steps.
+
   changes @6 (call :Call, range :Range0, before :UInt64, limit :UInt64, after :Data) -> (outcome :Outcome(ChangeList));
-  # The newest revision that was made at this time or earlier, by the leaders' clocks. Unix time.
+  # Lists past changes of a range of keys. The newest revision comes first, and the changes of one revision are in key order.
+  # Each change includes the entry that it replaced. The last change of a response gives `before` and `after` for the next page.
+  # - range: Required. The keys whose changes to list.
+  # - before: Lists only changes at lower revisions. 0 starts with the newest change.
+  # - limit: The largest number of changes to return. 0 returns as many as fit in a page.
+  # - after: If not empty, also lists the changes at revision `before` whose keys come after this key.
+
   revisionAt @7 (call :Call, timeMs :UInt64) -> (outcome :Outcome(Done));
-  # Lists one level of keys below a prefix, without their values.
+  # Finds the revision that was current at a given time. This is the newest revision that was created at that time or
+  # earlier, according to the leaders' clocks.
+  # - timeMs: Required. The Unix time in milliseconds.
+
   browse @8 (call :Call, prefix :Data, separator :Data, serializable :Bool, page :Page) -> (outcome :Outcome(Listing));
-  # Finds the keys below a prefix whose names contain a text. Each call examines a bounded number of keys.
+  # Lists one level of keys below a prefix, without their values. Keys that contain the separator after the prefix are
+  # combined into folders.
+  # - prefix: The folder to list, including its final separator. Empty lists the top level.
+  # - separator: The bytes that separate the levels of a key. Empty selects "/".
+  # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
+
   search @9 (call :Call, prefix :Data, text :Data, ignoreCase :Bool, serializable :Bool, page :Page)
       -> (outcome :Outcome(Listing));
+  # Finds the keys below a prefix whose names contain a text. Each call examines a bounded number of keys, so a page can be
+  # empty although later pages have matches.
+  # - prefix: Searches only keys that start with this prefix. Empty searches all keys.
+  # - text: The text to find in the key names.
+  # - ignoreCase: If true, uppercase and lowercase ASCII letters match each other.
+  # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
 
-  # One page of key names, in ascending order.
   struct Listing {
-    entries @0 :List(ListedKey);                        # The keys and folders.
-    revision @1 :UInt64;                                # The revision at which the page was read.
-    changedRevision @2 :UInt64;                         # The revision at which the result last changed, or a later one. Pass it as `call.wait.after`.
-    page @3 :PageEnd;                                   # The cursor of the next page.
-  }
-  # A key without its value, or a folder of keys.
-  struct ListedKey {
-    key @0 :Data;                                       # The complete key, or the folder's prefix including the separator.
-    folder @1 :Bool;                                    # True for a folder. The following fields are then 0.
-    valueSize @2 :UInt64;                               # The size of the value in bytes.
-    modRevision @3 :UInt64;                             # The revision of the key's last change.
-    lease @4 :UInt64;                                   # The key's lease, or 0.
+    # One page of key names, in ascending order.
+
+    entries @0 :List(ListedKey);    # The keys and folders.
+    revision @1 :UInt64;            # The revision at which the page was read.
+    changedRevision @2 :UInt64;     # The revision at which the result last changed, or a later one. Pass it as `call.wait.after`.
+    page @3 :PageEnd;               # The cursor of the next page.
   }
 
-  struct Range0 { begin @0 :Data; end @1 :Data; }      # [begin, end); empty end: to the last key
+  struct ListedKey {
+    # A key without its value, or a folder of keys.
+
+    key @0 :Data;                   # The complete key, or the folder's prefix including the separator.
+    folder @1 :Bool;                # True for a folder. The size, the revision and the lease of a folder are 0.
+    valueSize @2 :UInt64;           # The size of the value in bytes.
+    modRevision @3 :UInt64;         # The revision of the key's last change.
+    lease @4 :UInt64;               # The key's lease, or 0 if it has none.
+  }
+
+  struct Range0 {
+    # A range of keys.
+
+    begin @0 :Data;                 # The first key of the range.
+    end @1 :Data;                   # The first key after the range. Empty extends the range to the last key.
+  }
+
   struct Put {
-    key @0 :Data; value @1 :Data; lease @2 :UInt64;
-    conditional @3 :Bool; expected @4 :UInt64;          # mod_revision; 0: must not exist
+    # A write of one key.
+
+    key @0 :Data;                   # Required. The key, from 1 byte to 128 KiB.
+    value @1 :Data;                 # The value, which may be empty.
+    lease @2 :UInt64;               # The key is deleted when this lease ends. 0 attaches no lease.
+    conditional @3 :Bool;
+    # If true, the write is a compare-and-swap with `expected`. In JSON, it defaults to true if `expected` is present.
+    expected @4 :UInt64;
+    # The `modRevision` that the key must have, or the write fails with `revision_mismatch`. 0 requires that the key does
+    # not exist. Ignored if `conditional` is false.
   }
+
   struct Get {
-    range @0 :Range0;
-    limit @1 :UInt64;                                   # 0: none
-    keysOnly @2 :Bool;
-    countOnly @3 :Bool;
-    serializable @4 :Bool;                              # from this node's state as it is
-    revision @5 :UInt64;                                # as of this one, back to where the history begins; 0: the newest
-    epoch @6 :UInt64;                                   # in which that was made, as the first page said; 0: not compared
-    sortBy @7 :SortBy;
-    descending @8 :Bool;
-    # Only keys with these revisions, both ends included; 0: no bound. count does not go by them.
-    minModRevision @9 :UInt64; maxModRevision @10 :UInt64;
-    minCreateRevision @11 :UInt64; maxCreateRevision @12 :UInt64;
-    skip @13 :UInt64;                                   # so many of the first: of a sorted read, those of earlier pages
-    uncounted @14 :Bool;                                # count may be left out: counting at an old revision takes time
+    # A read of a range of keys.
+
+    range @0 :Range0;               # Required. The keys to read.
+    limit @1 :UInt64;               # The largest number of keys to return. 0 returns as many as fit in a page.
+    keysOnly @2 :Bool;              # If true, the values are left out.
+    countOnly @3 :Bool;             # If true, only `count` is returned.
+    serializable @4 :Bool;          # If true, the member reads its own state without contacting the leader. The result may be stale.
+    revision @5 :UInt64;            # Reads the keys as of this revision, which must still be in the history. 0 reads the newest.
+    epoch @6 :UInt64;               # The epoch of `revision`, as returned by the first page. 0 is not compared.
+    sortBy @7 :SortBy;              # The field by which the keys are sorted.
+    descending @8 :Bool;            # If true, the order is reversed.
+    minModRevision @9 :UInt64;      # Returns only keys with at least this `modRevision`. 0 sets no bound.
+    maxModRevision @10 :UInt64;     # Returns only keys with at most this `modRevision`. 0 sets no bound.
+    minCreateRevision @11 :UInt64;  # Returns only keys with at least this `createRevision`. 0 sets no bound.
+    maxCreateRevision @12 :UInt64;  # Returns only keys with at most this `createRevision`. 0 sets no bound.
+    skip @13 :UInt64;               # The number of keys to skip at the start. A sorted read uses it to skip the earlier pages.
+    uncounted @14 :Bool;            # If true, the member may leave out `count`, which is slow to compute at an old revision.
   }
-  enum SortBy { key @0; version @1; createRevision @2; modRevision @3; value @4; }
+
+  enum SortBy {
+    # The order of the keys in a response.
+
+    key @0;                         # By key.
+    version @1;                     # By the number of writes since the key was created.
+    createRevision @2;              # By the revision at which the key was created.
+    modRevision @3;                 # By the revision of the key's last change.
+    value @4;                       # By value.
+  }
+
   struct Range {
-    revision @0 :UInt64;                                # at which the range was read
-    count @1 :UInt64;                                   # keys in the range, whatever the limit
-    more @2 :Bool;                                      # there are further keys: ask again from behind the last
-    entries @3 :List(KeyValue);
-    epoch @4 :UInt64;                                   # in which the revision was made
-    changedRevision @5 :UInt64;                         # The revision at which the result last changed, or a later one. Pass it as `call.wait.after`.
+    # The keys that a read found.
+
+    revision @0 :UInt64;            # The revision at which the range was read.
+    count @1 :UInt64;               # The number of keys in the range, regardless of the limit and the bounds on revisions.
+    more @2 :Bool;                  # True if there are further keys. Continue the read after the last returned key.
+    entries @3 :List(KeyValue);     # The keys and their values.
+    epoch @4 :UInt64;               # The epoch in which `revision` was created.
+    changedRevision @5 :UInt64;     # The revision at which the result last changed, or a later one. Pass it as `call.wait.after`.
   }
+
   struct KeyValue {
-    key @0 :Data; value @1 :Data;
-    createRevision @2 :UInt64; modRevision @3 :UInt64; version @4 :UInt64; lease @5 :UInt64;
-    changedMs @6 :UInt64;                               # when, in Unix time, by the leader's clock; 0: not known
-    changedBy @7 :Text;                                 # the user who made the put or deletion; empty: none, or not known
+    # A key with its value and metadata.
+
+    key @0 :Data;                   # The key.
+    value @1 :Data;                 # The value.
+    createRevision @2 :UInt64;      # The revision at which the key was created.
+    modRevision @3 :UInt64;         # The revision of the key's last change.
+    version @4 :UInt64;             # The number of writes since the key was created, starting at 1.
+    lease @5 :UInt64;               # The key's lease, or 0 if it has none.
+    changedMs @6 :UInt64;           # The Unix time of the change in milliseconds, by the leader's clock. 0 if unknown.
+    changedBy @7 :Text;             # The user who made the put or deletion. Empty if there was no user, or the user is unknown.
   }
+
   struct Delete {
-    range @0 :Range0; conditional @1 :Bool; expected @2 :UInt64;
-    partial @3 :Bool;                                   # delete the first keys of a range that is too large for one command
+    # A deletion of a range of keys.
+
+    range @0 :Range0;               # Required. The keys to delete.
+    conditional @1 :Bool;
+    # If true, the deletion of a single key depends on `expected`. In JSON, it defaults to true if `expected` is present.
+    expected @2 :UInt64;
+    # The `modRevision` that the key must have, or the request fails with `revision_mismatch`. 0 requires that the key does
+    # not exist. Ignored if `conditional` is false.
+    partial @3 :Bool;               # If true and the range is too large for one revision, only its first keys are deleted.
   }
+
   struct Deleted {
-    revision @0 :UInt64; deleted @1 :UInt64;
-    more @2 :Bool;                                      # partial, and there are further keys: ask again
+    # The result of a deletion.
+
+    revision @0 :UInt64;            # The revision after the deletion.
+    deleted @1 :UInt64;             # The number of deleted keys.
+    more @2 :Bool;                  # True if a partial deletion left further keys. Send a new request to delete them.
   }
-  # seen: what lies before startRevision.
-  struct Watching { handle @0 :Handle; startRevision @1 :UInt64; seen @2 :Position; }
+
+  struct Watching {
+    # The start of a watch of keys.
+
+    handle @0 :Handle;              # Dropping the handle ends the watch.
+    startRevision @1 :UInt64;       # The first revision that the watch reports.
+    seen @2 :Position;              # Required. The position just before `startRevision`.
+  }
 
   interface Watcher {
-    # The next call is made when this one has returned: a slow watcher slows only itself. Without changes it says only
-    # how far the watch has come. epoch: of the newest revision that was seen with this call.
-    # more: the last revision in this event continues in the next event.
+    # The events of a watch of keys. The member sends the next event when the previous one has been received, so a slow
+    # watcher delays only itself.
+
     changes @0 (changes :List(Change), nextRevision :UInt64, epoch :UInt64, more :Bool) -> ();
-    # The watch is over; error.revision is where to resume or, if compacted, the lowest revision there is.
+    # Changes of keys in revision order. An event without changes only reports progress.
+    # - changes: The changes.
+    # - nextRevision: The `startRevision` with which to resume.
+    # - epoch: The epoch of the newest revision that the watch has seen, including this event.
+    # - more: True if the last revision of this event continues in the next event.
+
     ended @1 (error :Error) -> ();
-  }
-  # previous: what it replaced, if that was asked for; a key that was created has none.
-  struct Change { deleted @0 :Bool; entry @1 :KeyValue; previous @2 :KeyValue; }
-  # revision: the newest, when the list was made.
-  struct ChangeList { changes @0 :List(Change); more @1 :Bool; revision @2 :UInt64; }
-  struct WatchOptions {
-    previous @0 :Bool;
-    noPuts @1 :Bool;
-    noDeletes @2 :Bool;
-    progressMs @3 :UInt32;                              # without changes, say how far the watch has come so often; 0: never
+    # The watch has ended. This is the last event.
+    # - error: The cause. Its `revision` is where to resume or, with `compacted`, the oldest available revision.
   }
 
-  # The first list of steps runs if all comparisons hold, else the second; each step sees what those before it did.
-  struct Transaction { compares @0 :List(Compare); then @1 :List(Step); otherwise @2 :List(Step); }
+  struct Change {
+    # A put or a deletion of one key.
+
+    deleted @0 :Bool;               # True if the key was deleted.
+    entry @1 :KeyValue;             # Required. The key after the change. `modRevision` is the revision of the change.
+    previous @2 :KeyValue;          # The entry that was replaced, if it was requested. Absent if the key was created.
+  }
+
+  struct ChangeList {
+    # One page of past changes.
+
+    changes @0 :List(Change);       # The changes, newest first.
+    more @1 :Bool;                  # True if there are older changes.
+    revision @2 :UInt64;            # The newest revision at the time of the read.
+  }
+
+  struct WatchOptions {
+    # The options of a watch of keys.
+
+    previous @0 :Bool;              # If true, each change includes the entry that it replaced.
+    noPuts @1 :Bool;                # If true, puts are left out.
+    noDeletes @2 :Bool;             # If true, deletions are left out.
+    progressMs @3 :UInt32;          # The interval of progress events in milliseconds while nothing changes. 0 requests none.
+  }
+
+  struct Transaction {
+    # Comparisons and two lists of steps, of which one runs. Each step sees the effects of the steps before it.
+
+    compares @0 :List(Compare);     # The conditions. An empty list is true.
+    then @1 :List(Step);            # The steps that run if all comparisons are true.
+    otherwise @2 :List(Step);       # The steps that run if any comparison is false.
+  }
+
   struct Compare {
-    range @0 :Range0;                                   # every key in it; an empty one is as one missing key
-    relation @1 :Relation;
+    # A condition of a transaction. It compares exactly one property. The numbers of a missing key are 0.
+
+    range @0 :Range0;
+    # Required. The condition must be true for every key in this range. A range without keys counts as one missing key.
+    relation @1 :Relation;          # How the actual property must relate to the given one. The default is `equal`.
     union {
-      value @2 :Data;                                   # of a missing key: does not hold, whatever the relation
-      version @3 :UInt64;                               # numbers of a missing key are 0
-      createRevision @4 :UInt64;
-      modRevision @5 :UInt64;
-      lease @6 :UInt64;
-      lockToken @7 :UInt64;                             # with which the lock of this name (range.begin) is held; 0: not held.
-                                                        # Of several holders the one with this token, or else the newest
+      value @2 :Data;               # Compares the value. For a missing key, the condition is false with every relation.
+      version @3 :UInt64;           # Compares the number of writes since the key was created.
+      createRevision @4 :UInt64;    # Compares the revision at which the key was created.
+      modRevision @5 :UInt64;       # Compares the revision of the key's last change.
+      lease @6 :UInt64;             # Compares the key's lease.
+      lockToken @7 :UInt64;
+      # Compares the fencing token of the lock whose name is the key (`range.begin`). The token of a free lock is 0. If the
+      # lock has several holders, the holder with this token is compared, or else the newest holder.
     }
   }
-  enum Relation { equal @0; notEqual @1; less @2; greater @3; }
+
+  enum Relation {
+    # The operator of a comparison.
+
+    equal @0;                       # The actual property equals the given one.
+    notEqual @1;                    # The actual property differs from the given one.
+    less @2;                        # The actual property is less than the given one.
+    greater @3;                     # The actual property is greater than the given one.
+  }
+
   struct Step {
+    # One operation of a transaction. Set exactly one field.
+
     union {
-      put @0 :StepPut;
-      delete @1 :StepDelete;
-      get @2 :Get;
-      transaction @3 :Transaction;
+      put @0 :StepPut;              # Writes a key.
+      delete @1 :StepDelete;        # Deletes a range of keys.
+      get @2 :Get;                  # Reads a range of keys.
+      transaction @3 :Transaction;  # Runs a nested transaction.
     }
   }
-  # keepValue, keepLease: as the key has it; it must exist.
+
   struct StepPut {
-    key @0 :Data; value @1 :Data; lease @2 :UInt64;
-    keepValue @3 :Bool; keepLease @4 :Bool; previous @5 :Bool;
+    # A write in a transaction.
+
+    key @0 :Data;                   # Required. The key.
+    value @1 :Data;                 # The value, which may be empty.
+    lease @2 :UInt64;               # The key is deleted when this lease ends. 0 attaches no lease.
+    keepValue @3 :Bool;             # If true, the key keeps its current value. The key must exist.
+    keepLease @4 :Bool;             # If true, the key keeps its current lease. The key must exist.
+    previous @5 :Bool;              # If true, the step returns the entry that it replaced.
   }
-  struct StepDelete { range @0 :Range0; previous @1 :Bool; }
-  struct Transacted { revision @0 :UInt64; succeeded @1 :Bool; steps @2 :List(StepDone); }
+
+  struct StepDelete {
+    # A deletion in a transaction.
+
+    range @0 :Range0;               # Required. The keys to delete.
+    previous @1 :Bool;              # If true, the step returns the deleted entries.
+  }
+
+  struct Transacted {
+    # The result of a transaction.
+
+    revision @0 :UInt64;            # The revision after the transaction.
+    succeeded @1 :Bool;             # True if `then` ran, and false if `otherwise` ran.
+    steps @2 :List(StepDone);       # The result of each step that ran, in order.
+  }
+
   struct StepDone {
-    deleted @0 :UInt64;
-    # Of a get, its answer; of a put or delete that asked for it, what it replaced. more: there was no room for the rest.
+    # The result of one step of a transaction.
+
+    deleted @0 :UInt64;             # The number of keys that the step deleted.
     range @1 :Range;
-    transaction @2 :Transacted;
+    # The result of a get, or the entries that a put or delete with `previous` replaced. `more` is true if the remaining
+    # entries did not fit in the response.
+    transaction @2 :Transacted;     # The result of a nested transaction.
   }
 }
 
-# Dropping it ends what it stands for.
-interface Handle {}
+interface Handle {
+  # Represents a watch. Dropping the handle ends the watch.
+}
 
 # ---------------------------------------------------------------------------------------------------------------
 
 interface Registry {
-  # registeredAt: the revision of an earlier registration by the same process, which ended without its doing. The
-  # instance then comes back only if nobody else deregistered it in the meantime (instance_not_found), and nobody else
-  # has registered it (not_holder). 0: it takes the place of whatever is there.
-  # withoutLease: instance.lease is 0, and it stays until it is deregistered.
+  # Service discovery: instances, their health, and watches. See docs/SERVICES.md.
+
   register @0 (call :Call, service :Text, instance :Instance, registeredAt :UInt64, withoutLease :Bool)
       -> (outcome :Outcome(Done));
-  # lease 0: whoever registered it.
+  # Registers a service instance.
+  # - service: Required. The name of the service.
+  # - instance: Required. The instance.
+  # - registeredAt: The revision of an earlier registration that this process lost, for example because its lease expired.
+  #   The request then fails with `instance_not_found` if another client has deregistered the instance since, and with
+  #   `not_holder` if another client has registered it. 0 replaces any existing instance with the same ID.
+  # - withoutLease: If true, the instance stays until it is deregistered. `instance.lease` must be 0.
+
   deregister @1 (call :Call, service :Text, id :Text, lease :UInt64) -> (outcome :Outcome(Done));
+  # Removes a service instance.
+  # - service: Required. The name of the service.
+  # - id: Required. The ID of the instance.
+  # - lease: Removes the instance only if it is registered under this lease. 0 removes it regardless of its lease.
+
   services @2 (call :Call, serializable :Bool, page :Page) -> (outcome :Outcome(ServiceList));
-  # routable: only the instances that should receive traffic.
+  # Lists the services with their numbers of instances.
+  # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
+
   resolve @3 (call :Call, service :Text, filter :Filter, serializable :Bool, page :Page, routable :Bool)
       -> (outcome :Outcome(InstanceList));
-  # The instances as they are, then every change; an empty service name: all services.
-  # clusterId: refused with history_changed in any other; 0: any.
-  # linearizable: the first list has every write that was acknowledged before the call; it needs a quorum.
-  # routable: only the instances that should receive traffic; any other instance appears as removed. Needs a service name.
+  # Lists the instances of a service.
+  # - service: Required. The name of the service.
+  # - filter: Selects and sorts the instances.
+  # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
+  # - routable: If true, only instances that should receive traffic are listed.
+
   watch @4 (call :Call, service :Text, watcher :Watcher, clusterId :UInt64, linearizable :Bool, routable :Bool)
       -> (outcome :Outcome(Watching));
-  # Takes an instance out of rotation, or puts it back, whoever registered it. It stays out when it registers again, and
-  # need not be registered.
+  # Watches service instances. The watch reports the current instances, and then every change.
+  # - service: The name of the service. Empty watches all services.
+  # - watcher: Receives the events.
+  # - clusterId: The watch fails with `history_changed` in any other cluster. 0 accepts any cluster.
+  # - linearizable: If true, the first list contains every write that was acknowledged before the request. This needs a quorum.
+  # - routable: If true, only instances that should receive traffic are listed, and any other instance appears as removed.
+  #   It requires a service name.
+
   setMaintenance @5 (call :Call, service :Text, id :Text, maintenance :Bool) -> (outcome :Outcome(Done));
-  # The result of a check, or a program's report of itself. lease: only if it is registered under this one; 0: any.
+  # Takes an instance out of rotation, or returns it to rotation. It does not matter which client registered the instance.
+  # The instance need not be registered, and stays in maintenance when it registers again.
+  # - service: Required. The name of the service.
+  # - id: Required. The ID of the instance.
+  # - maintenance: True starts maintenance, and false ends it.
+
   mark @6 (call :Call, service :Text, id :Text, health :Health, note :Text, lease :UInt64) -> (outcome :Outcome(Done));
+  # Sets the health of an instance. Health checkers call this method, and so do programs that report their own health.
+  # - service: Required. The name of the service.
+  # - id: Required. The ID of the instance.
+  # - health: The new health. The default is `passing`.
+  # - note: The reason for this health, for people.
+  # - lease: Marks the instance only if it is registered under this lease. 0 accepts any lease.
 
   struct Instance {
-    id @0 :Text; address @1 :Text; port @2 :UInt16;
-    tags @3 :List(Text); metadata @4 :List(Pair);
-    weight @5 :UInt32; health @6 :Health; maintenance @7 :Bool;
-    lease @8 :UInt64; modRevision @9 :UInt64;
-    sinceMs @10 :UInt64;           # when it was registered under its lease, in Unix time; 0: not known
-    ports @11 :List(Port); zone @12 :Text; version @13 :Text;
-    note @14 :Text;                # why its health is what it is
-    check @15 :Check;
-    healthSinceMs @16 :UInt64;     # as sinceMs
-    removed @17 :Bool;             # critical for longer than its check allows: shown only withRemoved
-    strictHealth @18 :Bool;        # it receives no traffic while it is critical, even if no other instance is available
-    hasPassed @19 :Bool = true;    # set by the cluster: false until the instance first passes or warns
-    unchecked @20 :Bool;           # set by resolve: it has a check but no lease, and no check daemon is running
+    # An instance of a service.
+
+    id @0 :Text;                    # Required. Identifies the instance within its service.
+    address @1 :Text;               # Required. The host name or IP address, without a port.
+    port @2 :UInt16;                # The main port.
+    tags @3 :List(Text);            # Labels by which clients can filter.
+    metadata @4 :List(Pair);        # Key-value pairs by which clients can filter.
+    weight @5 :UInt32;              # The instance's relative share of traffic. In JSON, the default is 1.
+    health @6 :Health;              # The health of the instance.
+    maintenance @7 :Bool;           # True if the instance is out of rotation for maintenance.
+    lease @8 :UInt64;               # The instance is removed when this lease ends. 0 only with `withoutLease`.
+    modRevision @9 :UInt64;         # The revision of the instance's last change. Set by the cluster.
+    sinceMs @10 :UInt64;
+    # The Unix time in milliseconds at which the instance was registered under its lease. 0 if unknown. Set by the cluster.
+    ports @11 :List(Port);          # Additional named ports.
+    zone @12 :Text;                 # The location of the instance, such as an availability zone.
+    version @13 :Text;              # The version of the instance's software.
+    note @14 :Text;                 # The reason for the instance's health, for people.
+    check @15 :Check;               # The health check. Absent, or of the kind `none`, if the instance has no check.
+    healthSinceMs @16 :UInt64;
+    # The Unix time in milliseconds since which the instance has had this health. 0 if unknown. Set by the cluster.
+    removed @17 :Bool;
+    # True if the instance has been critical for longer than its check allows. Such an instance is listed only with
+    # `withRemoved`. Set by the cluster.
+    strictHealth @18 :Bool;
+    # If true, the instance receives no traffic while it is critical, even if no other instance is available.
+    hasPassed @19 :Bool = true;     # False until the instance's health is first `passing` or `warning`. Set by the cluster.
+    unchecked @20 :Bool;
+    # True if the instance has a check but no lease, and no check daemon is running. Set by `registry/resolve`.
   }
-  struct Port { name @0 :Text; port @1 :UInt16; }
-  # Members check nothing: they keep this for those who do. 0: the checker's default.
+
+  struct Port {
+    # A named port of an instance.
+
+    name @0 :Text;                  # Required. The name of the port.
+    port @1 :UInt16;                # The port number.
+  }
+
   struct Check {
-    kind @0 :CheckKind;
-    path @1 :Text;                 # of http
-    port @2 :Text;                 # one of the named ports; empty: the instance's own
-    intervalMs @3 :UInt64;         # of ttl: it is critical when it was not marked for so long
-    timeoutMs @4 :UInt64;
-    failures @5 :UInt32; successes @6 :UInt32;   # in a row, that change its health
-    removeAfterMs @7 :UInt64;      # when it was critical for so long; 0: never
+    # The definition of a health check. Members do not run checks, but store them for the programs that do.
+
+    kind @0 :CheckKind;             # How the instance is checked.
+    path @1 :Text;                  # The path that an `http` check requests.
+    port @2 :Text;                  # The name of the port to check. Empty checks the instance's main port.
+    intervalMs @3 :UInt64;
+    # The time between checks in milliseconds. 0 selects the checker's default. With the kind `ttl`, the instance becomes
+    # critical if it has not been marked for this long.
+    timeoutMs @4 :UInt64;           # The timeout of one check in milliseconds. 0 selects the checker's default.
+    failures @5 :UInt32;            # The consecutive failures that make the instance critical. 0 selects the checker's default.
+    successes @6 :UInt32;           # The consecutive successes that make the instance pass. 0 selects the checker's default.
+    removeAfterMs @7 :UInt64;       # The instance is removed after it has been critical for this many milliseconds. 0 never removes it.
   }
-  enum CheckKind { none @0; tcp @1; http @2; exec @3; ttl @4; }
-  struct Pair { key @0 :Text; value @1 :Text; }
-  enum Health { passing @0; warning @1; critical @2; }
+
+  enum CheckKind {
+    # The kind of a health check.
+
+    none @0;                        # The instance has no check.
+    tcp @1;                         # The checker opens a TCP connection.
+    http @2;                        # The checker sends an HTTP request.
+    exec @3;                        # The registering process runs a command.
+    ttl @4;                         # The instance reports its own health with `registry/mark`.
+  }
+
+  struct Pair {
+    # One item of metadata.
+
+    key @0 :Text;                   # Required. The name of the item.
+    value @1 :Text;                 # The value of the item.
+  }
+
+  enum Health {
+    # The health of an instance.
+
+    passing @0;                     # The instance is healthy.
+    warning @1;                     # The instance has a problem, but still receives traffic.
+    critical @2;                    # The instance is failing.
+  }
+
   struct Filter {
-    tags @0 :List(Text); metadata @1 :List(Pair); healthyOnly @2 :Bool;
-    health @3 :List(Health);       # one of them; empty: any
-    zone @4 :Text; version @5 :Text;
-    withRemoved @6 :Bool;
-    near @7 :Text;                 # a zone: the nearest come first, within each page
-    id @8 :Text;                   # looks up one instance; empty: any
+    # Selects instances. An instance must meet all conditions.
+
+    tags @0 :List(Text);            # The instance must have all of these tags.
+    metadata @1 :List(Pair);        # The instance must have all of these pairs.
+    healthyOnly @2 :Bool;           # If true, only healthy instances that are not in maintenance are listed.
+    health @3 :List(Health);        # The instance must have one of these health states. Empty accepts any.
+    zone @4 :Text;                  # The instance must be in this zone. Empty accepts any.
+    version @5 :Text;               # The instance must have this version. Empty accepts any.
+    withRemoved @6 :Bool;           # If true, instances that were removed for being critical are listed too.
+    near @7 :Text;                  # A zone. Within each page, the instances nearest to this zone come first.
+    id @8 :Text;                    # Looks up the instance with this ID. Empty accepts any.
   }
-  struct ServiceList { services @0 :List(Service); revision @1 :UInt64; page @2 :PageEnd; changedRevision @3 :UInt64; }
+
+  struct ServiceList {
+    # A list of services.
+
+    services @0 :List(Service);     # The services in order of name.
+    revision @1 :UInt64;            # The revision at which the list was read.
+    page @2 :PageEnd;               # The cursor of the next page.
+    changedRevision @3 :UInt64;     # The revision at which the result last changed, or a later one. Pass it as `call.wait.after`.
+  }
+
   struct Service {
-    name @0 :Text; instances @1 :UInt64;
-    passing @2 :UInt64; warning @3 :UInt64; critical @4 :UInt64;   # instances in rotation, by health
-    maintenance @5 :UInt64;                                        # instances in maintenance, whatever their health
+    # A service with its numbers of instances.
+
+    name @0 :Text;                  # The name of the service.
+    instances @1 :UInt64;           # The number of instances.
+    passing @2 :UInt64;             # The number of passing instances in rotation.
+    warning @3 :UInt64;             # The number of instances in rotation with a warning.
+    critical @4 :UInt64;            # The number of critical instances in rotation.
+    maintenance @5 :UInt64;         # The number of instances in maintenance, regardless of their health.
   }
-  struct InstanceList { instances @0 :List(Instance); revision @1 :UInt64; page @2 :PageEnd; routing @3 :Routing; changedRevision @4 :UInt64; }
-  # Which instances of the service receive traffic, before any filter.
+
+  struct InstanceList {
+    # The instances of a service.
+
+    instances @0 :List(Instance);   # The instances that match the filter.
+    revision @1 :UInt64;            # The revision at which the list was read.
+    page @2 :PageEnd;               # The cursor of the next page.
+    routing @3 :Routing;            # Which instances of the service receive traffic.
+    changedRevision @4 :UInt64;     # The revision at which the result last changed, or a later one. Pass it as `call.wait.after`.
+  }
+
   enum Routing {
-    unknown @0;                    # a watch of all services, or a member before 0.4.0, which ignores `routable`
-    healthy @1;                    # the instances in rotation that pass or warn
-    failingOpen @2;                # none does, so the critical instances that have passed before and are not strict
-    unavailable @3;                # none
+    # Which instances of a service receive traffic, before any filter is applied.
+
+    unknown @0;                     # The watch covers all services, or the member is older than 0.4.0 and ignores `routable`.
+    healthy @1;                     # The instances in rotation whose health is `passing` or `warning` receive traffic.
+    failingOpen @2;
+    # No instance is healthy, so the critical instances that have passed before and have no `strictHealth` receive traffic.
+    unavailable @3;                 # No instance receives traffic.
   }
-  struct Watching { handle @0 :Handle; clusterId @1 :UInt64; }
+
+  struct Watching {
+    # The start of a watch of services.
+
+    handle @0 :Handle;              # Dropping the handle ends the watch.
+    clusterId @1 :UInt64;           # The ID of the cluster. Pass it when you open the watch again.
+  }
 
   interface Watcher {
-    # States, not steps: the newest state of each instance that changed, some steps may be left out.
-    # complete: with this call the watcher has seen every instance as of revision.
-    # lost: if the one service that is watched has no instance, the ids of those that went last, with their leases.
+    # The events of a watch of services.
+
     changes @0 (changes :List(Change), revision :UInt64, complete :Bool, lost :List(Text), routing :Routing) -> ();
+    # The newest state of each instance that changed. Intermediate states may be skipped.
+    # - changes: The instances that were added, changed or removed.
+    # - revision: The revision of this state.
+    # - complete: True if, with this event, the client has received every instance as of `revision`.
+    # - lost: If a single service is watched and has no instances, the IDs of the last instances whose leases expired.
+    # - routing: Which instances receive traffic.
+
     ended @1 (error :Error) -> ();
+    # The watch has ended. This is the last event.
+    # - error: The cause.
   }
+
   struct Change {
-    removed @0 :Bool; service @1 :Text; instance @2 :Instance;
-    unroutable @3 :Bool;           # removed from a routable watch although it is still registered
+    # The newest state of one instance.
+
+    removed @0 :Bool;               # True if the client must remove the instance from its list.
+    service @1 :Text;               # The name of the service.
+    instance @2 :Instance;          # Required. The instance. For a removal, use only its `id`.
+    unroutable @3 :Bool;            # True if the instance is removed from a routable watch although it is still registered.
   }
 }
 
 # ---------------------------------------------------------------------------------------------------------------
 
 interface Locks {
-  # Answered when the lock is granted, refused, or the wait is over. Asking again for the same (lock, lease), on any
-  # node, meets the same claim. The caller cancels what it no longer wants: a closed connection cancels nothing.
+  # Distributed locks, semaphores and leader elections. See docs/LOCKS.md.
+
   acquire @0 (call :Call, acquire :Acquire) -> (outcome :Outcome(Grant));
-  # Idempotent; if the grant came first, it is released and its minimum hold time is cleared.
+  # Acquires a lock. The request returns when the lock is granted, the request is rejected, or the wait times out. A repeated
+  # request with the same lock and lease, on any member, refers to the same claim. Closing the connection does not cancel
+  # the claim: call `locks/cancel`.
+  # - acquire: Required. The lock request.
+
   cancel @1 (call :Call, lock :Text, lease :UInt64, attempt :UInt64) -> (outcome :Outcome(Done));
-  # successor: a leader's release elects the waiting candidate with that owner or value, if there is one.
+  # Cancels a lock request. If the lock has already been granted, it is released and its minimum hold time is cleared. This
+  # method is idempotent.
+  # - lock: Required. The name of the lock.
+  # - lease: Required. The lease of the request.
+  # - attempt: The `attempt` of the request.
+
   release @2 (call :Call, lock :Text, token :UInt64, successor :Text) -> (outcome :Outcome(Done));
-  # An empty name: all locks that are held or waited for.
-  # The items of a page are holders and waiters. A lock whose items do not fit continues on the next page, under the same name.
+  # Releases a lock.
+  # - lock: Required. The name of the lock.
+  # - token: Required. The fencing token of the grant.
+  # - successor: When the leader of an election releases, the waiting candidate with this owner or value is elected, if
+  #   there is one.
+
   show @3 (call :Call, lock :Text, page :Page) -> (outcome :Outcome(LockList));
-  # Whether that token holds the lock: true only for its moment.
+  # Lists locks with their holders and waiters. The items of a page are holders and waiters. A lock whose items do not fit
+  # continues on the next page under the same name.
+  # - lock: The name of the lock. Empty lists all locks that have a holder or a waiter.
+
   check @4 (call :Call, lock :Text, token :UInt64) -> (outcome :Outcome(Checked));
-  # As show, with more. While the report's digest would be `seen`, the answer waits for a change: for at most waitMs, and
-  # half of the call's timeout. past: of a lock that is named. holdersOnly: without the queues.
-  # Only the first page has past and cycles. The digest covers one page.
+  # Checks whether a token holds a lock. The result can be stale by the time you use it, so it does not prevent races.
+  # - lock: Required. The name of the lock.
+  # - token: Required. The fencing token.
+
   inspect @5 (call :Call, lock :Text, holdersOnly :Bool, past :Bool, cycles :Bool, seen :UInt64, waitMs :UInt64, page :Page)
       -> (outcome :Outcome(Report));
-  # The leader of an election changes its value.
+  # Lists locks with their past holders and deadlocks. It extends `locks/show`, and can wait for a change. Only the first
+  # page contains `past` and `cycles`.
+  # - lock: The name of the lock. Empty lists all locks that have a holder or a waiter.
+  # - holdersOnly: If true, the queues are left out.
+  # - past: If true, the past holders of the named lock are included.
+  # - cycles: If true, deadlocks are included.
+  # - seen: The `digest` of the previous response. The request waits while the report has this digest.
+  # - waitMs: The longest wait for a different digest in milliseconds, limited to half of the request's timeout. 0 does not wait.
+
   proclaim @6 (call :Call, lock :Text, token :UInt64, value :Text) -> (outcome :Outcome(Done));
-  # The leader sees it in its Holder, and leads until it releases; then the successor is elected. token 0: any leader.
+  # Changes the value of an election's leader.
+  # - lock: Required. The name of the election.
+  # - token: Required. The leader's fencing token.
+  # - value: The new value, at most 4 KiB.
+
   askToResign @7 (call :Call, lock :Text, token :UInt64, successor :Text) -> (outcome :Outcome(Done));
-  # By an operator: the holders' leases are renewed no more, and the lock is free when they have ended, or atOnce.
-  # token 0: all holders. by: a label for people, beside the user's name.
+  # Asks the leader of an election to resign. The leader finds the request in its holder's `askedToResign`, and leads until
+  # it releases the lock.
+  # - lock: Required. The name of the election.
+  # - token: The leader's fencing token. 0 asks any leader.
+  # - successor: The owner or value of the candidate to elect when the leader releases the lock.
+
   unlock @8 (call :Call, lock :Text, token :UInt64, atOnce :Bool, by :Text, why :Text) -> (outcome :Outcome(Done));
-  # Atomically turns the lease's exclusive hold into a shared hold with a new token. Idempotent.
+  # Takes a lock away from its holders. This method is for operators. The holders' leases can no longer be renewed, and the
+  # lock is free when those leases have expired.
+  # - lock: Required. The name of the lock.
+  # - token: The fencing token of one holder. 0 selects all holders.
+  # - atOnce: If true, the lock is freed immediately, although a holder may still be working.
+  # - by: A label for people that is recorded alongside the user's name.
+  # - why: The reason, for people.
+
   downgrade @9 (call :Call, lock :Text, lease :UInt64, token :UInt64) -> (outcome :Outcome(Grant));
+  # Turns an exclusive hold into a shared hold. The change is atomic and returns a new token. This method is idempotent.
+  # - lock: Required. The name of the lock.
+  # - lease: Required. The lease that holds the lock.
+  # - token: Required. The fencing token of the exclusive hold.
 
   struct Acquire {
-    lock @0 :Text; lease @1 :UInt64; mode @2 :Mode; owner @3 :Text;
-    queue @4 :Bool;                                     # false: try
-    bounded @5 :Bool; waitMs @6 :UInt64;                # in the queue; counts only if bounded
-    attempt @7 :UInt64;                                 # the client's number of this wish
-    also @8 :List(Text);                                # further locks: all are granted together, under one token
-    permits @9 :UInt32;                                 # of the mode permit: so many may hold the lock
-    delayMs @10 :UInt64;                                # if the lease ends while it holds, its place stays empty so long
-    once @11 :Text;                                     # names a run, which is granted once in 30 days
-    value @12 :Text;                                    # of the mode candidate
-    around @13 :List(UInt64);                           # leases whose locks are not released before this claim is over
-    inside @14 :List(UInt64);                           # leases of the holds that this request is nested in: LOCKS.md
-    atLeastMs @15 :UInt64;                              # minimum hold time, counted from the grant
-    actualMode @16 :Mode;                               # of the mode withMinimumHold
+    # A request for a lock.
+
+    lock @0 :Text;                  # Required. The name of the lock.
+    lease @1 :UInt64;               # Required. The lease under which the lock is held. Use a separate lease for each holder.
+    mode @2 :Mode;                  # How the lock is held. The default is `exclusive`.
+    owner @3 :Text;                 # A label that identifies the holder for people.
+    queue @4 :Bool;                 # If true, the request waits for a busy lock. If false, it fails with `lock_held`.
+    bounded @5 :Bool;               # If true, `waitMs` limits the wait. In JSON, it defaults to true if `waitMs` is present.
+    waitMs @6 :UInt64;
+    # The longest wait in the queue in milliseconds, after which the request fails with `wait_timed_out`. Ignored if
+    # `bounded` is false.
+    attempt @7 :UInt64;
+    # The client's number for this request, which a retry and `locks/cancel` repeat. See docs/CLIENT_PROTOCOL.md.
+    also @8 :List(Text);            # Further locks. All locks are granted together, under one token.
+    permits @9 :UInt32;             # With the mode `permit`, the number of holders that the semaphore allows.
+    delayMs @10 :UInt64;
+    # The lock delay. If the lease ends while it holds the lock, its place stays empty for this many milliseconds.
+    once @11 :Text;                 # The name of a run, which is granted only once in 30 days.
+    value @12 :Text;                # With the mode `candidate`, the value that observers of the election receive.
+    around @13 :List(UInt64);
+    # The leases whose locks the program does not release before this claim ends. Used to detect deadlocks.
+    inside @14 :List(UInt64);       # The leases of the holds in which this request is nested. See docs/LOCKS.md.
+    atLeastMs @15 :UInt64;          # The minimum hold time in milliseconds, counted from the grant. 0 sets none.
+    actualMode @16 :Mode;           # With the mode `withMinimumHold`, the mode in which the lock is held.
   }
-  # exclusiveOnTerms: exclusive, for a request with also, delayMs or once. A member that does not know these fields would
-  # ignore them, but refuses this mode.
-  # withMinimumHold: the same precaution for a request with atLeastMs. The mode is then in actualMode.
-  enum Mode { exclusive @0; shared @1; permit @2; candidate @3; exclusiveOnTerms @4; withMinimumHold @5; }
+
+  enum Mode {
+    # How a lock is held.
+
+    exclusive @0;                   # The lock has one holder.
+    shared @1;                      # The lock has any number of readers, and no exclusive holder.
+    permit @2;                      # The lock is a semaphore with up to `permits` holders.
+    candidate @3;                   # The lock is an election, and its holder is the leader.
+    exclusiveOnTerms @4;
+    # The same as `exclusive`, for a request with `also`, `delayMs` or `once`. An old member would ignore those fields, but
+    # rejects this mode.
+    withMinimumHold @5;             # The same precaution for a request with `atLeastMs`. The real mode is in `actualMode`.
+  }
+
   struct Grant {
-    token @0 :UInt64; revision @1 :UInt64;
-    outerLease @2 :UInt64;                              # not 0: a nested reader uses this lease's hold, and must not release it
+    # A granted lock.
+
+    token @0 :UInt64;               # The fencing token. A later grant of the lock has a higher token.
+    revision @1 :UInt64;            # A revision at which the lock is held.
+    outerLease @2 :UInt64;          # If not 0, the request is a nested reader that uses this lease's hold and must not release it.
   }
-  struct LockList { locks @0 :List(Lock); revision @1 :UInt64; page @2 :PageEnd; changedRevision @3 :UInt64; }
+
+  struct LockList {
+    # A list of locks.
+
+    locks @0 :List(Lock);           # The locks in order of name.
+    revision @1 :UInt64;            # The revision at which the list was read.
+    page @2 :PageEnd;               # The cursor of the next page.
+    changedRevision @3 :UInt64;     # The revision at which the result last changed, or a later one. Pass it as `call.wait.after`.
+  }
+
   struct Lock {
-    lock @0 :Text; holders @1 :List(Holder); queue @2 :List(Waiter);
-    permits @3 :UInt32;                                 # of a semaphore: the smallest number that a holder named
-    delayMs @4 :UInt64;                                 # what is left of the delay after a holder was lost
-    atLeastMs @5 :UInt64; atLeastOwner @6 :Text;        # what is left of a former holder's minimum hold time
+    # The state of a lock.
+
+    lock @0 :Text;                  # The name of the lock.
+    holders @1 :List(Holder);       # The current holders.
+    queue @2 :List(Waiter);         # The waiters in queue order.
+    permits @3 :UInt32;             # For a semaphore, the smallest number of permits that a holder requested. Otherwise 0.
+    delayMs @4 :UInt64;             # The remaining lock delay in milliseconds after a holder was lost.
+    atLeastMs @5 :UInt64;           # The remaining minimum hold time of a former holder in milliseconds.
+    atLeastOwner @6 :Text;          # The owner of that former holder.
   }
+
   struct Holder {
-    token @0 :UInt64; lease @1 :UInt64; mode @2 :Mode; owner @3 :Text; heldMs @4 :UInt64;
-    value @5 :Text; askedToResign @6 :Bool; successor @7 :Text;
-    unlockedBy @8 :Text; unlockedWhy @9 :Text;
-    atLeastMs @10 :UInt64;                              # what is left of its minimum hold time
+    # A holder of a lock.
+
+    token @0 :UInt64;               # The fencing token.
+    lease @1 :UInt64;               # The lease under which the lock is held.
+    mode @2 :Mode;                  # How the lock is held.
+    owner @3 :Text;                 # The holder's label.
+    heldMs @4 :UInt64;              # The time since the grant in milliseconds.
+    value @5 :Text;                 # The value of an election's leader.
+    askedToResign @6 :Bool;         # True if a client has asked this leader to resign.
+    successor @7 :Text;             # The successor that the request to resign named.
+    unlockedBy @8 :Text;            # Who called `locks/unlock` for this holder. Empty if no client did.
+    unlockedWhy @9 :Text;           # The reason that was given to `locks/unlock`.
+    atLeastMs @10 :UInt64;          # The remaining minimum hold time in milliseconds.
   }
-  struct Waiter { position @0 :UInt64; lease @1 :UInt64; mode @2 :Mode; owner @3 :Text; waitingMs @4 :UInt64; value @5 :Text; }
-  struct Checked { holds @0 :Bool; revision @1 :UInt64; }
+
+  struct Waiter {
+    # A request in the queue of a lock.
+
+    position @0 :UInt64;            # The position in the queue. 1 is the next waiter.
+    lease @1 :UInt64;               # The lease of the request.
+    mode @2 :Mode;                  # The requested mode.
+    owner @3 :Text;                 # The waiter's label.
+    waitingMs @4 :UInt64;           # The time spent in the queue in milliseconds.
+    value @5 :Text;                 # The value of a candidate in an election.
+  }
+
+  struct Checked {
+    # The result of a check of a fencing token.
+
+    holds @0 :Bool;                 # True if the token holds the lock.
+    revision @1 :UInt64;            # The revision at which the token was checked.
+  }
+
   struct Report {
-    locks @0 :List(Lock); revision @1 :UInt64;
-    past @2 :List(PastHolder);                          # the newest first
-    cycles @3 :List(Cycle);
-    digest @4 :UInt64;                                  # of all but revision and durations
-    page @5 :PageEnd;
-    changedRevision @6 :UInt64;                         # The revision at which the result last changed, or a later one. Pass it as `call.wait.after`.
+    # A list of locks with their past holders and deadlocks.
+
+    locks @0 :List(Lock);           # The locks in order of name.
+    revision @1 :UInt64;            # The revision at which the report was read.
+    past @2 :List(PastHolder);      # The past holders, newest first.
+    cycles @3 :List(Cycle);         # The deadlocks.
+    digest @4 :UInt64;              # A hash of this page, except for the revision and the durations. Pass it as `seen`.
+    page @5 :PageEnd;               # The cursor of the next page.
+    changedRevision @6 :UInt64;     # The revision at which the result last changed, or a later one. Pass it as `call.wait.after`.
   }
+
   struct PastHolder {
-    token @0 :UInt64; mode @1 :Mode; owner @2 :Text; waitedMs @3 :UInt64; heldMs @4 :UInt64;
-    endedMs @5 :UInt64;                                 # Unix time
-    ending @6 :Ending; unlockedBy @7 :Text; unlockedWhy @8 :Text;
-    once @9 :Text;                                      # the name of its run
+    # A former holder of a lock.
+
+    token @0 :UInt64;               # The fencing token.
+    mode @1 :Mode;                  # How the lock was held.
+    owner @2 :Text;                 # The holder's label.
+    waitedMs @3 :UInt64;            # The time spent in the queue in milliseconds.
+    heldMs @4 :UInt64;              # The time for which the lock was held in milliseconds.
+    endedMs @5 :UInt64;             # The Unix time in milliseconds at which the hold ended.
+    ending @6 :Ending;              # How the hold ended.
+    unlockedBy @7 :Text;            # Who called `locks/unlock` for this holder. Empty if no client did.
+    unlockedWhy @8 :Text;           # The reason that was given to `locks/unlock`.
+    once @9 :Text;                  # The name of the run, if the request had `once`.
   }
-  enum Ending { released @0; lost @1; freed @2; }       # lost: with its lease. freed: by unlock, atOnce
-  # Programs that wait for each other: each for that of the next, and the last for that of the first.
-  struct Cycle { waits @0 :List(Blocked); }
-  struct Blocked { lock @0 :Text; lease @1 :UInt64; owner @2 :Text; blocker @3 :Text; }   # blocker: a holder's or waiter's owner
+
+  enum Ending {
+    # How a hold ended.
+
+    released @0;                    # The holder released the lock.
+    lost @1;                        # The holder's lease ended.
+    freed @2;                       # An operator called `locks/unlock` with `atOnce`.
+  }
+
+  struct Cycle {
+    # A deadlock.
+
+    waits @0 :List(Blocked);        # Each of these programs waits for the next, and the last waits for the first.
+  }
+
+  struct Blocked {
+    # One wait in a deadlock.
+
+    lock @0 :Text;                  # The lock for which the program waits.
+    lease @1 :UInt64;               # The lease of the waiting request.
+    owner @2 :Text;                 # The owner of the waiting request.
+    blocker @3 :Text;               # The owner of the holder or earlier waiter that blocks the request.
+  }
 }
 
 # ---------------------------------------------------------------------------------------------------------------
 
 interface Cluster {
-  # Answered by this node for itself, without a quorum.
+  # The status of the cluster, membership changes and backups. See docs/OPERATING.md.
+
   self @0 () -> (member :MemberStatus);
-  # Answered by this node after asking every other member for its self, for at most half of the timeout.
-  # A caller who may not ask gets an exception whose text begins with the error's name: "permission_denied: ".
+  # Returns the status of this member. It needs no quorum.
+  # - member: Required. The status of the member that served the request.
+
   status @1 (call :Call) -> (status :Status);
-  # Where the caller reaches this node from, as this node sees it: "host:port".
+  # Returns the status of all members. This member queries the others for at most half of the timeout. In Cap'n Proto, a
+  # caller without permission gets an exception whose text starts with the error's name, such as "permission_denied: ".
+  # - status: Required. The status of the cluster.
+
   whoAmI @2 () -> (address :Text);
-  # The newest revision, linearizable: where a watch from now on begins.
+  # Returns the client's address as this member sees it.
+  # - address: The address as "host:port".
+
   revision @3 (call :Call) -> (outcome :Outcome(Done));
+  # Returns the newest revision and its epoch. The read is linearizable. A watch of future changes starts after this revision.
 
-  # Who takes part. Linearizable, with the leader's view of how far each one is; or, serializable, the membership as
-  # this node has it, which is what a node that wants to join may ask any member for.
   members @4 (call :Call, serializable :Bool) -> (outcome :Outcome(MemberList));
-  # One change at a time; each is answered when it is committed. A member is added as a learner and promoted when it has caught up.
-  addMember @5 (call :Call, name :Text, peerAddress :Text) -> (outcome :Outcome(Changed));
-  promote @6 (call :Call, name :Text) -> (outcome :Outcome(Changed));
-  remove @7 (call :Call, name :Text) -> (outcome :Outcome(Changed));
-  # A learner that has caught up takes over another member's part, voter or learner, in one step.
-  replace @8 (call :Call, name :Text, newName :Text) -> (outcome :Outcome(Changed));
-  # Answered when that member leads.
-  transferLeadership @9 (call :Call, name :Text) -> (outcome :Outcome(Transferred));
-  # Where clients reach the members, as this node has it from its leader. Answered once that is known and differs from
-  # `known`: a client that asks again with what it was told hears of every change, and costs nothing in between.
-  endpoints @10 (known :List(Text)) -> (endpoints :List(Text));
-  # The state of this node as a file, from which a new cluster can be founded: docs/formats/BACKUP.md. It is kept until the
-  # capability is dropped.
-  # serializable: as this node has it, without asking a quorum.
-  backup @11 (call :Call, serializable :Bool) -> (outcome :Outcome(Backup));
-  # What uses this member's memory, largest first. Needs no quorum. prefix: only names that start with it.
-  # limit: the length of each list; 0: 10.
-  usage @12 (call :Call, prefix :Data, limit :UInt32) -> (outcome :Outcome(Usage));
+  # Lists the members. By default, the read is linearizable and includes each member's progress as the leader knows it.
+  # - serializable: If true, this member returns the membership that it knows. A joining member may request it from any member.
 
-  struct Usage { keys @0 :UsageList; services @1 :UsageList; locks @2 :UsageList; leases @3 :UsageList; }
-  # count: of keys, instances, holders and waiters, or leases. bytes: estimated memory.
-  struct UsageList { count @0 :UInt64; bytes @1 :UInt64; largest @2 :List(UsageGroup); }
-  # name: a prefix or a complete name. For leases it is the user who granted them, and empty if no user did.
-  # Groups may contain each other.
-  struct UsageGroup { name @0 :Data; isPrefix @1 :Bool; count @2 :UInt64; bytes @3 :UInt64; }
+  addMember @5 (call :Call, name :Text, peerAddress :Text) -> (outcome :Outcome(Changed));
+  # Adds a member as a learner. Promote the learner when it has caught up. Only one membership change runs at a time, and
+  # each request returns when its change is committed.
+  # - name: Required. The name of the new member.
+  # - peerAddress: Required. The "host:port" at which the other members reach the new member.
+
+  promote @6 (call :Call, name :Text) -> (outcome :Outcome(Changed));
+  # Makes a learner a voter.
+  # - name: Required. The name of the learner.
+
+  remove @7 (call :Call, name :Text) -> (outcome :Outcome(Changed));
+  # Removes a member.
+  # - name: Required. The name of the member.
+
+  replace @8 (call :Call, name :Text, newName :Text) -> (outcome :Outcome(Changed));
+  # Replaces a member with a learner in one step. The learner must have caught up, and takes over the member's part as a
+  # voter or a learner.
+  # - name: Required. The name of the member to remove.
+  # - newName: Required. The name of the learner.
+
+  transferLeadership @9 (call :Call, name :Text) -> (outcome :Outcome(Transferred));
+  # Makes another member the leader. The request returns when that member leads.
+  # - name: The name of the new leader.
+
+  endpoints @10 (known :List(Text)) -> (endpoints :List(Text));
+  # Returns the addresses at which clients reach the members. This member gets the list from its leader. The request waits
+  # until the list is known and differs from `known`, so a client that repeats the request with the last response is
+  # notified of every change, at no cost in between.
+  # - known: The list from the previous response. Empty for the first request.
+  # - endpoints: The addresses as "host:port".
+
+  backup @11 (call :Call, serializable :Bool) -> (outcome :Outcome(Backup));
+  # Returns the state of this member as a backup file. A new cluster can be bootstrapped from the file. See
+  # docs/formats/BACKUP.md. In Cap'n Proto, the member keeps the file until the capability is dropped.
+  # - serializable: If true, the member saves its own state without contacting a quorum. The backup may be stale.
+
+  usage @12 (call :Call, prefix :Data, limit :UInt32) -> (outcome :Outcome(Usage));
+  # Reports the largest users of this member's memory. It needs no quorum.
+  # - prefix: Counts only names that start with this prefix.
+  # - limit: The length of each list. 0 selects 10.
+
+  struct Usage {
+    # The memory use of a member, by kind of data.
+
+    keys @0 :UsageList;             # Required. The memory use of keys.
+    services @1 :UsageList;         # Required. The memory use of service instances.
+    locks @2 :UsageList;            # Required. The memory use of locks.
+    leases @3 :UsageList;           # Required. The memory use of leases.
+  }
+
+  struct UsageList {
+    # The memory use of one kind of data.
+
+    count @0 :UInt64;               # The number of keys, instances, holders and waiters, or leases.
+    bytes @1 :UInt64;               # The estimated memory in bytes.
+    largest @2 :List(UsageGroup);   # The largest groups, largest first. Groups may contain each other.
+  }
+
+  struct UsageGroup {
+    # A group of items that share a name or a prefix.
+
+    name @0 :Data;
+    # A prefix or a complete name. For leases, it is the user who granted them, and empty if no user did.
+    isPrefix @1 :Bool;              # True if `name` is a prefix.
+    count @2 :UInt64;               # The number of items in the group.
+    bytes @3 :UInt64;               # The estimated memory in bytes.
+  }
 
   struct MemberList {
-    clusterId @0 :UInt64;
-    leader @1 :Text;               # a name, or empty
-    changing @2 :Bool;             # a change of voters is under way
-    lastIndex @3 :UInt64;          # of the answering node's log
-    members @4 :List(Member);      # in order of name
-    # Who founded the cluster, in order of name: with the cluster's token they make its id, so that whoever joins can tell
-    # whether it was given this token, and nobody sends it. Empty: the answering node does not know.
-    founders @5 :List(Founder);
-  }
-  struct Founder { name @0 :Text; peerAddress @1 :Text; }
-  struct Member {
-    id @0 :UInt64; name @1 :Text; peerAddress @2 :Text;
-    endpoint @3 :Text;             # where clients reach it; empty: not known yet
-    part @4 :Part;
-    matchIndex @5 :UInt64;         # durably has the leader's log up to here, as the leader knows; 0: not known
-    dataId @6 :Text;               # of its data directory; empty: it has not been seen yet
-  }
-  # leaving: it still votes, until the change under way is complete. joining: a voter in a change under way.
-  enum Part { voter @0; learner @1; joining @2; leaving @3; }
-  # digest: of all its bytes but the last line, which has it too. made: in Unix seconds.
-  struct Backup { file @0 :File; size @1 :UInt64; revision @2 :UInt64; digest @3 :Text; made @4 :UInt64; }
-  interface File { read @0 (offset :UInt64, size :UInt32) -> (bytes :Data); }  # fewer bytes only at its end
-  # id and part: of the member that was added, promoted, or took over; of the removed one the id only.
-  struct Changed { id @0 :UInt64; part @1 :Part; index @2 :UInt64; }
-  struct Transferred { leader @0 :Text; term @1 :UInt64; }
+    # The membership of the cluster.
 
-  struct Status { clusterId @0 :UInt64; leader @1 :Text; members @2 :List(MemberStatus); }
+    clusterId @0 :UInt64;           # The ID of the cluster.
+    leader @1 :Text;                # The name of the leader, or empty if no leader is known.
+    changing @2 :Bool;              # True while a change of voters is in progress.
+    lastIndex @3 :UInt64;           # The index of the last log entry on the member that produced the list.
+    members @4 :List(Member);       # The members in order of name.
+    founders @5 :List(Founder);
+    # The initial members in order of name, or empty if this member does not know them. The cluster's ID is derived from
+    # them and the cluster token, so a joining member can verify its token without sending it.
+  }
+
+  struct Founder {
+    # An initial member of the cluster.
+
+    name @0 :Text;                  # The name of the member.
+    peerAddress @1 :Text;           # The member's peer address when the cluster was bootstrapped.
+  }
+
+  struct Member {
+    # A member of the cluster.
+
+    id @0 :UInt64;                  # The ID of the member.
+    name @1 :Text;                  # The name of the member.
+    peerAddress @2 :Text;           # The address at which the other members reach this member.
+    endpoint @3 :Text;              # The address at which clients reach this member. Empty if not known yet.
+    part @4 :Part;                  # Whether the member votes.
+    matchIndex @5 :UInt64;          # The index up to which the member has stored the leader's log, as the leader knows. 0 if unknown.
+    dataId @6 :Text;                # The ID of the member's data directory. Empty if the member has not been seen yet.
+  }
+
+  enum Part {
+    # Whether a member votes.
+
+    voter @0;                       # The member votes.
+    learner @1;                     # The member replicates the log but does not vote.
+    joining @2;                     # The member is becoming a voter in a change that is in progress.
+    leaving @3;                     # The member still votes until the change that is in progress completes.
+  }
+
+  struct Backup {
+    # A backup file.
+
+    file @0 :File;                  # Reads the file.
+    size @1 :UInt64;                # The size of the file in bytes.
+    revision @2 :UInt64;            # The revision of the saved state.
+    digest @3 :Text;                # The digest of the file except for its last line, which also contains this digest.
+    made @4 :UInt64;                # The Unix time in seconds at which the backup was created.
+  }
+
+  interface File {
+    # A file on a member.
+
+    read @0 (offset :UInt64, size :UInt32) -> (bytes :Data);
+    # Reads a part of the file.
+    # - offset: The position of the first byte.
+    # - size: The number of bytes to read.
+    # - bytes: The bytes. There are fewer than `size` only at the end of the file.
+  }
+
+  struct Changed {
+    # The result of a membership change.
+
+    id @0 :UInt64;                  # The ID of the member that was added, promoted or removed, or that took over.
+    part @1 :Part;                  # The new part of that member. It has no meaning after a removal.
+    index @2 :UInt64;               # The log index of the change.
+  }
+
+  struct Transferred {
+    # The result of a leadership transfer.
+
+    leader @0 :Text;                # The name of the new leader.
+    term @1 :UInt64;                # The Raft term of the new leader.
+  }
+
+  struct Status {
+    # The status of all members.
+
+    clusterId @0 :UInt64;           # The ID of the cluster.
+    leader @1 :Text;                # The name of the leader, or empty if no leader is known.
+    members @2 :List(MemberStatus); # The status of each member.
+  }
+
   struct MemberStatus {
-    id @0 :UInt64; name @1 :Text; endpoint @2 :Text; role @3 :Role; term @4 :UInt64;
-    commitIndex @5 :UInt64; appliedIndex @6 :UInt64;
-    healthy @7 :Bool;              # it answers; conditions say whether it does its part
-    leader @8 :Text; clusterId @9 :UInt64;
-    conditions @10 :List(Condition);   # what keeps it from doing its part, the gravest first. Older members say nothing here
-    others @11 :List(OtherMember); # as this member sees them
-    storage @12 :Storage;
-    historyFirstRevision @13 :UInt64;  # the lowest revision that can be watched from
-    historyLimits @14 :HistoryLimits;  # that this member applies when it leads
-    maxMessageBytes @15 :UInt64;   # it ends a connection on which a larger one comes; 0: 4 MiB
-    lastTerm @16 :UInt64; lastIndex @17 :UInt64;   # of the newest entry in its log, committed or not; 0: an older version
-    voters @18 :List(UInt64);      # ids, by its own log; those that join or leave, too
-    leaderEndpoint @19 :Text;      # where clients reach the leader; empty: not known
-    authMode @20 :Auth.Mode;
-    checksMembers @21 :Bool;       # its members' port takes only who proves to be a member
-    wouldRefuse @22 :List(Text);   # in the mode warn: whom it has let pass of late, and why it would not have
-    memory @23 :Memory;            # not set by older versions
-    # Problems that do not make the member unhealthy. Cluster.status lists them under conditions instead.
+    # The status of one member.
+
+    id @0 :UInt64;                  # The ID of the member.
+    name @1 :Text;                  # The name of the member.
+    endpoint @2 :Text;              # The address at which clients reach the member.
+    role @3 :Role;                  # The member's role in Raft.
+    term @4 :UInt64;                # The member's Raft term.
+    commitIndex @5 :UInt64;         # The highest log index that the member knows to be committed.
+    appliedIndex @6 :UInt64;        # The highest log index that the member has applied.
+    healthy @7 :Bool;               # True if the member responded. `conditions` shows whether it works correctly.
+    leader @8 :Text;                # The name of the member's leader, or empty if it knows no leader.
+    clusterId @9 :UInt64;           # The ID of the cluster.
+    conditions @10 :List(Condition);
+    # The problems that make the member unhealthy, most severe first. Older versions leave the list empty.
+    others @11 :List(OtherMember);  # The other members, as this member sees them.
+    storage @12 :Storage;           # The member's disk use.
+    historyFirstRevision @13 :UInt64;  # The oldest revision from which a watch can start.
+    historyLimits @14 :HistoryLimits;  # The limits on key history that this member applies when it leads.
+    maxMessageBytes @15 :UInt64;    # The member closes a connection that sends a larger message. 0 means 4 MiB.
+    lastTerm @16 :UInt64;           # The term of the member's newest log entry, committed or not. 0 for older versions.
+    lastIndex @17 :UInt64;          # The index of the member's newest log entry, committed or not. 0 for older versions.
+    voters @18 :List(UInt64);       # The IDs of the voters according to the member's log, including joining and leaving voters.
+    leaderEndpoint @19 :Text;       # The address at which clients reach the leader. Empty if unknown.
+    authMode @20 :Auth.Mode;        # Whether authentication is enabled.
+    checksMembers @21 :Bool;        # True if the peer port accepts only connections that authenticate as a member.
+    wouldRefuse @22 :List(Text);
+    # In the authentication mode `warn`, the recent clients that would have been rejected, with the reasons.
+    memory @23 :Memory;             # The member's memory use. Absent for older versions.
     warnings @24 :List(Condition);
-    sharedCa @25 :Text;            # why the peer port trusts certificates of the client port; empty if it does not
-    version @26 :Text;             # The member's version of Holdfast. Older versions leave it empty.
-    featureLevel @27 :UInt16;      # The feature level that is enabled in the cluster, as this member has applied it.
-    maxFeatureLevel @28 :UInt16;   # The highest feature level that this member supports.
+    # Problems that do not make the member unhealthy. `cluster/status` lists them under `conditions` instead.
+    sharedCa @25 :Text;             # Why the peer port trusts certificates of the client port. Empty if it does not.
+    version @26 :Text;              # The member's version of Holdfast. Older versions leave it empty.
+    featureLevel @27 :UInt16;       # The feature level that is enabled in the cluster, as this member has applied it.
+    maxFeatureLevel @28 :UInt16;    # The highest feature level that this member supports.
   }
-  # In bytes. limit: the member's --max-memory. quota: what the state may use on all members. 0: no limit.
-  struct Memory { limit @0 :UInt64; quota @1 :UInt64; state @2 :UInt64; }
-  # name: for scripts, one of docs/HEALTH.md, or of a newer version; reason: for people.
-  struct Condition { name @0 :Text; reason @1 :Text; }
-  # In bytes. unused: room in the files that holds nothing.
-  struct Storage { log @0 :UInt64; history @1 :UInt64; state @2 :UInt64; unused @3 :UInt64; }
-  struct HistoryLimits { ageMs @0 :UInt64; bytes @1 :UInt64; }   # 0: none
+
+  struct Memory {
+    # The memory use of a member. See docs/MEMORY.md.
+
+    limit @0 :UInt64;               # The member's `--max-memory` in bytes. 0 means no limit.
+    quota @1 :UInt64;               # The bytes that the state may use on every member. 0 means no limit.
+    state @2 :UInt64;               # The bytes that the state uses.
+  }
+
+  struct Condition {
+    # A problem of a member.
+
+    name @0 :Text;                  # The name for scripts, as listed in docs/HEALTH.md. Newer versions may add names.
+    reason @1 :Text;                # An explanation for people.
+  }
+
+  struct Storage {
+    # The disk use of a member.
+
+    log @0 :UInt64;                 # The size of the Raft log in bytes.
+    history @1 :UInt64;             # The size of the key history in bytes.
+    state @2 :UInt64;               # The size of the current state in bytes.
+    unused @3 :UInt64;              # The free space inside the files in bytes.
+  }
+
+  struct HistoryLimits {
+    # The limits on key history.
+
+    ageMs @0 :UInt64;               # How long history is kept in milliseconds. 0 means no limit.
+    bytes @1 :UInt64;               # The largest size of the history in bytes. 0 means no limit.
+  }
+
   struct OtherMember {
-    id @0 :UInt64;
-    reached @1 :Bool;              # the member that says this can send to it
-    matchIndex @2 :UInt64;         # a leader's: it durably has the log up to here; 0: not known
+    # Another member, as the reporting member sees it.
+
+    id @0 :UInt64;                  # The ID of the other member.
+    reached @1 :Bool;               # True if the reporting member can send to the other member.
+    matchIndex @2 :UInt64;
+    # The index up to which the other member has stored the log. Only a leader reports it. 0 if unknown.
   }
-  enum Role { follower @0; preCandidate @1; candidate @2; leader @3; unknown @4; }
+
+  enum Role {
+    # The role of a member in Raft.
+
+    follower @0;                    # The member follows a leader, or waits for one.
+    preCandidate @1;                # The member is checking whether it could win an election.
+    candidate @2;                   # The member is requesting votes.
+    leader @3;                      # The member is the leader.
+    unknown @4;                     # The member did not respond.
+  }
 }
 
 # ---------------------------------------------------------------------------------------------------------------
 
-# Users, roles and rights: docs/USERS.md.
 interface Auth {
-  # The token lasts for 5 minutes after its last use. reuse: one that this host got for the same password will do.
+  # Authentication, users, roles and permissions. See docs/USERS.md.
+
   logIn @0 (call :Call, user :Text, password :Text, reuse :Bool) -> (outcome :Outcome(Token));
-  # Ends the token of this call.
+  # Logs in with a password. The token expires 5 minutes after its last use.
+  # - user: Required. The name of the user.
+  # - password: Required. The user's password.
+  # - reuse: If true, the member may return a token that this host has already received for the same password.
+
   logOut @1 (call :Call) -> (outcome :Outcome(Done));
-  # A token that ends after ttlMs, used or not.
+  # Revokes the token of this request.
+
   issueToken @2 (call :Call, user :Text, ttlMs :UInt64) -> (outcome :Outcome(Token));
-  # name: of the user or role. items: roles, or names of certificates. password: of addUser and setPassword; empty: none.
+  # Issues a token with a fixed lifetime. Using the token does not extend it.
+  # - user: The user whom the token authenticates.
+  # - ttlMs: Required. The lifetime in milliseconds.
+
   change @3 (call :Call, action :Action, name :Text, items :List(Text), rights :List(Right), password :Text)
       -> (outcome :Outcome(Done));
-  # The caller or a user, with its roles; a role; all users; or all roles.
+  # Changes a user, a role or the authentication mode.
+  # - action: The change to make. The default is `addUser`.
+  # - name: The name of the user or role.
+  # - items: The roles or the certificate names that the action adds or removes.
+  # - rights: The permissions that the action grants, sets or revokes.
+  # - password: The password for `addUser` and `setPassword`. Empty sets no password.
+
   show @4 (call :Call, subject :Subject, name :Text, page :Page) -> (outcome :Outcome(View));
+  # Returns users and roles.
+  # - subject: Selects the users or roles. The default is `caller`.
+  # - name: The name of the user or role, with the subject `user` or `role`.
+
   check @5 (call :Call, user :Text, right :Right) -> (outcome :Outcome(Verdict));
-  # A user's issued tokens and logins that have not expired. For that user and for cluster administrators.
+  # Checks whether a user has a permission.
+  # - user: The name of the user.
+  # - right: Required. The permission to check.
+
   listTokens @6 (call :Call, user :Text, page :Page) -> (outcome :Outcome(TokenList));
-  # Revokes one of them. From feature level 10 on.
+  # Lists a user's issued tokens and logins that have not expired. That user and cluster administrators may call it.
+  # - user: The name of the user.
+
   revokeToken @7 (call :Call, user :Text, id :Text) -> (outcome :Outcome(Done));
-  # Needs no token. Revokes all tokens and logins of the user. From feature level 10 on.
+  # Revokes one token or login of a user. It requires feature level 10.
+  # - user: The name of the user.
+  # - id: Required. The ID of the token.
+
   changePassword @8 (call :Call, user :Text, currentPassword :Text, newPassword :Text) -> (outcome :Outcome(Done));
+  # Changes a user's password. It revokes all tokens and logins of the user. It needs no token, and requires feature level 10.
+  # - user: Required. The name of the user.
+  # - currentPassword: Required. The current password.
+  # - newPassword: Required. The new password.
 
   enum Action {
-    addUser @0; removeUser @1; setPassword @2; endTokens @3; grantRoles @4; revokeRoles @5; addNames @6; removeNames @7;
-    addRole @8; removeRole @9; grantRights @10; setRights @11; revokeRights @12; enable @13; warn @14; disable @15;
+    # A change to users, roles or the authentication mode.
+
+    addUser @0;                     # Creates the user `name`.
+    removeUser @1;                  # Deletes the user `name`.
+    setPassword @2;                 # Sets the user's password.
+    endTokens @3;                   # Revokes all tokens and logins of the user.
+    grantRoles @4;                  # Grants the roles in `items` to the user.
+    revokeRoles @5;                 # Revokes the roles in `items` from the user.
+    addNames @6;                    # Maps the certificate names in `items` to the user.
+    removeNames @7;                 # Removes the certificate names in `items` from the user.
+    addRole @8;                     # Creates the role `name`.
+    removeRole @9;                  # Deletes the role `name`.
+    grantRights @10;                # Adds the permissions in `rights` to the role.
+    setRights @11;                  # Sets the role's permissions for the ranges in `rights`.
+    revokeRights @12;               # Removes the permissions in `rights` from the role.
+    enable @13;                     # Enables authentication.
+    warn @14;                       # Reports the requests that authentication would reject, but allows them.
+    disable @15;                    # Disables authentication.
   }
-  enum Subject { caller @0; user @1; role @2; users @3; roles @4; }
-  enum Mode { off @0; warn @1; on @2; }
-  enum Kind { keys @0; services @1; locks @2; cluster @3; }
-  # On the names [begin, end); an empty end: to the last one.
-  struct Right { kind @0 :Kind; read @1 :Bool; write @2 :Bool; administer @3 :Bool; begin @4 :Data; end @5 :Data; }
-  # id: identifies the token in listTokens and revokeToken. It is not a secret.
-  struct Token { token @0 :Text; id @1 :Text; }
+
+  enum Subject {
+    # The users or roles to return.
+
+    caller @0;                      # The calling user with its roles.
+    user @1;                        # The named user with its roles.
+    role @2;                        # The named role.
+    users @3;                       # All users.
+    roles @4;                       # All roles.
+  }
+
+  enum Mode {
+    # Whether authentication is enabled.
+
+    off @0;                         # All requests are allowed.
+    warn @1;                        # Requests that would be rejected are allowed and reported.
+    on @2;                          # Requests need a user with the necessary permissions.
+  }
+
+  enum Kind {
+    # The kind of object to which a permission applies.
+
+    keys @0;                        # Keys.
+    services @1;                    # Services.
+    locks @2;                       # Locks and elections.
+    cluster @3;                     # The cluster itself.
+  }
+
+  struct Right {
+    # A permission on a range of names.
+
+    kind @0 :Kind;                  # The kind of object. The default is `keys`.
+    read @1 :Bool;                  # Allows reading.
+    write @2 :Bool;                 # Allows writing.
+    administer @3 :Bool;            # Allows administration.
+    begin @4 :Data;                 # The first name of the range.
+    end @5 :Data;                   # The first name after the range. Empty extends the range to the last name.
+  }
+
+  struct Token {
+    # An access token.
+
+    token @0 :Text;                 # The secret with which requests authenticate.
+    id @1 :Text;                    # Identifies the token in `auth/listTokens` and `auth/revokeToken`. It is not a secret.
+  }
+
   struct TokenInfo {
-    id @0 :Text;
-    login @1 :Bool;                # created by logIn, so each use extends it
-    expiresMs @2 :UInt64;          # Unix time
-    current @3 :Bool;              # the token of this call
+    # A token without its secret.
+
+    id @0 :Text;                    # The ID of the token.
+    login @1 :Bool;                 # True if `auth/logIn` created the token, so that each use extends it.
+    expiresMs @2 :UInt64;           # The Unix time in milliseconds at which the token expires.
+    current @3 :Bool;               # True for the token of this request.
   }
-  struct TokenList { tokens @0 :List(TokenInfo); page @1 :PageEnd; }
-  struct User { name @0 :Text; roles @1 :List(Text); names @2 :List(Text); hasPassword @3 :Bool; }
-  struct Role { name @0 :Text; rights @1 :List(Right); }
-  struct View { mode @0 :Mode; revision @1 :UInt64; users @2 :List(User); roles @3 :List(Role); page @4 :PageEnd; }
-  struct Verdict { allowed @0 :Bool; reason @1 :Text; }
+
+  struct TokenList {
+    # The tokens of a user.
+
+    tokens @0 :List(TokenInfo);     # The tokens and logins.
+    page @1 :PageEnd;               # The cursor of the next page.
+  }
+
+  struct User {
+    # A user.
+
+    name @0 :Text;                  # The name of the user.
+    roles @1 :List(Text);           # The names of the user's roles.
+    names @2 :List(Text);           # The certificate names that authenticate as this user.
+    hasPassword @3 :Bool;           # True if the user has a password.
+  }
+
+  struct Role {
+    # A named set of permissions.
+
+    name @0 :Text;                  # The name of the role.
+    rights @1 :List(Right);         # The permissions.
+  }
+
+  struct View {
+    # Users and roles.
+
+    mode @0 :Mode;                  # Whether authentication is enabled.
+    revision @1 :UInt64;            # The revision of the users and roles.
+    users @2 :List(User);           # The requested users.
+    roles @3 :List(Role);           # The requested roles, or the roles of the requested user.
+    page @4 :PageEnd;               # The cursor of the next page.
+  }
+
+  struct Verdict {
+    # The result of a permission check.
+
+    allowed @0 :Bool;               # True if the user has the permission.
+    reason @1 :Text;                # An explanation for people.
+  }
 }
