@@ -57,7 +57,7 @@ class JsonWriter {
 void write_json(capnp::DynamicStruct::Reader value, std::string& out);
 void write_json_text(std::string_view text, std::string& out);
 
-/// {"code":"lease_not_found","message":".."}, and "revision" if the error has one.
+/// {"code":"lease_not_found","message":".."}, with "revision" and "reason" if they are set.
 void write_json(const Error& error, std::string& out);
 
 }  // namespace holdfast::rpc::http

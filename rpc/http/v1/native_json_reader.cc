@@ -251,11 +251,24 @@ void set_defaults(DynamicStruct::Builder out) {
   if (out.getSchema() == capnp::Schema::from<schema::Registry::Instance>()) out.set("weight", 1);
 }
 
+/// Some values count only if a flag is set, because Cap'n Proto cannot tell 0 from an absent number. JSON
+/// can, so such a value sets its flag unless the request contains the flag too.
+void set_implied_flag(const Json& object, DynamicStruct::Builder out) {
+  const auto has = [&](const char* name) { return object.contains(name) && !object.at(name).is_null(); };
+  const auto imply = [&](StructSchema type, const char* value, const char* flag) {
+    if (out.getSchema() == type && has(value) && !has(flag)) out.set(flag, true);
+  };
+  imply(capnp::Schema::from<schema::Config::Put>(), "expected", "conditional");
+  imply(capnp::Schema::from<schema::Config::Delete>(), "expected", "conditional");
+  imply(capnp::Schema::from<schema::Locks::Acquire>(), "waitMs", "bounded");
+}
+
 void read_struct(const Json& value, DynamicStruct::Builder out, const Place& place) {
   const StructSchema type = out.getSchema();
   if (!value.is_object()) place.refuse("is " + shown(value) + ", not an object");
   if (is_key_range(type)) return read_key_range(value, out, place);
   set_defaults(out);
+  set_implied_flag(value, out);
   std::size_t chosen = 0;
   for (const auto& [name, content] : value.items()) {
     const auto found = type.findFieldByName(name.c_str());

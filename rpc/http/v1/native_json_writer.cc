@@ -132,6 +132,10 @@ void write_json(const Error& error, std::string& out) {
     out += ",\"revision\":";
     write_unsigned(error.revision.value(), out);
   }
+  if (error.reason != Reason::kNone) {
+    out += ",\"reason\":";
+    write_json_text(name_of(error.reason), out);
+  }
   out += '}';
 }
 
