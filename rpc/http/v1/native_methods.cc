@@ -7,6 +7,7 @@
 #include "rpc/http/v1/native_json.h"
 #include "schema/api.capnp.h"
 #include "schema/fields.h"
+#include "schema/streams.capnp.h"
 
 namespace holdfast::rpc::http {
 
@@ -53,6 +54,10 @@ Methods make_methods() {
       all.emplace(std::string(service.getProto().getName().cStr()) + "/" + method.getProto().getName().cStr(),
                   NativeMethod{service, method, *answer, ok_of(method.getResultType())});
     }
+  }
+  for (const auto method : capnp::Schema::from<schema::Streams>().getMethods()) {
+    all.emplace(std::string("streams/") + method.getProto().getName().cStr(),
+                NativeMethod{{}, method, Answer::kStream, method.getResultType()});
   }
   return all;
 }
@@ -126,6 +131,8 @@ bool comes_in_pages(capnp::StructSchema answer) {
 }
 
 bool turn_page(capnp::DynamicStruct::Reader answer, capnp::DynamicStruct::Builder request) {
+  // Only the first page of a blocking read waits.
+  if (request.has("call")) request.get("call").as<schema::Call>().disownWait();
   if (has_page_field(answer.getSchema())) {
     request.get("page").as<schema::Page>().setCursor(next_cursor(answer));
     return true;

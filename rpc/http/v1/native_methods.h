@@ -8,16 +8,17 @@
 
 namespace holdfast::rpc::http {
 
-/// One method of schema/api.capnp, as it is called over HTTP. Made from the schema: a new method is there
-/// without a line here.
+/// One method of the HTTP API. The methods are derived from schema/api.capnp and schema/streams.capnp, so a
+/// new method needs no code here.
 struct NativeMethod {
   enum class Answer {
     kResults,  ///< one JSON object
     kEvents,   ///< the calls that the schema's watcher gets, as server-sent events
     kFile,     ///< the bytes of a schema::Cluster::File
+    kStream,   ///< a method of schema/streams.capnp: the calls on its `events`, as server-sent events
   };
 
-  capnp::InterfaceSchema::Method service;  ///< of schema::Holdfast, whose result is what has the method
+  capnp::InterfaceSchema::Method service;  ///< returns the method's interface; unset for kStream
   capnp::InterfaceSchema::Method method;
   Answer answer = Answer::kResults;
   capnp::StructSchema ok;  ///< what it answers with, if it has an outcome: its `ok`; else its results
@@ -26,8 +27,9 @@ struct NativeMethod {
 /// By path, "config/put", in order. What returns other capabilities than those above is not there.
 const std::map<std::string, NativeMethod, std::less<>>& native_methods();
 
-/// {"methods":["POST /v1/config/put",..]}, and the same with all types.
+/// {"methods":["POST /v1/config/put",..]}
 const std::string& method_list();
+/// The text of /v1/openapi.json. Defined in rpc/http/openapi/document.cc.
 const std::string& openapi_document();
 
 /// Lists that come in pages: one answer may not have all that was asked for.
