@@ -41,25 +41,7 @@ std::uint64_t Grants::await(std::string lock, LeaseId lease, std::uint64_t attem
   return id;
 }
 
-std::uint64_t Grants::follow(const std::string& lock, bool holders_only,
-                             Callback<void(Result<void>)> changed) {
-  const std::uint64_t id = ++last_id_;
-  followers_.emplace(followed_by_id_[id] = {lock, holders_only, id}, std::move(changed));
-  return id;
-}
-
-void Grants::tell_followers(const std::string& lock, bool holders_only) {
-  std::vector<Callback<void(Result<void>)>> told;
-  const auto end = followers_.upper_bound({lock, holders_only, last_id_});
-  for (auto one = followers_.lower_bound({lock, holders_only, 0}); one != end; one = followers_.erase(one)) {
-    followed_by_id_.erase(std::get<std::uint64_t>(one->first));
-    told.push_back(std::move(one->second));
-  }
-  for (auto& changed : told) changed({});
-}
-
 void Grants::forget(std::uint64_t id) {
-  if (const auto followed = followed_by_id_.extract(id)) followers_.erase(followed.mapped());
   auto claim = by_id_.find(id);
   if (claim == by_id_.end()) return;
   auto [i, end] = waiting_.equal_range(claim->second);
@@ -69,12 +51,6 @@ void Grants::forget(std::uint64_t id) {
 }
 
 void Grants::on_change(const lock::Change& change) {
-  if (!followers_.empty()) {
-    for (const std::string& lock : {change.lock, std::string()}) {
-      tell_followers(lock, false);
-      if (change.token) tell_followers(lock, true);
-    }
-  }
   if (waiting_.empty()) return;
   Claim claim(change.lock, change.lease);
   if (change.type == lock::ChangeType::kQueued) {
@@ -93,8 +69,6 @@ void Grants::on_change(const lock::Change& change) {
 }
 
 void Grants::fail_all(const Error& error) {
-  followed_by_id_.clear();
-  for (auto& [followed, changed] : std::exchange(followers_, {})) changed(fail(error));
   by_id_.clear();
   for (auto& [claim, waiting] : std::exchange(waiting_, {})) waiting.done(fail(error));
 }

@@ -3,7 +3,6 @@
 #include <cstdint>
 #include <map>
 #include <string>
-#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -12,8 +11,7 @@
 #include "base/result.h"
 #include "lock/lock_table.h"
 
-/// Calls that wait in a lock's queue for their grant, or for a lock to change. The queue itself is in the
-/// log (lock/); this only remembers whom to tell.
+/// Calls that wait in a lock's queue for their grant. The queue itself is replicated state (lock/).
 namespace holdfast::node {
 
 struct Grant {
@@ -31,10 +29,6 @@ class Grants {
   /// with kNotLeader when this member stops leading, so that the client asks again elsewhere. Several may
   /// wait for one claim. Returns: an id for forget().
   std::uint64_t await(std::string lock, LeaseId lease, std::uint64_t attempt, Done done);
-  /// Runs `changed` at the next change of the lock, or of any if the name is empty; on any member. With
-  /// `holders_only` not for what happens in a queue. Errors: as await() when leading stops. Returns: as
-  /// await().
-  std::uint64_t follow(const std::string& lock, bool holders_only, Callback<void(Result<void>)> changed);
   /// The caller has gone; its claim stays.
   void forget(std::uint64_t id);
 
@@ -51,11 +45,7 @@ class Grants {
   };
   /// Takes out those who wait for attempts up to `newest` of the claim.
   std::vector<Waiting> take(const Claim& claim, std::uint64_t newest);
-  void tell_followers(const std::string& lock, bool holders_only);
 
-  using Followed = std::tuple<std::string, bool, std::uint64_t>;  // lock, holders_only, id
-  std::map<Followed, Callback<void(Result<void>)>> followers_;
-  std::map<std::uint64_t, Followed> followed_by_id_;
   std::multimap<Claim, Waiting> waiting_;
   std::map<std::uint64_t, Claim> by_id_;
   std::uint64_t last_id_ = 0;

@@ -51,6 +51,7 @@ void Node::write_checkpoint(Callback<void()> durable) { impl_->write_checkpoint(
 
 Grants& Node::grants() { return impl_->grants(); }
 WatchHub& Node::watches() { return impl_->watches(); }
+ChangeTracker& Node::changes() { return impl_->changes(); }
 PastReads& Node::past_reads() { return impl_->past_reads(); }
 const state::Machine& Node::machine() const { return impl_->machine(); }
 ClusterTime Node::cluster_time() const { return impl_->cluster_time(); }

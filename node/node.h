@@ -26,6 +26,7 @@
 #include "node/ports/snapshot_store.h"
 #include "node/ports/storage_use.h"
 #include "node/ports/transport.h"
+#include "node/watch/change_tracker.h"
 #include "node/watch/watch_hub.h"
 #include "raft/core.h"
 #include "state/command.h"
@@ -139,6 +140,7 @@ class Node {
 
   Grants& grants();
   WatchHub& watches();
+  ChangeTracker& changes();
   const state::Machine& machine() const;
   /// What machine() does not have: the configuration as it was.
   PastReads& past_reads();

@@ -260,7 +260,10 @@ void Node::Impl::apply(const raft::Entry& entry) {
     const std::size_t leases_left = machine_->leases().all().size();
     if (leases_left < leases) counters_.leases_ended.add(leases - leases_left);
     if (leases_left > leases) counters_.leases_granted.add(leases_left - leases);
-    if (was_backup && machine_->backup_made() == 0) watches_.replaced(before);
+    if (was_backup && machine_->backup_made() == 0) {
+      watches_.replaced(before);
+      changes_.reset();
+    }
     if (machine_->auth().revision() != rights) watches_.wake_all();
     if (applied.compare) compare_state(entry.index);
     log_feature_level();
@@ -306,6 +309,7 @@ state::Reply Node::Impl::reply_to(state::Applied applied) {
 
 void Node::Impl::publish(const std::vector<state::Event>& events) {
   watches_.on_events(events);
+  changes_.on_events(events);
   if (events.size() >= kManyEvents) static_cast<void>(now());
   for (const state::Event& event : events) {
     count(event, counters_);

@@ -74,6 +74,7 @@ class Node::Impl final : public DriverListener {
   PastReads& past_reads() { return past_reads_; }
   Grants& grants() { return grants_; }
   WatchHub& watches() { return watches_; }
+  ChangeTracker& changes() { return changes_; }
 
  private:
   // What the driver tells: replica side of the node (node_impl.cc).
@@ -165,6 +166,7 @@ class Node::Impl final : public DriverListener {
   LeaderDuties duties_;
   FoundingWait founding_wait_;
   WatchHub watches_;
+  ChangeTracker changes_{*machine_};
   PastReads past_reads_;
   Driver driver_;
   Checkpointer checkpointer_;
@@ -175,15 +177,13 @@ class Node::Impl final : public DriverListener {
 
   raft::Role role_ = raft::Role::kFollower;
   Term term_;
-  MemberId known_leader_, last_leader_;  // the last one stays while none is known
-  Instant leader_heard_ = Instant();
-  Instant leaderless_since_ = Instant();  // counts while no leader is known
-  Index leader_commit_;                   // as the last leader said
+  MemberId known_leader_, last_leader_;          // the last one stays while none is known
+  Instant leader_heard_{}, leaderless_since_{};  // the second counts while no leader is known
+  Index leader_commit_;                          // as the last leader said
   Backlog backlog_;
   bool started_ = false, stopping_ = false, is_serving_leader_ = false;
-  bool flush_posted_ = false, flush_delayed_ = false;
+  bool flush_posted_ = false, flush_delayed_ = false, told_rolled_back_ = false;
   std::string told_members_, told_founders_;  // what the log said last of who takes part, and is awaited
-  bool told_rolled_back_ = false;
   Space space_;
   Instant hand_over_again_ = kNever;  // while space is low and this member leads
   bool halted_ = false;               // see Options::outdated and Options::state_differs

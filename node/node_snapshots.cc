@@ -71,6 +71,7 @@ void Node::Impl::installed(const raft::Snapshot& snapshot, state::Machine& fresh
   watches_.replacing(fresh);
   machine_->swap(fresh);
   watches_.replaced(before);
+  changes_.reset();
   if (machine_->auth().mode() != auth::Mode::kOff) watches_.wake_all();
   past_reads_.index().start();
   checkpointer_.replaced();

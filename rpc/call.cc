@@ -7,7 +7,10 @@
 #include "base/seeded_bug.h"
 #include "raft/quorum.h"
 #include "rpc/auth/audit_log.h"
+#include "rpc/auth/warn_list.h"
 #include "rpc/propose.h"
+#include "rpc/reads/blocking_read.h"
+#include "rpc/request_level.h"
 
 namespace holdfast::rpc {
 
@@ -20,9 +23,6 @@ constexpr milliseconds kPause{10};
 constexpr milliseconds kGrace{50};
 // For a follower to answer by itself: it may be far behind, or its leader silent.
 constexpr milliseconds kPatienceHere{250};
-
-// In reads of one key.
-constexpr std::size_t kCostlyAnswer = 64;
 
 /// True for an answer after which another attempt is worth making: nothing happened, and a leader may be
 /// found now. Disks that are full stay so until somebody sees to it.
@@ -155,21 +155,6 @@ bool may_have_stale_rights(const ServiceContext& context, const Caller& caller) 
          context.node.machine().feature_level() < state::level::kUsers;
 }
 
-/// An older leader would ignore an instance's zone or check, and report success. Nothing is known of a leader
-/// whose announcement this member has not applied.
-Result<void> check_understood(const state::Machine& machine, MemberId leader, const Request& request) {
-  const auto* const resolve = std::get_if<ResolveService>(&request);
-  if (resolve != nullptr && resolve->routable && machine.level_of(leader) < state::level::kRouting) {
-    return fail(Errc::kUnavailable,
-                "this member is behind, and the leader cannot select routable instances; try again");
-  }
-  const auto* const wish = std::get_if<state::RegisterInstance>(&request);
-  if (wish == nullptr || !machine.members().contains(leader)) return {};
-  const std::uint16_t needed = state::OperationTraits<state::RegisterInstance>::level_of(*wish);
-  if (needed < state::level::kHealth || needed <= machine.level_of(leader)) return {};
-  return state::check_level(needed, machine.feature_level());
-}
-
 Error not_leader_here(const node::Node& node) {
   const auto leader = node.leader();
   return {Errc::kNotLeader,
@@ -177,8 +162,6 @@ Error not_leader_here(const node::Node& node) {
                  : std::string("this member is not the leader, and no leader is known"),
           {}};
 }
-
-Error stopping_here() { return {Errc::kStopping, "this member is stopping; use another member", {}}; }
 
 Error no_leader(const Error& last) {
   return {Errc::kUnavailable,
@@ -232,9 +215,12 @@ void Call::start() {
   if (options_.reach == Reach::kCluster) {
     if (Result<void> fits = check_size(request_, context_); !fits) return finish(fail(fits.error()));
   }
+  if (options_.wait) {
+    if (Result<void> valid = check_can_wait(request_); !valid) return finish(fail(std::move(valid.error())));
+  }
   if (options_.caller && !options_.caller->token_hash.empty()) {
     user_ = context_.gate.identify(options_, request_);
-    if (options_.reach == Reach::kCluster && waits_without_bound(request_))
+    if (options_.reach == Reach::kCluster && (options_.wait || waits_without_bound(request_)))
       login_ = context_.gate.hold(*options_.caller);
   }
   if (order_) place_ = order_->enter();
@@ -248,7 +234,7 @@ void Call::attempt() {
   const node::Node& node = context_.node;
   const AnsweredBy by = answered_by(request_);
   if (by == AnsweredBy::kThisMember) return attempt_here(remaining());
-  if (node.is_stopping()) return finish(fail(stopping_here()));
+  if (node.is_stopping()) return give_up_stopping();
   if (options_.term && options_.term != node.term()) return finish(fail(not_leader_here(node)));
   if (node.is_leader()) {
     if (order_ && !is_its_turn(context_.identity.member, node.term())) return;
@@ -332,8 +318,10 @@ void Call::find_leader() {
 }
 
 void Call::pass_on(const node::LeaderInfo& leader) {
-  if (Result<void> known = check_understood(context_.node.machine(), leader.id, request_); !known)
-    return finish(fail(std::move(known.error())));
+  if (Result<void> supported = check_leader_level(context_.node.machine(), leader.id, request_); !supported) {
+    tried_here_ = false;  // a read is retried on this member
+    return settle(may_have_acted_ ? may_have_acted(supported.error()) : std::move(supported.error()));
+  }
   const Term term = context_.node.term();
   if (order_ && !is_its_turn(leader.id, term)) return;
   CallOptions options = options_;
@@ -417,8 +405,7 @@ void Call::settle(Error error) {
   const bool left_waiting = error.code == Errc::kNotLeader || error.code == Errc::kStopping;
   may_have_acted_ |= was_sent && if_lost(request_) == IfLost::kRepeat && left_waiting;
   const bool may_ask = options_.reach == Reach::kCluster && is_worth_another_attempt(error.code);
-  // Nothing happened, and another member can see to it that it does.
-  if (may_ask && context_.node.is_stopping()) return finish(fail(stopping_here()));
+  if (may_ask && context_.node.is_stopping()) return give_up_stopping();
   if (may_ask && remaining() > kPause) {
     if (std::exchange(is_under_way_, false)) order_->again(place_);
     // The caller was identified by a state that may have been old. Only a claim that was let in here, and may
@@ -438,7 +425,57 @@ void Call::settle(Error error) {
   finish(fail(may_ask ? no_leader(error) : std::move(error)));
 }
 
+void Call::give_up_stopping() {
+  if (!may_have_acted_) return finish(fail(Errc::kStopping, "this member is stopping; use another member"));
+  finish(fail(Errc::kUnknown,
+              "this member is stopping, and the request may have taken effect; repeat the request on another "
+              "member, or cancel it there"));
+}
+
+bool Call::keeps_waiting(const Answer& answer) {
+  const Wait& wait = *options_.wait;
+  const Duration left = times_.begun + wait.limit - context_.loop.now();
+  if (left <= Duration(0) || context_.parked.is_stopping()) return false;
+  const AfterRead next = after_read(context_, request_, answer, wait.after);
+  if (next == AfterRead::kRespond) return false;
+  times_.waits = true;
+  auto wake =
+      guard([this] { context_.answers.add(options_.connection(), 1, guard([this] { read_again(); })); });
+  if (next == AfterRead::kReadAgain) {
+    wake();
+  } else {
+    keep_parked(context_.parked.await_change(ReadSubject(request_).get(), wait.after, left, std::move(wake)));
+  }
+  return true;
+}
+
+void Call::read_again() {
+  work_.reset();
+  deadline_ = context_.loop.now() + options_.timeout;
+  pause_ = kFirstPause;
+  tried_here_ = is_sent_ = false;
+  user_ = {};
+  judged_at_ = 0;
+  attempt();
+}
+
+void Call::keep_parked(ParkedCalls::Ticket ticket) {
+  struct Parked {
+    Parked(ParkedCalls::Ticket parked, const Call& call)
+        : ticket(std::move(parked)),
+          read(call.context_.gate.warn_list(), call.options_.caller.get(), call.options_.protocol, call.user_,
+               uses_of(call.request_)) {}
+    ParkedCalls::Ticket ticket;
+    OpenRead read;
+  };
+  work_ = std::make_shared<Parked>(std::move(ticket), *this);
+}
+
 void Call::finish(Result<Answer> answer) {
+  if (answer && options_.protocol != Protocol::kEtcd) {
+    set_changed_revision(context_, request_, *answer);
+    if (options_.wait && keeps_waiting(*answer)) return;
+  }
   if (place_ != 0) order_->end(std::exchange(place_, 0), answer || is_unknown(answer.error().code));
   measure(answer);
   if (audited_user_) audit(answer);
@@ -482,77 +519,6 @@ void Call::tell_slow(const Result<Answer>& answer, Instant ended) const {
   if (passed_to_) slow.passed_to = other ? other->name : "a former member";
   if (times_.is_applied) slow.log = context_.node.log_times();
   context_.slow_calls.write(slow);
-}
-
-Pending::Pending(Call& call) : call_(&call) { call.pending_ = this; }
-Pending::Pending(Pending&& other) noexcept : call_(std::exchange(other.call_, nullptr)) {
-  if (call_) call_->pending_ = this;
-}
-Pending::~Pending() {
-  if (call_) end(fail(Errc::kUnknown, "this member is stopping; the request may still take effect"));
-}
-
-bool Pending::has_room() const { return !call_ || call_->has_room(); }
-
-void Pending::end(Result<Answer> answer) {
-  if (call_) std::exchange(call_, nullptr)->ended_here(std::move(answer));
-}
-
-void Pending::reached(Point point) {
-  if (!call_) return;
-  CallTimes& times = call_->times_;
-  if (point == Point::kProposed) times.proposed = call_->context_.loop.recent();
-  times.is_applied = point == Point::kApplied;
-  times.waits |= point == Point::kQueued;
-}
-
-template <typename Then>
-void Pending::in_turn(std::size_t cost, Then then) {
-  if (!call_) return;
-  Call& call = *call_;
-  call.times_.confirmed = call.context_.loop.recent();
-  auto go_on = [pending = std::move(*this), then = std::move(then)]() mutable {
-    if (!pending.call_) return;
-    Call& waits = *pending.call_;
-    waits.times_.answering = waits.context_.loop.recent();
-    if (waits.has_room()) return then(std::move(pending));
-    waits.when_room([pending = std::move(pending), then = std::move(then)]() mutable {
-      if (pending.call_) then(std::move(pending));
-    });
-  };
-  call.context_.answers.add(call.options_.connection(), cost, std::move(go_on));
-}
-
-void Pending::end_in_turn(std::size_t cost, Callback<Result<Answer>()> make) {
-  in_turn(cost, [cost, make = std::move(make)](Pending pending) mutable {
-    Result<Answer> answer = make();
-    // Beside what it cost a look at the clock is nothing, and those who measure go by the last one.
-    if (cost >= kCostlyAnswer && pending.call_) static_cast<void>(pending.call_->context_.loop.now());
-    pending.end(std::move(answer));
-  });
-}
-
-void Pending::begin_in_turn(std::size_t cost, Callback<void(Pending)> begin) {
-  in_turn(cost, std::move(begin));
-}
-
-UserId Pending::user() const { return call_ ? call_->user_ : UserId(); }
-
-std::optional<state::Author> Pending::author() const {
-  const state::Machine& machine = call_->context_.node.machine();
-  if (!call_->options_.caller || machine.feature_level() < state::level::kUsers) return std::nullopt;
-  state::Author author{call_->user_};
-  if (!author.user) return author;
-  if (const auth::User* const known = machine.auth().find(author.user)) author.name = known->name;
-  if (const auto* const transact = std::get_if<Transact>(&call_->request_))
-    author.reads = reads_of(*transact);
-  return author;
-}
-
-Result<void> Pending::check_rights() { return call_ ? call_->check_rights() : Result<void>(); }
-
-void Pending::keep(std::shared_ptr<void> work) {
-  if (call_) call_->work_ = std::move(work);
 }
 
 }  // namespace holdfast::rpc

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -37,6 +38,10 @@ class Pending {
   void end_in_turn(std::size_t cost, Callback<Result<Answer>()> make);
   /// The same for an answer that takes more than one step to make: `begin` runs then.
   void begin_in_turn(std::size_t cost, Callback<void(Pending)> begin);
+  /// Waits in ParkedCalls. `await` parks the call with the callback that it receives, and returns the ticket.
+  /// After the wake-up, `resume` runs as with begin_in_turn(). Requires: is_wanted().
+  void park(const std::function<ParkedCalls::Ticket(Callback<void()>)>& await, std::size_t cost,
+            Callback<void(Pending)> resume);
   /// For SlowCalls. Cheap.
   enum class Point {
     kProposed,
@@ -118,7 +123,14 @@ class Call {
   void returned(PassedOn outcome);
   void ended_here(Result<Answer> answer);
   void settle(Error error);
+  /// Ends the call on a member that is stopping.
+  void give_up_stopping();
   void finish(Result<Answer> answer);
+  /// For a blocking read. Returns: true if the call waits for a change instead of returning this result.
+  bool keeps_waiting(const Answer& answer);
+  void read_again();
+  /// Keeps the ticket, and lists the call as an open read in warn mode.
+  void keep_parked(ParkedCalls::Ticket ticket);
   Duration remaining() const;
   /// For what waits elsewhere while this may be destroyed.
   template <typename F>

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -42,6 +43,14 @@ enum class Reach { kCluster, kThisMember };
 /// How a call reached this member. kPeer: another member forwarded the call, and audits it.
 enum class Protocol : std::uint8_t { kCapnp, kHttp, kEtcd, kDns, kPeer };
 
+/// Makes a read wait for a change of its result. See docs/BLOCKING_READS.md.
+struct Wait {
+  static constexpr milliseconds kDefaultLimit = std::chrono::minutes(1);
+
+  Revision after;  ///< the `changed` revision of the previous response
+  milliseconds limit = kDefaultLimit;
+};
+
 /// What goes with every call, whatever it asks for.
 struct CallOptions {
   Duration timeout{kDefaultCallTimeout};  ///< at most limits::kMaxCallTimeout
@@ -54,6 +63,8 @@ struct CallOptions {
   /// A refusal is not confirmed with the leader first: the caller needs its answer before start() returns.
   bool at_once = false;
   Protocol protocol = Protocol::kCapnp;
+  /// The call waits on this member, so this field is not forwarded. `timeout` then applies to each read.
+  std::optional<Wait> wait = {};
 
   node::FairTaskQueue::Owner connection() const { return caller ? caller->connection : 0; }
 };

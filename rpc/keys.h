@@ -24,6 +24,7 @@ struct RangePage {
   bool keys_only = false;
   std::size_t bytes = 0;  ///< about what the entries take in a message
   std::vector<config::KeyValue> entries;
+  Revision changed = {};  ///< see rpc/reads/blocking_read.h
 };
 
 enum class SortBy : std::uint8_t { kKey, kVersion, kCreateRevision, kModRevision, kValue };

@@ -1,9 +1,7 @@
 #include <algorithm>
 #include <iterator>
-#include <memory>
 #include <utility>
 
-#include "rpc/auth/warn_list.h"
 #include "rpc/call.h"
 #include "rpc/locks.h"
 #include "rpc/wire_size.h"
@@ -174,46 +172,6 @@ Result<Answer> as_answer(Result<LockReport> report) {
   return Answer(*std::move(report));
 }
 
-/// A call that waits for a lock to change, or for its time to be over. The call owns it.
-class LockFollower {
- public:
-  static void start(ServiceContext& context, const InspectLocks& asked, const CallOptions& options,
-                    Duration wait, Pending pending) {
-    const auto follower = std::make_shared<LockFollower>(context, asked, options, std::move(pending));
-    follower->pending_.reached(Pending::Point::kQueued);
-    follower->pending_.keep(follower);
-    follower->timer_ = context.loop.after(wait, [self = follower.get()] { self->answer(); });
-    follower->id_ = context.node.grants().follow(
-        asked.lock, asked.holders_only, [self = follower.get()](const Result<void>&) { self->answer(); });
-  }
-
-  LockFollower(ServiceContext& context, const InspectLocks& asked, const CallOptions& options,
-               Pending pending)
-      : context_(context),
-        asked_(asked),
-        pending_(std::move(pending)),
-        read_(context.gate.warn_list(), options.caller.get(), options.protocol, pending_.user(),
-              uses_of(asked)) {}
-  ~LockFollower() { context_.node.grants().forget(id_); }
-  LockFollower(const LockFollower&) = delete;
-  LockFollower& operator=(const LockFollower&) = delete;
-
- private:
-  /// Whatever has become of this member: its state is no older than when the read was confirmed.
-  void answer() {
-    pending_.end_in_turn(cost_of(asked_), [&context = context_, &asked = asked_, user = pending_.user()] {
-      return as_answer(report_of(asked, context, user));
-    });
-  }
-
-  ServiceContext& context_;
-  const InspectLocks& asked_;  // the call's
-  Pending pending_;
-  OpenRead read_;
-  std::unique_ptr<Loop::Timer> timer_;
-  std::uint64_t id_ = 0;
-};
-
 }  // namespace
 
 Result<LockList> ShowLocks::look(ServiceContext& context, UserId user) const {
@@ -240,11 +198,18 @@ void InspectLocks::start(ServiceContext& context, const CallOptions& options, Du
                          Pending pending) const {
   if (Result<void> valid = validate(); !valid) return pending.end(fail(std::move(valid).error()));
   const Duration patience = std::min<Duration>(std::min(wait, limits::kMaxCallTimeout), options.timeout / 2);
-  auto look = [&context, this, &options, patience](Pending in_turn) {
+  auto look = [&context, this, patience](Pending in_turn) {
     Result<LockReport> report = report_of(*this, context, in_turn.user());
-    if (!report || report->digest != seen || patience == Duration(0))
+    if (!report || report->digest != seen || patience == Duration(0) || context.parked.is_stopping())
       return in_turn.end(as_answer(std::move(report)));
-    LockFollower::start(context, *this, options, patience, std::move(in_turn));
+    const auto kind = holders_only ? node::Subject::Kind::kLockHolders : node::Subject::Kind::kLocks;
+    const auto await_change = [&](Callback<void()> wake) {
+      return context.parked.await_change({kind, nullptr, lock}, report->revision, patience, std::move(wake));
+    };
+    // No second confirmation is needed: the state is at least as new as when the read was confirmed.
+    in_turn.park(await_change, cost_of(*this), [&context, this](Pending woken) {
+      woken.end(as_answer(report_of(*this, context, woken.user())));
+    });
   };
   context.node.linearizable_read(
       within, [look, cost = cost_of(*this), pending = std::move(pending)](Result<void> confirmed) mutable {

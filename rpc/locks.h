@@ -63,6 +63,7 @@ struct LockList {
   std::vector<LockDetails> locks;
   Revision revision;
   PageEnd page = {};
+  Revision changed = {};  ///< see rpc/reads/blocking_read.h
 };
 /// An empty name: all locks that are held or waited for.
 struct ShowLocks {
@@ -80,6 +81,7 @@ struct LockReport {
   std::uint64_t digest = 0;  ///< of all above but durations
   Revision revision;
   PageEnd page = {};
+  Revision changed = {};  ///< see rpc/reads/blocking_read.h
 };
 /// As ShowLocks, with more; and it can wait for a change. Its answer may be the same as before.
 struct InspectLocks {

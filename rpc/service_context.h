@@ -23,9 +23,11 @@
 #include "rpc/auth/gate.h"
 #include "rpc/call_options.h"
 #include "rpc/cluster.h"
+#include "rpc/events/cluster_monitor.h"
 #include "rpc/events/event_cache.h"
 #include "rpc/loop.h"
 #include "rpc/other_members.h"
+#include "rpc/reads/parked_calls.h"
 #include "rpc/slow_calls.h"
 #include "rpc/write_order.h"
 
@@ -56,7 +58,7 @@ struct GrpcCounters {
 
 /// What is counted of a member's clients. Thread: the loop's adds.
 struct Counters {
-  static constexpr std::size_t kMostMethods = 64;
+  static constexpr std::size_t kMostMethods = 96;
 
   std::array<CallCounters, kMostMethods> calls;  ///< by the index of the alternative in rpc::Request
   Counter calls_of_members;                      ///< that others have passed on to this one
@@ -122,7 +124,7 @@ struct ServiceContext {
         others(others_in),
         answers(loop_in, kAnswersAtATime),
         writes(loop_in),
-        endpoints(loop_in, node_in),
+        parked(*this),
         gate(*this, loop_in) {}
 
   /// Of one connection: reads of one key, or what costs as much.
@@ -136,7 +138,7 @@ struct ServiceContext {
   OtherMembers& others;
   node::FairTaskQueue answers;  ///< that could be made now: reads, and what watchers are told
   WriteAdmission writes;
-  EndpointWaiters endpoints;
+  ParkedCalls parked;
   /// The open watches of a connection, if it has any.
   struct Watches {
     std::size_t count = 0;
@@ -145,6 +147,7 @@ struct ServiceContext {
   std::unordered_map<node::FairTaskQueue::Owner, Watches> watches;
   EventCache<KeyEvents> key_events;
   EventCache<InstanceEvents> instance_events;
+  ClusterMonitor cluster_monitor{*this};
   Counters counters;
   SlowCalls slow_calls;
   const node::MemberTraffic* traffic = nullptr;             ///< with the other members; null: not counted

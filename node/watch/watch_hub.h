@@ -36,6 +36,8 @@ class WatchSink {
   virtual void ready() = 0;
 };
 
+struct WatchGroup;
+
 /// What a watcher of the configuration is to be told.
 struct ConfigWatchOptions {
   config::KeyRange range;
@@ -46,6 +48,8 @@ struct ConfigWatchOptions {
   bool no_deletes = false;
   /// After so long without a change it is told how far it has come: ConfigBatch::progress. Zero: never.
   Duration progress{0};
+  std::shared_ptr<WatchGroup> group =
+      {};  ///< null: the watch has its own limits. Owners: the group's watches
 
   /// Whatever its revision.
   bool wants(const config::Change& change) const {

@@ -17,7 +17,7 @@ using Key = std::pair<std::uint64_t, std::uint16_t>;
 struct ApiTable {
   ApiTable() {
     for (const auto& methods : {config_methods(), lease_methods(), lock_methods(), registry_methods(),
-                                cluster_methods(), auth_methods()}) {
+                                cluster_methods(), auth_methods(), internal_methods()}) {
       for (const ApiMethod& method : methods) add(method);
     }
   }
@@ -53,6 +53,11 @@ CallOptions read_options(schema::Call::Reader call) {
   options.stamp.session = LeaseId(call.getSession());
   options.stamp.sequence = call.getSequence();
   options.stamp.acknowledged_below = call.getAcknowledgedBelow();
+  if (call.hasWait()) {
+    const milliseconds limit(call.getWait().getMaxMs());
+    options.wait = Wait{Revision(call.getWait().getAfter())};
+    if (limit.count() != 0) options.wait->limit = std::min(limit, limits::kMaxCallTimeout);
+  }
   return options;
 }
 

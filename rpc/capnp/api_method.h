@@ -78,6 +78,8 @@ std::vector<ApiMethod> lock_methods();
 std::vector<ApiMethod> registry_methods();
 std::vector<ApiMethod> cluster_methods();
 std::vector<ApiMethod> auth_methods();
+/// Only members call these methods: schema/member_call.capnp.
+std::vector<ApiMethod> internal_methods();
 
 /// Returns: null if this version has no such method.
 const ApiMethod* find_method(std::uint64_t interface_id, std::uint16_t number);

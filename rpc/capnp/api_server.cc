@@ -21,7 +21,7 @@ net::Offer ApiServer::offer(std::shared_ptr<const Caller> caller, Protocol proto
 }
 
 void ApiServer::stop() {
-  context_.endpoints.stop();
+  context_.parked.stop();
   others_.stop();
 }
 

@@ -6,6 +6,7 @@
 
 #include "net/connect.h"
 #include "rpc/capnp/member_messages.h"
+#include "schema/member_call.capnp.h"
 #include "state/feature_level.h"
 
 namespace holdfast::rpc {
@@ -136,6 +137,9 @@ class MemberClients::PassedCall final : public Waiting {
   }
 
   void send_as_client(const Request& request, const CallOptions& options) {
+    // The client port does not serve internal methods.
+    if (method_.interface_id == capnp::typeId<schema::Internal>())
+      return end_later({PassedOn::Fate::kAnswered, fail(unknown_method({}))});
     sent_ = clients_.here_.service(to_.id, to_.client_endpoint, method_.interface_id)
                 .then([this, request, options](capnp::Capability::Client service) {
                   is_sent_ = true;

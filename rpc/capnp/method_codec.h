@@ -17,7 +17,7 @@ namespace holdfast::rpc {
 ///   write(Request, Params::Builder)
 ///   fill(Answer, Builder), parse(Reader)     of the outcome's ok, or of results without an outcome
 ///   words(Answer)                            what a large answer takes; optional
-/// The field `page` of a list's request and response is translated here.
+/// The fields `page` and `changedRevision` are translated here.
 template <typename M>
 struct MethodCodec {
   using Params = typename M::Params;
@@ -67,6 +67,7 @@ struct MethodCodec {
       const auto& answered = std::get<Answered>(*answer);
       auto ok = outcome.initOk();
       M::fill(answered, ok);
+      if constexpr (requires { ok.getChangedRevision(); }) ok.setChangedRevision(answered.changed.value());
       if constexpr (requires { ok.initPage(); }) {
         if (answered.page) ok.initPage().setNext(as_text(*answered.page));
       }
@@ -95,6 +96,8 @@ struct MethodCodec {
       if (outcome.isError()) return fail(read_error(outcome.getError()));
       const auto ok = outcome.getOk();
       Answered answered = M::parse(ok);
+      if constexpr (requires { ok.getChangedRevision(); })
+        answered.changed = Revision(ok.getChangedRevision());
       if constexpr (requires { ok.getPage(); }) {
         if (ok.hasPage()) answered.page = string_of(ok.getPage().getNext());
       }

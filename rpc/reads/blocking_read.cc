@@ -1,0 +1,114 @@
+#include "rpc/reads/blocking_read.h"
+
+#include <algorithm>
+#include <variant>
+
+#include "base/check.h"
+#include "rpc/service_context.h"
+
+namespace holdfast::rpc {
+
+namespace {
+
+using SubjectKind = node::Subject::Kind;
+
+// `storage` holds a range that the request does not contain.
+
+node::Subject subject_of(const GetRange& get, config::KeyRange& /*storage*/) {
+  return {SubjectKind::kKeys, &get.range};
+}
+node::Subject subject_of(const BrowseKeys& browse, config::KeyRange& storage) {
+  return {SubjectKind::kKeys, &(storage = config::KeyRange::prefix(browse.prefix))};
+}
+node::Subject subject_of(const SearchKeys& search, config::KeyRange& storage) {
+  return {SubjectKind::kKeys, &(storage = config::KeyRange::prefix(search.prefix))};
+}
+node::Subject subject_of(const ListServices&, config::KeyRange& /*storage*/) {
+  return {SubjectKind::kServices};
+}
+node::Subject subject_of(const ResolveService& resolve, config::KeyRange& /*storage*/) {
+  return {SubjectKind::kServices, nullptr, resolve.service};
+}
+node::Subject subject_of(const ShowLocks& show, config::KeyRange& /*storage*/) {
+  return {SubjectKind::kLocks, nullptr, show.lock};
+}
+node::Subject subject_of(const InspectLocks& inspect, config::KeyRange& /*storage*/) {
+  if (inspect.cycles) return {SubjectKind::kLocks};  // a cycle can run through any lock
+  return {inspect.holders_only ? SubjectKind::kLockHolders : SubjectKind::kLocks, nullptr, inspect.lock};
+}
+
+template <typename Read>
+constexpr bool kHasSubject = requires(const Read& read, config::KeyRange& storage) {
+  subject_of(read, storage);
+};
+
+template <typename Read>
+bool allows_stale_result(const Read& read) {
+  if constexpr (requires { read.serializable; }) return read.serializable;
+  return false;
+}
+
+template <typename Read>
+Revision last_change_of(const ServiceContext& context, const Read& read) {
+  config::KeyRange storage;
+  return context.node.changes().last_change(subject_of(read, storage));
+}
+
+}  // namespace
+
+Result<void> check_can_wait(const Request& request) {
+  if (!std::visit([]<typename Read>(const Read&) { return kHasSubject<Read>; }, request)) {
+    return fail(Errc::kInvalidArgument,
+                "this method is not a blocking read; remove call.wait, which only the reads that return "
+                "changedRevision accept");
+  }
+  if (const auto* const get = std::get_if<GetRange>(&request); get != nullptr && get->revision) {
+    return fail(Errc::kInvalidArgument,
+                "a read at a fixed revision never changes; remove either call.wait or get.revision");
+  }
+  return {};
+}
+
+void set_changed_revision(const ServiceContext& context, const Request& request, Answer& answer) {
+  std::visit(
+      [&]<typename Read>(const Read& read) {
+        if constexpr (kHasSubject<Read>) {
+          auto& result = std::get<typename RowOf<Read>::Answer>(answer);
+          // A forwarded result can be newer than this member's state, and an older leader reports no change.
+          if (!result.changed && result.revision > context.revision()) result.changed = result.revision;
+          // This member's estimate always counts, because the next wait is compared with it.
+          result.changed = std::max(result.changed, std::min(last_change_of(context, read), result.revision));
+        }
+      },
+      request);
+}
+
+AfterRead after_read(const ServiceContext& context, const Request& request, const Answer& answer,
+                     Revision after) {
+  return std::visit(
+      [&]<typename Read>(const Read& read) {
+        if constexpr (kHasSubject<Read>) {
+          const auto& result = std::get<typename RowOf<Read>::Answer>(answer);
+          if (result.changed > after) return AfterRead::kRespond;
+          // The client has seen a revision that the cluster lacks, so the data was rolled back or wiped.
+          if (after > result.revision && !allows_stale_result(read)) return AfterRead::kRespond;
+          // A restore gives keys their older revisions again, and starts a new history far above them.
+          if (result.changed < after && after.next() < context.first_watchable()) return AfterRead::kRespond;
+          // This member may have applied a change since the result was read.
+          return last_change_of(context, read) > after ? AfterRead::kReadAgain : AfterRead::kPark;
+        }
+        return AfterRead::kRespond;
+      },
+      request);
+}
+
+ReadSubject::ReadSubject(const Request& request) {
+  std::visit(
+      [this]<typename Read>(const Read& read) {
+        INVARIANT(kHasSubject<Read>, "only a read with a subject waits for a change");
+        if constexpr (kHasSubject<Read>) subject_ = subject_of(read, prefix_);
+      },
+      request);
+}
+
+}  // namespace holdfast::rpc

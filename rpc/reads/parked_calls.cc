@@ -1,0 +1,113 @@
+#include "rpc/reads/parked_calls.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "raft/quorum.h"
+#include "rpc/leader_guard.h"
+#include "rpc/service_context.h"
+
+namespace holdfast::rpc {
+
+namespace {
+
+constexpr milliseconds kParkedPollInterval{250};
+
+std::vector<std::string> announced_endpoints(const node::Node& node) {
+  std::vector<std::string> endpoints;
+  for (const MemberId id : raft::all_members(node.membership())) {
+    const auto known = node.machine().members().find(id);
+    if (known != node.machine().members().end()) endpoints.push_back(known->second.client_endpoint);
+  }
+  std::sort(endpoints.begin(), endpoints.end());
+  endpoints.erase(std::unique(endpoints.begin(), endpoints.end()), endpoints.end());
+  return endpoints;
+}
+
+}  // namespace
+
+struct ParkedCalls::Parked {
+  Parked(node::ChangeTracker& tracker, List& calls, Callback<void()> callback)
+      : changes(tracker),
+        list(&calls),
+        place(calls.insert(calls.end(), this)),
+        on_wake(std::move(callback)) {}
+  ~Parked() { leave(); }
+  Parked(const Parked&) = delete;
+  Parked& operator=(const Parked&) = delete;
+
+  /// Returns: false if the call has already left.
+  bool leave() {
+    if (list == nullptr) return false;
+    std::exchange(list, nullptr)->erase(place);
+    changes.unsubscribe(subscription);
+    return true;
+  }
+  /// May destroy this object.
+  void wake() {
+    if (leave()) std::exchange(on_wake, {})();
+  }
+
+  node::ChangeTracker& changes;
+  List* list;
+  const List::iterator place;
+  Callback<void()> on_wake;
+  node::ChangeTracker::Id subscription = 0;
+  std::unique_ptr<Loop::Timer> limit;
+};
+
+ParkedCalls::Ticket ParkedCalls::await_change(const node::Subject& subject, Revision after, Duration limit,
+                                              Callback<void()> wake) {
+  if (!next_poll_) poll();
+  auto parked = std::make_shared<Parked>(context_.node.changes(), for_change_, std::move(wake));
+  // The tracker collects its callbacks before it runs them, and an earlier callback may end this call.
+  const auto wake_if_parked = [weak = std::weak_ptr(parked)] {
+    if (const auto alive = weak.lock()) alive->wake();
+  };
+  parked->subscription = parked->changes.subscribe(subject, after, wake_if_parked);
+  parked->limit = context_.loop.after(limit, wake_if_parked);
+  return parked;
+}
+
+ParkedCalls::Ticket ParkedCalls::await_endpoints(Callback<void()> wake) {
+  if (!next_poll_) poll();
+  return std::make_shared<Parked>(context_.node.changes(), for_endpoints_, std::move(wake));
+}
+
+const std::vector<std::string>& ParkedCalls::endpoints() {
+  if (!next_poll_) poll();
+  return endpoints_;
+}
+
+void ParkedCalls::stop() {
+  is_stopping_ = true;
+  wake_all(for_change_);
+  wake_all(for_endpoints_);
+}
+
+void ParkedCalls::wake_all(List& calls) {
+  while (!calls.empty()) calls.front()->wake();
+}
+
+void ParkedCalls::schedule_poll() {
+  next_poll_ = context_.loop.after(kParkedPollInterval, [this] {
+    // A timer must not be destroyed by its own task.
+    context_.loop.post(lifetime_.guard([this] {
+      next_poll_.reset();
+      if (!for_change_.empty() || !for_endpoints_.empty()) poll();
+    }));
+  });
+}
+
+void ParkedCalls::poll() {
+  schedule_poll();
+  const bool lacked_leader = std::exchange(lacked_leader_, lacks_leader(context_));
+  if (lacked_leader_ && !lacked_leader) wake_all(for_change_);
+  if (!context_.node.leader()) return;
+  std::vector<std::string> announced = announced_endpoints(context_.node);
+  if (announced == endpoints_) return;
+  endpoints_ = std::move(announced);
+  wake_all(for_endpoints_);
+}
+
+}  // namespace holdfast::rpc

@@ -1,0 +1,65 @@
+#pragma once
+
+#include <list>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/callback.h"
+#include "base/ids.h"
+#include "base/time.h"
+#include "node/lifetime.h"
+#include "node/watch/change_tracker.h"
+#include "rpc/loop.h"
+
+namespace holdfast::rpc {
+
+struct ServiceContext;
+
+/// The calls on a member that wait for a change: blocking reads, Locks.inspect and Cluster.endpoints.
+/// Thread: the loop's.
+class ParkedCalls {
+ public:
+  /// Owner: the call. Destroying the ticket ends the wait.
+  using Ticket = std::shared_ptr<void>;
+
+  explicit ParkedCalls(ServiceContext& context) : context_(context) {}
+  ParkedCalls(const ParkedCalls&) = delete;
+  ParkedCalls& operator=(const ParkedCalls&) = delete;
+
+  /// Runs `wake` once: when the subject changes above revision `after`, when `limit` has passed, or when this
+  /// member loses its leader or stops. Thousands of calls can wake together, so `wake` should only add a task
+  /// to the fair queue. Requires: !is_stopping().
+  [[nodiscard]] Ticket await_change(const node::Subject& subject, Revision after, Duration limit,
+                                    Callback<void()> wake);
+  /// Runs `wake` once: when endpoints() changes, or when this member stops. Requires: !is_stopping().
+  [[nodiscard]] Ticket await_endpoints(Callback<void()> wake);
+
+  /// The members' client endpoints, sorted and unique. Empty until a leader is known. The list is not updated
+  /// without a leader, because a removed or partitioned member would direct clients to former members.
+  const std::vector<std::string>& endpoints();
+
+  /// Wakes all calls.
+  void stop();
+  bool is_stopping() const { return is_stopping_; }
+
+ private:
+  struct Parked;
+  using List = std::list<Parked*>;
+
+  static void wake_all(List& calls);
+  void schedule_poll();
+  /// Checks the two conditions that produce no events: the leader and the endpoints.
+  void poll();
+
+  ServiceContext& context_;
+  List for_change_;
+  List for_endpoints_;
+  std::vector<std::string> endpoints_;
+  bool lacked_leader_ = false;  // at the last poll
+  bool is_stopping_ = false;
+  std::unique_ptr<Loop::Timer> next_poll_;  // set while calls are parked
+  node::Lifetime lifetime_;
+};
+
+}  // namespace holdfast::rpc

@@ -1,0 +1,36 @@
+#include "rpc/request_level.h"
+
+#include <catch2/catch.hpp>
+
+#include "state/feature_level.h"
+
+namespace holdfast::test {
+
+TEST_CASE("a request needs the level of the newest field that it sets") {
+  rpc::AcquireLock acquire;
+  acquire.acquire.terms.around = acquire.acquire.terms.inside = {LeaseId(1)};
+  CHECK(rpc::required_level(acquire) == state::level::kFirst);
+  acquire.acquire.terms.once = "nightly";
+  CHECK(rpc::required_level(acquire) == state::level::kLockModes);
+  acquire.acquire.terms.at_least = milliseconds(1);
+  CHECK(rpc::required_level(acquire) == state::level::kLockNesting);
+
+  state::ReleaseLock release;
+  CHECK(rpc::required_level(release) == state::level::kFirst);
+  release.successor = "b";
+  CHECK(rpc::required_level(release) == state::level::kLockModes);
+
+  rpc::ResolveService resolve;
+  CHECK(rpc::required_level(resolve) == state::level::kFirst);
+  resolve.filter.zone = "eu";
+  CHECK(rpc::required_level(resolve) == state::level::kHealth);
+  resolve.routable = true;
+  CHECK(rpc::required_level(resolve) == state::level::kRouting);
+
+  rpc::GetRange get;
+  CHECK(rpc::required_level(get) == state::level::kFirst);
+  get.revision = Revision(3);
+  CHECK(rpc::required_level(get) == state::level::kSecondRelease);
+}
+
+}  // namespace holdfast::test
