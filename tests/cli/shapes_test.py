@@ -263,7 +263,7 @@ class Status(SingleNode):
         self.assertEqual(len(status["members"]), 1)
         member = status["members"][0]
         self.assert_keys(member, "id", "name", "endpoint", "role", "term", "commit_index", "applied_index", "healthy", "conditions",
-                         "storage", "memory", "checks_members", "would_refuse")
+                         "storage", "memory", "checks_members", "would_refuse", "version", "feature_level", "max_feature_level")
         self.assertEqual((status["auth"], member["checks_members"], member["would_refuse"]), ("off", False, []))
         self.assert_keys(member["storage"], "log", "history", "state", "unused")
         self.assert_keys(member["memory"], "state", "quota", "limit")
@@ -284,6 +284,7 @@ class Status(SingleNode):
         status = self.run_cli("status", text=True).out
         self.assertIn(b"leader n1", status)
         self.assertRegex(status, rb"(?m)^MEMORY +STATE +QUOTA +LIMIT$")
+        self.assertRegex(status, rb"(?m)^SOFTWARE +VERSION +FEATURE-LEVEL +MAX-LEVEL\nn1 +\d+\.\d+\.\d+ +\d+ +\d+$")
         self.assertRegex(status, rb"(?m)^DISK +LOG +HISTORY +STATE +UNUSED$")
         self.assertRegex(status, rb"(?m)^history starts at revision 1 and is kept for 7d, up to 1 GiB$")
         self.assertLessEqual(max(map(len, status.splitlines())), 120)
