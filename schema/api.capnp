@@ -4,7 +4,8 @@
 # The comments in this file are the descriptions in /v1/openapi.json, so they follow these rules:
 # - A comment comes after the declaration that it describes.
 # - A method's first sentence is its summary. Each parameter is described as "- name: Text.", except `call` and `page`.
-# - "Required." at the start of a text marks a field that a request must contain, or a struct that a response always contains.
+# - "Required." at the start of a text marks a field that a request must contain, or a struct that a response always
+#   contains.
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("holdfast::schema");
@@ -32,7 +33,7 @@ struct Outcome(T) {
 }
 
 struct Call {
-  # Options that every request accepts. See docs/CLIENT_PROTOCOL.md.
+  # The options of a request. See docs/CLIENT_PROTOCOL.md.
 
   timeoutMs @0 :UInt32;
   # How long the member may wait for a leader, a quorum and the result, in milliseconds. At most 10 minutes. 0 selects 5,000.
@@ -135,7 +136,7 @@ interface Leases {
   # - lease: Required. The ID of the lease.
 
   list @4 (call :Call, page :Page) -> (outcome :Outcome(LeaseList));
-  # Lists the leases.
+  # Lists the leases, without their attachments.
 
   struct Granted {
     # A new lease.
@@ -161,7 +162,7 @@ interface Leases {
     lease @0 :UInt64;               # The ID of the lease.
     ttlMs @1 :UInt64;               # The time to live in milliseconds.
     remainingMs @2 :UInt64;         # The time in milliseconds until the lease expires, unless it is renewed.
-    attached @3 :List(Text);        # Descriptions of the keys, instances and locks that are attached to the lease.
+    attached @3 :List(Text);        # The attached keys, instances and locks, each with its kind, such as "lock:deploy".
     more @4 :Bool;                  # True if the lease has further attachments. Request pages to read them all.
     page @5 :PageEnd;               # The cursor of the next page of attachments.
   }
@@ -582,7 +583,7 @@ interface Registry {
     # A named port of an instance.
 
     name @0 :Text;                  # Required. The name of the port.
-    port @1 :UInt16;                # The port number.
+    port @1 :UInt16;                # Required. The port number, from 1 to 65,535.
   }
 
   struct Check {
@@ -630,7 +631,7 @@ interface Registry {
 
     tags @0 :List(Text);            # The instance must have all of these tags.
     metadata @1 :List(Pair);        # The instance must have all of these pairs.
-    healthyOnly @2 :Bool;           # If true, only healthy instances that are not in maintenance are listed.
+    healthyOnly @2 :Bool;           # If true, only passing instances that are not in maintenance are listed.
     health @3 :List(Health);        # The instance must have one of these health states. Empty accepts any.
     zone @4 :Text;                  # The instance must be in this zone. Empty accepts any.
     version @5 :Text;               # The instance must have this version. Empty accepts any.
@@ -987,7 +988,7 @@ interface Cluster {
 
   transferLeadership @9 (call :Call, name :Text) -> (outcome :Outcome(Transferred));
   # Makes another member the leader. The request returns when that member leads.
-  # - name: The name of the new leader.
+  # - name: Required. The name of the new leader.
 
   endpoints @10 (known :List(Text)) -> (endpoints :List(Text));
   # Returns the addresses at which clients reach the members. This member gets the list from its leader. The request waits
@@ -1221,14 +1222,14 @@ interface Auth {
 
   issueToken @2 (call :Call, user :Text, ttlMs :UInt64) -> (outcome :Outcome(Token));
   # Issues a token with a fixed lifetime. Using the token does not extend it.
-  # - user: The user whom the token authenticates.
+  # - user: Required. The user whom the token authenticates.
   # - ttlMs: Required. The lifetime in milliseconds.
 
   change @3 (call :Call, action :Action, name :Text, items :List(Text), rights :List(Right), password :Text)
       -> (outcome :Outcome(Done));
   # Changes a user, a role or the authentication mode.
   # - action: The change to make. The default is `addUser`.
-  # - name: The name of the user or role.
+  # - name: The name of the user or role. Only `enable`, `warn` and `disable` need no name.
   # - items: The roles or the certificate names that the action adds or removes.
   # - rights: The permissions that the action grants, sets or revokes.
   # - password: The password for `addUser` and `setPassword`. Empty sets no password.
@@ -1240,16 +1241,16 @@ interface Auth {
 
   check @5 (call :Call, user :Text, right :Right) -> (outcome :Outcome(Verdict));
   # Checks whether a user has a permission.
-  # - user: The name of the user.
+  # - user: Required. The name of the user.
   # - right: Required. The permission to check.
 
   listTokens @6 (call :Call, user :Text, page :Page) -> (outcome :Outcome(TokenList));
   # Lists a user's issued tokens and logins that have not expired. That user and cluster administrators may call it.
-  # - user: The name of the user.
+  # - user: Required. The name of the user.
 
   revokeToken @7 (call :Call, user :Text, id :Text) -> (outcome :Outcome(Done));
   # Revokes one token or login of a user. It requires feature level 10.
-  # - user: The name of the user.
+  # - user: Required. The name of the user.
   # - id: Required. The ID of the token.
 
   changePassword @8 (call :Call, user :Text, currentPassword :Text, newPassword :Text) -> (outcome :Outcome(Done));
@@ -1272,9 +1273,9 @@ interface Auth {
     addRole @8;                     # Creates the role `name`.
     removeRole @9;                  # Deletes the role `name`.
     grantRights @10;                # Adds the permissions in `rights` to the role.
-    setRights @11;                  # Sets the role's permissions for the ranges in `rights`.
+    setRights @11;                  # Replaces the role's permissions on the ranges in `rights`.
     revokeRights @12;               # Removes the permissions in `rights` from the role.
-    enable @13;                     # Enables authentication.
+    enable @13;                     # Enables authentication. If `name` is set, it must be a user with the role `root`.
     warn @14;                       # Reports the requests that authentication would reject, but allows them.
     disable @15;                    # Disables authentication.
   }
