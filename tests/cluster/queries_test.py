@@ -129,7 +129,8 @@ class OnAFollower(unittest.TestCase):
                          [(version, level, level)] * 3)
         with request(self.endpoint, "/metrics") as response:
             lines = response.read().decode().splitlines()
-        for line in (f'holdfast_build_info{{version="{version}"}} 1', f"holdfast_feature_level {level}", f"holdfast_max_feature_level {level}"):
+        for line in (f'holdfast_build_info{{version="{version}"}} 1', f"holdfast_feature_level {level}",
+                     f"holdfast_max_feature_level {level}"):
             self.assertIn(line, lines)
 
     def test_only_an_expired_session_has_a_reason(self):

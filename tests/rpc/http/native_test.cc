@@ -7,6 +7,7 @@
 
 #include "rpc/http/routes.h"
 #include "rpc/http/v1/native_methods.h"
+#include "schema/streams.capnp.h"
 #include "tests/rpc/cluster.h"
 
 namespace holdfast::test {
@@ -27,14 +28,11 @@ class Http {
  public:
   explicit Http(Cluster& cluster, Member& member)
       : cluster_(cluster),
-        caller_{member.server->context(),
-                cluster.loop.timer(),
-                table_,
+        caller_{member.server->context(), cluster.loop.timer(), table_,
                 member.server->context().admit({"127.0.0.1:1"}),
                 kj::refcounted<rpc::ClientConnection>(member.server->context(),
                                                       member.server->context().admit({"127.0.0.1:1"}),
-                                                      rpc::Protocol::kHttp),
-                gone_.promise.fork()} {}
+                                                      rpc::Protocol::kHttp)} {}
 
   kj::Promise<kj::HttpClient::Response> send(kj::HttpMethod verb, const std::string& path,
                                              const std::string& body) {
@@ -70,12 +68,11 @@ class Http {
     REQUIRE(answered.code() == "invalid_argument");
     return answered.message();
   }
-  void leave() { gone_.fulfiller->fulfill(); }
+  void leave() { caller_.gone.fire(); }
 
  private:
   Cluster& cluster_;
   const kj::HttpHeaderTable& table_ = rpc::http::Routes::headers();
-  kj::PromiseFulfillerPair<void> gone_ = kj::newPromiseAndFulfiller<void>();
   rpc::http::Client caller_;
   rpc::http::Routes routes_{caller_};
   kj::Own<kj::HttpClient> client_ = kj::newHttpClient(routes_);
@@ -447,7 +444,8 @@ TEST_CASE("the schema's methods are all there, and described", "[http]") {
   std::size_t methods = 0;
   for (const auto interface : {capnp::Schema::from<schema::Leases>(), capnp::Schema::from<schema::Config>(),
                                capnp::Schema::from<schema::Registry>(), capnp::Schema::from<schema::Locks>(),
-                               capnp::Schema::from<schema::Cluster>(), capnp::Schema::from<schema::Auth>()}) {
+                               capnp::Schema::from<schema::Cluster>(), capnp::Schema::from<schema::Auth>(),
+                               capnp::Schema::from<schema::Streams>()}) {
     methods += interface.getMethods().size();
   }
   const Json list = http.ask(kj::HttpMethod::GET, "/v1/").json();

@@ -222,6 +222,14 @@ const std::vector<NativeCase> kNativeCases = {
     {"auth/check", "reader cluster-admin", R"({"user":"reader","right":{"read":true}})"},
 };
 
+/// Only HTTP has these methods.
+const std::vector<NativeCase> kStreamCases = {
+    {"streams/watch", "reader keys", R"({"watches":[{"id":"w","keys":{"range":{"key":"shop/k"}}}]})"},
+    {"streams/watch", "reader services", R"({"watches":[{"id":"w","service":{"service":"shop/web"}}]})"},
+    {"streams/watch", "reader locks", R"({"watches":[{"id":"w","locks":{"lock":"shop/l"}}]})"},
+    {"streams/acquire", "writer locks", R"({"acquire":{"lock":"shop/l","lease":99}})"},
+};
+
 /// Methods that judge nobody.
 const std::set<std::string> kWithoutCase = {
     // They hand out the services.
@@ -391,6 +399,19 @@ struct HttpWalk : RightsWalk {
     return answer.status == 401 || answer.status == 403 || answer.status >= 500 ? code : kAdmitted;
   }
 
+  /// A stream reports a denial in an event, after its status 200.
+  std::string ask_stream(const NativeCase& one, const Fields& fields) {
+    const Http2Client::Number number = client.request("POST", "/v1/" + one.method, one.params, fields);
+    const Http2Client::Answer& answer = client.answers[number];
+    wait_until([&] { return answer.is_over || answer.body.find("event: watching") != std::string::npos; });
+    if (!answer.is_over) client.reset(number);
+    REQUIRE(answer.status == 200);
+    for (const Errc code : {Errc::kNotLoggedIn, Errc::kInvalidToken, Errc::kPermissionDenied}) {
+      if (answer.body.find(name_of(code)) != std::string::npos) return verdict_of(code);
+    }
+    return kAdmitted;
+  }
+
   HttpPort port{cluster, cluster.leader(), {}, net::Protocol::kHttp2};
   Http2Client client{cluster, port};
 };
@@ -456,6 +477,12 @@ TEST_CASE_METHOD(HttpWalk, "every method of /v1/ admits who has the right, and n
     left.erase(one.method);
     check(one.method + " " + one.params, one.allowed, [&](const std::string& token) {
       return ask_native(one, showing("authorization", "Bearer ", token));
+    });
+  }
+  for (const NativeCase& one : kStreamCases) {
+    left.erase(one.method);
+    check(one.method + " " + one.params, one.allowed, [&](const std::string& token) {
+      return ask_stream(one, showing("authorization", "Bearer ", token));
     });
   }
   CHECK(left == std::set<std::string>());
