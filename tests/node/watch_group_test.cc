@@ -26,13 +26,12 @@ TEST_CASE_METHOD(WatchedMachine, "the watches of a group take turns to read the 
   write_checkpoint();
   const std::vector<WatchId> watches = open_group(*this, 20, Revision(2));
   CHECK(checkpoints.reads.size() == WatchGroup::kMaxReads);
-  checkpoints.answer_reads();
-  CHECK(checkpoints.reads.empty());  // nothing was taken yet
+  answer_reads();
+  CHECK(hub.take_config(watches[WatchGroup::kMaxReads], 1 << 20).changes.empty());
 
   hub.close(watches[0]);                      // it holds a read
   hub.close(watches[WatchGroup::kMaxReads]);  // it has just received that read
   hub.close(watches.back());                  // it waits
-  CHECK(hub.take_config(watches[10], 1 << 20).changes.empty());
   answer_reads();
   for (std::size_t i = 1; i + 1 < watches.size(); ++i) {
     if (i != WatchGroup::kMaxReads) CHECK(take_all(watches[i]).size() == 3);
