@@ -152,7 +152,8 @@ class OnAFollower(Client):
         compacted = keys("compacted", "gone/", startRevision=1)
         stream = self.watch(compacted, {"id": "invalid", "service": {"routable": True}}, keys("live", "gone/"))
         events = stream.by_id(4)
-        self.assertEqual((events["compacted", "ended"]["error"]["code"], events["compacted", "ended"]["error"]["revision"]), ("compacted", first))
+        error = events["compacted", "ended"]["error"]
+        self.assertEqual((error["code"], error["revision"]), ("compacted", first))
         self.assertEqual(events["invalid", "ended"]["error"]["code"], "invalid_argument")
         self.put("gone/b")
         self.assertEqual(changed_keys(stream.expect("keys")), ["gone/b"])
@@ -161,8 +162,8 @@ class OnAFollower(Client):
     def test_heartbeats_come_at_the_chosen_interval(self):
         self.hold("beat")
         waiter = {"lock": "beat", "lease": self.lease(), "queue": True}
-        for stream in (lambda: self.watch(keys("k", "beat/"), heartbeatMs=100), lambda: self.open("streams/acquire", acquire=waiter, heartbeatMs=100)):
-            begin, opened = time.monotonic(), stream()
+        for method, body in (("watch", {"watches": [keys("k", "beat/")]}), ("acquire", {"acquire": waiter})):
+            begin, opened = time.monotonic(), self.open("streams/" + method, heartbeatMs=100, **body)
             self.assertEqual(opened.started["heartbeatMs"], 100)
             for _ in range(3):
                 opened.until("heartbeat")
@@ -362,7 +363,8 @@ class Scale(Client):
     def test_an_http2_connection_carries_many_single_watches(self):
         with connect(self.cluster) as link, link.makefile("rb") as frames:
             start_http2(link)
-            link.sendall(b"".join(http2_request(stream, "/v1/config/watch", b'{"range":{"key":"a"}}', ends=True) for stream in range(1, 80, 2)))
+            for stream in range(1, 80, 2):
+                link.sendall(http2_request(stream, "/v1/config/watch", b'{"range":{"key":"a"}}', ends=True))
             bodies = []
             while len(bodies) < 40:
                 head = frames.read(9)
