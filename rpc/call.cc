@@ -434,13 +434,18 @@ void Call::give_up_stopping() {
 
 bool Call::keeps_waiting(const Answer& answer) {
   const Wait& wait = *options_.wait;
-  const Duration left = times_.begun + wait.limit - context_.loop.now();
-  if (left <= Duration(0) || context_.parked.is_stopping()) return false;
   const AfterRead next = after_read(context_, request_, answer, wait.after);
-  if (next == AfterRead::kRespond) return false;
+  if (next == AfterRead::kCatchUp && !has_caught_up_) {
+    catch_up_and_retry();
+    return true;
+  }
+  const Duration left = times_.begun + wait.limit - context_.loop.now();
+  if (next == AfterRead::kRespond || next == AfterRead::kCatchUp) return false;
+  if (left <= Duration(0) || context_.parked.is_stopping()) return false;
   times_.waits = true;
-  auto wake =
-      guard([this] { context_.answers.add(options_.connection(), 1, guard([this] { read_again(); })); });
+  // Thousands of reads can wake together. The high estimate lets other clients' cheap requests pass them.
+  auto wake = guard(
+      [this] { context_.answers.add(options_.connection(), kCostOfPage, guard([this] { read_again(); })); });
   if (next == AfterRead::kReadAgain) {
     wake();
   } else {

@@ -39,8 +39,8 @@ class Pending {
   /// The same for an answer that takes more than one step to make: `begin` runs then.
   void begin_in_turn(std::size_t cost, Callback<void(Pending)> begin);
   /// Waits in ParkedCalls. `await` parks the call with the callback that it receives, and returns the ticket.
-  /// After the wake-up, `resume` runs as with begin_in_turn(). Requires: is_wanted().
-  void park(const std::function<ParkedCalls::Ticket(Callback<void()>)>& await, std::size_t cost,
+  /// After the wake-up, `resume` runs in the connection's turn. Requires: is_wanted().
+  void park(const std::function<ParkedCalls::Ticket(Callback<void()>)>& await,
             Callback<void(Pending)> resume);
   /// For SlowCalls. Cheap.
   enum class Point {

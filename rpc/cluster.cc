@@ -195,7 +195,6 @@ void AwaitEndpoints::start(ServiceContext& context, const CallOptions& options, 
   Endpoints current{context.parked.endpoints()};
   if (!current.list.empty() && current != known) return pending.end(Answer(std::move(current)));
   pending.park([&context](Callback<void()> wake) { return context.parked.await_endpoints(std::move(wake)); },
-               1,
                [this, &context, &options, within](Pending woken) {
                  start(context, options, within, std::move(woken));
                });

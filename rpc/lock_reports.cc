@@ -207,7 +207,7 @@ void InspectLocks::start(ServiceContext& context, const CallOptions& options, Du
       return context.parked.await_change({kind, nullptr, lock}, report->revision, patience, std::move(wake));
     };
     // No second confirmation is needed: the state is at least as new as when the read was confirmed.
-    in_turn.park(await_change, cost_of(*this), [&context, this](Pending woken) {
+    in_turn.park(await_change, [&context, this](Pending woken) {
       woken.end(as_answer(report_of(*this, context, woken.user())));
     });
   };

@@ -63,12 +63,12 @@ void Pending::begin_in_turn(std::size_t cost, Callback<void(Pending)> begin) {
   in_turn(cost, std::move(begin));
 }
 
-void Pending::park(const std::function<ParkedCalls::Ticket(Callback<void()>)>& await, std::size_t cost,
+void Pending::park(const std::function<ParkedCalls::Ticket(Callback<void()>)>& await,
                    Callback<void(Pending)> resume) {
   reached(Point::kQueued);
   Call& call = *call_;
-  call.keep_parked(await([pending = std::move(*this), cost, resume = std::move(resume)]() mutable {
-    pending.begin_in_turn(cost, std::move(resume));
+  call.keep_parked(await([pending = std::move(*this), resume = std::move(resume)]() mutable {
+    pending.begin_in_turn(kCostOfPage, std::move(resume));
   }));
 }
 

@@ -90,8 +90,9 @@ AfterRead after_read(const ServiceContext& context, const Request& request, cons
         if constexpr (kHasSubject<Read>) {
           const auto& result = std::get<typename RowOf<Read>::Answer>(answer);
           if (result.changed > after) return AfterRead::kRespond;
-          // The client has seen a revision that the cluster lacks, so the data was rolled back or wiped.
-          if (after > result.revision && !allows_stale_result(read)) return AfterRead::kRespond;
+          // If an up-to-date member lacks the client's revision, the data was rolled back or wiped.
+          if (after > result.revision)
+            return allows_stale_result(read) ? AfterRead::kCatchUp : AfterRead::kRespond;
           // A restore gives keys their older revisions again, and starts a new history far above them.
           if (result.changed < after && after.next() < context.first_watchable()) return AfterRead::kRespond;
           // This member may have applied a change since the result was read.

@@ -24,7 +24,12 @@ Result<void> check_can_wait(const Request& request);
 void set_changed_revision(const ServiceContext& context, const Request& request, Answer& answer);
 
 /// What a blocking read does after it has read its result.
-enum class AfterRead { kRespond, kPark, kReadAgain };
+enum class AfterRead {
+  kRespond,
+  kPark,
+  kReadAgain,
+  kCatchUp,  ///< the stale result is older than the client's; once this member is up to date, respond
+};
 /// Requires: check_can_wait() succeeded, and set_changed_revision() was called.
 AfterRead after_read(const ServiceContext& context, const Request& request, const Answer& answer,
                      Revision after);

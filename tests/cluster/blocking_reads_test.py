@@ -125,8 +125,9 @@ class OnAFollower(Client):
 
     def test_a_revision_from_another_history_returns_immediately(self):
         revision = self.put("wiped")
-        body = key("wiped") | {"call": {"wait": {"after": 10**9}}}
-        self.wakes(POOL.submit(bulk.post, self.endpoint, "config/get", body), revision)
+        for serializable in (False, True):
+            body = {"get": key("wiped")["get"] | {"serializable": serializable}, "call": {"wait": {"after": 10**9}}}
+            self.wakes(POOL.submit(bulk.post, self.endpoint, "config/get", body), revision)
 
     def test_requests_that_cannot_wait_are_rejected_immediately(self):
         past = {"get": key("a")["get"] | {"revision": self.put("a")}}
@@ -146,6 +147,13 @@ class Failures(Client):
             cluster.kill("n3")
             status, response = poll.result(8)
             self.assertEqual((status, response["error"]["code"]), (503, "unavailable"))
+
+            # A stale read works without a leader, but never returns a result older than the client's.
+            stale = {"get": key("a")["get"] | {"serializable": True}}
+            seen = self.changed("config/get", stale)
+            for after, expected in ((seen, 200), (seen + 1, 503)):
+                call = {"timeoutMs": 300, "wait": {"after": after, "maxMs": 100}}
+                self.assertEqual(bulk.post(self.endpoint, "config/get", stale | {"call": call})[0], expected)
 
     def test_a_stopping_member_ends_a_read_as_stopping_and_a_queued_acquire_as_unknown(self):
         for stops_leader in (True, False):

@@ -223,7 +223,7 @@ TEST_CASE("a leader that stops answers what it has taken, and refuses what comes
   CHECK(too_late.error().code == Errc::kStopping);
 }
 
-TEST_CASE("a member that stops refuses a call that waits at the leader without a bound") {
+TEST_CASE("a member that stops reports an unknown outcome for an acquire that waits at the leader") {
   Cluster cluster(3);
   Member& follower = cluster.follower();
   auto holders = cluster.connect(cluster.leader());
@@ -241,7 +241,7 @@ TEST_CASE("a member that stops refuses a call that waits at the leader without a
   follower.server->stop();
   const auto refused = error_of(cluster.wait(kj::mv(waiting)));
   REQUIRE_FALSE(refused);
-  CHECK(refused.error().code == Errc::kStopping);
+  CHECK(refused.error().code == Errc::kUnknown);
   CHECK_FALSE(machine.locks().find("l")->queue.empty());  // its place is kept for the next attempt
 }
 
