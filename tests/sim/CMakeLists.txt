@@ -14,7 +14,7 @@ set(faulty_disk fault_vfs.cc faulty_disk.cc faulty_files.cc)
 list(TRANSFORM faulty_disk PREPEND ${CMAKE_SOURCE_DIR}/tests/storage/)
 add_library(holdfast_simulated STATIC ${simulated} ${faulty_disk} broken_invariant.cc)
 holdfast_unity_by_folder(holdfast_simulated)
-target_compile_definitions(holdfast_simulated PUBLIC HOLDFAST_SIMULATION)
+target_compile_definitions(holdfast_simulated PUBLIC HOLDFAST_SIMULATION PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
 target_include_directories(holdfast_simulated PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(holdfast_simulated PUBLIC holdfast_schema tl::expected SQLite::SQLite3 Threads::Threads
                       PRIVATE holdfast_warnings)
