@@ -15,7 +15,7 @@ namespace holdfast::net {
 namespace {
 
 // What a connection is read into: it grows with what comes, since thousands may be idle.
-constexpr std::size_t kSmallestRead = 1 * limits::kKiB;
+constexpr std::size_t kSmallestRead = 512;
 constexpr std::size_t kLargestRead = 64 * limits::kKiB;
 // Written at once; then others have their turn.
 constexpr std::size_t kMaxBytesPerTurn = 512 * limits::kKiB;
@@ -100,7 +100,8 @@ void ByteStream::State::on_read(asio::error_code error, std::size_t bytes) {
   }
   if (error) return lost("reading", error);
   const std::size_t wanted = std::clamp(2 * bytes, kSmallestRead, kLargestRead);
-  if (wanted > incoming_.size() || wanted < incoming_.size() / 4) incoming_ = std::vector<char>(wanted);
+  const bool must_grow = bytes == incoming_.size() && wanted > bytes;
+  if (must_grow || wanted < incoming_.size() / 4) incoming_ = std::vector<char>(wanted);
   read();
 }
 

@@ -51,8 +51,10 @@ void ClientConnections::spoken(Number number, asio::error_code error, const std:
   visit.socket.reset();
   if (budgets_ != nullptr) visit.accounts = open_accounts(number, visit.address);
   socket.set_accounts(visit.accounts);
-  visit.connection =
-      serve(net::protocol_of(first), std::move(socket), [this, number] { close_later(number); });
+  const net::Protocol protocol = net::protocol_of(first);
+  // The bytes are the start of a request, which has its own time limits. The timer takes 1 KiB.
+  if (protocol == net::Protocol::kHttp1) visit.deadline = nullptr;
+  visit.connection = serve(protocol, std::move(socket), [this, number] { close_later(number); });
 }
 
 /// The visit closes its accounts when it is destroyed, so it exists whenever they are evicted.

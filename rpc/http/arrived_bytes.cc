@@ -10,7 +10,9 @@ namespace holdfast::rpc::http {
 
 namespace {
 
-// An empty buffer keeps this much capacity for the next bytes.
+// An empty buffer keeps its capacity for the next bytes if the capacity is in this range. A smaller buffer is
+// cheap to allocate again, and thousands of connections may be waiting.
+constexpr std::size_t kMinKeptCapacity = std::size_t{4} << 10U;
 constexpr std::size_t kMaxKeptCapacity = std::size_t{128} << 10U;
 
 }  // namespace
@@ -73,7 +75,7 @@ std::size_t ArrivedBytes::take(char* buffer, std::size_t most) {
   taken_ += bytes;
   if (taken_ == bytes_.size()) {
     bytes_.clear();
-    if (bytes_.capacity() > kMaxKeptCapacity) bytes_.shrink_to_fit();
+    if (bytes_.capacity() < kMinKeptCapacity || bytes_.capacity() > kMaxKeptCapacity) bytes_.shrink_to_fit();
     taken_ = 0;
   }
   if (bytes > 0) taken_callback_(bytes);

@@ -17,6 +17,29 @@
 /// HTTP on the clients' port.
 namespace holdfast::rpc::http {
 
+/// A kj::ForkedPromise and its fulfiller, which take 1 KiB and are therefore created only when needed.
+class LazySignal {
+ public:
+  kj::Promise<void> addBranch() {
+    if (has_fired_) return kj::READY_NOW;
+    if (!fulfiller_) {
+      auto pair = kj::newPromiseAndFulfiller<void>();
+      fulfiller_ = kj::mv(pair.fulfiller);
+      fired_ = pair.promise.fork();
+    }
+    return fired_.addBranch();
+  }
+  void fire() {
+    has_fired_ = true;
+    if (fulfiller_) fulfiller_->fulfill();
+  }
+
+ private:
+  bool has_fired_ = false;
+  kj::Own<kj::PromiseFulfiller<void>> fulfiller_;
+  kj::ForkedPromise<void> fired_ = nullptr;
+};
+
 /// Implemented by a transport that limits how many requests of a connection are processed at a time.
 class WaitingRequest {
  public:
@@ -37,11 +60,12 @@ struct Client {
   const kj::HttpHeaderTable& headers;
   std::shared_ptr<const Caller> caller;  ///< owners: its connection and its calls
   kj::Own<ClientConnection> connection;  ///< for calls of the Cap'n Proto API
-  kj::ForkedPromise<void> gone;          ///< resolves when the client disconnects or this member stops
   Access access = {};
   net::BufferAccounts accounts = {};  ///< of its connection
   WaitingRequest* waiting = nullptr;  ///< null in HTTP/1.1
+  LazySignal gone = {};               ///< fires when the client disconnects or this member stops
   bool is_stopping = false;           ///< this member
+  bool is_polling = false;  ///< the request only waits for a change, so it is cancelled early on disconnect
 
   /// The options of calls that are made for this client.
   CallOptions options() const {

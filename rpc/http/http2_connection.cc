@@ -28,8 +28,8 @@ class Http2Requests::Exchange final : public net::Http2Exchange {
 std::unique_ptr<net::Http2Exchange> Http2Requests::open(net::Http2Stream& stream, const net::HttpHead& head) {
   if (!client_) {
     client_.emplace(Client{context_, timer_, Routes::headers(), caller_,
-                           kj::refcounted<ClientConnection>(context_, caller_, Protocol::kHttp),
-                           kj::Promise<void>(kj::NEVER_DONE).fork(), access_, accounts_});
+                           kj::refcounted<ClientConnection>(context_, caller_, Protocol::kHttp), access_,
+                           accounts_});
   }
   return std::make_unique<Exchange>(*this, kj::heap<Http2Request>(*client_, turns_, stream, head));
 }

@@ -88,7 +88,6 @@ Http2Request::Http2Request(Client& connection, AnswerTurns& turns, net::Http2Str
               connection.headers,
               connection.caller,
               kj::addRef(*connection.connection),
-              gone_.promise.fork(),
               connection.access,
               connection.accounts,
               this},
@@ -171,8 +170,8 @@ void Http2Request::end() {
 kj::Maybe<kj::Promise<void>> Http2Request::leave() {
   stream_ = nullptr;
   wait_.reset();
-  gone_.fulfiller->fulfill();
-  if (!is_whole_ || has_ended_ || is_streaming_) return nullptr;
+  client_.gone.fire();
+  if (!is_whole_ || has_ended_ || is_streaming_ || client_.is_polling) return nullptr;
   KJ_IF_MAYBE (room, room_) {
     (*room)->fulfill();
   }

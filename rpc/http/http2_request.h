@@ -78,7 +78,7 @@ class Http2Request final : public kj::AsyncInputStream,
   void refuse();
   void stop() {
     client_.is_stopping = true;
-    gone_.fulfiller->fulfill();
+    client_.gone.fire();
   }
   bool is_streaming() const { return is_streaming_; }
   /// It has closed. Returns: what is still done for a request that was whole; null if nothing is.
@@ -110,7 +110,6 @@ class Http2Request final : public kj::AsyncInputStream,
   void taken(std::size_t bytes);
   kj::Promise<void> when_room();
 
-  kj::PromiseFulfillerPair<void> gone_ = kj::newPromiseAndFulfiller<void>();
   Client client_;
   Routes routes_;
   AnswerTurns& turns_;

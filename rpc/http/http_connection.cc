@@ -33,6 +33,7 @@ class Http1Requests::UnderWay final : public kj::AsyncInputStream, public kj::Ht
   ~UnderWay() noexcept(false) {
     requests_.is_answering_ = false;
     requests_.is_streaming_ = false;
+    requests_.client_.is_polling = false;
     end_of_body();
     if (requests_.is_closing_) requests_.stream_.end_reading();
   }
@@ -92,16 +93,25 @@ kj::Promise<void> Http1Requests::request(kj::HttpMethod verb, kj::StringPtr url,
                                   "both Content-Length and Transfer-Encoding are given");
     return refused.attach(kj::mv(under_way));
   }
+  if (has_client_ended_) start_grace_period();
   auto answered = routes_.request(verb, url, headers, *under_way, *under_way);
-  return answered.exclusiveJoin(when_given_up())
-      .then([this] { stream_.finish_request(); })
-      .attach(kj::mv(under_way));
+  return answered.then([this] { stream_.finish_request(); }).attach(kj::mv(under_way));
 }
 
-kj::Promise<void> Http1Requests::when_given_up() {
-  return ended_.addBranch()
-      .then([this] { return client_.timer.afterDelay(kAfterEnd); })
-      .then([]() -> kj::Promise<void> { return KJ_EXCEPTION(DISCONNECTED, "the client disconnected"); });
+void Http1Requests::client_ended() {
+  if (!std::exchange(has_client_ended_, true) && is_answering_) start_grace_period();
+}
+
+void Http1Requests::start_grace_period() {
+  grace_period_ = client_.timer.afterDelay(kPollAfterEnd)
+                      .then([this]() -> kj::Promise<void> {
+                        if (client_.is_polling) return kj::READY_NOW;
+                        return client_.timer.afterDelay(kAfterEnd - kPollAfterEnd);
+                      })
+                      .then([this] {
+                        if (is_answering_) abandon_();
+                      })
+                      .eagerlyEvaluate(nullptr);
 }
 
 namespace {
@@ -122,7 +132,9 @@ std::string raw_rejection(ErrorFormat format, unsigned status, std::string_view 
 
 }  // namespace
 
-class HttpConnection::Impl final : private kj::HttpServerErrorHandler, private kj::HttpServerCallbacks {
+class HttpConnection::Impl final : private kj::HttpServerErrorHandler,
+                                   private kj::HttpServerCallbacks,
+                                   private kj::TaskSet::ErrorHandler {
  public:
   Impl(net::EventLoop& loop, ServiceContext& context, net::Socket socket, const Access& access,
        const std::shared_ptr<const Caller>& caller, Callback<void()> closed)
@@ -134,23 +146,19 @@ class HttpConnection::Impl final : private kj::HttpServerErrorHandler, private k
                 Routes::headers(),
                 caller,
                 kj::refcounted<ClientConnection>(context, caller, Protocol::kHttp),
-                gone_.promise.fork(),
                 access,
                 stream_.accounts()},
-        requests_(client_, stream_, when_ended_),
+        requests_(client_, stream_, [this] { abort(); }),
         server_(loop.timer(), Routes::headers(), requests_, settings()) {
-    serving_ = server_.listenHttpCleanDrain(stream_)
-                   .ignoreResult()
-                   .catch_([](kj::Exception&&) {})  // the connection is lost, which ended() was told
-                   .then([this] { stream_.finish([this] { close_later(); }); })
-                   .eagerlyEvaluate(nullptr);
+    serving_->add(server_.listenHttpCleanDrain(stream_).then([this](bool) { finish(); },
+                                                             [this](kj::Exception&&) { finish(); }));
   }
 
   std::uint64_t received() const { return stream_.reads(); }
   bool owes_answers() const { return requests_.owes_answer() || stream_.unsent() > 0; }
   void stop() {
     client_.is_stopping = true;
-    gone_.fulfiller->fulfill();
+    client_.gone.fire();
     requests_.close();
   }
   bool reject_partial_request() {
@@ -172,18 +180,26 @@ class HttpConnection::Impl final : private kj::HttpServerErrorHandler, private k
   ErrorFormat error_format() const { return error_format_of(stream_.oldest_target()); }
 
   void ended(const std::optional<Error>& why) {
-    ended_.fulfiller->fulfill();
-    gone_.fulfiller->fulfill();
+    requests_.client_ended();
+    client_.gone.fire();
     if (why && stream_.was_refused()) return abort_with(400, "this port requires TLS; use https://");
     if (why) close_later();
   }
 
-  /// Cancels the current request, sends an error response and closes the connection.
-  void abort_with(unsigned status, std::string_view why) {
-    serving_ = nullptr;
+  /// Cancels the current request and closes the connection.
+  void abort() {
+    serving_.reset();
     stream_.end_reading();
-    stream_.write_now(raw_rejection(error_format(), status, why));
+    finish();
+  }
+
+  void finish() {
     stream_.finish([this] { close_later(); });
+  }
+
+  void abort_with(unsigned status, std::string_view why) {
+    stream_.write_now(raw_rejection(error_format(), status, why));
+    abort();
   }
 
   /// Not inside a call of the stream or a promise of the server.
@@ -193,7 +209,7 @@ class HttpConnection::Impl final : private kj::HttpServerErrorHandler, private k
     }));
   }
 
-  // --- kj::HttpServerErrorHandler, kj::HttpServerCallbacks
+  // --- kj::HttpServerErrorHandler, kj::HttpServerCallbacks, kj::TaskSet::ErrorHandler
   kj::Promise<void> handleClientProtocolError(kj::HttpHeaders::ProtocolError error,
                                               kj::HttpService::Response& response) override {
     return send_rejection(response, client_.headers, error_format(), error.statusCode,
@@ -213,18 +229,17 @@ class HttpConnection::Impl final : private kj::HttpServerErrorHandler, private k
   kj::Promise<void> handleNoResponse(kj::HttpService::Response& response) override {
     return send_rejection(response, client_.headers, error_format(), 500, "the request produced no response");
   }
+  void taskFailed(kj::Exception&&) override { close_later(); }
   bool shouldClose() override { return requests_.is_closing(); }
 
   net::EventLoop& loop_;
   Callback<void()> closed_;
-  kj::PromiseFulfillerPair<void> ended_ = kj::newPromiseAndFulfiller<void>();  // the caller's side
-  kj::ForkedPromise<void> when_ended_ = ended_.promise.fork();
-  kj::PromiseFulfillerPair<void> gone_ = kj::newPromiseAndFulfiller<void>();  // or this member stops
   IoStream stream_;
   Client client_;
   Http1Requests requests_;
   kj::HttpServer server_;
-  kj::Promise<void> serving_ = nullptr;
+  // A task takes a quarter of the memory of an eagerly evaluated promise.
+  std::optional<kj::TaskSet> serving_{std::in_place, static_cast<kj::TaskSet::ErrorHandler&>(*this)};
   node::Lifetime lifetime_;
 };
 

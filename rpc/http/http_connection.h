@@ -21,13 +21,15 @@ namespace holdfast::rpc::http {
 /// ends, and what becomes of a request whose caller goes.
 class Http1Requests final : public kj::HttpService {
  public:
-  /// `ended`: the caller has closed its side.
-  Http1Requests(Client& client, IoStream& stream, kj::ForkedPromise<void>& ended)
-      : client_(client), stream_(stream), ended_(ended), routes_(client) {}
+  /// `abandon` cancels the current request and closes the connection.
+  Http1Requests(Client& client, IoStream& stream, Callback<void()> abandon)
+      : client_(client), stream_(stream), abandon_(std::move(abandon)), routes_(client) {}
 
   kj::Promise<void> request(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
                             kj::AsyncInputStream& body, Response& response) override;
 
+  /// The client has closed its side. Each remaining request gets a short time to finish.
+  void client_ended();
   /// The connection ends with the request under way, at once if there is none.
   void close();
   bool is_closing() const { return is_closing_; }
@@ -39,13 +41,15 @@ class Http1Requests final : public kj::HttpService {
  private:
   class UnderWay;
 
-  kj::Promise<void> when_given_up();
+  void start_grace_period();
 
   Client& client_;
   IoStream& stream_;
-  kj::ForkedPromise<void>& ended_;
+  Callback<void()> abandon_;
   Routes routes_;
+  kj::Promise<void> grace_period_ = nullptr;
 
+  bool has_client_ended_ = false;
   bool is_closing_ = false;
   bool is_answering_ = false;
   bool is_reading_body_ = false;

@@ -108,7 +108,6 @@ void IoStream::fill(std::string& out) {
 void IoStream::ended(const std::optional<Error>& why) {
   if (why && !was_refused()) {
     is_lost_ = true;
-    lost_.fulfiller->fulfill();
     KJ_IF_MAYBE (room, room_) {
       (*room)->reject(KJ_EXCEPTION(DISCONNECTED, "the connection is lost"));
       room_ = nullptr;

@@ -51,7 +51,8 @@ class IoStream final : public kj::AsyncIoStream, private net::ByteStream::Handle
   kj::Promise<std::size_t> tryRead(void* buffer, std::size_t least, std::size_t most) override;
   kj::Promise<void> write(const void* buffer, std::size_t size) override;
   kj::Promise<void> write(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> pieces) override;
-  kj::Promise<void> whenWriteDisconnected() override { return when_lost_.addBranch(); }
+  /// The owner cancels the request when `ended` reports an error.
+  kj::Promise<void> whenWriteDisconnected() override { return kj::NEVER_DONE; }
   void shutdownWrite() override {}  // finish() does
 
  private:
@@ -77,8 +78,6 @@ class IoStream final : public kj::AsyncIoStream, private net::ByteStream::Handle
   net::BufferCharge outgoing_charge_;
   kj::Maybe<kj::Own<kj::PromiseFulfiller<void>>> room_;  // for the write that waits
   Callback<void()> finished_;
-  kj::PromiseFulfillerPair<void> lost_ = kj::newPromiseAndFulfiller<void>();
-  kj::ForkedPromise<void> when_lost_ = lost_.promise.fork();
   net::ByteStream stream_;  // the last: it calls the others
 };
 

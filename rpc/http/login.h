@@ -29,8 +29,8 @@ Authorization read_authorization(const kj::HttpHeaders& headers, const LoginPoli
 /// The token for the request's calls. Logs in if the credentials are a password. Empty: no token.
 kj::Promise<Result<std::string>> token_of(Client& client, const Authorization& shown);
 
-/// Fails with DISCONNECTED soon after the client has disconnected. Join this promise with work that only the
-/// client benefits from, such as a password check or a blocking read, to cancel that work early.
+/// Fails with DISCONNECTED soon after the client has disconnected. Join a password check with this promise,
+/// so that an abandoned attempt leaves the password queue sooner than other requests are cancelled.
 kj::Promise<void> when_abandoned(Client& client);
 
 }  // namespace holdfast::rpc::http

@@ -18,6 +18,7 @@ constexpr std::string_view kTooManyPartialRequests =
 /// What a caller that has gone asked for is still done if it takes no longer. One that has only closed its
 /// side reads the answer: `nc -N` does.
 constexpr kj::Duration kAfterEnd = 5 * kj::SECONDS;
+constexpr kj::Duration kPollAfterEnd = 1 * kj::SECONDS;
 
 /// Passes each request to the handler of its route, for both HTTP/1.1 and HTTP/2. Enforces the route's
 /// policies and the limits on the size and the arrival time of the body. The client outlives the Routes.

@@ -2,6 +2,7 @@
 #include <capnp/message.h>
 
 #include <algorithm>
+#include <list>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -9,13 +10,13 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "net/buffer_budget.h"
-#include "rpc/capnp/api_service.h"
 #include "rpc/http/answer.h"
 #include "rpc/http/fair_encoding.h"
 #include "rpc/http/handlers.h"
 #include "rpc/http/login.h"
 #include "rpc/http/static_files.h"
 #include "rpc/http/streams/stream_methods.h"
+#include "rpc/http/v1/local_call.h"
 #include "rpc/http/v1/native_events.h"
 #include "rpc/http/v1/native_json.h"
 #include "rpc/http/v1/native_methods.h"
@@ -26,9 +27,7 @@ namespace holdfast::rpc::http {
 
 namespace {
 
-using capnp::DynamicCapability;
 using capnp::DynamicStruct;
-using Request = capnp::Request<DynamicStruct, DynamicStruct>;
 using Results = capnp::Response<DynamicStruct>;
 
 constexpr std::string_view kNativeRoot = "/v1/";
@@ -173,13 +172,63 @@ kj::Promise<void> send_backup(Client& client, const Results& results, Response& 
   return copied.attach(kj::mv(out));
 }
 
-Request new_request(Client& client, const NativeMethod& method, std::size_t body_bytes) {
-  // Without a size hint, the library allocates and clears 8 KiB for every request.
-  const capnp::MessageSize hint{std::min<std::size_t>(48 + body_bytes / sizeof(capnp::word), 1024), 0};
-  const capnp::InterfaceSchema interface = method.method.getContainingInterface();
-  capnp::Capability::Client service(
-      kj::heap<ApiService>(kj::addRef(*client.connection), interface.getProto().getId(), Reach::kCluster));
-  return service.castAs<DynamicCapability>(interface).newRequest(method.method, hint);
+/// A promise adapter that lets a few waiters continue in each pass over KJ's event queue, in order of
+/// arrival. One write can complete thousands of polls. If all their responses were in the event queue
+/// together, each step of any other request would wait for all of them.
+class PollPacer {
+ public:
+  explicit PollPacer(kj::PromiseFulfiller<void>& fulfiller)
+      : fulfiller_(fulfiller), place_(waiters().insert(waiters().end(), this)) {
+    if (is_first()) schedule();
+  }
+  ~PollPacer() noexcept(false) {
+    const bool was_first = is_first();
+    waiters().erase(place_);
+    if (was_first && !waiters().empty()) waiters().front()->schedule();
+  }
+  KJ_DISALLOW_COPY(PollPacer);
+
+ private:
+  static constexpr int kPollsPerPass = 16;
+
+  /// Each thread has its own event loop.
+  static std::list<PollPacer*>& waiters() {
+    thread_local std::list<PollPacer*> all;
+    return all;
+  }
+  bool is_first() const { return place_ == waiters().begin(); }
+  void schedule() {
+    if (!fulfiller_.isWaiting()) return;
+    pass_ = kj::evalLater([this] {
+              auto next = place_;
+              for (int i = 0; i < kPollsPerPass && next != waiters().end(); ++i)
+                (*next++)->fulfiller_.fulfill();
+            }).eagerlyEvaluate(nullptr);
+  }
+
+  kj::PromiseFulfiller<void>& fulfiller_;
+  const std::list<PollPacer*>::iterator place_;
+  kj::Promise<void> pass_ = nullptr;
+};
+
+kj::Promise<void> send_poll_results(Client& client, const NativeMethod& method, std::string_view body,
+                                    Results results, Response& response) {
+  auto charge = kj::heap<net::BufferCharge>(client.accounts.responses);
+  charge->set(results.totalSize().wordCount * sizeof(capnp::word));
+  return kj::newAdaptedPromise<void, PollPacer>()
+      .attach(kj::mv(charge))
+      .then([&client, &method, body, results = kj::mv(results), &response]() mutable {
+        return send_results(client, method, body, kj::mv(results), response);
+      });
+}
+
+/// Reads the request's JSON and adds the token.
+Result<void> read_params(std::string_view body, const std::string& token, DynamicStruct::Builder params) {
+  if (auto read = read_json(body, params); !read) return read;
+  if (!token.empty() && params.getSchema().findFieldByName("call") != nullptr) {
+    call_of(params).setToken(as_text(token));
+  }
+  return {};
 }
 
 /// `body` outlives the promise.
@@ -188,26 +237,31 @@ kj::Promise<void> call_method(Client& client, const NativeMethod& method, std::s
   if (method.answer == NativeMethod::Answer::kStream) {
     return serve_stream(client, method, body, token, response);
   }
-  Request request = new_request(client, method, body.size());
-  if (auto read = read_json(body, request); !read) return send_error(response, client.headers, read.error());
-  if (!token.empty() && request.getSchema().findFieldByName("call") != nullptr) {
-    call_of(request).setToken(as_text(token));
-  }
+  // Without a size hint, the library allocates and clears 8 KiB for every request.
+  const auto words =
+      static_cast<unsigned>(std::min<std::size_t>(48 + body.size() / sizeof(capnp::word), 1024));
   if (method.answer == NativeMethod::Answer::kEvents) {
+    auto request =
+        service_of(*client.connection, method.method).newRequest(method.method, capnp::MessageSize{words, 0});
+    const Result<void> read = read_params(body, token, request);
+    if (!read) return send_error(response, client.headers, read.error());
     return stream_events(client, method, kj::mv(request), response);
   }
-  const bool is_poll = is_long_poll(request.asReader());
-  if (is_poll || may_queue_for_lock(request.asReader())) {
+  auto message = kj::heap<capnp::MallocMessageBuilder>(words);
+  const auto params = message->initRoot<DynamicStruct>(method.method.getParamType());
+  const Result<void> read = read_params(body, token, params);
+  if (!read) return send_error(response, client.headers, read.error());
+  client.is_polling = is_long_poll(params.asReader());
+  if (client.is_polling || may_queue_for_lock(params.asReader())) {
     const Result<void> allowed = client.check_wait_limit();
     if (!allowed) return send_error(response, client.headers, allowed.error());
     client.start_waiting();
   }
-  kj::Promise<Results> called = request.send();
-  if (is_poll)
-    called = called.exclusiveJoin(when_abandoned(client).then([]() -> Results { KJ_UNREACHABLE; }));
+  auto called = call_locally(*client.connection, method.method, kj::mv(message));
   return called.then(
       [&client, &method, body, &response](Results results) {
         if (method.answer == NativeMethod::Answer::kFile) return send_backup(client, results, response);
+        if (client.is_polling) return send_poll_results(client, method, body, kj::mv(results), response);
         return send_results(client, method, body, kj::mv(results), response);
       },
       [&client, &response](const kj::Exception& exception) {
