@@ -1,0 +1,187 @@
+"""The routes of the HTTP layer: error formats, static files, query parameters, and web pages behind nginx."""
+import contextlib
+import http.client
+import json
+import os
+import shutil
+import ssl
+import unittest
+
+from cluster import PATIENCE, Cluster, eventually, free_ports
+from http2_client import Http2
+from proxies import NGINX, start_program
+from stalled_clients import connect
+
+HUGE = "x" * 200_000
+CROSS_ORIGIN = ("origin", "http://elsewhere.example")
+
+
+class WithMember(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.metrics_port, = free_ports(1)
+        options = ("--allow-host", "console.example", "--pages-listen", f"127.0.0.1:{cls.metrics_port}")
+        cls.cluster = cls.enterClassContext(Cluster(members=1, options=options))
+
+    def fetch(self, method, path, headers=(), port=None):
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port or self.cluster.client_ports["n1"], timeout=PATIENCE)) as link:
+            link.request(method, path, headers=dict(headers))
+            response = link.getresponse()
+            return response.status, response.headers, response.read()
+
+
+class Errors(WithMember):
+    def last_error(self, text):
+        """Sends raw text. Returns the status and the error of the last response."""
+        with connect(self.cluster) as link:
+            link.sendall(text.encode())
+            received = b""
+            while piece := link.recv(1 << 16):
+                received += piece
+        last = received[received.rindex(b"HTTP/1.1 "):]
+        return int(last[9:12]), json.loads(last.split(b"\r\n\r\n")[1])["error"]
+
+    def test_http1_errors_have_a_code_only_under_v1(self):
+        cases = [("POST {} HTTP/1.1\r\nnonsense\r\n\r\n", 400, "invalid_argument"),
+                 ("POST {} HTTP/1.1\r\nContent-Length: many\r\n\r\n", 400, "invalid_argument"),
+                 ("POST {} HTTP/1.1\r\nContent-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n", 400, "invalid_argument"),
+                 ("POST {} HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n", 400, "invalid_argument"),
+                 ("POST {} HTTP/1.1\r\nContent-Length: 100000000\r\n\r\n", 413, "limit_exceeded"),
+                 ("POST {} HTTP/1.1\r\nA: " + HUGE + "\r\n\r\n", 431, "limit_exceeded"),
+                 ("POST {}?" + HUGE + " HTTP/1.1\r\n\r\n", 431, "limit_exceeded"),
+                 ("FETCH {} HTTP/1.1\r\n\r\n", 501, "invalid_argument")]
+        for text, status, code in cases:
+            # A pipelined request of the other kind must not decide the format.
+            with self.subTest(text[:60]):
+                found, error = self.last_error("GET /version HTTP/1.1\r\n\r\n" + text.format("/v1/config/put"))
+                self.assertEqual((found, error["code"]), (status, code))
+                self.assertTrue(error["message"])
+                found, error = self.last_error("GET /v1/ HTTP/1.1\r\n\r\n" + text.format("/v3/kv/put"))
+                self.assertEqual((found, type(error)), (status, str))
+
+    def test_routes_reject_requests_alike_in_both_protocols(self):
+        cases = [("POST", "/v1/config/put", [CROSS_ORIGIN], 403, "permission_denied"),
+                 ("GET", "/v1/config/none", [], 404, "invalid_argument"),
+                 ("POST", "/v1/openapi.json", [], 404, "invalid_argument"),
+                 ("GET", "/v1/config/put", [], 405, "invalid_argument"),
+                 ("GET", "/v1/auth/logIn", [], 405, "invalid_argument"),
+                 ("POST", "/v1/config/put", [("content-length", "100000000")], 413, "limit_exceeded"),
+                 ("FETCH", "/v1/config/put", [], 501, "invalid_argument")]
+        with Http2(self.cluster) as client:
+            for method, path, headers, status, code in cases:
+                with self.subTest(f"{method} {path} {status}"):
+                    found, _, body = self.fetch(method, path, headers)
+                    self.assertEqual((found, json.loads(body)["error"]["code"]), (status, code))
+                    self.assertEqual(client.json(client.send(path, method=method, headers=headers))["error"]["code"], code)
+
+    def test_other_paths_keep_their_error_formats(self):
+        status, headers, body = self.fetch("GET", "/v3/kv/put")
+        self.assertEqual((status, headers["Allow"], headers["Access-Control-Allow-Origin"]), (405, "POST, OPTIONS", "*"))
+        message = "Method Not Allowed: /v3/kv/put accepts only POST"
+        self.assertEqual(json.loads(body), {"error": message, "message": message, "code": 12, "details": []})
+        self.assertEqual(json.loads(self.fetch("POST", "/v3beta/none")[2])["code"], 5)
+        self.assertEqual(json.loads(self.fetch("POST", "/health")[2]), {"error": "/health accepts only GET"})
+        self.assertEqual(json.loads(self.fetch("POST", "/prometheus/sd")[2])["error"]["code"], "invalid_argument")
+
+    def test_an_unknown_path_has_the_strictest_policies(self):
+        self.assertEqual(self.fetch("GET", "/v2/keys")[0], 404)
+        self.assertEqual(self.fetch("GET", "/v2/keys", [CROSS_ORIGIN])[0], 403)
+        self.assertIn(b"only health checks", self.fetch("GET", "/v2/keys", port=self.metrics_port)[2])
+
+    def test_the_metrics_port_rejects_v1_with_a_code(self):
+        status, _, body = self.fetch("GET", "/v1/openapi.json", port=self.metrics_port)
+        self.assertEqual((status, json.loads(body)["error"]["code"]), (404, "invalid_argument"))
+
+    def test_oversized_http2_headers_get_a_code_only_under_v1(self):
+        padding = HUGE[:40_000]
+        with Http2(self.cluster) as client:
+            for path, headers in (("/v1/config/put", [("a", padding), ("b", padding)]), ("/v1/?" + HUGE[:65_520], [])):
+                self.assertEqual(client.json(client.send(path, headers=headers))["error"]["code"], "limit_exceeded")
+            self.assertEqual(client.body(client.send("/v3/kv/put", headers=[("a", padding), ("b", padding)])), b"")
+
+    def test_a_request_that_gets_no_turn_fails_with_overloaded(self):
+        with Http2(self.cluster) as client:
+            client.call("config/put", {"put": {"key": "large", "value": HUGE}})
+            client.link.sendall(bytes.fromhex("000006 04 00 00000000 0004 00000400"))  # a stream window of 1 KiB
+            streams = [client.send("/v1/config/get", {"get": {"range": {"key": "large"}}}) for _ in range(65)]
+            self.assertEqual(client.json(streams[-1])["error"]["code"], "overloaded")
+
+
+class Pages(WithMember):
+    def test_a_static_file_supports_head_and_conditional_requests(self):
+        tags = set()
+        for path in ("/v1/", "/v1/openapi.json"):
+            status, headers, body = self.fetch("GET", path)
+            self.assertEqual((status, headers["Content-Type"], headers["X-Content-Type-Options"]), (200, "application/json", "nosniff"))
+            tag = headers["ETag"]
+            tags.add(tag)
+            status, headers, empty = self.fetch("HEAD", path)
+            self.assertEqual((status, headers["Content-Length"], empty), (200, str(len(body)), b""))
+            for cached, expected in ((tag, 304), (f'"old", W/{tag}', 304), ("*", 304), ('"old"', 200)):
+                self.assertEqual(self.fetch("GET", path, [("If-None-Match", cached)])[0], expected, cached)
+            with Http2(self.cluster) as client:
+                self.assertEqual(client.body(client.send(path, method="GET")), body)
+                self.assertEqual(client.body(client.send(path, method="GET", headers=[("if-none-match", tag)])), b"")
+        self.assertEqual(len(tags), 2)
+        self.assertEqual(self.fetch("GET", "/v1/../v1/openapi.json")[0], 404)
+
+    def test_the_index_lists_the_routes(self):
+        self.assertEqual(self.fetch("GET", "/")[2].decode(),
+                         "Holdfast\nPOST /v1/SERVICE/METHOD (Holdfast's API; GET /v1/ lists it), POST /v3/... (etcd's JSON gateway), "
+                         "GET /health, /livez, /readyz, /metrics, /version, /prometheus/sd\n")
+
+    def test_query_parameters_are_decoded(self):
+        self.assertNotIn(b"linearizable_read", self.fetch("GET", "/readyz?%76erbose&bad=%z&exclude=linearizable%5Fread")[2])
+        self.assertEqual(self.fetch("GET", "/prometheus/sd?tag=a%26b%3D")[0], 200)
+        self.assertEqual(self.fetch("GET", "/prometheus/sd?tag=%z")[0], 400)
+
+
+@unittest.skipUnless(os.environ.get("CI") or shutil.which(NGINX), "nginx is not installed")
+class BehindNginx(WithMember):
+    """nginx terminates TLS and has its default settings, so it buffers responses and replaces the Host header."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.port, = free_ports(1)
+        cls.certs, folder = cls.cluster.certs("proxy"), cls.cluster.dir
+        temporary = " ".join(f"{kind}_temp_path {folder}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        (folder / "nginx.conf").write_text(f"""
+            daemon off; master_process off; pid {folder}/nginx.pid; events {{}}
+            http {{
+                access_log off; {temporary}
+                server {{
+                    listen 127.0.0.1:{cls.port} ssl;
+                    ssl_certificate {cls.certs}/cert.pem; ssl_certificate_key {cls.certs}/key.pem;
+                    location / {{ proxy_pass http://{cls.cluster.endpoint("n1")}; }}
+                }}
+            }}""")
+        start_program(cls.enterClassContext(contextlib.ExitStack()), NGINX, "-e", folder / "nginx.log", "-c", folder / "nginx.conf")
+        eventually((folder / "nginx.pid").exists, "nginx has started")
+
+    def post(self, path, body, site="console.example", headers=()):
+        context = ssl.create_default_context(cafile=self.certs / "ca.pem")
+        link = http.client.HTTPSConnection("127.0.0.1", self.port, timeout=PATIENCE, context=context)
+        self.addCleanup(link.close)
+        host = f"{site}:{self.port}"
+        link.request("POST", path, json.dumps(body), {"Host": host, "Origin": f"https://{host}", **dict(headers)})
+        return link.getresponse()
+
+    def test_only_a_page_at_an_allowed_name_is_served(self):
+        def status(**how):
+            return self.post("/v1/config/get", {"get": {"range": {"key": "a"}}}, **how).status
+        self.assertEqual(status(), 200)
+        self.assertEqual(status(headers={"Sec-Fetch-Site": "same-origin"}), 200)
+        self.assertEqual(status(site="rebound.example", headers={"Sec-Fetch-Site": "same-origin"}), 403)
+        self.assertEqual(status(headers={"Origin": "https://elsewhere.example"}), 403)
+        self.assertEqual(status(headers={"Origin": "https://console.example:1", "Sec-Fetch-Site": "same-site"}), 403)
+
+    def test_streams_deliver_each_event(self):
+        for path, request, expected in (("/v1/config/watch", {"range": {"key": "color"}}, b'"blue"'),
+                                        ("/v3/watch", {"create_request": {"key": "Y29sb3I="}}, b'"Ymx1ZQ=="')):
+            with self.subTest(path):
+                events = self.post(path, request)
+                self.assertEqual(events.headers["Cache-Control"], "no-store")
+                events.readline()
+                self.cluster.ok("put", "color", "blue")
+                self.assertTrue(any(expected in line for line in events))

@@ -1,0 +1,141 @@
+"""Requests that wait: their limits on an HTTP/2 connection, their memory, and how they end."""
+import contextlib
+import http.client
+import json
+import pathlib
+import re
+import resource
+import signal
+import socket
+import time
+import unittest
+
+from bulk import grant_leases
+from cluster import BIN, Cluster, eventually
+from http2_client import Http2
+from stalled_clients import connect, http1_request
+
+MAX_WAITING_REQUESTS = 9000
+POLLS = 2000
+HAS_SANITIZER = b"san_init" in (BIN / "holdfastd").read_bytes()
+
+
+class Waiting(unittest.TestCase):
+    def setUp(self):
+        _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+        self.cluster = self.enterContext(Cluster(members=1))
+        self.client = self.enterContext(Http2(self.cluster))
+        self.process = pathlib.Path(f"/proc/{self.cluster.servers['n1'].pid}")
+        self.client.call("leases/grant", {"lease": 1, "ttlMs": 600_000})
+        self.client.call("locks/acquire", {"acquire": {"lock": "job", "lease": 1}})
+        revision = self.put("blue")
+        digest = self.client.call("locks/inspect", {"lock": "job", "holdersOnly": True})["digest"]
+        self.polls = {
+            "/v1/config/get": {"call": {"wait": {"after": revision, "maxMs": 300_000}}, "get": {"range": {"key": "color"}}},
+            "/v1/locks/inspect": {"call": {"timeoutMs": 600_000}, "lock": "job", "holdersOnly": True, "seen": digest, "waitMs": 300_000}}
+
+    def put(self, value):
+        return self.client.call("config/put", {"put": {"key": "color", "value": value}})["revision"]
+
+    def renew(self):
+        self.assertEqual(self.client.call("leases/keepAlive", {"leases": [1]})["ended"], [])
+
+    def park(self, path):
+        link = self.enterContext(connect(self.cluster))
+        link.sendall(http1_request(path, json.dumps(self.polls[path]).encode()))
+        return link
+
+    def response_of(self, link):
+        with contextlib.closing(http.client.HTTPResponse(link)) as response:
+            response.begin()
+            return json.load(response)
+
+    def resident_kib(self):
+        return int(re.search(r"VmRSS:\s+(\d+)", (self.process / "status").read_text())[1])
+
+    def descriptors(self):
+        return len(list((self.process / "fd").iterdir()))
+
+    def test_waiting_requests_do_not_delay_a_renewal(self):
+        leases = range(2, 502)
+        grant_leases(self.cluster.endpoint("n1"), leases)
+        known = self.client.call("cluster/endpoints", {})["endpoints"]
+        kinds = {path: [body] * len(leases) for path, body in self.polls.items()} | {
+            "/v1/cluster/endpoints": [{"known": known}] * len(leases),
+            "/v1/locks/acquire": [{"acquire": {"lock": "job", "lease": lease, "queue": True}} for lease in leases],
+            "/v1/config/watch": [{"range": {"key": "color"}}] * len(leases),
+            "/v3/lock/lock": [{"name": "am9i", "lease": lease} for lease in leases]}
+        waiting = set()
+        for path, bodies in kinds.items():
+            with self.subTest(path):
+                waiting.update(self.client.send(path, body) for body in bodies)
+                began = time.monotonic()
+                self.renew()
+                self.assertLess(time.monotonic() - began, 4)  # 500 requests that each hold a turn for 1 s take 7 s
+        self.assertLessEqual(len(waiting & self.client.ended), 1)  # the holder of etcd's lock
+
+    def test_a_connection_at_its_limit_on_waiting_requests_still_renews(self):
+        path = "/v1/config/get"
+        body = json.dumps(self.polls[path]).encode()
+        for padded, limit in ((body, MAX_WAITING_REQUESTS), (body.ljust(1 << 19), 4)):
+            with self.subTest(limit):
+                waiting = []
+                while len(waiting) < limit:
+                    waiting += [self.client.send(path, padded) for _ in range(min(limit, 1000))]
+                    self.renew()
+                error = self.client.call("config/get", body)["error"]
+                self.assertEqual(error["code"], "overloaded")
+                self.assertIn(f"{MAX_WAITING_REQUESTS} waiting requests", error["message"])
+                self.renew()
+                self.client.cancel(waiting.pop())
+                waiting.append(self.client.send(path, body))
+                self.renew()
+                self.assertFalse(self.client.ended.intersection(waiting))
+                for stream in waiting:
+                    self.client.cancel(stream)
+
+    def test_the_next_page_of_a_blocking_read_does_not_wait(self):
+        self.client.call("config/put", {"put": {"key": "colors", "value": "2"}})
+        page = self.client.call("config/get", {"call": {"wait": {"after": 1}}, "get": {"range": {"prefix": "color"}, "limit": 1}})
+        self.assertNotIn("wait", page["next"]["call"])
+        self.assertEqual(self.client.call("config/get", page["next"])["entries"][0]["key"], "colors")
+
+    def test_a_poll_ends_soon_after_its_client_disconnects(self):
+        before = self.descriptors()
+        links = [self.park(path) for path in self.polls]
+        eventually(lambda: self.descriptors() >= before + len(links), "the connections are accepted")
+        for link in links:
+            link.shutdown(socket.SHUT_WR)
+        began = time.monotonic()
+        self.assertEqual([link.recv(1) for link in links], [b""] * len(links))
+        self.assertLess(time.monotonic() - began, 4)  # other requests continue for 5 s
+
+    def test_polls_get_a_response_when_the_member_stops(self):
+        links = [self.park(path) for path in self.polls]
+        streams = [self.client.send(path, body) for path, body in self.polls.items()]
+        self.cluster.ok("get", "color")
+        self.renew()
+        began = time.monotonic()
+        self.cluster.servers["n1"].send_signal(signal.SIGTERM)
+        for get, inspect in ([self.response_of(link) for link in links], [self.client.json(stream) for stream in streams]):
+            self.assertEqual(get["error"]["code"], "stopping")
+            self.assertEqual(inspect["locks"][0]["lock"], "job")
+        self.assertLess(time.monotonic() - began, 4)
+
+    def test_every_woken_poll_gets_its_response_while_others_are_cancelled(self):
+        streams = [self.client.send("/v1/config/get", self.polls["/v1/config/get"]) for _ in range(POLLS)]
+        self.put("green")
+        for stream in streams[::2]:
+            self.client.cancel(stream)
+        self.assertEqual({self.client.json(stream)["entries"][0]["value"] for stream in streams[1::2]}, {"green"})
+
+    @unittest.skipIf(HAS_SANITIZER, "a sanitizer adds memory to every allocation")
+    def test_a_parked_poll_takes_about_16_kib_at_most(self):
+        for path in self.polls:
+            with self.subTest(path):
+                before = self.resident_kib()
+                for _ in range(POLLS):
+                    self.park(path)
+                self.cluster.ok("get", "color")
+                self.assertLess((self.resident_kib() - before) / POLLS, 18)  # the margin is for memory that does not grow per poll
