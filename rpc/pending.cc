@@ -53,7 +53,7 @@ void Pending::in_turn(std::size_t cost, Then then) {
 void Pending::end_in_turn(std::size_t cost, Callback<Result<Answer>()> make) {
   in_turn(cost, [cost, make = std::move(make)](Pending pending) mutable {
     Result<Answer> answer = make();
-    // Beside what it cost a look at the clock is nothing, and those who measure go by the last one.
+    // Durations are measured with the last reading of the clock, so refresh it after expensive work.
     if (cost >= kCostlyAnswer && pending.call_) static_cast<void>(pending.call_->context_.loop.now());
     pending.end(std::move(answer));
   });

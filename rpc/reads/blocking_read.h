@@ -23,7 +23,7 @@ Result<void> check_can_wait(const Request& request);
 /// Sets the `changed` field of the response, if the response has one.
 void set_changed_revision(const ServiceContext& context, const Request& request, Answer& answer);
 
-/// What a blocking read does after it has read its result.
+/// The next step of a blocking read that has read its result.
 enum class AfterRead {
   kRespond,
   kPark,
