@@ -192,13 +192,12 @@ class TimeToLive final : public Work {
 };
 
 /// Like etcd, lists the leases in the order in which they expire, which only the leader knows. If the leader
-/// is missing or too old, or the list is too long to be forwarded, this member uses an approximate order.
+/// is too old or the list is too long to be forwarded, this member lists the leases in an approximate order.
 class LeaseLeases final : public Work, private Call {
  public:
   static std::unique_ptr<Work> begin(const Invocation& invocation, Responder& responder,
                                      const google::protobuf::Message*) {
-    const bool is_local = !invocation.context.leader();
-    auto call = std::make_unique<LeaseLeases>(invocation.context, invocation.options(), responder, is_local);
+    auto call = std::make_unique<LeaseLeases>(invocation.context, invocation.options(), responder, false);
     call->start();
     return call;
   }
@@ -219,8 +218,7 @@ class LeaseLeases final : public Work, private Call {
     responder_.end({});
   }
   void failed(const Error& error) {
-    const bool leader_cannot_list =
-        error.code == Errc::kNotEnabled || error.code == Errc::kLimitExceeded || is_safe_to_retry(error.code);
+    const bool leader_cannot_list = error.code == Errc::kNotEnabled || error.code == Errc::kLimitExceeded;
     if (is_local_ || !leader_cannot_list) return responder_.end(status_of(error));
     fallback_ = std::make_unique<LeaseLeases>(context_, options_, responder_, true);
     fallback_->start();

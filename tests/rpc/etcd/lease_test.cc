@@ -189,13 +189,6 @@ TEST_CASE("a follower asks the leader for the order of leases, or lists them its
     CHECK_THAT(ids, Catch::UnorderedEquals(std::vector<std::int64_t>{10, 20, 30}));
     CHECK(local_reads == 1);
   }
-
-  REQUIRE(cluster.run_until([&] { return follower.node->machine().leases().all().size() == 3; }));
-  for (const auto& member : cluster.members) {
-    if (member.get() != &follower) member->kill();
-  }
-  REQUIRE(cluster.run_until([&] { return !follower.node->leader(); }));
-  CHECK(ask<pb::LeaseLeasesResponse>(follower, kLeases, pb::LeaseLeasesRequest()).leases_size() == 3);
 }
 
 }  // namespace holdfast::test
