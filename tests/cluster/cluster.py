@@ -20,6 +20,11 @@ PATIENCE = 15.0
 KEPT = []  # the sockets of free_ports()
 
 
+def has_sanitizer():
+    """A sanitizer multiplies the memory of a member."""
+    return b"san_init" in (BIN / "holdfastd").read_bytes()
+
+
 def eventually(condition, what, limit=PATIENCE):
     """Polls until `condition()` is true, and returns what it returned."""
     deadline = time.monotonic() + limit

@@ -103,8 +103,12 @@ class Errors(WithMember):
         with Http2(self.cluster) as client:
             client.call("config/put", {"put": {"key": "large", "value": HUGE}})
             client.link.sendall(bytes.fromhex("000006 04 00 00000000 0004 00000400"))  # a stream window of 1 KiB
-            streams = [client.send("/v1/config/get", {"get": {"range": {"key": "large"}}}) for _ in range(65)]
-            self.assertEqual(client.json(streams[-1])["error"]["code"], "overloaded")
+            get = {"get": {"range": {"key": "large"}}}
+            for _ in range(64):  # one at a time, because a request without a response gives up its turn after 1 s
+                stream = client.send("/v1/config/get", get)
+                while stream not in client.bodies:
+                    client.read_frame()
+            self.assertEqual(client.call("config/get", get)["error"]["code"], "overloaded")
 
 
 class Pages(WithMember):

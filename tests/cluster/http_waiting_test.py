@@ -11,13 +11,12 @@ import time
 import unittest
 
 from bulk import grant_leases
-from cluster import BIN, Cluster, eventually
+from cluster import Cluster, eventually, has_sanitizer
 from http2_client import Http2
 from stalled_clients import connect, http1_request
 
 MAX_WAITING_REQUESTS = 9000
 POLLS = 2000
-HAS_SANITIZER = b"san_init" in (BIN / "holdfastd").read_bytes()
 
 
 class Waiting(unittest.TestCase):
@@ -130,7 +129,7 @@ class Waiting(unittest.TestCase):
             self.client.cancel(stream)
         self.assertEqual({self.client.json(stream)["entries"][0]["value"] for stream in streams[1::2]}, {"green"})
 
-    @unittest.skipIf(HAS_SANITIZER, "a sanitizer adds memory to every allocation")
+    @unittest.skipIf(has_sanitizer(), "a sanitizer adds memory to every allocation")
     def test_a_parked_poll_takes_about_16_kib_at_most(self):
         for path in self.polls:
             with self.subTest(path):

@@ -7,7 +7,7 @@ import time
 import unittest
 
 import bulk
-from cluster import PATIENCE, Cluster
+from cluster import PATIENCE, Cluster, has_sanitizer
 from stalled_clients import DATA, MIB, connect, http2_request, start_http2
 from with_users import WithUsers, bearer, request
 
@@ -334,7 +334,8 @@ class Scale(Client):
         before = memory(self.cluster, "VmRSS")
         stream = self.watch(*(keys(str(number), "big/", startRevision=first + 1) for number in range(1000)))
         time.sleep(1)  # nothing signals that the member has stopped reading
-        self.assertLess(memory(self.cluster, "VmRSS") - before, 100 * MIB)
+        if not has_sanitizer():
+            self.assertLess(memory(self.cluster, "VmRSS") - before, 100 * MIB)
         served = [stream.until("keys")["id"] for _ in range(200)]
         self.assertGreater(len(set(served)), 80)  # one read of the checkpoint returns two of these values
 

@@ -7,7 +7,8 @@ import unittest
 import urllib.request
 
 from cluster import PATIENCE, Cluster, eventually
-from stalled_clients import MIB, PARTIAL_REQUESTS, over_budget, stalled, unread_http2
+from http2_client import Http2
+from stalled_clients import MIB, PARTIAL_REQUESTS, connect, http1_request, over_budget, stalled, unread_http2
 
 
 def http(cluster, member, path, body=None):
@@ -34,6 +35,39 @@ class Sanitized(unittest.TestCase):
 
     def test_eviction_over_tls(self):
         self.evict(tls=True)
+
+    def test_waiting_requests_are_abandoned_woken_and_stopped(self):
+        with Cluster(members=1) as cluster, Http2(cluster) as client:
+            for lease in (1, 2):
+                client.call("leases/grant", {"lease": lease, "ttlMs": 600_000})
+            revision = client.call("locks/acquire", {"acquire": {"lock": "job", "lease": 1}})["revision"]
+            wait = {"wait": {"after": revision}}
+            acquire = {"acquire": {"lock": "job", "lease": 2, "queue": True}}
+            subjects = {"keys": {"range": {"key": "a"}}, "service": {"service": "web"}, "locks": {"lock": "job"}, "cluster": {}}
+            requests = {
+                "/v1/config/get": {"call": wait, "get": {"range": {"key": "a"}}},
+                "/v1/registry/resolve": {"call": wait, "service": "web"},
+                "/v1/locks/acquire": acquire,
+                "/v1/streams/acquire": acquire,
+                "/v1/streams/watch": {"watches": [{"id": kind, kind: subject} for kind, subject in subjects.items()]}}
+
+            def start_all():
+                links = [self.enterContext(connect(cluster)) for _ in requests]
+                for link, (path, body) in zip(links, requests.items()):
+                    link.sendall(http1_request(path, json.dumps(body).encode()))
+                streams = [client.send(path, body) for path, body in requests.items()]
+                while b"event: cluster" not in client.bodies.get(streams[-1], b""):
+                    client.read_frame()
+                return links, streams
+
+            for link, stream in zip(*start_all()):
+                link.close()
+                client.cancel(stream)
+            _, streams = start_all()
+            client.call("config/put", {"put": {"key": "a", "value": "1"}})
+            self.assertEqual(client.json(streams[0])["count"], 1)
+            self.assertEqual(cluster.kill("n1", signal.SIGTERM), 0)
+            self.assert_no_report(cluster, "n1")
 
     def evict(self, tls):
         with Cluster(members=1, tls=tls, options=("--max-memory", "256MiB", "--handshake-timeout", "10m")) as cluster:
