@@ -35,9 +35,14 @@ class Register(SingleNode):
         for number in (signal.SIGTERM, signal.SIGINT):
             running = self.register("alone", "--ttl", "600ms")
             lease = running.json()["lease"]
+            samples = [self.ok("lease", "show", lease)["remaining_ms"]]
+
+            def has_risen():  # compares consecutive samples, because a sample right after a renewal is never exceeded
+                samples.append(self.ok("lease", "show", lease)["remaining_ms"])
+                return samples[-1] > samples[-2]
+
             for _ in range(3):
-                before = self.ok("lease", "show", lease)["remaining_ms"]
-                eventually(lambda: self.ok("lease", "show", lease)["remaining_ms"] > before, "the lease is renewed")
+                eventually(has_risen, "the lease is renewed")
             self.assertEqual(self.instances("alone"), ["one"])
             running.send(number)
             self.assertEqual(running.end(), 0)
