@@ -36,7 +36,7 @@ enum class AnsweredBy {
   kThisMember,  ///< always the one that was called
 };
 
-/// What happens to a forwarded call if the leader fails before it responds.
+/// The outcome of a forwarded call if the leader fails before it responds.
 enum class IfLost {
   kUnknown,   ///< a write: it may have taken effect
   kRepeat,    ///< a write that does no more when it is made twice: it is made again, as long as there is time

@@ -773,7 +773,7 @@ interface Locks {
   # - successor: The owner or value of the candidate to elect when the leader releases the lock.
 
   unlock @8 (call :Call, lock :Text, token :UInt64, atOnce :Bool, by :Text, why :Text) -> (outcome :Outcome(Done));
-  # Takes a lock away from its holders. This method is for operators. The holders' leases can no longer be renewed, and the
+  # Takes a lock away from its holders. This method is for operators. The holders' leases cannot be renewed afterward, and the
   # lock is free when those leases have expired.
   # - lock: Required. The name of the lock.
   # - token: The fencing token of one holder. 0 selects all holders.
