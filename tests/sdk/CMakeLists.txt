@@ -1,0 +1,5 @@
+foreach(language python go cpp)
+  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${language}/CMakeLists.txt)
+    add_subdirectory(${language})
+  endif()
+endforeach()
