@@ -3,3 +3,18 @@ foreach(language python go cpp)
     add_subdirectory(${language})
   endif()
 endforeach()
+
+if(NOT TARGET holdfastd OR NOT TARGET holdfast)
+  return()
+endif()
+include(${CMAKE_SOURCE_DIR}/tests/cluster/process_test.cmake)
+# The Python SDK needs h11, which Debian installs for its own Python.
+set(Python3_EXECUTABLE /usr/bin/python3)
+
+set(scenarios keys watches locks cancellation services failover connections)
+foreach(sdk python asyncio go cpp)
+  holdfast_process_tests("sdk ${sdk}" ${scenarios})
+  list(TRANSFORM scenarios PREPEND "sdk ${sdk}: " OUTPUT_VARIABLE names)
+  set_tests_properties(${names} PROPERTIES LABELS sdk ENVIRONMENT_MODIFICATION "SDK=set:${sdk}")
+endforeach()
+holdfast_process_tests(sdk orders)

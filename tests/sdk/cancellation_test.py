@@ -1,0 +1,96 @@
+"""Cancelling a lock request and closing a client, before and after the grant."""
+import collections
+import concurrent.futures
+import random
+import time
+
+from scenario import LONG_TTL_MS, SHORT_TTL_MS, Scenario, throughout, until
+
+
+class Cancellation(Scenario):
+    def test_a_cancelled_waiter_leaves_the_queue(self):
+        client = self.connect()
+        client.put(self.key, "opens the session")
+        self.cluster.acquire(self.name)
+        leases = self.cluster.leases()
+        lock = self.enqueue(client)
+        client.call("cancel", handle=lock)
+        client.error(lock, "cancelled")
+        until(lambda: not self.cluster.waiters(self.name), "the waiter leaves the queue")
+        self.await_no_leases_except(leases)
+
+    def test_a_grant_that_the_client_never_received_is_undone(self):
+        client = self.connect()
+        client.put(self.key, "opens the session")
+        leases = self.cluster.leases()
+        self.proxy.withhold_response(self.name)
+        lock = self.lock(client, delay_ms=50_000)
+        until(lambda: self.cluster.tokens(self.name), "the lock is granted")
+        client.call("cancel", handle=lock)
+        if "ok" in client.response(lock):  # A retry on another connection was faster than the cancellation.
+            client.release(lock)
+        self.await_no_leases_except(leases)
+        self.assertEqual(self.cluster.lock_state(self.name)["delayMs"], 0, "the cancellation started the lock delay")
+
+    def assert_held_until_release(self, client, lock):
+        throughout(SHORT_TTL_MS * 1.2 / 1000, lambda: self.cluster.tokens(self.name) == [client.token(lock)], "the lock is held")
+        client.release(lock)
+
+    def assert_released(self):
+        state = self.cluster.lock_state(self.name)
+        self.assertEqual((state["holders"], state["delayMs"]), ([], 0))
+
+    def test_a_cancellation_after_the_grant_only_signals_the_work(self):
+        client = self.connect()
+        lock = self.hold(client, ttl_ms=SHORT_TTL_MS, delay_ms=50_000)
+        client.call("cancel", handle=lock)
+        if self.sdk.cancel_reaches_held_lock:
+            client.event(lock, "interrupted")
+        self.assert_held_until_release(client, lock)
+        self.assert_released()
+
+    def test_closing_after_the_grant_only_signals_the_work(self):
+        client, leases = self.connect(), self.cluster.leases()
+        lock = self.hold(client, ttl_ms=SHORT_TTL_MS, delay_ms=50_000)
+        close = client.send("close")
+        if not self.sdk.close_releases_locks:
+            client.event(lock, "interrupted")
+            self.assert_held_until_release(client, lock)
+        client.result(close)
+        self.assert_released()
+        self.await_no_leases_except(leases)
+
+    def test_closing_ends_waiters_registrations_and_the_session(self):
+        client = self.connect()
+        self.cluster.acquire(self.name)
+        leases = self.cluster.leases()
+        client.put(self.key, "opens the session")
+        client.call("register", service=self.name, instance="one", address="127.0.0.1", port=8081, ttl_ms=LONG_TTL_MS)
+        lock = self.enqueue(client)
+        client.call("close")
+        client.error(lock, "cancelled")
+        self.assertEqual(self.cluster.leases() - leases, set(), "close() returned before the leases were revoked")
+
+    def test_1000_cancellations_at_random_moments_leave_no_holder_waiter_or_lease(self):
+        # Without the proxy, which would use more CPU time than the member.
+        client = self.connect(endpoints=[self.cluster.endpoint("n1")])
+        client.put(self.key, "opens the session")
+        token = self.cluster.acquire(self.name)
+        leases = self.cluster.leases()
+
+        def request_and_cancel(number):
+            """A quarter of the requests wait for a lock that is never free. The others compete for five locks."""
+            lock = self.lock(client, name=f"{self.prefix}{number % 5}" if number % 4 else self.name)
+            time.sleep(10 ** random.uniform(-4, -0.7))  # From 0.1 to 200 ms, to reach every step on fast and slow machines.
+            client.call("cancel", handle=lock)
+            if "ok" in client.response(lock):
+                client.release(lock)
+                return "granted"
+            return client.error(lock, "cancelled")["kind"]
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            print(dict(collections.Counter(pool.map(request_and_cancel, range(1000)))), flush=True)
+
+        self.await_no_leases_except(leases)
+        self.assertEqual((self.cluster.tokens(self.name), self.cluster.waiters(self.name)), ([token], []))
+        for number in range(5):
+            client.release(client.open("lock", name=f"{self.prefix}{number}", ttl_ms=LONG_TTL_MS, **{"try": True}))

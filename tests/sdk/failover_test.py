@@ -1,0 +1,98 @@
+"""A cluster of three in which one member is killed, stopped or partitioned."""
+import time
+
+from scenario import Scenario, encoded, throughout, until
+
+MOVE_LIMIT = 3.0  # Seconds in which a watch must move to another member.
+TTL_MS = 9000
+
+
+class Failover(Scenario):
+    size = 3
+
+    def write_pair(self, number):
+        values = {f"{self.prefix}{number}/{half}": f"{self.name} pair {number}" for half in "ab"}
+        return self.cluster.create(values), values
+
+    def move_watch(self, fault):
+        """Breaks the member that serves a watch. Returns the seconds by which the next change was late."""
+        self.rename()
+        client = self.connect()
+        watch = self.watch(client)
+        for proxy in self.cluster.proxies.values():
+            proxy.look_for(f"{self.name} pair 0")
+        written = [self.write_pair(0)]
+        self.expect_revision(client, watch, *written[0])
+        member = next(name for name, proxy in self.cluster.proxies.items() if proxy.has_seen_marker)
+        follower = client.open("follow", prefix=self.prefix)
+
+        fault(member)
+        deadline = time.monotonic() + MOVE_LIMIT
+        written.append(self.write_pair(1))
+        deadline = max(deadline, time.monotonic() + 0.5)  # An election can delay the change itself.
+        self.expect_revision(client, watch, *written[1])
+        late = time.monotonic() - deadline
+        self.await_copy(client, follower, written[0][1] | written[1][1])
+
+        self.cluster.heal()
+        written.append(self.write_pair(2))
+        self.expect_revision(client, watch, *written[2])
+        states = [{key: value for _, values in written[:count] for key, value in values.items()} for count in (1, 2, 3)]
+        self.await_copy(client, follower, states[-1])
+        for event in client.events(follower):
+            self.assertIn(event["values"], map(encoded, states))
+        return late
+
+    def check_watch_moves(self, fault):
+        """Every attempt must deliver the right changes. One must be on time, because a loaded machine can delay any process."""
+        delays = []
+        while not delays or delays[-1] > 0:
+            self.assertLess(len(delays), 3, f"the watch missed the limit of {MOVE_LIMIT:g} s by {delays}")
+            delays.append(round(self.move_watch(fault), 2))
+
+    def test_a_watch_leaves_a_killed_member(self):
+        self.check_watch_moves(self.cluster.crash)
+
+    def test_a_watch_leaves_a_stopped_member(self):
+        self.check_watch_moves(self.cluster.hang)
+
+    def test_a_watch_leaves_a_partitioned_member(self):
+        self.check_watch_moves(self.cluster.partition)
+
+    def check_work_continues(self, fault):
+        """The holder keeps its lock, the waiter keeps its place, and each concurrent write is applied once."""
+        leader = self.cluster.leader()
+        client = self.connect(endpoints=self.cluster.addresses(first=leader))
+        client.put(self.key, "opens the session")
+        holder, waiter = self.hold(client, ttl_ms=TTL_MS), self.enqueue(client, ttl_ms=TTL_MS)
+        queue = self.cluster.waiters(self.name)
+        writes = [client.send("put", key=self.key, value="") for _ in range(10)]
+        fault(leader)
+        writes += [client.send("put", key=self.key, value="") for _ in range(10)]
+        throughout(TTL_MS / 1000, lambda: client.is_safe(holder), "the lock is safe")
+        self.assertEqual(len({client.result(write)["revision"] for write in writes}), 20)
+        self.assertEqual(self.cluster.entry(self.key)["version"], 21)
+        self.assertEqual((self.cluster.tokens(self.name), self.cluster.waiters(self.name)), ([client.token(holder)], queue))
+        client.release(holder)
+        self.assertEqual([client.token(waiter)], self.cluster.tokens(self.name))
+
+    def test_locks_and_writes_survive_a_killed_leader(self):
+        self.check_work_continues(self.cluster.crash)
+
+    def test_locks_and_writes_survive_a_stopped_leader(self):
+        self.check_work_continues(self.cluster.hang)
+
+    def test_locks_and_writes_survive_a_partitioned_leader(self):
+        self.check_work_continues(self.cluster.partition)
+
+    def test_other_members_are_discovered_unless_discovery_is_off(self):
+        confined = self.connect(endpoints=[self.proxy.address], discovery=False, timeout_ms=2000)
+        until(lambda: "ok" in confined.response(confined.send("get", key=self.key)), "the client connects")
+        self.proxy.look_for(self.cluster.proxies["n3"].address)
+        client = self.connect(endpoints=[self.proxy.address])
+        client.call("get", key=self.key)
+        until(lambda: self.proxy.has_seen_marker, "the client receives the list of members")
+        client.call("get", key=self.key)  # Gives the proxy time to deliver that list.
+        self.proxy.refuse()
+        client.put(self.key, "through another member")
+        confined.rejected("unavailable", "get", key=self.key)

@@ -1,0 +1,135 @@
+"""A TCP proxy that delays, cuts and refuses connections. It does not parse the bytes, so it works for every protocol."""
+import contextlib
+import socket
+import threading
+
+from cluster import free_ports
+
+OVERLAP = 256  # Bytes of the previous read in which a marker may begin.
+
+
+class Connection:
+    def __init__(self, client, server, client_port):
+        self.client, self.server, self.client_port = client, server, client_port
+        self.withholds_responses = False
+        self.is_closed = False
+
+    def close(self):
+        self.is_closed = True
+        for side in (self.client, self.server):
+            with contextlib.suppress(OSError):
+                side.shutdown(socket.SHUT_RDWR)
+
+
+class FaultProxy:
+    """Forwards connections to a port on loopback. Each fault lasts until heal()."""
+
+    def __init__(self, target_port, host="127.0.0.1"):
+        self.target_port, self.host = target_port, host
+        self.port, = free_ports(1)
+        self.address = f"{host}:{self.port}"
+        self.changed = threading.Condition()  # Guards the fields below.
+        self.connections = set()
+        self.listener = None
+        self.response_marker, self.has_seen_marker = None, False
+        self.heal()
+
+    def heal(self):
+        """Ends all faults, and delivers the bytes that were held back."""
+        with self.changed:
+            self.is_stalled = lambda connection: False
+            self.request_marker = self.bytes_until_cut = None
+            for connection in self.connections:
+                connection.withholds_responses = False
+            self.changed.notify_all()
+            if self.listener is None:
+                self.listener = socket.create_server((self.host, self.port), backlog=1024)
+                threading.Thread(target=self.accept, args=(self.listener,), daemon=True).start()
+
+    def stall(self, selects=lambda connection: True):
+        """Holds back the bytes of open and future connections, like a network that drops packets."""
+        with self.changed:
+            self.is_stalled = selects
+
+    def withhold_response(self, marker):
+        """Forwards the next request that contains `marker`, and holds back all later responses on its connection."""
+        with self.changed:
+            self.request_marker = marker.encode()
+
+    def cut_after(self, size):
+        """Closes the connection on which the responses reach a total of `size` bytes."""
+        with self.changed:
+            self.bytes_until_cut = size
+
+    def look_for(self, marker):
+        """Sets `has_seen_marker` when a response contains `marker`."""
+        with self.changed:
+            self.response_marker, self.has_seen_marker = marker.encode(), False
+
+    def disconnect(self):
+        """Closes the open connections, and discards the bytes that were held back."""
+        with self.changed:
+            for connection in self.connections:
+                connection.close()
+            self.changed.notify_all()
+
+    def refuse(self):
+        """Closes the open connections and stops listening, like a member that is down."""
+        with self.changed:
+            if self.listener is not None:
+                self.listener.shutdown(socket.SHUT_RDWR)
+                self.listener = None
+            self.disconnect()
+
+    def accept(self, listener):
+        with listener, contextlib.suppress(OSError):
+            while True:
+                client, (_, port) = listener.accept()
+                threading.Thread(target=self.serve, args=(listener, client, port), daemon=True).start()
+
+    def serve(self, listener, client, client_port):
+        with client, contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.target_port)) as server:
+            for side in (client, server):
+                side.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            connection = Connection(client, server, client_port)
+            with self.changed:
+                if listener is not self.listener:
+                    return
+                self.connections.add(connection)
+            requests = threading.Thread(target=self.forward, args=(connection, client, server, self.admit_request), daemon=True)
+            requests.start()
+            self.forward(connection, server, client, self.admit_response)
+            requests.join()
+            with self.changed:
+                self.connections.remove(connection)
+
+    def forward(self, connection, source, destination, admit):
+        recent = b""
+        with contextlib.suppress(OSError):
+            while True:
+                data = source.recv(65536)
+                recent = recent[-OVERLAP:] + data
+                with self.changed:
+                    self.changed.wait_for(lambda: connection.is_closed or not self.is_stalled(connection))
+                    admit(connection, recent, len(data))
+                if not data or connection.is_closed:
+                    break
+                destination.sendall(data)
+        with self.changed:
+            connection.close()
+            self.changed.notify_all()
+
+    def admit_request(self, connection, recent, size):
+        # The marker must end in the new bytes, or an earlier request on this connection could match.
+        if self.request_marker and self.request_marker in recent[-(size + len(self.request_marker) - 1):]:
+            self.request_marker, connection.withholds_responses = None, True
+
+    def admit_response(self, connection, recent, size):
+        self.changed.wait_for(lambda: connection.is_closed or not connection.withholds_responses)
+        if self.response_marker and self.response_marker in recent:
+            self.has_seen_marker = True
+        if self.bytes_until_cut is not None:
+            self.bytes_until_cut -= size
+            if self.bytes_until_cut <= 0:
+                self.bytes_until_cut = None
+                connection.close()

@@ -1,0 +1,160 @@
+"""A cluster behind fault proxies, and direct access to its state that does not depend on any SDK."""
+import contextlib
+import functools
+import http.client
+import json
+import os
+import pathlib
+import shutil
+import signal
+
+from cluster import BIN, eventually
+from fault_proxy import FaultProxy
+from with_users import WithUsers, bearer, request
+
+LIMIT = 30.0  # Seconds to wait for a result that has no deadline of its own.
+
+
+def owns_port(pid, port):
+    """Whether the process has a TCP socket with this local port."""
+    sockets = set()
+    for path in pathlib.Path(f"/proc/{pid}/fd").iterdir():
+        with contextlib.suppress(OSError):
+            sockets.add(os.readlink(path))
+    rows = [line.split() for line in pathlib.Path("/proc/net/tcp").read_text(encoding="ascii").splitlines()[1:]]
+    return any(row[1].endswith(f":{port:04X}") and f"socket:[{row[9]}]" in sockets for row in rows)
+
+
+class Members(WithUsers):
+    """The members advertise the addresses of their proxies, so member discovery does not bypass a fault."""
+
+    def __init__(self, members, **more):
+        super().__init__(members, **more)
+        self.proxies = {name: FaultProxy(port) for name, port in self.client_ports.items()}
+        self.peer_proxies = {name: FaultProxy(port) for name, port in self.peer_ports.items()}
+        self.faulty = set()
+
+    def close(self):
+        super().close()
+        for proxy in self.all_proxies():
+            proxy.refuse()
+
+    def all_proxies(self):
+        return [*self.proxies.values(), *self.peer_proxies.values()]
+
+    def server_words(self, name):
+        peers = ",".join(f"{other}={proxy.address}" for other, proxy in self.peer_proxies.items())
+        return [str(word) for word in (
+            BIN / "holdfastd", "--name", name, "--data-dir", self.dir / name, "--cluster", peers, "--cluster-token", self.token,
+            "--listen", self.endpoint(name), "--advertise", self.proxies[name].address, "--peer-listen", self.peer(name),
+            *self.tls_words(name), *self.options)]
+
+    def addresses(self, first="n1"):
+        """The endpoints for an SDK."""
+        return [self.proxies[name].address for name in sorted(self.names, key=lambda name: name != first)]
+
+    # Faults
+
+    def crash(self, name):
+        self.faulty.add(name)
+        self.proxies[name].refuse()
+        self.kill(name)
+
+    def hang(self, name):
+        self.faulty.add(name)
+        self.kill(name, signal.SIGSTOP)
+
+    def partition(self, name):
+        """Cuts the member off from the other members. Clients can still reach it."""
+        self.faulty.add(name)
+        pid = self.servers[name].pid
+        is_from_member = functools.cache(lambda connection: owns_port(pid, connection.client_port))
+        for other, proxy in self.peer_proxies.items():
+            proxy.stall((lambda connection: True) if other == name else is_from_member)
+
+    def heal(self):
+        """Ends all faults, and waits until every member serves reads."""
+        for proxy in self.all_proxies():
+            proxy.heal()
+        while self.faulty:
+            name = self.faulty.pop()
+            if self.servers[name].poll() is None:
+                self.kill(name, signal.SIGCONT)
+            else:
+                self.start(name)
+            self.call("cluster/revision", members=[name])
+
+    def restore(self, backup):
+        """Replaces the cluster with a new cluster at the same addresses."""
+        for name in self.names:
+            self.kill(name)
+            shutil.rmtree(self.dir / name)
+        self.token, self.options = self.token + " restored", ["--restore", backup]
+        for name in self.names:
+            self.start(name)
+        self.call("cluster/revision")
+
+    # The HTTP API
+
+    def call(self, method, members=None, tolerate=(), **body):
+        """Retries on the healthy members until the request succeeds, so a write can be applied twice during a fault."""
+        token_file = self.variables.get("HOLDFAST_TOKEN_FILE")
+        authorization = token_file and bearer(pathlib.Path(token_file))
+        if self.faulty:
+            body["call"] = {"timeoutMs": 500}
+
+        def attempt():
+            for name in members or sorted(set(self.names) - self.faulty):
+                with contextlib.suppress(OSError, http.client.HTTPException):
+                    with request(self.endpoint(name), "/v1/" + method, body, authorization) as response:
+                        result = json.load(response)
+                    if response.status == 200 or result["error"]["code"] in tolerate:
+                        return result
+                    if response.status < 500:
+                        raise RuntimeError(f"{method} was rejected: {result}")
+            return None
+        return eventually(attempt, f"{method} succeeds", LIMIT)
+
+    def entry(self, key):
+        return next(iter(self.call("config/get", get={"range": {"key": key}})["entries"]), None)
+
+    def write(self, values):
+        """Writes all keys in one revision, and returns that revision. None deletes a key."""
+        steps = [{"delete": {"range": {"key": key}}} if value is None else {"put": {"key": key, "value": value}}
+                 for key, value in values.items()]
+        return int(self.call("config/transact", transaction={"then": steps})["revision"])
+
+    def create(self, values):
+        """Like write() for new keys, but takes effect only once during a fault."""
+        first = next(iter(values))
+        self.call("config/transact", transaction={
+            "compares": [{"range": {"key": first}, "relation": "equal", "version": 0}],
+            "then": [{"put": {"key": key, "value": value}} for key, value in values.items()]})
+        return int(self.entry(first)["modRevision"])
+
+    def grant(self):
+        return self.call("leases/grant", ttlMs=600_000)["lease"]
+
+    def revoke(self, lease):
+        self.call("leases/revoke", lease=lease, tolerate=["lease_not_found"])
+
+    def leases(self):
+        return {lease["lease"] for lease in self.call("leases/list")["leases"]}
+
+    def acquire(self, name):
+        """Acquires a free lock as another client, and returns the token."""
+        return int(self.call("locks/acquire", acquire={"lock": name, "lease": self.grant()})["token"])
+
+    def lock_state(self, name):
+        locks = self.call("locks/show", lock=name, tolerate=["lock_not_found"]).get("locks")
+        return locks[0] if locks else {"holders": [], "queue": [], "delayMs": 0, "atLeastMs": 0}
+
+    def tokens(self, name):
+        return [int(holder["token"]) for holder in self.lock_state(name)["holders"]]
+
+    def waiters(self, name):
+        return [waiter["lease"] for waiter in self.lock_state(name)["queue"]]
+
+    def instances(self, service):
+        found = self.call("registry/resolve", service=service, tolerate=["service_not_found"])
+        return {instance["id"]: instance for instance in found.get("instances", [])}

@@ -1,0 +1,99 @@
+"""The base class of all scenarios."""
+import itertools
+import time
+import unittest
+
+import sdks
+from cluster import eventually
+from driver import Driver
+from members import LIMIT, Members
+
+LONG_TTL_MS = 120_000  # Does not expire during a scenario, so expiry cannot hide a leak.
+SHORT_TTL_MS = 3000
+NUMBERS = itertools.count(1)
+
+
+def encoded(values):
+    return {key: None if text is None else text.encode().hex() for key, text in values.items()}
+
+
+def until(condition, what):
+    return eventually(condition, what, LIMIT)
+
+
+def throughout(seconds, condition, what):
+    deadline = time.monotonic() + seconds
+    while True:
+        is_last = time.monotonic() > deadline
+        assert condition(), f"not throughout {seconds:g} s: {what}"
+        if is_last:
+            return
+        time.sleep(0.2)
+
+
+class Scenario(unittest.TestCase):
+    """The scenarios of a class share a cluster. Each scenario has its own adapters and names, and starts without faults."""
+
+    size, tls = 1, False
+
+    @classmethod
+    def setUpClass(cls):
+        cls.sdk = sdks.selected()
+        cls.command = cls.sdk.adapter()
+        cls.cluster = Members(cls.size, tls=cls.tls).__enter__()
+        cls.addClassCleanup(cls.cluster.close)
+        cls.proxy = cls.cluster.proxies["n1"]
+
+    def setUp(self):
+        self.rename()
+        self.addCleanup(self.cluster.heal)
+
+    def rename(self):
+        self.name = f"scenario-{next(NUMBERS):03}"
+        self.prefix = self.name + "/"
+        self.key = self.prefix + "key"
+
+    def start(self, **variables):
+        """Returns an adapter without a client. `variables` are its only HOLDFAST_* variables."""
+        inherited = {name: value for name, value in self.cluster.environment().items() if not name.startswith("HOLDFAST_")}
+        driver = Driver(self.command, inherited | sdks.VARIABLES | {name: str(value) for name, value in variables.items()})
+        self.addCleanup(driver.stop)
+        return driver
+
+    def connect(self, **options):
+        driver = self.start()
+        driver.call("connect", **{"endpoints": self.cluster.addresses(), "timeout_ms": 20_000} | options)
+        return driver
+
+    def lock(self, client, **options):
+        """Requests the scenario's lock, and returns the handle without waiting."""
+        return client.send("lock", **{"name": self.name, "ttl_ms": LONG_TTL_MS} | options)
+
+    def hold(self, client, **options):
+        lock = self.lock(client, **options)
+        self.assertIn(client.token(lock), self.cluster.tokens(self.name))
+        return lock
+
+    def enqueue(self, client, op="lock", **options):
+        """Like lock(), but waits until the request is in the queue."""
+        before = len(self.cluster.waiters(self.name))
+        lock = client.send(op, **{"name": self.name, "ttl_ms": LONG_TTL_MS} | options)
+        until(lambda: len(self.cluster.waiters(self.name)) > before, "the request joins the queue")
+        return lock
+
+    def await_no_leases_except(self, leases):
+        until(lambda: self.cluster.leases() <= leases, "the client's leases are revoked")
+
+    def watch(self, client):
+        """Watches the scenario's prefix from the next revision."""
+        start = int(self.cluster.call("cluster/revision")["revision"]) + 1
+        return client.open("watch", prefix=self.prefix, **{"from": start})
+
+    def expect_revision(self, client, watch, revision, values):
+        event = client.event(watch, "revision")
+        changes = sorted((change["key"], change["value"]) for change in event["changes"])
+        self.assertEqual((event["revision"], [key for key, _ in changes]), (revision, sorted(values)), "not the next whole revision")
+        self.assertTrue(dict(changes) == encoded(values), f"revision {revision} has wrong values")
+
+    def await_copy(self, client, follower, values):
+        until(lambda: client.call("snapshot", handle=follower)["values"] == encoded(values), f"the copy has exactly {list(values)}")

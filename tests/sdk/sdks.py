@@ -1,0 +1,61 @@
+"""The SDKs under test: how their programs are started, and where their behavior may differ."""
+import atexit
+import dataclasses
+import functools
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+
+from cluster import BIN
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+PYTHON_SDK = ROOT / "client/python"
+PYTHON = [sys.executable, "-B"]
+VARIABLES = {
+    "PYTHONPATH": os.environ.get("SDK_PYTHONPATH", str(PYTHON_SDK)),
+    "GORACE": "halt_on_error=1 atexit_sleep_ms=0",
+}
+
+
+@functools.cache
+def build_go(module):
+    directory = tempfile.mkdtemp(prefix="holdfast-sdk.")
+    atexit.register(shutil.rmtree, directory)
+    program = f"{directory}/program"
+    subprocess.run(["go", "build", "-race", "-buildvcs=false", "-o", program, "."], cwd=ROOT / module, check=True,
+                   env=os.environ | {"GO111MODULE": "on", "GOFLAGS": "", "GOPROXY": "off", "CGO_ENABLED": "1"})
+    return program
+
+
+@dataclasses.dataclass(frozen=True)
+class Sdk:
+    adapter: object  # Returns the command that starts the adapter.
+    # A blocking call has no task or context that could be cancelled after the call has returned.
+    cancel_reaches_held_lock: bool = True
+    # Destroying a C++ Client releases its locks, which is released behavior.
+    close_releases_locks: bool = False
+
+
+SDKS = {
+    "python": Sdk(lambda: [*PYTHON, ROOT / "tests/sdk/python/adapter.py", "sync"], cancel_reaches_held_lock=False),
+    "asyncio": Sdk(lambda: [*PYTHON, ROOT / "tests/sdk/python/adapter.py", "asyncio"]),
+    "go": Sdk(lambda: [build_go("tests/sdk/go")]),
+    "cpp": Sdk(lambda: [BIN / "sdk_adapter"], cancel_reaches_held_lock=False, close_releases_locks=True),
+}
+
+# The commands that start the copies of examples/orders.
+ORDERS = {
+    "python": lambda: [*PYTHON, ROOT / "examples/orders/orders.py"],
+    "go": lambda: [build_go("examples/orders/go")],
+    "cpp": lambda: [BIN / "orders"],
+}
+
+
+def selected():
+    name = os.environ.get("SDK")
+    if name not in SDKS:
+        raise RuntimeError(f"set the variable SDK to one of: {', '.join(SDKS)}")
+    return SDKS[name]

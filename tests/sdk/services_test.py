@@ -1,0 +1,104 @@
+"""Registrations and the resolver."""
+import collections
+import signal
+
+from scenario import LONG_TTL_MS, SHORT_TTL_MS, Scenario, throughout, until
+
+
+class Registration(Scenario):
+    def register(self, client, **options):
+        return client.open("register", service=self.name, instance="one", address="127.0.0.1", port=8081, **options)
+
+    def instance(self):
+        return self.cluster.instances(self.name).get("one")
+
+    def test_an_instance_reports_its_health_and_deregisters(self):
+        client = self.connect()
+        registration = self.register(client, ttl_ms=LONG_TTL_MS, weight=7, check_ms=60_000)
+        instance = self.instance()
+        self.assertEqual([instance[field] for field in ("address", "port", "weight")], ["127.0.0.1", 8081, 7])
+        self.assertEqual([instance["check"][field] for field in ("kind", "intervalMs")], ["ttl", 60_000])
+        for health in ("warning", "critical", "passing"):
+            client.call("set_health", handle=registration, health=health)
+            self.assertEqual(self.instance()["health"], health)
+        resolver = client.open("resolver", service=self.name)
+        client.release(registration)
+        self.assertIsNone(self.instance())
+        until(lambda: instance["lease"] not in self.cluster.leases(), "the lease is revoked")
+        # A resolver would keep using an instance that had disappeared only with its lease.
+        until(lambda: client.call("pick", handle=resolver)["instance"] is None, "the instance receives no traffic")
+
+    def test_an_instance_returns_with_its_health_after_a_lost_lease(self):
+        client = self.connect()
+        client.call("set_health", handle=self.register(client, ttl_ms=SHORT_TTL_MS), health="warning")
+        for _ in range(2):
+            self.cluster.revoke(self.instance()["lease"])
+            self.assertEqual(until(self.instance, "the instance is registered again")["health"], "warning")
+
+    def test_an_instance_does_not_return_after_an_operator_deregistered_it(self):
+        self.register(self.connect(), ttl_ms=SHORT_TTL_MS)
+        self.cluster.call("registry/deregister", service=self.name, id="one")
+        throughout(SHORT_TTL_MS / 1000, lambda: not self.instance(), "the instance stays deregistered")
+
+    def test_a_deregistration_during_a_pause_outlasts_the_lost_lease(self):
+        client = self.connect()
+        self.register(client, ttl_ms=SHORT_TTL_MS)
+        client.signal(signal.SIGSTOP)
+        lease = self.instance()["lease"]
+        self.cluster.call("registry/deregister", service=self.name, id="one")
+        self.cluster.revoke(lease)
+        client.signal(signal.SIGCONT)
+        throughout(SHORT_TTL_MS / 1000, lambda: not self.instance(), "the instance stays deregistered")
+
+
+class Resolver(Scenario):
+    def setUp(self):
+        super().setUp()
+        self.client, self.lease = self.connect(), self.cluster.grant()
+
+    def add(self, instance, **fields):
+        self.cluster.call("registry/register", service=self.name,
+                          instance={"id": instance, "address": "127.0.0.1", "port": 8081, "weight": 1, "lease": self.lease} | fields)
+
+    def picks(self, resolver, count):
+        return collections.Counter(self.client.call("pick", handle=resolver)["instance"] for _ in range(count))
+
+    def await_picks(self, resolver, *instances):
+        until(lambda: set(self.picks(resolver, 30)) == set(instances), f"the resolver picks exactly {instances}")
+
+    def test_instances_are_picked_by_weight(self):
+        self.add("heavy", weight=3)
+        resolver = self.client.open("resolver", service=self.name)
+        picked = self.client.call("pick", handle=resolver)
+        self.assertEqual([picked[field] for field in ("instance", "address", "port")], ["heavy", "127.0.0.1", 8081])
+        self.add("light")
+        self.await_picks(resolver, "heavy", "light")
+        self.assertAlmostEqual(self.picks(resolver, 400)["heavy"], 300, delta=55)  # Six standard deviations.
+
+    def test_critical_instances_receive_traffic_only_if_all_are_critical(self):
+        self.add("a")
+        self.add("b")
+        self.add("strict", strictHealth=True)
+        resolver = self.client.open("resolver", service=self.name)
+        for instance, routable in (("a", ["b", "strict"]), ("strict", ["b"]), ("b", ["a", "b"])):
+            self.cluster.call("registry/mark", service=self.name, id=instance, health="critical")
+            self.await_picks(resolver, *routable)
+
+    def test_the_last_instances_are_kept_when_all_leases_expire(self):
+        self.add("known")
+        self.add("strict", strictHealth=True)
+        resolver = self.client.open("resolver", service=self.name)
+        self.cluster.revoke(self.lease)
+        self.await_picks(resolver, "known")
+        self.add("new", lease=self.cluster.grant())
+        self.await_picks(resolver, "new")
+
+    def test_an_instance_that_left_during_an_outage_is_dropped(self):
+        self.add("stays")
+        self.add("leaves")
+        resolver = self.client.open("resolver", service=self.name)
+        self.proxy.refuse()
+        self.cluster.call("registry/deregister", service=self.name, id="leaves")
+        self.await_picks(resolver, "stays", "leaves")
+        self.proxy.heal()
+        self.await_picks(resolver, "stays")
