@@ -1,0 +1,232 @@
+package holdfast
+
+import (
+	"context"
+	"errors"
+	"time"
+	"unicode/utf8"
+)
+
+// A LockOption changes a request for a lock. The file docs/LOCKS.md describes the features.
+type LockOption func(*claim)
+
+// WithTTL sets how long the lock stays held after its process dies. The default is 10 s.
+func WithTTL(ttl time.Duration) LockOption { return func(c *claim) { c.ttl = ttl } }
+
+// WithWait limits the wait, after which the request fails with ErrWaitTimedOut. Unlike a deadline of the
+// context, the limit has no effect after the grant.
+func WithWait(limit time.Duration) LockOption {
+	return func(c *claim) { c.bounded, c.wait = true, limit }
+}
+
+// Shared requests a read lock, which any number of clients can hold together.
+func Shared() LockOption { return func(c *claim) { c.setMode("shared") } }
+
+// WithPermits makes the lock a semaphore that up to n clients can hold.
+func WithPermits(n int) LockOption {
+	return func(c *claim) {
+		c.setMode("permit")
+		if c.fields["permits"] = n; n < 1 {
+			c.invalid = reject(ErrInvalidArgument, "a semaphore needs at least 1 permit, not %d", n)
+		}
+	}
+}
+
+// Also acquires further locks atomically, under the same token.
+func Also(names ...string) LockOption {
+	return func(c *claim) { c.also = append(c.also, names...) }
+}
+
+// WithLockDelay keeps the lock unavailable for this long if the holder loses its lease.
+func WithLockDelay(delay time.Duration) LockOption {
+	return func(c *claim) { c.setDuration("delayMs", "lock delay", delay) }
+}
+
+// AtLeast keeps the lock unavailable for this long after the grant, even if it is released earlier.
+func AtLeast(hold time.Duration) LockOption {
+	return func(c *claim) { c.setDuration("atLeastMs", "minimum hold time", hold) }
+}
+
+// Once grants the lock only once for the named run. Later requests fail with ErrLockHeld for 30 days.
+func Once(run string) LockOption { return func(c *claim) { c.fields.setIf(run != "", "once", run) } }
+
+// WithOwner sets the label that "holdfast locks" shows. The default is HOST:PID.
+func WithOwner(owner string) LockOption { return func(c *claim) { c.fields["owner"] = owner } }
+
+// A claim is a request for a lock.
+type claim struct {
+	name           string
+	also           []string
+	ttl, wait      time.Duration
+	queue, bounded bool
+	fields         object // of the API's Acquire
+	invalid        error
+
+	deadline time.Time // of a bounded wait
+}
+
+// The client never repeats an acquisition under the same lease, so one attempt number is sufficient.
+const attemptNumber = 1
+
+func (cl *claim) setMode(mode string) {
+	if other, ok := cl.fields["mode"]; ok && other != mode {
+		cl.invalid = reject(ErrInvalidArgument, "a lock cannot have both the modes %s and %s; choose one", other, mode)
+	}
+	cl.fields["mode"] = mode
+}
+
+func (cl *claim) setDuration(field, name string, d time.Duration) {
+	if cl.fields.setIf(d > 0, field, milliseconds(d)); d < 0 {
+		cl.invalid = reject(ErrInvalidArgument, "the %s is %v; use a positive duration, or 0", name, d)
+	}
+}
+
+func (cl *claim) validate() error {
+	for _, name := range append([]string{cl.name}, cl.also...) {
+		if name == "" || !utf8.ValidString(name) {
+			return reject(ErrInvalidArgument, "the lock name %q must be UTF-8 text of at least 1 byte", name)
+		}
+	}
+	if cl.wait < 0 {
+		return reject(ErrInvalidArgument, "the wait limit is %v; use a positive duration, or TryLock", cl.wait)
+	}
+	if cl.invalid != nil {
+		return cl.invalid
+	}
+	return checkTTL(cl.ttl)
+}
+
+// Lock waits for a lock, which is exclusive by default. Each call has its own lease, so two calls exclude each
+// other even within one goroutine. The caller must call Release.
+//
+// Lock fails with ErrUnavailable if no member is reachable at the start. A request that is already waiting
+// keeps its place through outages. If ctx ends during the wait, the request is removed from the queue. If ctx
+// ends after the grant, the lock's context is cancelled, and the lock stays held until Release.
+func (c *Client) Lock(ctx context.Context, name string, options ...LockOption) (*Lock, error) {
+	return c.acquire(ctx, &claim{name: name, queue: true, fields: object{}}, options)
+}
+
+// TryLock is like Lock, but fails with ErrLockHeld instead of waiting.
+func (c *Client) TryLock(ctx context.Context, name string, options ...LockOption) (*Lock, error) {
+	return c.acquire(ctx, &claim{name: name, fields: object{}}, options)
+}
+
+func (c *Client) acquire(parent context.Context, cl *claim, options []LockOption) (*Lock, error) {
+	cl.ttl, cl.fields["owner"] = defaultTTL, c.owner
+	for _, apply := range options {
+		apply(cl)
+	}
+	if err := cl.validate(); err != nil {
+		return nil, err
+	}
+	cl.deadline = time.Now().Add(cl.wait)
+	ctx, leave, err := c.enter(parent)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	for outlastsOutages := cl.fields["mode"] == "candidate"; ; outlastsOutages = cl.queue {
+		lease, err := c.grant(ctx, cl.ttl)
+		if err == nil {
+			var lock *Lock
+			if lock, err = c.claimUnder(ctx, parent, cl, lease); err == nil {
+				return lock, nil
+			}
+		}
+		switch {
+		case ctx.Err() != nil:
+			return nil, c.explain(err)
+		case !hasCode(err, ErrLeaseNotFound) && !(outlastsOutages && hasCode(err, ErrUnavailable)):
+			return nil, err
+		case !cl.queue:
+			return nil, reject(ErrUnavailable, "the lease ended before lock %q was granted; use a longer TTL", cl.name)
+		case cl.bounded && time.Now().After(cl.deadline):
+			return nil, cl.timedOut()
+		}
+	}
+}
+
+func (cl *claim) timedOut() error {
+	return reject(ErrWaitTimedOut, "lock %q was not acquired within %v", cl.name, cl.wait)
+}
+
+// claimUnder returns the lock, or removes the claim and the lease. The lock's context derives from parent.
+func (c *Client) claimUnder(ctx, parent context.Context, cl *claim, lease *lease) (*Lock, error) {
+	waiting, cancel := cl.limit(ctx, c.timeout)
+	defer cancel()
+	var token uint64
+	s := &stream{method: "streams/acquire", body: func() object { return cl.body(lease) }}
+	s.handle = func(e *event) error {
+		if e.name != "granted" {
+			return nil
+		}
+		token = uint64(e.Token)
+		return errFinished
+	}
+	err := c.runStream(waiting, s)
+	if err == nil {
+		var lock *Lock
+		if lock, err = c.holdWhenSafe(waiting, parent, cl.name, token, lease); err == nil {
+			return lock, nil
+		}
+	}
+	lease.end("the request was cancelled")
+	undecided := s.ambiguous || token != 0
+	c.cleanUp(func(ctx context.Context) {
+		if undecided { // Revoking the lease alone would start the lock delay and keep the minimum hold time.
+			body := object{"lock": cl.name, "lease": lease.id, "attempt": attemptNumber}
+			_ = c.retry(ctx, &request{method: "locks/cancel", body: body, timeout: lease.ttl})
+		}
+		c.revoke(ctx, lease)
+	})
+	switch _, isRun := cl.fields["once"]; {
+	case isRun && undecided && !hasCode(err, ErrLockHeld, ErrWaitTimedOut, ErrLeaseNotFound):
+		return nil, &unknownError{"the run may have been used up, although its lock is not held", ctx.Err()}
+	case ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded):
+		return nil, err
+	case cl.queue:
+		return nil, cl.timedOut()
+	}
+	return nil, reject(ErrUnavailable, "lock %q was not granted within %v: %s", cl.name, c.timeout, s.lastFailure())
+}
+
+// limit ends a bounded wait locally too, because the cluster's clock can lag during an election.
+func (cl *claim) limit(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	switch {
+	case !cl.queue:
+		return context.WithTimeout(ctx, timeout)
+	case cl.bounded:
+		return context.WithDeadline(ctx, time.Now().Add(cl.remaining()).Add(500*time.Millisecond))
+	}
+	return ctx, func() {}
+}
+
+func (cl *claim) remaining() time.Duration { return longer(time.Until(cl.deadline), 0) }
+
+func (cl *claim) body(lease *lease) object {
+	f := cl.fields
+	f["lock"], f["lease"], f["attempt"], f["queue"] = cl.name, lease.id, attemptNumber, cl.queue
+	f.setIf(len(cl.also) > 0, "also", cl.also)
+	f.setIf(cl.queue && cl.bounded, "waitMs", milliseconds(cl.remaining()))
+	return object{"acquire": f}
+}
+
+// holdWhenSafe waits for a renewal if necessary, because a grant can arrive long after it was made.
+func (c *Client) holdWhenSafe(ctx, parent context.Context, name string, token uint64, lease *lease) (*Lock, error) {
+	l := &Lock{client: c, name: name, lease: lease, lost: make(chan struct{})}
+	l.token.Store(token)
+	l.work, l.stopWork = c.untilClose(parent)
+	for !lease.hold(l.signalLoss) {
+		select {
+		case <-lease.renewed:
+		case <-lease.ended:
+			l.stopWork()
+			return nil, reject(ErrLeaseNotFound, "the lease ended during the grant")
+		case <-ctx.Done():
+			l.stopWork()
+			return nil, interrupted(ctx, "waiting for a lease renewal")
+		}
+	}
+	c.addUsers(1)
+	return l, nil
+}

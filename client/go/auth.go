@@ -1,0 +1,217 @@
+package holdfast
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+	"unicode"
+	"unicode/utf8"
+)
+
+const maxSecretBytes = 1024
+
+// A secretSource is a password or a token that may come from a file.
+type secretSource struct {
+	path  string // empty unless the file can be read again
+	value atomic.Pointer[string]
+}
+
+func newSecretSource(name string, value Secret, path string) (*secretSource, error) {
+	s, text := &secretSource{}, string(value)
+	if path != "" {
+		if value != "" {
+			return nil, reject(ErrInvalidArgument, "both %s and %[1]sFile are set; use one or the other", name)
+		}
+		var err error
+		if text, err = readSecret(path); err != nil {
+			return nil, reject(ErrInvalidArgument, "%s file: %v", strings.ToLower(name), err)
+		}
+		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
+			s.path, _ = filepath.Abs(path)
+		}
+	}
+	s.value.Store(&text)
+	return s, nil
+}
+
+func (s *secretSource) get() string { return *s.value.Load() }
+
+// reload reads the file again. A file that is being replaced can be missing or empty, so reload waits up to
+// one second for such a file, and then keeps the previous value.
+func (s *secretSource) reload(ctx context.Context) string {
+	for tries := 0; s.path != "" && tries < 20; tries++ {
+		if text, err := readSecret(s.path); err == nil {
+			s.value.Store(&text)
+			break
+		}
+		if !sleep(ctx, 50*time.Millisecond) {
+			break
+		}
+	}
+	return s.get()
+}
+
+// readStart returns at most limit bytes of a file, without a byte order mark.
+func readStart(path string, limit int64) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	text, err := io.ReadAll(io.LimitReader(file, limit))
+	return bytes.TrimPrefix(text, []byte(byteOrderMark)), err
+}
+
+func readSecret(path string) (string, error) {
+	line, err := readStart(path, 2*maxSecretBytes)
+	if err != nil {
+		return "", err
+	}
+	if end := bytes.IndexAny(line, "\r\n"); end >= 0 {
+		line = line[:end]
+	}
+	if len(line) == 0 || len(line) > maxSecretBytes {
+		return "", fmt.Errorf("the first line of %s must be 1 to %d bytes long", path, maxSecretBytes)
+	}
+	if !utf8.Valid(line) || bytes.IndexByte(line, 0) >= 0 {
+		return "", fmt.Errorf("%s is not UTF-8 text; save it as UTF-8", path)
+	}
+	return string(line), nil
+}
+
+// An authenticator supplies the token for each attempt.
+type authenticator struct {
+	client *Client
+	user   string        // empty if the secret is a token
+	secret *secretSource // holds an empty string if the client has no credentials
+
+	mu    sync.Mutex
+	login *login // the newest login, or nil if the next attempt must log in
+}
+
+// A login is shared by all calls that need a token. The fields are constant once done is closed.
+type login struct {
+	done     chan struct{}
+	token    string
+	err      error
+	password string
+	expires  time.Time // of a login without a token
+}
+
+func newAuthenticator(c *Client, o Options) (a *authenticator, err error) {
+	a = &authenticator{client: c}
+	hasPassword := o.Password != "" || o.PasswordFile != ""
+	switch {
+	case o.Token != "" || o.TokenFile != "":
+		if a.secret, err = newSecretSource("Token", o.Token, o.TokenFile); err == nil && !isToken(a.secret.get()) {
+			err = reject(ErrInvalidArgument, `the token is not one word; use the output of "holdfast user token"`)
+		}
+	case o.User == "" && hasPassword:
+		err = reject(ErrInvalidArgument, "a password needs a user; set User or HOLDFAST_USER")
+	case o.User != "" && !hasPassword:
+		err = reject(ErrInvalidArgument,
+			"user %q has no password; set Password, PasswordFile or HOLDFAST_PASSWORD_FILE", o.User)
+	default:
+		a.user = o.User
+		a.secret, err = newSecretSource("Password", o.Password, o.PasswordFile)
+	}
+	return a, err
+}
+
+// isToken reports whether text fits in a header. The error of net/http would contain the token.
+func isToken(text string) bool {
+	text = trim(text)
+	return text != "" && strings.IndexFunc(text, func(r rune) bool { return r <= ' ' || r >= unicode.MaxASCII }) < 0
+}
+
+// token logs in if necessary. The token is empty without credentials, and while authentication is disabled.
+func (a *authenticator) token(ctx context.Context) (string, *failure) {
+	if a.user == "" {
+		if token := a.secret.get(); token == "" || isToken(token) {
+			return trim(token), nil
+		}
+		return "", nil // The member's rejection makes the client read the file again.
+	}
+	l := a.currentLogin()
+	select {
+	case <-l.done:
+	case <-ctx.Done():
+		return "", fail(temporary, "the login of user %q has not completed", a.user)
+	}
+	if l.err != nil {
+		return "", failureOf(l.err)
+	}
+	return l.token, nil
+}
+
+func (a *authenticator) currentLogin() *login {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	previous := a.login
+	if previous != nil {
+		if !isDone(previous.done) || previous.token != "" {
+			return previous
+		}
+		if previous.err == nil && time.Now().Before(previous.expires) {
+			return previous
+		}
+	}
+	// The login outlives its caller, because hashing a password can take longer than one lease renewal.
+	a.login = &login{done: make(chan struct{})}
+	go a.logIn(a.client.connected, a.login, previous)
+	return a.login
+}
+
+func (a *authenticator) logIn(ctx context.Context, l, previous *login) {
+	defer close(l.done)
+	l.password = a.secret.reload(ctx)
+	if previous != nil && hasCode(previous.err, ErrWrongPassword) && previous.password == l.password &&
+		time.Now().Before(previous.expires) { // The cluster throttles failed logins.
+		l.err, l.expires = previous.err, previous.expires
+		return
+	}
+	var result struct{ Token string }
+	body := object{"user": a.user, "password": l.password}
+	l.err = a.client.retry(ctx, &request{method: "auth/logIn", body: body, result: &result, anonymous: true})
+	l.token, l.expires = result.Token, time.Now().Add(5*time.Second)
+	if hasCode(l.err, "auth_off", ErrNotEnabled) {
+		l.err, l.expires = nil, time.Now().Add(time.Minute)
+	}
+}
+
+// refresh handles the rejection of an attempt that used token, and reports whether a retry may succeed.
+func (a *authenticator) refresh(ctx context.Context, token string, f *failure) bool {
+	if !hasCode(f.Code, ErrInvalidToken, ErrNotLoggedIn) && (f.Code != ErrPermissionDenied || token != "") {
+		return false
+	}
+	if a.user == "" {
+		return trim(a.secret.reload(ctx)) != token
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if l := a.login; l != nil && isDone(l.done) && l.err == nil && l.token == token {
+		a.login = nil
+	}
+	return true
+}
+
+// awaitsRotation reports whether a new secret in the file could fix the failure.
+func (a *authenticator) awaitsRotation(f *failure) bool {
+	return a.secret.path != "" && hasCode(f.Code, ErrInvalidToken, ErrNotLoggedIn, ErrWrongPassword)
+}
+
+func isDone(done <-chan struct{}) bool {
+	select {
+	case <-done:
+		return true
+	default:
+		return false
+	}
+}

@@ -1,0 +1,185 @@
+package holdfast
+
+import (
+	"context"
+	"time"
+)
+
+// An effect determines how a request is repeated after an ambiguous attempt.
+type effect int
+
+const (
+	harmless    effect = iota // a read, or a request whose stray result expires; never reported as unknown
+	idempotent                // repeated as it is
+	exactlyOnce               // repeated only under a session
+)
+
+// A request is one call, with the state of its retries.
+type request struct {
+	method    string
+	body      object
+	result    any // receives the response, unless nil
+	effect    effect
+	anonymous bool            // sent without a token
+	timeout   time.Duration   // 0 selects the client's timeout
+	abandoned <-chan struct{} // closing it prevents further attempts, but does not interrupt an attempt
+
+	stamp     *stamp
+	refreshes int  // of the token
+	ambiguous bool // an attempt may have taken effect
+}
+
+// call runs a request for the application. Close interrupts the call.
+func (c *Client) call(ctx context.Context, r *request) error {
+	ctx, leave, err := c.enter(ctx)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	return c.explain(c.retry(ctx, r))
+}
+
+// retry implements the retry loop of docs/CLIENT_PROTOCOL.md.
+func (c *Client) retry(parent context.Context, r *request) error {
+	if r.timeout == 0 {
+		r.timeout = c.timeout
+	}
+	ctx, cancel := context.WithTimeout(parent, r.timeout)
+	defer cancel()
+	defer func() { r.stamp.close() }()
+	last := fail(temporary, "no attempt was made")
+	for pace := (backoff{}); ctx.Err() == nil && !isDone(r.abandoned); {
+		f := c.stampedAttempt(ctx, r)
+		if f == nil {
+			return nil
+		}
+		if ctx.Err() == nil || pace.pause == 0 { // An attempt that the deadline cut short explains little.
+			last = f
+		}
+		if err := r.verdict(f); err != nil {
+			return err
+		}
+		// An attempt with almost no time would probably turn a certain failure into an unknown outcome.
+		if pace.wait(ctx) && !r.ambiguous && timeLeft(ctx) < 50*time.Millisecond {
+			<-ctx.Done()
+		}
+	}
+	switch {
+	case r.ambiguous:
+		return &unknownError{r.method + ": " + last.Message, parent.Err()}
+	case parent.Err() != nil:
+		return interrupted(parent, r.method+": "+last.Message)
+	}
+	return reject(ErrUnavailable, "%s did not succeed within %v: %s", r.method, r.timeout, last.Message)
+}
+
+// verdict returns the result of the call after a failed attempt, or nil if the client must retry.
+func (r *request) verdict(f *failure) error {
+	unknown := &unknownError{message: r.method + ": an attempt may have taken effect: " + f.Message}
+	switch {
+	case f.class == temporary:
+		return nil
+	case f.class == ambiguous:
+		r.ambiguous = r.effect != harmless
+		if r.effect == exactlyOnce && r.stamp == nil {
+			return unknown
+		}
+		return nil
+	case f.Reason == sessionExpired && r.stamp != nil:
+		if r.stamp.expire(); r.ambiguous {
+			return unknown
+		}
+		r.stamp.close()
+		r.stamp = nil
+		return nil
+	case !r.ambiguous:
+		return f.rejection()
+	case hasCode(f.Code, ErrDiskFull, ErrLimitExceeded):
+		return nil
+	case hasCode(f.Code, ErrNotLoggedIn, ErrInvalidToken, ErrWrongPassword, ErrPermissionDenied, ErrNotEnabled,
+		"wrong_cluster", "corrupt", "storage", "state_differs", "internal"):
+		return unknown
+	}
+	return f.rejection()
+}
+
+// stampedAttempt makes one attempt, under a session if the request needs one.
+func (c *Client) stampedAttempt(ctx context.Context, r *request) *failure {
+	if r.effect == exactlyOnce && r.stamp == nil {
+		var err error
+		// A full cluster grants no session, but must still accept deletes.
+		if r.stamp, err = c.sessions.stamp(ctx); err != nil && !hasCode(err, ErrDiskFull) {
+			return failureOf(err)
+		}
+	}
+	limit := timeLeft(ctx)
+	if _, hasOthers := c.members.pick(); hasOthers && (r.effect != exactlyOnce || r.stamp != nil) {
+		limit = longer(limit/2, 500*time.Millisecond)
+	}
+	f := c.attempt(ctx, c.calls, r, limit)
+	if f != nil && f.Code == ErrLeaseNotFound && r.stamp != nil {
+		f.Reason = sessionExpired // Older members send no reason, and no write of this package names a lease.
+	}
+	return f
+}
+
+// attempt sends the request to the current member, and again if a new token may fix a rejection.
+func (c *Client) attempt(ctx context.Context, p *pool, r *request, limit time.Duration) (f *failure) {
+	for {
+		var token string
+		if !r.anonymous {
+			if token, f = c.auth.token(ctx); f != nil {
+				return f
+			}
+		}
+		f = c.exchange(ctx, p, r, token, shorter(limit, timeLeft(ctx)))
+		if f == nil || r.anonymous || r.refreshes == 2 || !c.auth.refresh(ctx, token, f) {
+			return f
+		}
+		r.refreshes++
+	}
+}
+
+func (c *Client) exchange(parent context.Context, p *pool, r *request, token string, limit time.Duration) *failure {
+	ctx, cancel := context.WithTimeout(parent, limit)
+	defer cancel()
+	if ctx.Err() != nil {
+		return fail(temporary, "%v", ctx.Err())
+	}
+	call := object{"timeoutMs": memberTimeout(limit)}
+	r.stamp.addTo(call)
+	r.body["call"] = call
+	used, _ := c.members.pick()
+	body, f := p.post(ctx, used.address, r.method, token, r.body)
+	if f == nil {
+		defer body.Close()
+		if r.result == nil {
+			r.result = &struct{}{}
+		}
+		if err := readJSON(body, r.result); err != nil {
+			f = fail(ambiguous, "incomplete response from %s: %v", used.address, err)
+		}
+	}
+	if f == nil || !f.blamesMember() {
+		c.members.succeeded(used)
+	} else if parent.Err() != context.Canceled {
+		c.failOver(used, p)
+	}
+	return f
+}
+
+// failOver also drops the idle connections, which may have broken silently together with the failed one.
+func (c *Client) failOver(used *member, p *pool) {
+	c.members.failed(used)
+	p.transport.CloseIdleConnections()
+}
+
+// memberTimeout is slightly below the client's limit, so that the member's more precise error arrives first.
+func memberTimeout(limit time.Duration) int64 {
+	return milliseconds(shorter(limit-shorter(limit/8, 200*time.Millisecond), 10*time.Minute))
+}
+
+func timeLeft(ctx context.Context) time.Duration {
+	deadline, _ := ctx.Deadline()
+	return time.Until(deadline)
+}

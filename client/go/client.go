@@ -1,0 +1,209 @@
+// Package holdfast is the Go client of Holdfast. It provides keys, watches, live settings, distributed locks,
+// leader election and service discovery.
+//
+// Every call succeeds, is rejected without any effect (ErrRejected), or has an unknown outcome (ErrUnknown).
+// The client retries on other members until the call times out, and a retried write takes effect only once.
+//
+// All types are safe for concurrent use.
+package holdfast
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"os"
+	"sync"
+	"time"
+)
+
+const maxCleanups = 1024
+
+// A Client is a connection to a cluster. Create one client and share it.
+type Client struct {
+	// Constant after New.
+	timeout  time.Duration
+	log      *log.Logger
+	owner    string
+	members  *members
+	auth     *authenticator
+	sessions *sessions
+	keeper   *keeper
+	calls    *pool
+	renewals *pool
+
+	// A client shuts down in three steps. Close first cancels the operations of the application. The tasks
+	// then have one timeout to clean up, until lingering ends. Finally connected ends, but only when the last
+	// lock has been released.
+	lingering, connected      context.Context
+	stopLingering, disconnect context.CancelFunc
+	tasks                     sync.WaitGroup // operations and their cleanups
+	daemons                   sync.WaitGroup // run until connected ends
+	cleanups                  chan struct{}  // a semaphore
+	closeOnce                 sync.Once
+
+	mu         sync.Mutex
+	closed     bool
+	operations map[*context.CancelFunc]struct{}
+	users      int // the held locks, plus one until Close has finished
+}
+
+// New validates the options and returns a client. New does not wait for a connection.
+func New(options Options) (*Client, error) { return newClient(options, systemClock()) }
+
+func newClient(o Options, now func() instant) (*Client, error) {
+	if err := o.complete(); err != nil {
+		return nil, err
+	}
+	secure, err := newTLSDialer(o.TLS)
+	if err != nil {
+		return nil, err
+	}
+	host, _ := os.Hostname()
+	c := &Client{
+		timeout:    o.Timeout,
+		log:        o.ErrorLog,
+		owner:      fmt.Sprintf("%s:%d", host, os.Getpid()),
+		members:    newMembers(o.Endpoints),
+		calls:      newPool(secure, o.Proxy),
+		renewals:   newPool(secure, o.Proxy),
+		cleanups:   make(chan struct{}, maxCleanups),
+		operations: map[*context.CancelFunc]struct{}{},
+		users:      1,
+	}
+	if c.auth, err = newAuthenticator(c, o); err != nil {
+		return nil, err
+	}
+	c.sessions = &sessions{client: c, gate: make(gate, 1)}
+	c.keeper = &keeper{client: c, now: now, wake: make(chan struct{}, 1), leases: map[*lease]struct{}{}}
+	c.connected, c.disconnect = context.WithCancel(context.Background())
+	c.lingering, c.stopLingering = context.WithCancel(c.connected)
+	c.startDaemon(c.keeper.run)
+	if !o.DisableDiscovery && o.Proxy == nil {
+		c.startDaemon(c.discover)
+	}
+	return c, nil
+}
+
+// Close interrupts all calls and watches, deregisters the client's instances, revokes its leases and closes
+// its connections. If the cluster is unavailable, Close gives up after Options.Timeout, and the leases expire.
+// Close always returns nil.
+//
+// Close does not release locks, because their work may still be running. It cancels the context of each held
+// lock, and the client keeps renewing that lock until Release is called.
+func (c *Client) Close() error {
+	c.closeOnce.Do(func() {
+		c.mu.Lock()
+		c.closed = true
+		for cancel := range c.operations {
+			(*cancel)()
+		}
+		c.mu.Unlock()
+		deadline := time.AfterFunc(c.timeout, c.stopLingering)
+		defer deadline.Stop()
+		c.tasks.Wait()
+		c.sessions.close(c.lingering)
+		c.addUsers(-1)
+	})
+	return nil
+}
+
+// Format implements fmt.Formatter, so that printing a client cannot reveal its credentials.
+func (c *Client) Format(f fmt.State, _ rune) {
+	current, _ := c.members.pick()
+	fmt.Fprintf(f, "holdfast.Client(%s)", current.address)
+}
+
+func (c *Client) startDaemon(run func(context.Context)) {
+	c.daemons.Add(1)
+	go func() {
+		defer c.daemons.Done()
+		run(c.connected)
+	}()
+}
+
+// addUsers disconnects the client when its last user is gone.
+func (c *Client) addUsers(n int) {
+	c.mu.Lock()
+	c.users += n
+	unused := c.users == 0
+	c.mu.Unlock()
+	if unused {
+		c.disconnect()
+		c.daemons.Wait()
+		c.calls.close()
+		c.renewals.close()
+	}
+}
+
+// untilClose returns a child of parent that Close cancels.
+func (c *Client) untilClose(parent context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(parent)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed {
+		cancel()
+	}
+	c.operations[&cancel] = struct{}{}
+	return ctx, func() {
+		cancel()
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.operations, &cancel)
+	}
+}
+
+// addTask makes Close wait for a call of tasks.Done. It returns false if the client is closed.
+func (c *Client) addTask() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.closed {
+		c.tasks.Add(1)
+	}
+	return !c.closed
+}
+
+// enter starts an operation. Close cancels the returned context, and waits until leave has been called.
+func (c *Client) enter(parent context.Context) (ctx context.Context, leave func(), err error) {
+	if !c.addTask() {
+		return nil, nil, reject(ErrClosed, "the client is closed")
+	}
+	ctx, cancel := c.untilClose(parent)
+	return ctx, func() {
+		cancel()
+		c.tasks.Done()
+	}, nil
+}
+
+// explain reports a cancellation by Close as ErrClosed.
+func (c *Client) explain(err error) error {
+	if !hasCode(err, ErrCancelled) {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed {
+		return reject(ErrClosed, "the client is closed")
+	}
+	return err
+}
+
+// cleanUp runs a cleanup in the background. If the client is closed or has too many cleanups, the caller runs
+// the cleanup instead, for at most one timeout.
+func (c *Client) cleanUp(run func(context.Context)) {
+	select {
+	case c.cleanups <- struct{}{}:
+		if c.addTask() {
+			go func() {
+				defer c.tasks.Done()
+				run(c.lingering)
+				<-c.cleanups
+			}()
+			return
+		}
+		<-c.cleanups
+	default:
+	}
+	ctx, cancel := context.WithTimeout(c.connected, c.timeout)
+	defer cancel()
+	run(ctx)
+}

@@ -1,0 +1,74 @@
+package holdfast
+
+import (
+	"context"
+	"math/rand"
+	"time"
+)
+
+// An instant is a reading of the clocks that measure leases. Go's monotonic clock is not sufficient, because
+// it can stop while the machine is suspended.
+type instant struct{ steady, wall time.Duration }
+
+// since returns the larger of the two elapsed times. A wall clock that is set forward can therefore end a
+// lock early, but no change of the wall clock can extend a lock.
+func (now instant) since(earlier instant) time.Duration {
+	return longer(now.steady-earlier.steady, now.wall-earlier.wall)
+}
+
+var processStart = time.Now()
+
+// portableNow reads the monotonic clock and the wall clock.
+func portableNow() instant {
+	now := time.Now()
+	return instant{steady: now.Sub(processStart), wall: time.Duration(now.UnixNano())}
+}
+
+// A backoff paces the attempts of a call. The zero value starts with the shortest pause.
+type backoff struct{ pause time.Duration }
+
+// wait returns false if ctx ends first.
+func (b *backoff) wait(ctx context.Context) bool {
+	b.pause = shorter(longer(2*b.pause, 20*time.Millisecond), 500*time.Millisecond)
+	return sleep(ctx, jitter(b.pause))
+}
+
+// jitter multiplies d by a random factor from 0.5 to 1. The time is mixed in because Go 1.19 starts every
+// process with the same seed.
+func jitter(d time.Duration) time.Duration {
+	return d/2 + time.Duration(rand.Int63()^time.Now().UnixNano())%(d/2+1)
+}
+
+// sleep returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return ctx.Err() == nil
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// milliseconds rounds up, because 0 has a special meaning in most fields of the API.
+func milliseconds(d time.Duration) int64 {
+	if d%time.Millisecond > 0 {
+		return d.Milliseconds() + 1
+	}
+	return d.Milliseconds()
+}
+
+func shorter(a, b time.Duration) time.Duration {
+	if a < b {
+		return a
+	}
+	return b
+}
+
+func longer(a, b time.Duration) time.Duration {
+	if a > b {
+		return a
+	}
+	return b
+}

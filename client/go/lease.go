@@ -1,0 +1,277 @@
+package holdfast
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+const (
+	defaultTTL          = 10 * time.Second
+	minTTL              = 100 * time.Millisecond
+	maxLeasesPerRenewal = 10000
+	// Go's timers stop during suspend, so the keeper compares the clock with the leases at least this often.
+	clockCheckInterval = 250 * time.Millisecond
+)
+
+// A lease is renewed by the keeper until end is called.
+type lease struct {
+	keeper  *keeper
+	id      uint64
+	ttl     time.Duration
+	ended   chan struct{}
+	renewed chan struct{} // signaled after each acknowledged renewal
+
+	// Guarded by keeper.mu.
+	sent       instant   // the send time of the newest acknowledged request
+	renewing   bool      // a renewal is in progress
+	retryAt    time.Time // the end of the pause after a failed renewal
+	emptySince time.Time // the send time of the newest renewal that found no service instance
+	onLost     func()    // set while the lease holds a lock; such a lease ends as soon as it is unsafe
+	cause      string    // why the lease ended
+}
+
+// A keeper renews leases in batches. It has its own connections, and never runs application code.
+type keeper struct {
+	client *Client
+	now    func() instant
+	wake   chan struct{}
+
+	mu       sync.Mutex
+	leases   map[*lease]struct{}
+	nextScan time.Time // zero while the keeper has no leases
+}
+
+func checkTTL(ttl time.Duration) error {
+	if ttl < minTTL {
+		return reject(ErrInvalidArgument, "the TTL is %v, but the minimum is %v; the default is %v",
+			ttl, minTTL, defaultTTL)
+	}
+	return nil
+}
+
+// grant creates a lease and starts renewing it. If ctx ends first, the request continues in the background,
+// because only its response identifies the lease that must be revoked. The caller must have entered the client.
+func (c *Client) grant(ctx context.Context, ttl time.Duration) (*lease, error) {
+	if ctx.Err() != nil {
+		return nil, interrupted(ctx, "leases/grant")
+	}
+	type outcome struct {
+		lease *lease
+		err   error
+	}
+	done := make(chan outcome)
+	c.tasks.Add(1)
+	go func() {
+		defer c.tasks.Done()
+		var result struct{ Lease, TTLMs number }
+		var o outcome
+		sent := c.keeper.now()
+		r := &request{method: "leases/grant", body: object{"ttlMs": milliseconds(ttl)}, result: &result,
+			abandoned: ctx.Done()}
+		if o.err = c.retry(c.lingering, r); o.err == nil {
+			o.lease = c.keeper.add(uint64(result.Lease), time.Duration(result.TTLMs)*time.Millisecond, sent)
+		}
+		select {
+		case done <- o:
+		case <-ctx.Done():
+			if o.err == nil {
+				c.revoke(c.lingering, o.lease)
+			}
+		}
+	}()
+	select {
+	case o := <-done:
+		return o.lease, o.err
+	case <-ctx.Done():
+		return nil, interrupted(ctx, "leases/grant")
+	}
+}
+
+// revoke ignores failures, because a lease that is not renewed expires.
+func (c *Client) revoke(ctx context.Context, l *lease) {
+	l.end("the lease was revoked")
+	_ = c.retry(ctx, &request{method: "leases/revoke", body: object{"lease": l.id}, timeout: l.ttl})
+}
+
+// safeFor returns the time for which the lease cannot expire. The 10% margin covers differing clock rates.
+// The caller must hold keeper.mu.
+func (l *lease) safeFor(now instant) time.Duration { return l.ttl - l.ttl/10 - now.since(l.sent) }
+
+// check returns why the lease has ended, or an empty string. It reads the clock, so it needs no timer.
+func (l *lease) check() string {
+	l.keeper.mu.Lock()
+	defer l.keeper.mu.Unlock()
+	l.expireLocked(l.keeper.now())
+	return l.cause
+}
+
+func (l *lease) isSafe() bool {
+	l.keeper.mu.Lock()
+	defer l.keeper.mu.Unlock()
+	return l.cause == "" && l.safeFor(l.keeper.now()) > 0
+}
+
+func (l *lease) expireLocked(now instant) {
+	if l.onLost != nil && l.safeFor(now) <= 0 {
+		l.endLocked("the lease was not renewed in time")
+	}
+}
+
+// end stops the renewals. Only the first cause is kept.
+func (l *lease) end(cause string) {
+	l.keeper.mu.Lock()
+	defer l.keeper.mu.Unlock()
+	l.endLocked(cause)
+}
+
+func (l *lease) endLocked(cause string) {
+	if l.cause != "" {
+		return
+	}
+	l.cause = cause
+	delete(l.keeper.leases, l)
+	if l.onLost != nil {
+		l.onLost()
+	}
+	close(l.ended)
+}
+
+// hold makes the lease that of a held lock, provided that more than a third of the TTL is safe.
+func (l *lease) hold(onLost func()) bool {
+	l.keeper.mu.Lock()
+	defer l.keeper.mu.Unlock()
+	if l.cause != "" || l.safeFor(l.keeper.now()) <= l.ttl/3 {
+		return false
+	}
+	l.onLost = onLost
+	l.keeper.scanWithin(l.ttl / 3)
+	return true
+}
+
+// unhold reverses hold, and returns why the lease has ended, or an empty string.
+func (l *lease) unhold() string {
+	l.keeper.mu.Lock()
+	defer l.keeper.mu.Unlock()
+	l.expireLocked(l.keeper.now())
+	l.onLost = nil
+	return l.cause
+}
+
+// emptyAfter reports whether a renewal that was sent after t found no service instance under the lease.
+func (l *lease) emptyAfter(t time.Time) bool {
+	l.keeper.mu.Lock()
+	defer l.keeper.mu.Unlock()
+	return l.emptySince.After(t)
+}
+
+func (k *keeper) add(id uint64, ttl time.Duration, sent instant) *lease {
+	l := &lease{keeper: k, id: id, ttl: ttl, sent: sent,
+		ended: make(chan struct{}), renewed: make(chan struct{}, 1)}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.leases[l] = struct{}{}
+	k.scanWithin(ttl/3 - k.now().since(sent))
+	return l
+}
+
+// scanWithin wakes the keeper unless it will scan in time anyway. The caller must hold k.mu.
+func (k *keeper) scanWithin(d time.Duration) {
+	if k.nextScan.IsZero() || time.Until(k.nextScan) > d {
+		signal(k.wake)
+	}
+}
+
+func (k *keeper) run(ctx context.Context) {
+	var renewals sync.WaitGroup
+	defer renewals.Wait()
+	for {
+		batches, next := k.scan()
+		for _, batch := range batches {
+			renewals.Add(1)
+			go func(batch []*lease) {
+				defer renewals.Done()
+				k.renew(ctx, batch)
+			}(batch)
+		}
+		timer := time.NewTimer(next)
+		select {
+		case <-timer.C:
+		case <-k.wake:
+		case <-ctx.Done():
+		}
+		if timer.Stop(); ctx.Err() != nil {
+			return
+		}
+	}
+}
+
+// scan ends the unsafe leases of locks, and returns the leases to renew and the time until the next scan.
+// Each TTL has its own batch, so that a short lease never waits for the long timeout of another lease.
+func (k *keeper) scan() (batches map[time.Duration][]*lease, next time.Duration) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if len(k.leases) == 0 {
+		k.nextScan = time.Time{}
+		return nil, time.Hour
+	}
+	now, next := k.now(), clockCheckInterval
+	batches = map[time.Duration][]*lease{}
+	for l := range k.leases {
+		if l.expireLocked(now); l.onLost != nil && l.cause == "" {
+			next = shorter(next, l.safeFor(now))
+		}
+		if l.renewing || l.cause != "" {
+			continue
+		}
+		if due := longer(l.ttl/3-now.since(l.sent), time.Until(l.retryAt)); due > 0 {
+			next = shorter(next, due)
+		} else {
+			batches[l.ttl] = nil
+		}
+	}
+	for l := range k.leases {
+		batch, isDue := batches[l.ttl]
+		if isDue && !l.renewing && now.since(l.sent) >= l.ttl/6 && len(batch) < maxLeasesPerRenewal {
+			l.renewing, batches[l.ttl] = true, append(batch, l)
+		}
+	}
+	k.nextScan = time.Now().Add(next)
+	return batches, next
+}
+
+// renew makes one attempt. All leases of the batch have the same TTL.
+func (k *keeper) renew(ctx context.Context, batch []*lease) {
+	ids := make([]uint64, len(batch))
+	for i, l := range batch {
+		ids[i] = l.id
+	}
+	ttl := batch[0].ttl
+	limit := shorter(longer(ttl/6, 50*time.Millisecond), k.client.timeout)
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	var result struct{ TTLMs, Instances []number }
+	sent, sentAt := k.now(), time.Now()
+	r := &request{method: "leases/keepAlive", body: object{"leases": ids}, result: &result}
+	ok := k.client.attempt(ctx, k.client.renewals, r, limit) == nil && len(result.TTLMs) == len(batch)
+
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	defer signal(k.wake)
+	now := k.now()
+	for i, l := range batch {
+		l.renewing = false
+		l.expireLocked(now) // A late response must not revive a lock.
+		switch {
+		case !ok:
+			l.retryAt = time.Now().Add(shorter(ttl/20, 250*time.Millisecond))
+		case result.TTLMs[i] == 0:
+			l.endLocked("the lease has expired or was revoked")
+		default:
+			if l.sent = sent; i < len(result.Instances) && result.Instances[i] == 0 {
+				l.emptySince = sentAt
+			}
+			signal(l.renewed)
+		}
+	}
+}

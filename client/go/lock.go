@@ -1,0 +1,195 @@
+package holdfast
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+)
+
+// A Lock is a granted lock. The client renews the lock's lease until Release is called or the lock is lost.
+type Lock struct {
+	// Constant after the grant.
+	client   *Client
+	name     string
+	lease    *lease
+	work     context.Context
+	stopWork context.CancelFunc
+	lost     chan struct{}
+
+	token       atomic.Uint64
+	releasing   atomic.Bool
+	releaseOnce sync.Once
+	outcome     error // of Release
+
+	// Requests that use the token hold mu for reading. Requests that invalidate the token hold mu for writing.
+	mu          sync.RWMutex
+	downgrading bool // a downgrade has an unknown outcome, so the token may be outdated
+}
+
+// Name returns the name of the lock.
+func (l *Lock) Name() string { return l.name }
+
+// Token returns the fencing token, which is higher than the token of every earlier grant. A process can pause
+// at any time, so pass the token to the protected resource, and let the resource reject lower tokens.
+func (l *Lock) Token() uint64 { return l.token.Load() }
+
+// IsSafe reports whether the lock's lease is certain not to have expired. IsSafe reads a clock that runs during
+// suspend, and depends on no timer. Once IsSafe has returned false, it never returns true again.
+func (l *Lock) IsSafe() bool { return l.lease.check() == "" && !l.releasing.Load() }
+
+// Context returns the context for the protected work. The context is cancelled when the lock is lost or
+// released, when the client is closed, and when the context of the acquiring call ends.
+func (l *Lock) Context() context.Context { return lockContext{l.work, l.lease} }
+
+// A lockContext checks the clock in Err, so that a process that has just resumed notices the loss immediately.
+type lockContext struct {
+	context.Context
+	lease *lease
+}
+
+func (c lockContext) Err() error {
+	if c.Context.Err() == nil {
+		c.lease.check()
+	}
+	return c.Context.Err()
+}
+
+// Lost returns a channel that is closed when the lock is lost before Release.
+func (l *Lock) Lost() <-chan struct{} { return l.lost }
+
+func (l *Lock) signalLoss() {
+	close(l.lost)
+	l.stopWork()
+}
+
+func (l *Lock) lostError(cause string) error {
+	return fmt.Errorf("%w: %q with token %d: %s", ErrLockLost, l.name, l.Token(), cause)
+}
+
+// lose records a loss that a response has revealed.
+func (l *Lock) lose() error {
+	l.lease.end("the token does not hold the lock")
+	return l.lostError(l.lease.check())
+}
+
+func (l *Lock) usable() error {
+	cause := l.lease.check()
+	switch {
+	case isDone(l.lost):
+		return l.lostError(cause)
+	case cause != "" || l.releasing.Load():
+		return reject(ErrClosed, "lock %q has been released", l.name)
+	}
+	return nil
+}
+
+// withToken runs a request that needs the current token.
+func (l *Lock) withToken(run func(token uint64) error) error {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	if err := l.usable(); err != nil {
+		return err
+	}
+	if l.downgrading {
+		return reject(ErrUnavailable, "the downgrade of lock %q is undecided; call Downgrade again", l.name)
+	}
+	return run(l.Token())
+}
+
+// Transact runs a transaction only if the lock is still held, which the cluster checks atomically. Otherwise
+// nothing is written, and the error is ErrLockLost.
+func (l *Lock) Transact(ctx context.Context, txn Txn) (result TxnResult, err error) {
+	err = l.withToken(func(token uint64) error {
+		done, err := l.client.transact(ctx, Txn{
+			If:   []Condition{compare(l.name, "lockToken", Equal, token)},
+			Then: []Step{{object{"transaction": txn.wire()}}},
+		})
+		if err != nil {
+			return err
+		}
+		if !done.Succeeded || len(done.Steps) == 0 {
+			return l.lose()
+		}
+		result = done.Steps[0].Transaction.result()
+		result.Revision = uint64(done.Revision)
+		return nil
+	})
+	return result, err
+}
+
+// Downgrade atomically turns an exclusive lock into a shared lock with a new token. After ErrUnknown, treat
+// the lock as shared, and call Downgrade again or Release.
+func (l *Lock) Downgrade(ctx context.Context) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil {
+		return err
+	}
+	err := l.downgrade(ctx, l.client.call)
+	if hasCode(err, ErrNotHolder, ErrLeaseNotFound) {
+		return l.lose()
+	}
+	return err
+}
+
+func (l *Lock) downgrade(ctx context.Context, send func(context.Context, *request) error) error {
+	var grant struct{ Token number }
+	body := object{"lock": l.name, "lease": l.lease.id, "token": l.Token()}
+	r := &request{method: "locks/downgrade", body: body, result: &grant, effect: idempotent, ambiguous: l.downgrading}
+	err := send(ctx, r)
+	if l.downgrading = err != nil && r.ambiguous; err == nil {
+		l.token.Store(uint64(grant.Token))
+	}
+	return err
+}
+
+// Release releases the lock. Stop the protected work first. Release returns ErrLockLost if the lock was lost,
+// in which case the work may have overlapped with another holder.
+//
+// Release ignores the cancellation of ctx, works after Client.Close, and is limited by Options.Timeout. After
+// any other error, the client retries in the background, and the lock is free after its TTL at the latest.
+// Further calls return the same result.
+func (l *Lock) Release(ctx context.Context) error {
+	l.releaseOnce.Do(func() {
+		l.releasing.Store(true)
+		l.stopWork()
+		if cause := l.lease.unhold(); cause != "" {
+			l.outcome = l.lostError(cause)
+		} else {
+			l.outcome = l.release(l.client.connected)
+		}
+		l.lease.end("the lock was released")
+		pending := errors.Is(l.outcome, ErrUnavailable) || errors.Is(l.outcome, ErrUnknown)
+		l.client.cleanUp(func(ctx context.Context) {
+			if pending { // Revoking the lease of a held lock would start the lock delay.
+				_ = l.release(ctx)
+			}
+			l.client.revoke(ctx, l.lease)
+		})
+		l.client.addUsers(-1)
+	})
+	return l.outcome
+}
+
+func (l *Lock) release(ctx context.Context) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	r := &request{method: "locks/release", effect: idempotent}
+	var err error
+	if l.downgrading {
+		err = l.downgrade(ctx, l.client.retry)
+	}
+	if err == nil {
+		r.body = object{"lock": l.name, "token": l.Token()}
+		err = l.client.retry(ctx, r)
+	}
+	switch {
+	case !hasCode(err, ErrNotHolder, ErrLeaseNotFound):
+		return err
+	case r.ambiguous && l.lease.isSafe(): // An earlier attempt has released the lock.
+		return nil
+	}
+	return l.lostError("the token does not hold the lock")
+}

@@ -1,0 +1,172 @@
+package holdfast
+
+import (
+	"fmt"
+	"io"
+	"log"
+	"math"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Options configures a Client. Fields that are not set default to the HOLDFAST_* environment variables that
+// the holdfast command reads. The TLS files count as one setting.
+type Options struct {
+	// Endpoints lists members as HOST:PORT or as URLs. The default is HOLDFAST_ENDPOINTS, or 127.0.0.1:2379.
+	Endpoints []string
+	// Timeout limits each call, including its retries, but not the wait for a lock or an event. The default
+	// is HOLDFAST_TIMEOUT, or 5 s.
+	Timeout time.Duration
+	TLS     TLSOptions
+
+	// User logs in with Password or PasswordFile (HOLDFAST_USER, HOLDFAST_PASSWORD_FILE). The client reads
+	// a secret file again after a rejection, so you can rotate the secret while the program runs.
+	User         string
+	Password     Secret
+	PasswordFile string
+	// Token or TokenFile (HOLDFAST_TOKEN_FILE) authenticates without a login.
+	Token     Secret
+	TokenFile string
+
+	// DisableDiscovery restricts the client to Endpoints. By default, the client learns of all members.
+	DisableDiscovery bool
+	// Proxy selects an HTTP proxy, and disables discovery. Proxy variables are ignored unless you set this
+	// field to http.ProxyFromEnvironment.
+	Proxy func(*http.Request) (*url.URL, error)
+	// IgnoreEnvironment disables the HOLDFAST_* variables.
+	IgnoreEnvironment bool
+	// ErrorLog receives problems that no call can return, such as a malformed setting. The default is the
+	// standard logger.
+	ErrorLog *log.Logger
+}
+
+// A Secret is a password or a token. Formatting or marshaling a Secret yields a placeholder.
+type Secret string
+
+// Format implements fmt.Formatter.
+func (Secret) Format(f fmt.State, _ rune) { io.WriteString(f, "[redacted]") }
+
+// MarshalText implements encoding.TextMarshaler.
+func (Secret) MarshalText() ([]byte, error) { return []byte("[redacted]"), nil }
+
+func variable(name string) string { return trim(os.Getenv("HOLDFAST_" + name)) }
+
+func (o *Options) readEnvironment() error {
+	if len(o.Endpoints) == 0 {
+		o.Endpoints = strings.Fields(strings.ReplaceAll(variable("ENDPOINTS"), ",", " "))
+	}
+	if text := variable("TIMEOUT"); o.Timeout == 0 && text != "" {
+		if o.Timeout, _ = parseDuration(text); o.Timeout == 0 {
+			return reject(ErrInvalidArgument,
+				"HOLDFAST_TIMEOUT: %q is not a duration greater than zero, such as 1500ms, 10s or 1m30s", text)
+		}
+	}
+	if o.Token == "" && o.TokenFile == "" {
+		if o.User == "" && o.Password == "" && o.PasswordFile == "" {
+			o.TokenFile = variable("TOKEN_FILE")
+		}
+		if o.User == "" {
+			o.User = variable("USER")
+		}
+		if o.Password == "" && o.PasswordFile == "" {
+			o.PasswordFile = variable("PASSWORD_FILE")
+		}
+	}
+	return o.TLS.readEnvironment()
+}
+
+// complete fills in the defaults, and reduces the endpoints to HOST:PORT.
+func (o *Options) complete() error {
+	if !o.IgnoreEnvironment {
+		if err := o.readEnvironment(); err != nil {
+			return err
+		}
+	}
+	if o.Timeout < 0 {
+		return reject(ErrInvalidArgument, "Timeout is %v; use a positive duration, or 0 for 5s", o.Timeout)
+	}
+	if o.Timeout == 0 {
+		o.Timeout = 5 * time.Second
+	}
+	if o.ErrorLog == nil {
+		o.ErrorLog = log.Default()
+	}
+	if len(o.Endpoints) == 0 {
+		o.Endpoints = []string{"127.0.0.1:2379"}
+	}
+	addresses := make([]string, len(o.Endpoints))
+	for i, endpoint := range o.Endpoints {
+		address, https, err := parseEndpoint(endpoint)
+		if err != nil {
+			return err
+		}
+		if https && o.TLS.Mode == TLSOff {
+			return reject(ErrInvalidArgument, "endpoint %q needs TLS, but TLS is off; use %s", endpoint, address)
+		}
+		if addresses[i] = address; https {
+			o.TLS.Mode = TLSRequired
+		}
+	}
+	o.Endpoints = addresses
+	return nil
+}
+
+var endpointPattern = regexp.MustCompile(`(?i)^(?:http(s?)://)?((?:[\w.-]+|\[[\w:.%-]+\]):\d+)/?$`)
+
+func parseEndpoint(text string) (address string, https bool, err error) {
+	if strings.Contains(text, "@") { // The message must not repeat a password.
+		return "", false, reject(ErrInvalidArgument, "an endpoint contains a user; set User and Password instead")
+	}
+	if match := endpointPattern.FindStringSubmatch(trim(text)); match != nil {
+		_, port, _ := net.SplitHostPort(match[2])
+		if n, err := strconv.ParseUint(port, 10, 16); err == nil && n > 0 {
+			return match[2], match[1] != "", nil
+		}
+	}
+	return "", false, reject(ErrInvalidArgument,
+		"endpoint %q is not HOST:PORT with a port from 1 to 65535, such as 127.0.0.1:2379 or [::1]:2379", text)
+}
+
+const byteOrderMark = "\uFEFF"
+
+func trim(text string) string {
+	return strings.TrimSpace(strings.TrimPrefix(strings.TrimSpace(text), byteOrderMark))
+}
+
+func parseBool(text string) (value, ok bool) {
+	switch strings.ToLower(text) {
+	case "true", "yes", "on", "1":
+		return true, true
+	case "false", "no", "off", "0":
+		return false, true
+	}
+	return false, false
+}
+
+var (
+	durationPattern = regexp.MustCompile(`^(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?(?:(\d+)ms)?$|^(\d+)$`)
+	durationUnits   = []time.Duration{24 * time.Hour, time.Hour, time.Minute, time.Second, time.Millisecond,
+		time.Second}
+)
+
+// parseDuration accepts the durations of the holdfast command: 1500ms, 1m30s, 1d, or a number of seconds.
+func parseDuration(text string) (sum time.Duration, ok bool) {
+	match := durationPattern.FindStringSubmatch(text)
+	if match == nil || text == "" {
+		return 0, false
+	}
+	for i, unit := range durationUnits {
+		count, err := strconv.ParseInt("0"+match[i+1], 10, 64)
+		if err != nil || time.Duration(count) > (math.MaxInt64-sum)/unit {
+			return 0, false
+		}
+		sum += time.Duration(count) * unit
+	}
+	return sum, true
+}

@@ -1,0 +1,248 @@
+package holdfast
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+)
+
+const registrationPause = 200 * time.Millisecond
+
+// RegisterOptions configures a registration.
+type RegisterOptions struct {
+	// TTL is how long the instance stays registered after its process dies. The default is 10 s.
+	TTL time.Duration
+	// CheckInterval adds a health check of the kind ttl. The instance becomes critical unless the application
+	// calls SetHealth at least this often, so call it about three times per interval.
+	CheckInterval time.Duration
+}
+
+// A Registration keeps an instance registered. If the lease expires, the client registers the instance again.
+// If an operator deregisters the instance, the registration ends.
+type Registration struct {
+	// Constant after Register.
+	client      *Client
+	service, id string
+	ttl         time.Duration
+	stop        context.CancelFunc
+	done        chan struct{}
+	wake        chan struct{}
+
+	// The gate sends requests one at a time, so that an older health cannot overwrite a newer one.
+	gate         gate
+	instance     object
+	lease        *lease
+	revision     uint64    // of the last registration
+	registeredAt time.Time // zero while the instance must be registered
+	health       Health
+	note         string
+	unreported   bool // the cluster may not have the health
+
+	mu  sync.Mutex
+	err error
+
+	closeErr error // constant once done is closed
+}
+
+// Register registers an instance of a service until Close is called, and replaces any instance with the same
+// ID. The context limits only the first registration.
+func (c *Client) Register(ctx context.Context, service string, instance Instance, options RegisterOptions) (*Registration, error) {
+	r := &Registration{client: c, service: service, id: instance.ID, ttl: options.TTL,
+		done: make(chan struct{}), wake: make(chan struct{}, 1), gate: make(gate, 1),
+		instance: instance.wire(), health: instance.Health, note: instance.Note}
+	if r.ttl == 0 {
+		r.ttl = defaultTTL
+	}
+	if r.health == "" {
+		r.health = Passing
+	}
+	if err := checkTTL(r.ttl); err != nil {
+		return nil, err
+	}
+	if options.CheckInterval < 0 {
+		return nil, reject(ErrInvalidArgument, "CheckInterval is %v; use a positive duration, or 0 for no check",
+			options.CheckInterval)
+	}
+	r.instance.setIf(options.CheckInterval > 0, "check",
+		object{"kind": "ttl", "intervalMs": milliseconds(options.CheckInterval)})
+	ctx, leave, err := c.enter(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	if err := r.register(ctx); err != nil {
+		if r.lease != nil {
+			c.cleanUp(func(ctx context.Context) { _ = r.deregister(ctx) })
+		}
+		return nil, c.explain(err)
+	}
+	ctx, r.stop = c.untilClose(context.Background())
+	c.tasks.Add(1)
+	go r.run(ctx)
+	return r, nil
+}
+
+// register grants a lease if necessary.
+func (r *Registration) register(ctx context.Context) error {
+	r.registeredAt = time.Time{}
+	if r.lease == nil || isDone(r.lease.ended) {
+		lease, err := r.client.grant(ctx, r.ttl)
+		if err != nil {
+			return err
+		}
+		r.lease = lease
+	}
+	r.instance["lease"], r.instance["health"], r.instance["note"] = r.lease.id, r.health, r.note
+	body := object{"service": r.service, "instance": r.instance}
+	body.setIf(r.revision != 0, "registeredAt", r.revision)
+	var result struct{ Revision number }
+	err := r.client.retry(ctx, &request{method: "registry/register", body: body, result: &result, effect: idempotent})
+	switch {
+	case err == nil:
+		r.revision, r.registeredAt, r.unreported = uint64(result.Revision), time.Now(), false
+	case hasCode(err, ErrLeaseNotFound):
+		r.lease.end("the lease has expired")
+	case hasCode(err, ErrNotEnabled): // The cluster is too old for registeredAt.
+		r.revision = 0
+	}
+	return err
+}
+
+func (r *Registration) run(ctx context.Context) {
+	defer r.client.tasks.Done()
+	defer close(r.done)
+	defer r.stop()
+	for r.gate.enter(ctx) {
+		err := r.repair(ctx)
+		lease := r.lease
+		if ctx.Err() != nil {
+			r.gate.leave()
+			break
+		}
+		r.report(err)
+		if r.gate.leave(); hasCode(err, ErrInstanceNotFound) {
+			r.client.revoke(r.client.lingering, lease)
+			return
+		}
+		if err != nil && !hasCode(err, ErrNotHolder) {
+			sleep(ctx, registrationPause)
+			continue
+		}
+		select {
+		case <-lease.renewed:
+		case <-lease.ended:
+		case <-r.wake:
+		case <-ctx.Done():
+		}
+	}
+	r.gate.enter(context.Background())
+	defer r.gate.leave()
+	closeErr := r.deregister(r.client.lingering)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.err, r.closeErr = reject(ErrClosed, "the registration is closed"), closeErr
+}
+
+// repair makes the registry match the registration.
+func (r *Registration) repair(ctx context.Context) error {
+	if r.registeredAt.IsZero() || isDone(r.lease.ended) || r.lease.emptyAfter(r.registeredAt) {
+		return r.register(ctx)
+	}
+	if r.unreported {
+		return r.mark(ctx)
+	}
+	return nil
+}
+
+// report logs a problem when it first appears.
+func (r *Registration) report(err error) {
+	r.mu.Lock()
+	previous := r.err
+	r.err = err
+	r.mu.Unlock()
+	for _, code := range []Code{ErrInstanceNotFound, ErrNotHolder} {
+		if hasCode(err, code) && !hasCode(previous, code) {
+			previous = nil
+		}
+	}
+	if err != nil && previous == nil {
+		r.client.log.Printf("holdfast: instance %q of service %q may not be registered: %v", r.id, r.service, err)
+	}
+}
+
+// deregister precedes the revocation, because clients may keep using an instance that only lost its lease.
+func (r *Registration) deregister(ctx context.Context) error {
+	body := object{"service": r.service, "id": r.id, "lease": r.lease.id}
+	err := r.client.retry(ctx, &request{method: "registry/deregister", body: body, effect: idempotent})
+	if errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknown) {
+		r.lease.end("the registration was closed")
+		return err
+	}
+	if r.client.revoke(ctx, r.lease); isAbsent(err) {
+		return nil
+	}
+	return err
+}
+
+func isAbsent(err error) bool {
+	return hasCode(err, ErrServiceNotFound, ErrInstanceNotFound, ErrNotHolder, ErrLeaseNotFound)
+}
+
+// mark registers the instance again if it is absent, which also reveals why it is absent.
+func (r *Registration) mark(ctx context.Context) error {
+	body := object{"service": r.service, "id": r.id, "health": r.health, "note": r.note, "lease": r.lease.id}
+	err := r.client.retry(ctx, &request{method: "registry/mark", body: body, effect: idempotent})
+	if r.unreported = err != nil; isAbsent(err) {
+		return r.register(ctx)
+	}
+	return err
+}
+
+// SetHealth reports the health of the instance, with a note for people. The client restores this health when
+// it registers the instance again. After ErrUnknown, the client keeps sending the health in the background.
+func (r *Registration) SetHealth(ctx context.Context, health Health, note string) error {
+	if health != Passing && health != Warning && health != Critical {
+		return reject(ErrInvalidArgument, "the health %q is not passing, warning or critical", health)
+	}
+	ctx, leave, err := r.client.enter(ctx)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	ctx, cancel := context.WithTimeout(ctx, r.client.timeout)
+	defer cancel()
+	if !r.gate.enter(ctx) {
+		return r.client.explain(interrupted(ctx, "registry/mark"))
+	}
+	defer r.gate.leave()
+	if err := r.Err(); hasCode(err, ErrClosed, ErrInstanceNotFound) {
+		return err
+	}
+	oldHealth, oldNote := r.health, r.note
+	r.health, r.note = health, note
+	if err = r.mark(ctx); errors.Is(err, ErrRejected) {
+		r.health, r.note = oldHealth, oldNote
+	}
+	signal(r.wake)
+	return r.client.explain(err)
+}
+
+// Done returns a channel that is closed when the registration has ended for good.
+func (r *Registration) Done() <-chan struct{} { return r.done }
+
+// Err returns the current problem, or nil. ErrInstanceNotFound means that an operator has deregistered the
+// instance, which is final. ErrNotHolder means that another process has registered the same ID, and the client
+// registers again when that instance is gone.
+func (r *Registration) Err() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.err
+}
+
+// Close deregisters the instance. Like Lock.Release, it ignores the cancellation of ctx.
+func (r *Registration) Close(ctx context.Context) error {
+	r.stop()
+	<-r.done
+	return r.closeErr
+}

@@ -1,0 +1,217 @@
+package holdfast
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"sync"
+	"time"
+)
+
+// A stream fails after three silent intervals, which leaves time to resume on another member within 3 s.
+const heartbeatInterval = 500 * time.Millisecond
+
+// errFinished is returned by the handler of a stream's last event.
+var errFinished = errors.New("the stream has finished")
+
+// An event has the fields of all server-sent events that this package uses.
+type event struct {
+	name string
+	size int
+
+	Error                                         *failure
+	ClusterID, StartRevision, NextRevision, Epoch number
+	Token                                         number
+	Seen                                          struct{ ClusterID, Epoch number }
+	More, Complete                                bool
+	Changes                                       []wireChange
+	Lost, Endpoints                               []string
+	Locks                                         []wireLock
+}
+
+// A wireChange is a change of a key or of a service instance.
+type wireChange struct {
+	Deleted             bool
+	Entry               wireEntry
+	Removed, Unroutable bool
+	Instance            wireInstance
+}
+
+// A stream is a request for server-sent events that is reopened until it finishes or is rejected.
+type stream struct {
+	method    string
+	body      func() object      // called for each attempt
+	handle    func(*event) error // an error ends the stream
+	heartbeat time.Duration      // 0 selects heartbeatInterval
+	anonymous bool
+	age       *freshness // optional
+
+	established bool // a member has accepted the request, so a rejected secret is probably being rotated
+	ambiguous   bool // an attempt may have taken effect
+
+	mu   sync.Mutex
+	last string // the most recent failure
+}
+
+// watch makes the stream a streams/watch with one watch of the given kind.
+func (s *stream) watch(kind string, options func() object) {
+	s.method = "streams/watch"
+	s.body = func() object { return object{"watches": []object{{"id": kind, kind: options()}}} }
+}
+
+func (s *stream) lastFailure() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.last == "" {
+		return "no response"
+	}
+	return s.last
+}
+
+// runStream returns nil after errFinished, and a *RejectedError otherwise.
+func (c *Client) runStream(ctx context.Context, s *stream) error {
+	if s.heartbeat == 0 {
+		s.heartbeat = heartbeatInterval
+	}
+	for pace, refreshes := (backoff{}), 0; ctx.Err() == nil; pace.wait(ctx) {
+		var token string
+		var f *failure
+		if !s.anonymous {
+			token, f = c.auth.token(ctx)
+		}
+		opened := time.Now()
+		if f == nil {
+			if f = c.streamOnce(ctx, s, token); f == nil {
+				return nil
+			}
+		}
+		if time.Since(opened) >= time.Second {
+			pace, refreshes = backoff{}, 0
+		}
+		s.ambiguous = s.ambiguous || f.class == ambiguous
+		switch {
+		case ctx.Err() != nil:
+			continue
+		case f.class != refused:
+			refreshes = 0
+		case !s.anonymous && c.auth.refresh(ctx, token, f) && refreshes < 2:
+			refreshes++
+		case !s.established || !c.auth.awaitsRotation(f):
+			return f.rejection()
+		}
+		s.mu.Lock()
+		s.last = f.Message
+		s.mu.Unlock()
+	}
+	return interrupted(ctx, s.method)
+}
+
+func (c *Client) streamOnce(parent context.Context, s *stream, token string) *failure {
+	ctx, cancel := context.WithCancel(parent)
+	defer cancel()
+	reader := &silenceReader{limit: 3 * s.heartbeat, timer: time.AfterFunc(3*s.heartbeat, cancel)}
+	defer reader.timer.Stop()
+	request := s.body()
+	request["heartbeatMs"] = milliseconds(s.heartbeat)
+	request["call"] = object{"timeoutMs": memberTimeout(c.timeout)}
+	used, _ := c.members.pick()
+	body, f := c.calls.post(ctx, used.address, s.method, token, request)
+	if f == nil {
+		defer body.Close()
+		reader.body = body
+		if f = c.readEvents(s, reader, used.address); f == nil || reader.finished {
+			// The member is about to end the response. Reading that end keeps the connection reusable.
+			reader.limit = 50 * time.Millisecond
+			_, _ = io.CopyN(io.Discard, reader, 4096)
+		}
+	}
+	if f != nil && parent.Err() == nil {
+		if f.Code == ErrUnavailable && ctx.Err() != nil && !reader.finished {
+			f = fail(f.class, "%s was silent for %v", used.address, 3*s.heartbeat)
+		}
+		if f.blamesMember() {
+			c.failOver(used, c.calls)
+		}
+	}
+	return f
+}
+
+func (c *Client) readEvents(s *stream, reader *silenceReader, address string) *failure {
+	lines := bufio.NewScanner(reader)
+	lines.Buffer(make([]byte, 512), maxMessageBytes)
+	opened := time.Now()
+	for watching, hasLeader := false, true; ; {
+		e, err := nextEvent(lines)
+		if err == bufio.ErrTooLong {
+			return &failure{Code: ErrLimitExceeded, Message: "an event is larger than 64 MiB"}
+		} else if err != nil {
+			return fail(ambiguous, "the stream from %s broke: %v", address, err)
+		}
+		switch e.name {
+		case "ended":
+			if reader.finished = true; e.Error == nil {
+				return fail(ambiguous, "%s ended the stream without an error code", address)
+			}
+			return e.Error.classify(0)
+		case "leaderLost", "leaderFound":
+			hasLeader = e.name == "leaderFound"
+		case "watching", "queued":
+			s.established, watching = true, true
+		}
+		if _, hasOthers := c.members.pick(); !hasLeader && hasOthers {
+			return fail(ambiguous, "%s has no leader", address)
+		}
+		if err := s.handle(e); err == errFinished {
+			return nil
+		} else if err != nil {
+			return failureOf(err)
+		}
+		// The first events of a stream confirm nothing, because leaderLost may be about to follow.
+		if s.age != nil && watching && hasLeader && time.Since(opened) >= s.heartbeat/2 {
+			s.age.confirm()
+		}
+	}
+}
+
+// nextEvent returns an event only after its terminating empty line has arrived.
+func nextEvent(lines *bufio.Scanner) (*event, error) {
+	e := &event{}
+	var malformed error
+	for lines.Scan() {
+		field, value, _ := bytes.Cut(lines.Bytes(), []byte(":"))
+		switch {
+		case string(field) == "event":
+			e.name = string(bytes.TrimSpace(value))
+		case string(field) == "data" && hasData[e.name]:
+			e.size, malformed = len(value), json.Unmarshal(value, e)
+		case len(lines.Bytes()) == 0 && e.name != "":
+			return e, malformed
+		}
+	}
+	if lines.Err() != nil {
+		return nil, lines.Err()
+	}
+	return nil, io.ErrUnexpectedEOF
+}
+
+// hasData lists the events that are decoded. A future event may use a known field name for another type.
+var hasData = map[string]bool{"started": true, "watching": true, "keys": true, "service": true, "locks": true,
+	"cluster": true, "granted": true, "ended": true}
+
+// A silenceReader cancels the request if one Read takes too long. The time between reads does not count, so a
+// slow application is not mistaken for a silent member.
+type silenceReader struct {
+	body     io.Reader
+	limit    time.Duration
+	timer    *time.Timer
+	finished bool // the ended event has arrived
+}
+
+func (r *silenceReader) Read(p []byte) (int, error) {
+	r.timer.Reset(r.limit)
+	defer r.timer.Stop()
+	return r.body.Read(p)
+}

@@ -1,0 +1,118 @@
+package holdfast
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"unicode/utf8"
+)
+
+// An object is a JSON object in a request.
+type object map[string]any
+
+// setIf omits unused fields, because an older member rejects a field that it does not know.
+func (o object) setIf(used bool, name string, value any) {
+	if used {
+		o[name] = value
+	}
+}
+
+// A number is a 64-bit integer, which arrives as a JSON number or as a decimal string.
+type number uint64
+
+func (n *number) UnmarshalJSON(text []byte) error {
+	value, err := strconv.ParseUint(string(bytes.Trim(text, `"`)), 10, 64)
+	*n = number(value)
+	return err
+}
+
+// A blob is a key or a value. JSON carries a blob as a string if it is valid UTF-8, and in base64 otherwise.
+type blob string
+
+type base64Blob struct {
+	Base64 []byte `json:"base64"`
+}
+
+func (b blob) MarshalJSON() ([]byte, error) {
+	if utf8.ValidString(string(b)) {
+		return encode(string(b))
+	}
+	return encode(base64Blob{[]byte(b)})
+}
+
+func (b *blob) UnmarshalJSON(text []byte) error {
+	if text[0] != '{' {
+		return json.Unmarshal(text, (*string)(b))
+	}
+	var encoded base64Blob
+	err := json.Unmarshal(text, &encoded)
+	*b = blob(encoded.Base64)
+	return err
+}
+
+// encode does not escape HTML, which could make a value six times as large.
+func encode(value any) ([]byte, error) {
+	var text bytes.Buffer
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(value)
+	return text.Bytes(), err
+}
+
+// A class determines how the client continues after a failed attempt.
+type class int
+
+const (
+	refused   class = iota // no effect, and a retry would fail too
+	temporary              // no effect, but a retry may succeed
+	ambiguous              // the attempt may have taken effect
+)
+
+// A failure is the result of one failed attempt. The exported fields are the member's error object.
+type failure struct {
+	Code     Code
+	Message  string
+	Reason   string
+	Revision number
+
+	class class
+}
+
+func fail(class class, format string, args ...any) *failure {
+	return &failure{Code: ErrUnavailable, Message: fmt.Sprintf(format, args...), class: class}
+}
+
+// failureOf converts the error of a step that precedes an attempt, such as a login.
+func failureOf(err error) *failure {
+	rejected, ok := err.(*RejectedError)
+	if !ok {
+		return fail(temporary, "%v", err)
+	}
+	return (&failure{Code: rejected.Code, Message: rejected.Message}).classify(0)
+}
+
+// classify sets the class from the code. The status is 0 for an error in an event stream.
+func (f *failure) classify(status int) *failure {
+	switch f.Code {
+	case ErrUnavailable, "not_leader", "not_committed", "stopping", "overloaded", "session_window_full":
+		f.class = temporary
+	case "unknown", "":
+		f.class = ambiguous
+	case ErrDiskFull, "wrong_cluster", "corrupt", "storage", "state_differs", "internal":
+	default:
+		if status >= 500 && status != 501 {
+			f.class = ambiguous
+		}
+	}
+	return f
+}
+
+// blamesMember reports whether another member might do better.
+func (f *failure) blamesMember() bool {
+	return f.class != refused && !hasCode(f.Code, "overloaded", "not_committed", "session_window_full")
+}
+
+func (f *failure) rejection() *RejectedError {
+	return &RejectedError{Code: f.Code, Message: f.Message, Revision: uint64(f.Revision)}
+}
