@@ -1,0 +1,200 @@
+"""One HTTP/1.1 connection to a member. Every failure is an OSError."""
+from __future__ import annotations
+
+import asyncio
+import collections
+import contextlib
+import encodings.idna  # noqa: F401  A fork during this import on the I/O thread would deadlock the child.
+import os
+import socket
+import ssl
+from collections.abc import Callable
+from typing import Any, TypeVar
+
+import h11
+
+from ._options import Address, Options
+from ._runtime import FORK_GUARD, Runtime
+from ._waiting import settle, wait
+
+T = TypeVar("T")
+MAX_MESSAGE_BYTES = 64 << 20
+
+
+async def _look_up(runtime: Runtime, address: Address, deadline: float) -> list[Any]:
+    with contextlib.suppress(socket.gaierror):
+        return socket.getaddrinfo(*address, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
+    # The threads of loop.getaddrinfo() are not daemons, so a slow name server would delay the program's exit.
+    found: list[Any] = []
+    done: asyncio.Future[bool] = runtime.loop.create_future()
+
+    def look_up() -> None:
+        with contextlib.suppress(OSError):
+            found.extend(socket.getaddrinfo(*address, type=socket.SOCK_STREAM))
+        runtime.post(lambda: settle(done))
+
+    with contextlib.suppress(RuntimeError):
+        runtime.launch_thread(look_up)
+    if not await wait(done, deadline) or not found:
+        raise OSError(f"the host name {address.host} could not be resolved")
+    return found
+
+
+class Connection:
+    def __init__(self, runtime: Runtime, address: Address) -> None:
+        self.address = address
+        self._runtime = runtime
+        self._socket: socket.socket
+        self._http = h11.Connection(h11.CLIENT)
+        self._headers = [(b"Host", str(address).encode()), (b"Content-Type", b"application/json")]
+        self._is_open = False
+        self._events: collections.deque[tuple[str, bytes]] = collections.deque()
+        self._unparsed = bytearray()
+
+    async def open(self, options: Options, deadline: float) -> None:
+        proxy = options.proxies.get(self.address)
+        await self._connect(proxy, deadline)
+        if options.tls is None:
+            return
+        with FORK_GUARD:
+            plain = self._socket
+            self._socket = secure = options.tls.context().wrap_socket(
+                plain, server_hostname=self.address.host, do_handshake_on_connect=False)
+            self._runtime.sockets ^= {plain, secure}
+        try:
+            await self._retry(secure.do_handshake, deadline)
+        except (ssl.SSLError, ConnectionError) as error:
+            if not options.tls.is_optional or isinstance(error, ssl.SSLCertVerificationError):
+                raise
+            self.close()
+            await self._connect(proxy, deadline)
+
+    async def _connect(self, proxy: Address | None, deadline: float) -> None:
+        candidates = await _look_up(self._runtime, proxy or self.address, deadline)
+        for number, (family, kind, protocol, _, target) in enumerate(candidates, 1):
+            try:
+                with FORK_GUARD:
+                    self._socket = socket.socket(family, kind, protocol)
+                    self._runtime.sockets.add(self._socket)
+                    self._is_open = True
+                self._socket.setblocking(False)
+                self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                with contextlib.suppress(BlockingIOError):
+                    self._socket.connect(target)
+                await self._ready(deadline, writing=True)
+                if code := self._socket.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
+                    raise OSError(code, os.strerror(code))
+                break
+            except OSError:
+                self.close()
+                if number == len(candidates):
+                    raise
+        if proxy:
+            tunnel = h11.Request(method="CONNECT", target=str(self.address), headers=self._headers[:1])
+            if (status := await self._exchange(tunnel, b"", deadline)) != 200:
+                raise OSError(f"the proxy {proxy} responded with status {status}")
+            self._http = h11.Connection(h11.CLIENT)
+
+    def close(self) -> None:
+        if self._is_open:
+            with FORK_GUARD:
+                self._is_open = False
+                self._socket.close()
+                self._runtime.sockets.discard(self._socket)
+
+    def recycle(self) -> bool:
+        """Prepares the next request. Returns False unless the response has been read to its last byte."""
+        if self._http.our_state is not h11.DONE or self._http.their_state is not h11.DONE:
+            return False
+        self._http.start_next_cycle()
+        return not (self._http.trailing_data[0] or self._events or self._unparsed)
+
+    def is_alive(self) -> bool:
+        """Checks an idle connection. A request on a closed connection would have an unknown outcome."""
+        try:
+            with FORK_GUARD:
+                self._socket.recv(1)
+        except OSError as error:
+            return isinstance(error, (BlockingIOError, ssl.SSLWantReadError))
+        return False
+
+    async def post(self, method: str, body: bytes, token: str, deadline: float) -> int:
+        """Sends a request, and returns the status of the response."""
+        headers = [*self._headers, (b"Content-Length", b"%d" % len(body))]
+        if token:
+            headers.append((b"Authorization", b"Bearer " + token.encode()))
+        return await self._exchange(h11.Request(method=b"POST", target="/v1/" + method, headers=headers),
+                                    body, deadline)
+
+    async def read_body(self, deadline: float) -> bytearray:
+        body = bytearray()
+        while isinstance(part := await self._next(deadline), h11.Data):
+            body += part.data
+            if len(body) > MAX_MESSAGE_BYTES:
+                raise OSError(f"the response is larger than {MAX_MESSAGE_BYTES} bytes")
+        return body
+
+    async def read_event(self, deadline: Callable[[], float]) -> tuple[str, bytes]:
+        """Returns the name and data of a server-sent event. Each read of the socket gets a new deadline."""
+        while not self._events:
+            part = await self._next(deadline())
+            if not isinstance(part, h11.Data):
+                raise ConnectionError("the stream has ended")
+            searched = max(0, len(self._unparsed) - 1)
+            self._unparsed += part.data.replace(b"\r", b"")
+            while (end := self._unparsed.find(b"\n\n", searched)) >= 0:
+                fields = dict(line.partition(b":")[::2] for line in bytes(self._unparsed[:end]).split(b"\n"))
+                if b"event" in fields:
+                    self._events.append((fields[b"event"].strip().decode("latin-1"), fields.get(b"data", b"{}")))
+                del self._unparsed[:end + 2]
+                searched = 0
+            if len(self._unparsed) > MAX_MESSAGE_BYTES:
+                raise OSError(f"an event is larger than {MAX_MESSAGE_BYTES} bytes")
+        return self._events.popleft()
+
+    async def _exchange(self, request: h11.Request, body: bytes, deadline: float) -> int:
+        parts = (request, h11.Data(data=body), h11.EndOfMessage())
+        rest = memoryview(b"".join(self._http.send(part) or b"" for part in parts))
+        # A member that rejects a large request responds and closes the connection without reading the rest.
+        with contextlib.suppress(ConnectionError):
+            while rest:
+                rest = rest[await self._retry(lambda: self._socket.send(rest), deadline, writing=True):]
+        while not isinstance(response := await self._next(deadline), h11.Response):
+            pass  # an informational response
+        return response.status_code
+
+    async def _next(self, deadline: float) -> object:
+        try:
+            while (event := self._http.next_event()) is h11.NEED_DATA:
+                # Yield even if data has arrived, so that a busy stream cannot delay the renewals.
+                if not (isinstance(self._socket, ssl.SSLSocket) and self._socket.pending()):
+                    await self._ready(deadline, writing=False)
+                data = await self._retry(lambda: self._socket.recv(65536), deadline)
+                if not data and self._http.their_state is h11.SEND_RESPONSE:
+                    raise ConnectionError("the connection was closed without a response")
+                self._http.receive_data(data)
+        except h11.RemoteProtocolError:
+            # The text of h11's error can quote the response, which may contain a token.
+            raise ConnectionError("the response is incomplete or is not HTTP") from None
+        return event
+
+    async def _retry(self, operation: Callable[[], T], deadline: float, writing: bool = False) -> T:
+        while True:
+            try:
+                with FORK_GUARD:
+                    return operation()
+            except BlockingIOError:
+                needs_write = writing
+            except (ssl.SSLWantReadError, ssl.SSLWantWriteError) as error:
+                needs_write = isinstance(error, ssl.SSLWantWriteError)
+            await self._ready(deadline, needs_write)
+
+    async def _ready(self, deadline: float, writing: bool) -> None:
+        loop, descriptor = self._runtime.loop, self._socket.fileno()
+        ready: asyncio.Future[bool] = loop.create_future()
+        (loop.add_writer if writing else loop.add_reader)(descriptor, settle, ready)
+        try:
+            if not await wait(ready, deadline):
+                raise TimeoutError("no response in time")
+        finally:
+            (loop.remove_writer if writing else loop.remove_reader)(descriptor)

@@ -1,0 +1,64 @@
+"""The errors of the SDK. A call succeeds, is rejected, or has an unknown outcome."""
+from __future__ import annotations
+
+
+class HoldfastError(Exception):
+    """The base class of the SDK's errors."""
+
+
+class RejectedError(HoldfastError):
+    """The request had no effect. `code` is listed in docs/ERRORS.md, or is "closed" or "no_instance"."""
+
+    def __init__(self, code: str, message: str, revision: int = 0, reason: str = "") -> None:
+        super().__init__(code, message)
+        self.code = code
+        self.message = message
+        self.revision = revision
+        self.reason = reason
+
+    def __str__(self) -> str:
+        return f"{self.code}: {self.message}"
+
+
+class InvalidArgumentError(RejectedError, ValueError):
+    """An argument, an option or an environment variable is invalid."""
+
+
+class LockBusyError(RejectedError):
+    """The lock was not granted within the wait limit, or the `once` run has already been granted."""
+
+
+class UnknownOutcomeError(HoldfastError):
+    """The request may have taken effect, or may take effect later."""
+
+
+class LockLostError(HoldfastError):
+    """The lock does not protect the work any more. Another client may hold the lock."""
+
+
+_CLASSES = {"invalid_argument": InvalidArgumentError, "lock_held": LockBusyError,
+            "wait_timed_out": LockBusyError}
+_TEMPORARY = {"unavailable", "not_leader", "not_committed", "stopping", "overloaded", "session_window_full"}
+AUTH_CODES = {"not_logged_in", "invalid_token", "wrong_password", "permission_denied"}
+HISTORY_CODES = {"compacted", "history_changed"}
+
+
+def rejected(code: str, message: str, revision: int = 0, reason: str = "") -> RejectedError:
+    return _CLASSES.get(code, RejectedError)(code, message, revision, reason)
+
+
+def invalid(message: str) -> RejectedError:
+    return rejected("invalid_argument", message)
+
+
+def unavailable(cause: object) -> RejectedError:
+    return rejected("unavailable", cause.message if isinstance(cause, RejectedError) else str(cause))
+
+
+def code_of(error: BaseException) -> str:
+    return error.code if isinstance(error, RejectedError) else ""
+
+
+def is_transient(error: BaseException) -> bool:
+    """True if a later attempt can succeed, whether or not this attempt took effect."""
+    return isinstance(error, UnknownOutcomeError) or code_of(error) in _TEMPORARY

@@ -1,0 +1,206 @@
+"""The parts of the public classes that are the same with and without asyncio. Nothing here blocks."""
+from __future__ import annotations
+
+import math
+import weakref
+from collections.abc import Callable, Coroutine, Iterable, Mapping
+from typing import Any, Generic, Literal, TypeVar
+
+from . import _options
+from ._clock import now
+from ._core import Core, Operation, Resource
+from ._errors import HoldfastError, LockLostError, code_of, invalid, rejected
+from ._keys import KeyView
+from ._locks import Hold
+from ._model import Compare, Instance, Json, Step, TransactionResult, transaction_json
+from ._options import Path
+from ._runtime import logger
+from ._services import Registrar, ServiceView
+from ._settings import Snapshot, TypedMapping
+from ._subscription import Feed
+from ._values import milliseconds, names, parse_bool, parse_duration, seconds
+
+T = TypeVar("T")
+R = TypeVar("R", bound=Resource)
+
+
+class BaseClient:
+    def __init__(self, endpoints: str | Iterable[str] | None = None, *, timeout: float | None = None,
+                 discover: bool = True, session_ttl: float = 30,
+                 user: str | None = None, password: str | None = None, password_file: Path | None = None,
+                 token: str | None = None, token_file: Path | None = None,
+                 tls: Literal["off", "optional", "required"] | None = None, certs: Path | None = None,
+                 ca: Path | None = None, cert: Path | None = None, key: Path | None = None, crl: Path | None = None,
+                 auto_tls: bool | None = None, proxy_from_environment: bool = False) -> None:
+        """Validates the options. The first call connects.
+
+        An omitted option is read from its variable, such as HOLDFAST_ENDPOINTS or HOLDFAST_PASSWORD_FILE. The
+        options mean the same as in the holdfast command, and durations are seconds.
+
+        timeout: The limit for a call, including its retries. The default is 5.
+        discover: Also use the addresses that the cluster reports.
+        session_ttl: The TTL of the lease that makes retried writes take effect once.
+        proxy_from_environment: Connect through HTTP_PROXY or HTTPS_PROXY with CONNECT. Turns discovery off.
+        """
+        texts = _options.split_endpoints(endpoints)
+        addresses = [_options.parse_address(text) for text in texts]
+        if timeout is None:
+            timeout = _options.variable("TIMEOUT", parse_duration)
+        if auto_tls is None:
+            auto_tls = bool(_options.variable("AUTO_TLS", parse_bool))
+        security = _options.tls_settings(tls, certs, {"ca": ca, "cert": cert, "key": key, "crl": crl}, auto_tls,
+                                         any(text.lower().startswith("https://") for text in texts))
+        proxies = _options.proxies_from_environment(addresses, bool(security)) if proxy_from_environment else {}
+        self._first_core = core = Core(_options.Options(
+            addresses, seconds("timeout (HOLDFAST_TIMEOUT)", 5 if timeout is None else timeout, minimum=0.001),
+            seconds("session_ttl", session_ttl, minimum=0.1), discover and not proxies, security, proxies,
+            *_options.credentials(user, password, password_file, token, token_file)))
+        # The I/O thread refers only to the core, so a forgotten client can be collected.
+        weakref.finalize(self, lambda: core.current().begin_close()).atexit = False
+
+    @property
+    def _core(self) -> Core:
+        return self._first_core.current()
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} of {','.join(map(str, self._first_core.options.addresses))}>"
+
+    def __reduce__(self) -> str:
+        raise TypeError("a client cannot be pickled or copied: create a client in the other process")
+
+
+class Handle(Generic[R]):
+    """The application's reference to a resource. A handle keeps its client open."""
+
+    def __init__(self, client: BaseClient, resource: R) -> None:
+        self._client = client
+        self._resource = resource
+        resource.guard = weakref.ref(self, lambda _: resource.core.runtime.post(resource.on_dropped))
+
+    def _opening(self) -> Operation[None]:
+        return Operation(self._resource.core, self._resource.open)
+
+    def _closing(self) -> Operation[None]:
+        return Operation(self._resource.core, self._resource.close, after_close=True)
+
+    def _closing_failed(self, error: HoldfastError, in_block: bool) -> None:
+        """The work of a block has succeeded even if the cluster is unreachable, so a block only logs the error."""
+        if isinstance(error, LockLostError) or (code_of(error) != "closed" and not in_block):
+            raise error
+        if code_of(error) != "closed":
+            logger.warning("the cleanup of %r continues in the background: %s", self, error)
+
+
+class BaseLock(Handle[Hold]):
+    @property
+    def name(self) -> str:
+        return self._resource.name
+
+    @property
+    def token(self) -> int:
+        """The fencing token. Pass it to the protected resource, which must reject lower tokens."""
+        return self._resource.token
+
+    def is_safe(self) -> bool:
+        """True while no other client can have been granted the lock. Reads a clock, and sends no request."""
+        return self._resource.safe_for() > 0
+
+    def safe_for(self) -> float:
+        """Returns the seconds for which the lock stays safe without a renewal."""
+        return self._resource.safe_for()
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self.name!r} with token {self.token}>"
+
+    def _transaction(self, compares: Iterable[Compare], then: Iterable[Step],
+                     otherwise: Iterable[Step]) -> Operation[TransactionResult]:
+        hold, transaction = self._resource, transaction_json(compares, then, otherwise)
+        return self._write(lambda: hold.transact(transaction))
+
+    def _write(self, work: Callable[[], Coroutine[Any, Any, T]]) -> Operation[T]:
+        hold = self._resource
+        if hold.core.runtime.is_inherited or hold not in hold.core.held_locks:
+            raise hold.loss()
+        return Operation(hold.core, work, is_write=True, after_close=True)
+
+
+class BaseWatch(Handle[Feed[T]]):
+    def _has_item(self) -> bool:
+        """Raises the error that ended the watch, after the last item."""
+        feed = self._resource
+        if feed.core.runtime.is_inherited:
+            raise feed.core.closed_error()
+        error = feed.error  # read first, because the last items are queued before the error is set
+        if error and (not feed.items or code_of(error) == "closed"):
+            raise error
+        return bool(feed.items)
+
+    def _ends_iteration(self, error: HoldfastError) -> bool:
+        return code_of(error) == "closed" and not self._resource.core.runtime.is_inherited
+
+    def _waiting(self, deadline: float) -> Operation[bool]:
+        feed = self._resource
+        return Operation(feed.core, lambda: feed.wait(deadline))
+
+
+class BaseSettings(Handle[KeyView], TypedMapping):
+    def snapshot(self) -> Snapshot:
+        self._resource.core.current()  # for a fork that ran no hooks
+        return self._resource.state
+
+    @property
+    def age(self) -> float:
+        """The seconds since a member with a leader confirmed the copy. Normally below 2."""
+        return now() - self._resource.confirmed
+
+
+class BaseRegistration(Handle[Registrar]):
+    @property
+    def is_registered(self) -> bool:
+        """False while the instance is missing or its lease may have expired."""
+        registrar = self._resource
+        return (registrar.is_registered and not registrar.core.runtime.is_inherited
+                and bool(registrar.lease and registrar.lease.safe_for()))
+
+
+class BaseResolver(Handle[ServiceView]):
+    @property
+    def instances(self) -> tuple[Instance, ...]:
+        """The instances that receive traffic. If all leases have expired, these are the last known instances."""
+        return self._resource.state.instances
+
+    @property
+    def age(self) -> float:
+        """The seconds since a member with a leader confirmed the list. Normally below 2."""
+        return now() - self._resource.confirmed
+
+    def pick(self) -> Instance:
+        """Chooses an instance by weight, from memory. Raises RejectedError with "no_instance" if there is none."""
+        self._resource.core.current()  # for a fork that ran no hooks
+        rotation = self._resource.state
+        if not rotation.instances:
+            raise rejected("no_instance", f"the service {self._resource.service!r} has no routable instance")
+        return rotation.pick()
+
+
+def replaces(error: BaseException | None) -> bool:
+    """True if the loss of a lock is raised instead of `error`, which left the block and becomes the context."""
+    return error is None or (isinstance(error, Exception) and not isinstance(error, LockLostError))
+
+
+def deadline_after(timeout: float | None) -> float:
+    return math.inf if timeout is None else now() + seconds("timeout", timeout)
+
+
+def instance_json(instance_id: str, address: str, port: int, weight: int, tags: Iterable[str],
+                  metadata: Mapping[str, str] | None, ports: Mapping[str, int] | None, zone: str, version: str,
+                  strict_health: bool, check_ttl: float | None) -> Json:
+    if address in ("0.0.0.0", "::"):
+        raise invalid(f"clients cannot connect to {address}: register an address of this machine")
+    instance = {"id": instance_id, "address": address, "port": port, "weight": weight, "tags": names("tags", tags),
+                "metadata": [{"key": key, "value": value} for key, value in (metadata or {}).items()],
+                "ports": [{"name": name, "port": number} for name, number in (ports or {}).items()],
+                "zone": zone, "version": version, "strictHealth": strict_health}
+    if check_ttl is not None:
+        instance["check"] = {"kind": "ttl", "intervalMs": milliseconds(seconds("check_ttl", check_ttl, minimum=0.1))}
+    return instance

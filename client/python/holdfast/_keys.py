@@ -1,0 +1,157 @@
+"""Reads, writes and watches keys."""
+from __future__ import annotations
+
+import itertools
+from collections.abc import Callable
+from typing import NamedTuple
+
+from ._clock import now
+from ._core import Core
+from ._errors import HISTORY_CODES, HoldfastError, RejectedError, code_of, rejected
+from ._model import (Change, Data, Entry, Json, Listing, Revision, TransactionResult, encode, entry_from, key_range,
+                     transaction_result)
+from ._runtime import Launcher
+from ._settings import Snapshot, StoredValue
+from ._subscription import Feed, View
+
+_MAX_REVISION_BYTES = 512 << 20
+_PROGRESS_MS = 2000
+
+
+class Position(NamedTuple):
+    """The newest revision that has been delivered completely."""
+
+    revision: int
+    epoch: int = 0
+    cluster_id: int = 0
+
+
+async def _read(core: Core, keys: Json) -> tuple[Listing, Position]:
+    first: Json = {"get": {"range": keys}}
+    listing, request = Listing(), first
+    deadline = core.transport.deadline()
+    while True:
+        try:
+            page = await core.transport.call("config/get", request)
+        except RejectedError as error:
+            if error.code not in HISTORY_CODES or now() > deadline:
+                raise
+            listing, request = Listing(), first
+            continue
+        listing.extend(map(entry_from, page["entries"]))
+        listing.revision = int(page["revision"])
+        if not (request := page.get("next", {})):
+            return listing, Position(listing.revision, int(page["epoch"]))
+
+
+async def get(core: Core, key: Data) -> Entry | None:
+    listing, _ = await _read(core, key_range(key, prefix=False))
+    return listing[0] if listing else None
+
+
+async def list_prefix(core: Core, prefix: Data) -> Listing:
+    return (await _read(core, key_range(prefix, prefix=True)))[0]
+
+
+def _condition(expected: int | None) -> Json:
+    return {} if expected is None else {"expected": expected}
+
+
+async def put(core: Core, key: Data, value: Data, expected: int | None) -> int:
+    request = {"put": {"key": encode(key), "value": encode(value), **_condition(expected)}}
+    return int((await core.writer.write("config/put", request))["revision"])
+
+
+async def delete(core: Core, key: Data, prefix: bool, expected: int | None) -> int:
+    request = {"delete": {"range": key_range(key, prefix), **_condition(expected)}}
+    return int((await core.writer.write("config/delete", request))["deleted"])
+
+
+async def transact(core: Core, transaction: Json) -> TransactionResult:
+    result = await core.writer.write("config/transact", {"transaction": transaction})
+    return transaction_result(result, int(result["revision"]))
+
+
+class _Assembler:
+    """Joins the events of one stream into complete revisions."""
+
+    def __init__(self, keys: Json, position: Position | None) -> None:
+        self.position = position
+        self.size = 0
+        self._changes: list[Change] = []
+        self.request: Json = {"keys": {"range": keys, "options": {"progressMs": _PROGRESS_MS}}}
+        if position:
+            self.request["keys"].update(startRevision=position.revision + 1)
+        if position and (position.epoch or position.cluster_id):
+            self.request["keys"].update(
+                seen={"revision": position.revision, "epoch": position.epoch, "clusterId": position.cluster_id})
+
+    def add(self, name: str, event: Json, size: int) -> list[Change]:
+        """Returns the changes of complete revisions, and advances `position` past those revisions."""
+        if name == "watching":
+            seen = event["seen"]
+            epoch = int(seen["epoch"]) or (self.position.epoch if self.position else 0)
+            self.position = Position(int(event["startRevision"]) - 1, epoch, int(seen["clusterId"]))
+        if name != "keys" or not self.position:
+            return []
+        self.size = size + (self.size if self._changes else 0)
+        if self.size > _MAX_REVISION_BYTES:
+            raise rejected("limit_exceeded", f"a revision is larger than {_MAX_REVISION_BYTES} bytes")
+        self._changes += (Change(entry_from(one["entry"]), one["deleted"]) for one in event["changes"])
+        if event["more"]:
+            return []
+        if (revision := int(event["nextRevision"]) - 1) >= self.position.revision:
+            self.position = Position(revision, int(event["epoch"]), self.position.cluster_id)
+        changes, self._changes = self._changes, []
+        return changes
+
+
+class KeyFeed(Feed[Revision]):
+    def __init__(self, core: Core, keys: Json, start_revision: int | None) -> None:
+        super().__init__(core)
+        if start_revision is not None and start_revision < 1:
+            raise rejected("invalid_argument", f"start_revision must be at least 1, not {start_revision}")
+        self._keys = keys
+        self._stream = _Assembler(keys, Position(start_revision - 1) if start_revision else None)
+
+    async def request(self) -> Json:
+        self._stream = _Assembler(self._keys, self._stream.position)
+        return self._stream.request
+
+    async def on_event(self, name: str, event: Json, size: int) -> None:
+        if changes := self._stream.add(name, event, size):
+            groups = itertools.groupby(changes, lambda change: change.entry.mod_revision)
+            await self.deliver([Revision(number, tuple(group)) for number, group in groups], self._stream.size)
+        elif name == "watching":
+            self.opened()
+
+
+class KeyView(View[Snapshot]):
+    def __init__(self, core: Core, prefix: str, on_change: Callable[[Snapshot], object] | None,
+                 launch: Launcher | None) -> None:
+        super().__init__(core, f"the copy of {prefix!r}", on_change, launch)
+        self._keys = key_range(prefix, prefix=True)
+        self._stream = _Assembler(self._keys, None)
+        # Set after the state, so that a child that was forked between the two repeats changes and misses none.
+        self._position: Position | None = None
+
+    async def request(self) -> Json:
+        if self._position is None:
+            listing, position = await _read(self.core, self._keys)
+            self.confirm()
+            self.publish(Snapshot({entry.key: StoredValue(entry.text) for entry in listing}, listing.revision))
+            self._position = position
+        self._stream = _Assembler(self._keys, self._position)
+        return self._stream.request
+
+    async def on_event(self, name: str, event: Json, size: int) -> None:
+        if changes := self._stream.add(name, event, size):
+            self.publish(self.state._with(changes))
+        self._position = self._stream.position
+        self.track_age(name)
+
+    def recover(self, error: HoldfastError) -> bool:
+        if code_of(error) in HISTORY_CODES:
+            self._position = None
+            return True
+        return super().recover(error)

@@ -1,0 +1,144 @@
+"""Grants, renews and revokes leases, and tracks how long each lease is safe."""
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import math
+from collections.abc import Callable
+
+from ._clock import now
+from ._errors import HoldfastError
+from ._model import Json
+from ._runtime import AtClose, Runtime
+from ._transport import Transport
+from ._values import milliseconds
+
+_SAFE_FRACTION = 0.9
+_MAX_BATCH = 10_000
+# Timers stop while the machine is suspended, so a timer must not be long if a loss is to be reported soon.
+_MAX_TIMER = 0.25
+
+
+class Lease:
+    def __init__(self, lease_id: int, ttl: float, sent: float) -> None:
+        self.id = lease_id
+        self.ttl = ttl
+        self.renewed = sent  # when the last acknowledged request was sent
+        self.due = sent + ttl / 3
+        self.instances: int | None = None  # the number of registered instances, as of `renewed`
+        self.has_ended = False
+        self.guards_lock = False
+        self.on_change: Callable[[], None] = lambda: None  # called after a renewal, a lapse and the end
+        self._has_lapsed = False
+
+    def safe_for(self) -> float:
+        """Returns seconds. Any thread may call this method."""
+        remaining = self.renewed + _SAFE_FRACTION * self.ttl - now()
+        if remaining <= 0 and self.guards_lock:
+            self._has_lapsed = True
+        return 0 if self.has_ended or self._has_lapsed else max(0, remaining)
+
+
+class Leases:
+    def __init__(self, runtime: Runtime, transport: Transport) -> None:
+        self._runtime = runtime
+        self._transport = transport
+        self._leases: set[Lease] = set()
+        self._timer: asyncio.TimerHandle | None = None
+        self._wake_time = math.inf
+
+    async def grant(self, ttl: float, deadline: float | None = None) -> Lease:
+        """Returns a lease that is being renewed."""
+        # Only the response identifies the lease, so the request continues after a cancellation.
+        task = self._runtime.spawn(self._grant(ttl, deadline), AtClose.FINISH)
+        try:
+            return await asyncio.shield(task)
+        except asyncio.CancelledError:
+            task.add_done_callback(self._revoke_unwanted)
+            raise
+
+    async def _grant(self, ttl: float, deadline: float | None) -> Lease:
+        sent = now()
+        granted = await self._transport.call("leases/grant", {"ttlMs": milliseconds(ttl)}, deadline)
+        lease = Lease(int(granted["lease"]), int(granted["ttlMs"]) / 1000, sent)
+        self._leases.add(lease)
+        self._wake_at(lease.due)
+        return lease
+
+    def _revoke_unwanted(self, task: asyncio.Task[Lease]) -> None:
+        if not task.cancelled() and not task.exception():
+            self.revoke(task.result())
+
+    def monitor(self, lease: Lease) -> None:
+        """Makes the lease guard a lock: a lapse is final, and is reported on time."""
+        lease.guards_lock = True
+        self._wake_at(now() + lease.safe_for())
+
+    def stop_renewing(self, lease: Lease) -> None:
+        self._leases.discard(lease)
+
+    def end(self, lease: Lease) -> None:
+        """Records that the cluster has reported the end of the lease."""
+        self.stop_renewing(lease)
+        lease.has_ended = True
+        lease.on_change()
+
+    def revoke(self, lease: Lease, *first: tuple[str, Json]) -> None:
+        """Sends the requests in `first` and then revokes the lease, in the background and for at most a TTL."""
+        async def send() -> None:
+            deadline = max(now() + lease.ttl, self._transport.deadline())
+            for method, request in [*first, ("leases/revoke", {"lease": lease.id})]:
+                with contextlib.suppress(HoldfastError):  # The lease expires anyway.
+                    await self._transport.call(method, request, deadline, attempt_limit=min(lease.ttl / 3, 2))
+
+        self.stop_renewing(lease)
+        if not lease.has_ended:
+            self._runtime.spawn(send(), AtClose.FINISH)
+
+    def _wake_at(self, time: float) -> None:
+        time = min(time, now() + _MAX_TIMER)
+        if time < self._wake_time:
+            if self._timer:
+                self._timer.cancel()
+            self._wake_time = time
+            self._timer = self._runtime.loop.call_later(time - now(), self._tick)
+
+    def _tick(self) -> None:
+        self._wake_time = math.inf
+        for lease in [one for one in self._leases if one.guards_lock and not one.safe_for()]:
+            self.stop_renewing(lease)
+            lease.on_change()
+        time = now()
+        if any(lease.due <= time for lease in self._leases):
+            batch = [lease for lease in self._leases if lease.due <= time + lease.ttl / 6][:_MAX_BATCH]
+            for lease in batch:
+                lease.due = math.inf
+            # Batches run concurrently, so that a short lease never waits for the attempt of a long lease.
+            self._runtime.spawn(self._renew(batch), AtClose.KEEP)
+        if self._leases:
+            lapses = [time + lease.safe_for() for lease in self._leases if lease.guards_lock]
+            self._wake_at(min(lapses + [lease.due for lease in self._leases]))
+
+    async def _renew(self, batch: list[Lease]) -> None:
+        sent = now()
+        shortest = min(lease.ttl for lease in batch)
+        # With a single member, abandoning a slow attempt early would gain nothing.
+        timeout = min(max(shortest / (6 if len(self._transport.members) > 1 else 3), 0.05), 5)
+        try:
+            result = await self._transport.attempt("leases/keepAlive", {"leases": [one.id for one in batch]},
+                                                   sent + timeout)
+            for lease, ttl_ms, count in zip(batch, result["ttlMs"], result.get("instances") or [None] * len(batch)):
+                if not int(ttl_ms):
+                    self.end(lease)
+                elif lease.safe_for() or not lease.guards_lock:
+                    lease.renewed, lease.instances = sent, count
+                    lease.ttl = int(ttl_ms) / 1000
+                    lease.due = sent + lease.ttl / 3
+                    lease.on_change()
+        except HoldfastError:
+            pass
+        finally:
+            for lease in batch:
+                if lease.due == math.inf:
+                    lease.due = now() + min(max(lease.ttl / 20, 0.005), 0.25)
+            self._wake_at(min(lease.due for lease in batch))

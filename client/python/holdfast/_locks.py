@@ -1,0 +1,365 @@
+"""Acquires, holds and releases locks, and observes elections."""
+from __future__ import annotations
+
+import asyncio
+import math
+import os
+import socket
+from collections.abc import Callable, Iterable
+from typing import Optional
+
+from ._clock import now
+from ._core import Core, Resource
+from ._errors import (AUTH_CODES, HoldfastError, LockLostError, RejectedError, UnknownOutcomeError, code_of, invalid,
+                      is_transient, rejected, unavailable)
+from ._leases import Lease
+from ._model import Json, Leader, TransactionResult, transaction_result
+from ._runtime import AtClose, Launcher, Notifier
+from ._subscription import Feed, Subscription
+from ._transport import Write
+from ._values import milliseconds, names, seconds
+from ._waiting import Backoff, Signal
+
+_HEARTBEAT = 1
+_WAIT_MARGIN = 0.5  # The cluster's clock can lag during an election.
+
+
+def lock_terms(shared: bool, permits: int | None, also: Iterable[str], delay: float, once: str | None,
+               at_least: float) -> Json:
+    """Returns the fields of an acquire request that depend on the mode."""
+    if permits is not None and (shared or permits < 1):
+        raise invalid("permits must be at least 1, and cannot be combined with shared")
+    if once == "":
+        raise invalid("once must name a run, such as today's date")
+    terms = {"permits": permits, "also": names("also", also), "delayMs": milliseconds(seconds("delay", delay)),
+             "once": once, "atLeastMs": milliseconds(seconds("at_least", at_least))}
+    terms = {name: value for name, value in terms.items() if value}
+    mode = "permit" if permits else "shared" if shared else "exclusive"
+    # An old member would ignore these terms, but rejects the two special modes.
+    if "atLeastMs" in terms:
+        return {**terms, "mode": "withMinimumHold", "actualMode": mode}
+    return {**terms, "mode": "exclusiveOnTerms" if terms and mode == "exclusive" else mode}
+
+
+class Hold(Resource):
+    """One acquisition of a lock.
+
+    requested --> held --> released
+                   |          ^
+                   +--> lost -+     Closing the client also reports a loss, but keeps renewing the lease.
+    """
+
+    def __init__(self, core: Core, name: str, terms: Json, ttl: float, wait: float | None, owner: str | None,
+                 on_lost: Callable[[LockLostError], object] | None, launch: Launcher | None) -> None:
+        super().__init__(core)
+        self.name = name
+        self.token = 0
+        self.lease: Lease | None = None
+        self.is_released = False  # set by the application's thread, before the release is sent
+        self.on_signal: Callable[[], object] | None = None  # a front end's hook, called on the I/O thread
+        self._terms: Json = {**terms, "lock": name, "owner": owner or f"{socket.gethostname()}:{os.getpid()}"}
+        self._ttl = seconds("ttl", ttl, minimum=0.1)
+        self._wait = math.inf if wait is None else seconds("wait", wait)
+        self._on_lost = on_lost
+        self._launch = launch or core.runtime.launch_thread
+        self._loss = ""
+        self._is_held = False
+        self._is_downgrading = False
+        self._may_have_claim = False
+        self._is_queued = False
+        self._is_stopped = False
+        self._release: asyncio.Task[None] | None = None
+        self._changed = Signal()
+        self._successor = ""
+
+    # Any thread may call the next three methods.
+
+    def safe_for(self) -> float:
+        if self._loss or self.is_released or self.core.is_closed or self.core.runtime.is_inherited:
+            return 0
+        return self.lease.safe_for() if self.lease else 0
+
+    def loss(self) -> LockLostError:
+        reason = ("it belongs to the parent process" if self.core.runtime.is_inherited else self._loss or
+                  ("the client was closed" if self.core.is_closed else
+                   "it has been released" if self.is_released else "its lease was not renewed in time"))
+        return LockLostError(f"lock {self.name!r} is lost: {reason}")
+
+    def mark_released(self) -> None:
+        """Records the end of the work. A lease that lapses later has harmed nothing."""
+        if not self.safe_for() and not self._loss:
+            self._loss = "the client was closed" if self.core.is_closed else "its lease was not renewed in time"
+        self.is_released, self.guard = True, None
+
+    @property
+    def was_lost(self) -> bool:
+        return bool(self._loss)
+
+    async def open(self) -> None:
+        limit = now() + self._wait
+        deadline = max(limit + _WAIT_MARGIN, self.core.transport.deadline())
+        # A wrong address fails quickly, but a candidate or a queued request outlasts outages.
+        outlasts_outages = self._terms["mode"] == "candidate"
+        backoff = Backoff()
+        while True:
+            try:
+                self.lease = self.lease or await self.core.leases.grant(self._ttl)
+                outlasts_outages = True
+                await self._claim(self.lease, limit, deadline)
+                return await self._begin(self.lease, deadline)
+            except HoldfastError as error:
+                if code_of(error) == "lease_not_found":
+                    self._withdraw()
+                elif not (outlasts_outages and (is_transient(error) or self._awaits_secret(error))):
+                    raise
+                await backoff.pause(deadline)
+                if now() >= deadline or (self._is_queued and now() >= limit + _WAIT_MARGIN):
+                    raise self._timeout(error) from None
+
+    def _awaits_secret(self, error: HoldfastError) -> bool:
+        return (self._is_queued and code_of(error) in AUTH_CODES - {"permission_denied"}
+                and self.core.transport.login.can_recover)
+
+    def _timeout(self, cause: object) -> HoldfastError:
+        if self._is_queued:
+            return rejected("wait_timed_out", f"lock {self.name!r} was not acquired within {self._wait:g} s")
+        if self._may_have_claim and "once" in self._terms:
+            return UnknownOutcomeError(f"the run {self._terms['once']!r} may have been granted: {cause}")
+        return unavailable(cause)
+
+    async def _claim(self, lease: Lease, limit: float, deadline: float) -> None:
+        async def on_event(name: str, event: Json, _size: int) -> bool:
+            if name == "granted":
+                self.token = int(event["token"])
+                return True
+            self._is_queued |= name == "queued"
+            if self._is_queued and now() >= limit + _WAIT_MARGIN:
+                raise self._timeout(None)
+            return False
+
+        acquire: Json = {**self._terms, "lease": lease.id, "attempt": 1, "queue": self._wait > 0}
+        if 0 < self._wait < math.inf:
+            acquire["waitMs"] = milliseconds(limit - now())
+        had_claim, self._may_have_claim = self._may_have_claim, True
+        try:
+            await self.core.transport.stream("streams/acquire", {"acquire": acquire}, _HEARTBEAT, on_event,
+                                             deadline=deadline)
+        except RejectedError:
+            self._may_have_claim = had_claim or self._is_queued
+            raise
+
+    async def _begin(self, lease: Lease, deadline: float) -> None:
+        """A grant can arrive long after it was made, so the work starts only under a recently renewed lease."""
+        lease.on_change = self._changed.notify
+        await self._changed.until(lambda: lease.has_ended or lease.safe_for() > lease.ttl / 3, deadline)
+        if lease.has_ended:
+            raise rejected("lease_not_found", "the lease ended during the wait")
+        if lease.safe_for() <= lease.ttl / 3:
+            raise unavailable("the lease could not be renewed")
+        lease.on_change, self._is_held = self._check_lease, True
+        self.core.leases.monitor(lease)
+        self.core.resources.add(self)
+        self.core.held_locks.add(self)
+
+    def _withdraw(self) -> None:
+        lease, self.lease = self.lease, None
+        if lease and self._may_have_claim:
+            self.core.leases.revoke(lease, ("locks/cancel", {"lock": self.name, "lease": lease.id, "attempt": 1}))
+        elif lease:
+            self.core.leases.revoke(lease)
+
+    def _check_lease(self) -> None:
+        if self.lease and not self.lease.safe_for() and not self.is_released:
+            self._lose("its lease has ended" if self.lease.has_ended else "its lease was not renewed in time")
+
+    def _lose(self, reason: str) -> LockLostError:
+        if self.lease:
+            self.core.leases.stop_renewing(self.lease)
+        self._signal(reason)
+        self._forget()
+        return self.loss()
+
+    def _signal(self, reason: str) -> None:
+        if self._loss:
+            return
+        self._loss = reason
+        self._changed.notify()
+        if hook := self.on_signal:
+            hook()
+        if self._on_lost and not self.is_released:
+            Notifier(self._on_lost, self._launch, backlog=1).post(self.loss())
+
+    def _forget(self) -> None:
+        self._is_held = False
+        self.core.resources.discard(self)
+        self.core.held_locks.discard(self)
+        self.core.runtime.changed.notify()
+
+    async def wait_lost(self, deadline: float) -> bool:
+        await self._changed.until(lambda: self._loss or self._is_stopped, deadline)
+        return not self.safe_for()
+
+    def _held_lease(self) -> Lease:
+        self._check_lease()
+        if not self._is_held or self._is_stopped or not self.lease:
+            raise self.loss()
+        return self.lease
+
+    async def transact(self, transaction: Json) -> TransactionResult:
+        while True:
+            await self._finish_downgrade(self._held_lease())
+            token = self.token
+            fence = {"range": {"key": self.name}, "relation": "equal", "lockToken": token}
+            result = await self.core.writer.write(
+                "config/transact", {"transaction": {"compares": [fence], "then": [{"transaction": transaction}]}})
+            if result["succeeded"]:
+                return transaction_result(result["steps"][0]["transaction"], int(result["revision"]))
+            if token == self.token and not self._is_downgrading:
+                raise self._lose("the cluster rejected its fencing token")
+
+    async def proclaim(self, value: str) -> None:
+        self._held_lease()
+        try:
+            await self.core.writer.write("locks/proclaim", {"lock": self.name, "token": self.token, "value": value})
+        except RejectedError as error:
+            raise self._lose_if_rejected(error) from None
+
+    def _lose_if_rejected(self, error: RejectedError) -> HoldfastError:
+        is_lost = error.code in ("not_holder", "lock_not_found", "lease_not_found")
+        return self._lose("the cluster rejected its fencing token") if is_lost else error
+
+    async def downgrade(self) -> None:
+        lease = self._held_lease()
+        write = Write(is_ambiguous=self._is_downgrading)
+        self._is_downgrading = True
+        await self._finish_downgrade(lease, write)
+
+    async def _finish_downgrade(self, lease: Lease, write: Write | None = None) -> None:
+        """After a downgrade with an unknown outcome, only a repetition reveals the valid token."""
+        if self._is_downgrading:
+            request = {"lock": self.name, "lease": lease.id, "token": self.token}
+            try:
+                self.token = int((await self.core.transport.call("locks/downgrade", request, write=write))["token"])
+                self._is_downgrading = False
+            except RejectedError as error:
+                self._is_downgrading = not write or write.is_ambiguous
+                raise self._lose_if_rejected(error) from None
+
+    def abandon(self) -> None:
+        if not self._is_stopped:
+            self._is_stopped = self.is_released = True
+            self._forget()
+            self._withdraw()
+
+    def on_dropped(self) -> None:
+        if self._is_held and not self._is_stopped:
+            self.core.runtime.warn(f"lock {self.name!r} was garbage collected, and is being released: "
+                                   "keep the lock in a variable, or use a with block")
+            self._signal("it was garbage collected")
+        self.stop()
+
+    def on_client_closed(self) -> None:
+        if not self.is_released:
+            self._signal("the client was closed")
+
+    def stop(self) -> None:
+        if self._is_stopped or not (self._is_held and self.lease):
+            return self.abandon()
+        self._is_stopped = self.is_released = True
+        self._changed.notify()
+        self._release = self.core.runtime.spawn(self._send_release(self.lease), AtClose.FINISH)
+
+    async def close(self) -> None:
+        self.stop()
+        if self._release:
+            await asyncio.shield(self._release)
+
+    async def _send_release(self, lease: Lease) -> None:
+        request: Json = {"lock": self.name, "successor": self._successor}
+        write, retries = Write(), []
+        try:
+            await self._finish_downgrade(lease)
+            await self.core.transport.call("locks/release", {**request, "token": self.token}, write=write)
+        except HoldfastError as error:
+            if code_of(error) not in ("not_holder", "lock_not_found"):
+                retries.append(("locks/release", {**request, "token": self.token}))
+                raise
+            if not (write.is_ambiguous and lease.safe_for()):
+                raise self._lose("the cluster rejected its fencing token") from None
+        finally:
+            self.core.leases.revoke(lease, *retries)
+            self._forget()
+
+
+class Candidacy(Hold):
+    """A hold of an election, which also watches for a request to resign."""
+
+    is_asked_to_resign = False
+    on_resign: Callable[[], object] | None = None
+    _watch: _ElectionWatch | None = None
+
+    async def open(self) -> None:
+        await super().open()
+        self._watch = _ElectionWatch(self.core, self.name, self._on_holder)
+        self._watch.start()
+
+    def _on_holder(self, holder: Json) -> None:
+        if int(holder["token"]) == self.token and holder["askedToResign"]:
+            self._successor = holder["successor"]
+            was_asked, self.is_asked_to_resign = self.is_asked_to_resign, True
+            if not was_asked and self.on_resign:
+                Notifier[Callable[[], object]](lambda callback: callback(), self._launch, 1).post(self.on_resign)
+
+    def _forget(self) -> None:
+        if self._watch:
+            self._watch.stop()
+        super()._forget()
+
+
+def _holders(result: Json) -> list[Json]:
+    return [holder for lock in result["locks"] for holder in lock["holders"]]
+
+
+def _leader_from(result: Json) -> Leader | None:
+    return next((Leader(one["value"], one["owner"], int(one["token"])) for one in _holders(result)), None)
+
+
+def _election(name: str) -> Json:
+    if not name:
+        raise invalid("the name of an election must not be empty")
+    return {"lock": name, "holdersOnly": True}
+
+
+async def leader(core: Core, name: str) -> Leader | None:
+    return _leader_from(await core.transport.call("locks/inspect", _election(name)))
+
+
+class _ElectionWatch(Subscription):
+    def __init__(self, core: Core, name: str, on_holder: Callable[[Json], None]) -> None:
+        super().__init__(core)
+        self.is_open = True
+        self._name = name
+        self._on_holder = on_holder
+
+    async def request(self) -> Json:
+        return {"locks": _election(self._name)}
+
+    async def on_event(self, name: str, event: Json, size: int) -> None:
+        for holder in _holders(event) if name == "locks" else ():
+            self._on_holder(holder)
+
+
+class LeaderFeed(Feed[Optional[Leader]]):
+    def __init__(self, core: Core, name: str) -> None:
+        super().__init__(core)
+        self._request = {"locks": _election(name)}
+        self._last: Leader | None = None
+
+    async def request(self) -> Json:
+        return self._request
+
+    async def on_event(self, name: str, event: Json, size: int) -> None:
+        if name == "locks" and ((current := _leader_from(event)) != self._last or not self.is_open):
+            self._last = current
+            self.opened()
+            await self.deliver([current], size)

@@ -1,0 +1,73 @@
+"""Provides the access token for each request, and logs in again when the cluster rejects the token."""
+from __future__ import annotations
+
+import asyncio
+import copy
+from collections.abc import Awaitable, Callable
+
+from ._clock import now
+from ._errors import HoldfastError, RejectedError, code_of, unavailable
+from ._model import Json
+from ._options import Options, Secret
+from ._runtime import AtClose, Runtime
+
+_WRONG_PASSWORD_PAUSE = 5
+_AUTH_OFF_PAUSE = 60
+
+
+class Login:
+    def __init__(self, runtime: Runtime, options: Options, log_in: Callable[[Json], Awaitable[Json]]) -> None:
+        self._runtime = runtime
+        self._options = options
+        self._log_in = log_in
+        self._token = ""
+        self._anonymous_until = 0.0
+        self._task: asyncio.Task[HoldfastError | None] | None = None
+        self._wrong: tuple[str, float, HoldfastError] | None = None  # a password, until when, and the error
+
+    @property
+    def can_recover(self) -> bool:
+        """True if a rejected secret can be replaced while the program runs."""
+        secret = self._options.token or self._options.password
+        return secret is not None and secret.path is not None
+
+    async def token(self, deadline: float) -> str:
+        if self._options.token:
+            return self._options.token.value
+        if self._options.password and not self._token and now() >= self._anonymous_until:
+            # The login is a separate task, because all callers share it and any caller can be cancelled.
+            if self._task is None or self._task.done():
+                self._task = self._runtime.spawn(self._run(self._options.password), AtClose.KEEP)
+            task = self._task
+            if not await self._runtime.changed.until(task.done, deadline) or task.cancelled():
+                raise unavailable("the login did not complete in time")
+            if error := task.result():
+                raise copy.copy(error)
+        return self._token
+
+    def refresh(self, sent: str, error: RejectedError) -> bool:
+        """Returns True if repeating a request that was sent with the token `sent` can succeed."""
+        is_stale = error.code in ("invalid_token", "not_logged_in")
+        if not is_stale and (error.code != "permission_denied" or sent):
+            return False
+        if self._options.token:
+            self._options.token.reload()
+            return self._options.token.value != sent
+        if sent == self._token:
+            self._token, self._anonymous_until = "", 0
+        return self._options.password is not None
+
+    async def _run(self, password: Secret) -> HoldfastError | None:
+        password.reload()
+        sent = password.value
+        if self._wrong and self._wrong[0] == sent and now() < self._wrong[1]:
+            return self._wrong[2]
+        try:
+            self._token = (await self._log_in({"user": self._options.user, "password": sent}))["token"]
+        except HoldfastError as error:
+            if code_of(error) == "wrong_password":
+                self._wrong = (sent, now() + _WRONG_PASSWORD_PAUSE, copy.copy(error))
+            if code_of(error) not in ("auth_off", "not_enabled"):
+                return copy.copy(error)  # without the traceback, whose frames contain the password
+            self._anonymous_until = now() + _AUTH_OFF_PAUSE
+        return None

@@ -1,0 +1,167 @@
+"""The client's I/O thread, and the threads that run the application's callbacks and log handlers."""
+from __future__ import annotations
+
+import asyncio
+import collections
+import contextvars
+import enum
+import logging
+import os
+import selectors
+import socket
+import threading
+from collections.abc import Callable, Coroutine
+from typing import Any, Generic, TypeVar
+
+from ._errors import HoldfastError
+from ._waiting import Signal
+
+T = TypeVar("T")
+Launcher = Callable[[Callable[[], None]], object]
+logger = logging.getLogger("holdfast")
+
+# Held by fork(), and while a socket is created or OpenSSL runs. A child therefore knows every socket that
+# it inherits, and inherits none of OpenSSL's locks in a locked state.
+FORK_GUARD = threading.RLock()
+
+
+class AtClose(enum.Enum):
+    """How closing the client treats a task."""
+
+    CANCEL = enum.auto()
+    FINISH = enum.auto()  # Closing waits for the task.
+    KEEP = enum.auto()  # The task runs until the last lock is released.
+
+
+class Notifier(Generic[T]):
+    """Passes values to a callback in order, away from the I/O thread.
+
+    Each notifier runs separately, so a slow callback cannot delay the report of a lost lock. Beyond `backlog`
+    values, the oldest values are dropped.
+    """
+
+    def __init__(self, callback: Callable[[T], object], launch: Launcher, backlog: int) -> None:
+        self._callback = callback
+        self._launch = launch
+        self._values: collections.deque[T] = collections.deque(maxlen=backlog)
+        self._mutex = threading.Lock()
+        self._is_running = False
+
+    def post(self, value: T) -> None:
+        with self._mutex:
+            self._values.append(value)
+            if self._is_running:
+                return
+            self._is_running = True
+        self._start()
+
+    def _start(self) -> None:
+        try:
+            self._launch(self._run)
+        except RuntimeError:  # No thread can be started, or the application's event loop is closed.
+            self._is_running = False
+
+    def _run(self) -> None:
+        pid = os.getpid()
+        while pid == os.getpid():  # The callback may fork.
+            with self._mutex:
+                if not self._values:
+                    self._is_running = False
+                    return
+                value = self._values.popleft()
+            try:
+                self._callback(value)
+            except Exception:
+                logger.exception("a callback raised an exception")
+
+
+class Runtime:
+    """An event loop on a daemon thread. Only `start`, `post` and `is_running` are for other threads."""
+
+    def __init__(self) -> None:
+        self.pid = 0
+        self.sockets: set[socket.socket] = set()
+        self.changed = Signal()  # notified when a task has ended
+        self.tasks: dict[AtClose, set[asyncio.Task[Any]]] = {policy: set() for policy in AtClose}
+        self.loop: asyncio.AbstractEventLoop
+        self._thread: threading.Thread | None = None
+        self._has_thread = threading.Lock()
+        self._other_threads: list[threading.Thread] = []
+        self._context = contextvars.Context()  # The tasks must not keep the callers' context variables alive.
+        self._log = Notifier[str](logger.warning, self.launch_thread, backlog=100)
+
+    @property
+    def is_inherited(self) -> bool:
+        return self.pid not in (0, os.getpid())
+
+    def start(self, main: Callable[[], Coroutine[Any, Any, None]], at_end: Callable[[], None]) -> None:
+        """Idempotent, so that the next call completes a start that KeyboardInterrupt has interrupted."""
+        if self._thread is not None:
+            return
+        with FORK_GUARD:
+            if not self.pid:
+                # A forked child would share an epoll instance with its parent. poll() has no such state.
+                self.loop = asyncio.SelectorEventLoop(selectors.PollSelector())
+                self.loop.set_exception_handler(lambda _, context: self.warn(context["message"]))
+                self.pid = os.getpid()
+            if not self._has_thread.locked():
+                threading.Thread(target=self._run, args=(main, at_end), name="holdfast-io", daemon=True).start()
+
+    def _run(self, main: Callable[[], Coroutine[Any, Any, None]], at_end: Callable[[], None]) -> None:
+        if not self._has_thread.acquire(blocking=False):
+            return
+        self._thread = threading.current_thread()
+        try:
+            self.loop.run_until_complete(main())
+        finally:
+            with FORK_GUARD:
+                self.close_sockets()
+                self.loop.close()
+            at_end()
+
+    def is_running(self) -> bool:
+        return self.pid == os.getpid() and (self._thread is None or self._thread.is_alive())
+
+    def runs_callbacks(self) -> bool:
+        """True while a thread other than the caller runs a callback or looks up a host name."""
+        return any(one.is_alive() and one is not threading.current_thread() for one in self._other_threads)
+
+    def post(self, function: Callable[[], object]) -> None:
+        """Runs the function on the I/O thread, if that thread exists. Safe in finalizers and signal handlers."""
+        if self.pid == os.getpid():
+            try:
+                self.loop.call_soon_threadsafe(function, context=self._context)
+            except RuntimeError:
+                pass  # The loop is closed.
+
+    def spawn(self, work: Coroutine[Any, Any, T], at_close: AtClose = AtClose.CANCEL) -> asyncio.Task[T]:
+        task = self.loop.create_task(work)
+        self.tasks[at_close].add(task)
+        task.add_done_callback(self._forget)
+        return task
+
+    def _forget(self, task: asyncio.Task[Any]) -> None:
+        for tasks in self.tasks.values():
+            tasks.discard(task)
+        self.changed.notify()
+        error = None if task.cancelled() else task.exception()
+        if error and not isinstance(error, HoldfastError):
+            self.warn(f"a task of the client failed: {type(error).__name__}: {error}")
+
+    def launch_thread(self, function: Callable[[], None]) -> None:
+        thread = threading.Thread(target=function, name="holdfast-callback", daemon=True)
+        thread.start()
+        self._other_threads = [one for one in self._other_threads if one.is_alive()] + [thread]
+
+    def warn(self, message: str) -> None:
+        """Logs from another thread, because a log handler is application code and may block."""
+        if not self.is_inherited:
+            self._log.post(message)
+
+    def close_sockets(self) -> None:
+        """Closes this process's descriptors without sending anything, so a forked child may call it too."""
+        # In a child, the loop still counts as running and cannot be closed, so close its wake-up sockets.
+        wakers = [getattr(self.loop, name, None) for name in ("_ssock", "_csock")] if self.is_inherited else []
+        for one in [*self.sockets, *filter(None, wakers)]:
+            one.close()
+        self.sockets.clear()

@@ -1,0 +1,109 @@
+"""Typed access to a copy of keys."""
+from __future__ import annotations
+
+from abc import abstractmethod
+from collections.abc import Callable, ItemsView, Iterable, Iterator, Mapping, ValuesView
+from typing import TypeVar
+
+from ._model import Change
+from ._runtime import logger
+from ._values import parse_bool, parse_duration, parse_float, parse_int, parse_str
+
+T = TypeVar("T")
+Default = TypeVar("Default")
+
+
+class StoredValue:
+    """Snapshots share this object until the key changes, so a malformed value is reported only once."""
+
+    __slots__ = ("text", "is_reported")
+
+    def __init__(self, text: str) -> None:
+        self.text = text
+        self.is_reported = False
+
+
+class TypedMapping(Mapping[str, str]):
+    """Maps full keys to values.
+
+    A getter returns its default if the key is missing or the value is malformed. A malformed value is also
+    logged to the logger "holdfast", once.
+    """
+
+    @abstractmethod
+    def snapshot(self) -> Snapshot:
+        """Returns an immutable copy, for reading several keys consistently."""
+
+    @property
+    def revision(self) -> int:
+        """The revision of the last change to the copy."""
+        return self.snapshot()._revision
+
+    def __getitem__(self, key: str) -> str:
+        return self.snapshot()._values[key].text
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self.snapshot()._values)
+
+    def __len__(self) -> int:
+        return len(self.snapshot()._values)
+
+    def items(self) -> ItemsView[str, str]:
+        return ItemsView(self.snapshot())
+
+    def values(self) -> ValuesView[str]:
+        return ValuesView(self.snapshot())
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} of {len(self)} keys at revision {self.revision}>"
+
+    def get_str(self, key: str, default: Default) -> str | Default:
+        return self._parsed(key, default, parse_str)
+
+    def get_int(self, key: str, default: Default) -> int | Default:
+        return self._parsed(key, default, parse_int)
+
+    def get_float(self, key: str, default: Default) -> float | Default:
+        return self._parsed(key, default, parse_float)
+
+    def get_bool(self, key: str, default: Default) -> bool | Default:
+        """Accepts true/false, yes/no, on/off and 1/0, in any case."""
+        return self._parsed(key, default, parse_bool)
+
+    def get_duration(self, key: str, default: Default) -> float | Default:
+        """Returns seconds, from a value such as 500ms, 10s or 1m30s."""
+        return self._parsed(key, default, parse_duration)
+
+    def _parsed(self, key: str, default: Default, parse: Callable[[str], T]) -> T | Default:
+        value = self.snapshot()._values.get(key)
+        if value is None:
+            return default
+        try:
+            return parse(value.text)
+        except ValueError as error:
+            if not value.is_reported:
+                value.is_reported = True
+                # The value is left out, because it may be a secret.
+                logger.warning("the value of %r %s, so the default is used", key, error)
+            return default
+
+
+class Snapshot(TypedMapping):
+    """The keys under a prefix at one revision."""
+
+    def __init__(self, values: dict[str, StoredValue], revision: int) -> None:
+        self._values = values
+        self._revision = revision
+
+    def snapshot(self) -> Snapshot:
+        return self
+
+    def _with(self, changes: Iterable[Change]) -> Snapshot:
+        values, revision = dict(self._values), self._revision
+        for change in changes:
+            revision = change.entry.mod_revision
+            if change.deleted:
+                values.pop(change.entry.key, None)
+            else:
+                values[change.entry.key] = StoredValue(change.entry.text)
+        return Snapshot(values, revision)

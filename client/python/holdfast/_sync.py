@@ -1,0 +1,294 @@
+"""The blocking front end. Every object can be used from any thread."""
+from __future__ import annotations
+
+import contextlib
+import threading
+import time
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any, TypeVar, cast
+
+from . import _keys, _locks
+from ._core import Call, Core, Operation, Resource
+from ._errors import HoldfastError, LockLostError, RejectedError
+from ._front import (BaseClient, BaseLock, BaseRegistration, BaseResolver, BaseSettings, BaseWatch, Handle,
+                     deadline_after, instance_json, replaces)
+from ._locks import Candidacy, Hold, LeaderFeed, lock_terms
+from ._model import (Compare, Data, Entry, Health, Leader, Listing, Revision, Step, TransactionResult, key_range,
+                     transaction_json)
+from ._services import Registrar, ServiceView
+from ._settings import Snapshot
+from ._subscription import Feed
+
+T = TypeVar("T")
+R = TypeVar("R", bound=Resource)
+H = TypeVar("H", bound="_Closing[Any]")
+# Python runs a signal handler only between waits if the signal was delivered to another thread.
+_SIGNAL_INTERVAL = 0.05
+
+
+def _run(operation: Operation[T]) -> T:
+    done = threading.Lock()  # Unlike an Event, a plain lock stays consistent if KeyboardInterrupt is raised.
+    done.acquire()
+    call = Call(operation, done.release)
+    try:
+        call.submit()
+        while not done.acquire(timeout=_SIGNAL_INTERVAL):
+            if operation.core.runtime.is_inherited:  # A signal handler has forked.
+                raise operation.core.closed_error()
+    except BaseException:
+        call.cancel()
+        raise
+    return call.result()
+
+
+def _open(handle: H) -> H:
+    try:
+        _run(handle._opening())
+        return handle
+    except BaseException:
+        handle._resource.core.runtime.post(handle._resource.abandon)
+        raise
+
+
+def _await_shutdown(core: Core) -> None:
+    deadline = time.monotonic() + core.options.timeout
+    while core.is_closing(deadline):
+        time.sleep(0.001)
+
+
+class _Closing(Handle[R]):
+    def __enter__(self: H) -> H:
+        return self
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        self._close(in_block=True)
+
+    def _close(self, in_block: bool) -> None:
+        resource = self._resource
+        try:
+            _run(self._closing())
+        except HoldfastError as error:
+            self._closing_failed(error, in_block)
+        except BaseException:
+            resource.core.runtime.post(resource.stop)
+            raise
+
+
+class Lock(BaseLock, _Closing[Hold]):
+    """A held lock. Leaving the `with` block releases the lock, and raises LockLostError if it was lost."""
+
+    def wait_lost(self, timeout: float | None = None) -> bool:
+        """Sleeps until the lock is not safe, and returns False if the timeout passes first."""
+        hold, deadline = self._resource, deadline_after(timeout)
+        try:
+            return not self.is_safe() or _run(Operation(hold.core, lambda: hold.wait_lost(deadline)))
+        except RejectedError:  # The client was closed.
+            return True
+
+    def transact(self, then: Iterable[Step], *, compares: Iterable[Compare] = (),
+                 otherwise: Iterable[Step] = ()) -> TransactionResult:
+        """Runs a transaction only if this lock is still held. Otherwise raises LockLostError."""
+        return _run(self._transaction(compares, then, otherwise))
+
+    def downgrade(self) -> None:
+        """Turns an exclusive hold into a shared hold with a new token, atomically."""
+        _run(self._write(self._resource.downgrade))
+
+    def release(self) -> None:
+        """Releases the lock. Raises LockLostError if the lock was lost. Further calls do nothing."""
+        self._close(in_block=False)
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        try:
+            self._close(in_block=True)
+        except LockLostError:
+            if replaces(error):
+                raise
+
+    def _close(self, in_block: bool) -> None:
+        hold = self._resource
+        if hold.is_released:
+            hold.core.runtime.post(hold.stop)  # in case the first call was interrupted
+            return
+        try:
+            hold.mark_released()
+            super()._close(in_block or hold.was_lost)
+        except BaseException:
+            hold.core.runtime.post(hold.stop)
+            raise
+        _await_shutdown(hold.core)
+        if hold.was_lost:
+            raise hold.loss()
+
+
+class Leadership(Lock):
+    """The leadership of an election. Releasing it resigns."""
+
+    @property
+    def asked_to_resign(self) -> bool:
+        return cast(Candidacy, self._resource).is_asked_to_resign
+
+    def proclaim(self, value: str) -> None:
+        """Changes the value that observers receive."""
+        hold = self._resource
+        _run(self._write(lambda: hold.proclaim(value)))
+
+
+class Watch(BaseWatch[T], _Closing[Feed[T]]):
+    """An iterator that ends when the watch or its client is closed."""
+
+    def next(self, timeout: float | None = None) -> T:
+        """Returns the next item. Raises TimeoutError after the timeout, and RejectedError if the watch has ended."""
+        deadline = deadline_after(timeout)
+        while True:
+            with contextlib.suppress(IndexError):  # Another thread has taken the item.
+                if self._has_item():
+                    return self._resource.items.popleft()
+            if not _run(self._waiting(deadline)):
+                raise TimeoutError(f"no change within {timeout} s")
+
+    def __iter__(self) -> Watch[T]:
+        return self
+
+    def __next__(self) -> T:
+        try:
+            return self.next()
+        except RejectedError as error:
+            if self._ends_iteration(error):
+                raise StopIteration from None
+            raise
+
+    def close(self) -> None:
+        self._close(in_block=False)
+
+
+class Settings(BaseSettings, _Closing[_keys.KeyView]):
+    """A live copy of the keys under a prefix. Reads come from memory, also during an outage."""
+
+    def close(self) -> None:
+        self._close(in_block=False)
+
+
+class Registration(BaseRegistration, _Closing[Registrar]):
+    """Keeps an instance registered until the registration or its client is closed."""
+
+    def set_health(self, health: Health, note: str = "") -> None:
+        """Reports the instance's health. After UnknownOutcomeError, the client keeps sending the report."""
+        registrar = self._resource
+        _run(Operation(registrar.core, lambda: registrar.set_health(health, note), is_write=True))
+
+    def close(self) -> None:
+        """Deregisters the instance."""
+        self._close(in_block=False)
+
+
+class Resolver(BaseResolver, _Closing[ServiceView]):
+    """Balances requests over the instances of a service."""
+
+    def close(self) -> None:
+        self._close(in_block=False)
+
+
+class Client(BaseClient):
+    """A connection to a cluster. Callbacks run on separate threads, and may use the client."""
+
+    def __enter__(self) -> Client:
+        return self
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Ends all waits, watches and registrations, and frees the client's threads and descriptors.
+
+        A held lock is reported as lost, but stays held until its block exits. The client then finishes closing.
+        """
+        core = self._core
+        core.begin_close()
+        _await_shutdown(core)
+
+    def get(self, key: Data) -> Entry | None:
+        core = self._core
+        return _run(Operation(core, lambda: _keys.get(core, key)))
+
+    def list(self, prefix: Data) -> Listing:
+        """Returns all keys with the prefix, as of one revision."""
+        core = self._core
+        return _run(Operation(core, lambda: _keys.list_prefix(core, prefix)))
+
+    def put(self, key: Data, value: Data, *, expected: int | None = None) -> int:
+        """Returns the new revision. `expected` is the `mod_revision` that the key must have, or 0 for a new key."""
+        core = self._core
+        return _run(Operation(core, lambda: _keys.put(core, key, value, expected), is_write=True))
+
+    def delete(self, key: Data, *, prefix: bool = False, expected: int | None = None) -> int:
+        """Returns the number of deleted keys."""
+        core = self._core
+        return _run(Operation(core, lambda: _keys.delete(core, key, prefix, expected), is_write=True))
+
+    def transact(self, then: Iterable[Step], *, compares: Iterable[Compare] = (),
+                 otherwise: Iterable[Step] = ()) -> TransactionResult:
+        """Atomically runs `then` if all comparisons are true, and `otherwise` if not."""
+        core, transaction = self._core, transaction_json(compares, then, otherwise)
+        return _run(Operation(core, lambda: _keys.transact(core, transaction), is_write=True))
+
+    def watch(self, key: Data, *, prefix: bool = False, start_revision: int | None = None) -> Watch[Revision]:
+        """Delivers each revision once. A gap raises RejectedError with "compacted" or "history_changed"."""
+        return _open(Watch(self, _keys.KeyFeed(self._core, key_range(key, prefix), start_revision)))
+
+    def follow(self, prefix: str, *, on_change: Callable[[Snapshot], object] | None = None) -> Settings:
+        """Reads the keys and keeps the copy current. A slow `on_change` skips to the newest snapshot."""
+        return _open(Settings(self, _keys.KeyView(self._core, prefix, on_change, None)))
+
+    def lock(self, name: str, *, ttl: float = 10, wait: float | None = None, shared: bool = False,
+             permits: int | None = None, also: Iterable[str] = (), delay: float = 0, once: str | None = None,
+             at_least: float = 0, owner: str | None = None,
+             on_lost: Callable[[LockLostError], object] | None = None) -> Lock:
+        """Acquires a lock. Locks are not reentrant. docs/LOCKS.md describes the modes.
+
+        ttl: How long the lock stays held after this process dies.
+        wait: The longest wait, after which LockBusyError is raised. 0 only tries, and None has no limit.
+        shared, permits: Acquire the lock as a reader, or as one of so many holders.
+        also: Further locks that are acquired atomically.
+        delay: How long the lock stays unavailable after a loss.
+        once: The name of a run, which is granted at most once.
+        at_least: How long the lock stays taken after the grant, even if it is released.
+        on_lost: Called when the work must stop.
+        """
+        terms = lock_terms(shared, permits, also, delay, once, at_least)
+        return _open(Lock(self, Hold(self._core, name, terms, ttl, wait, owner, on_lost, None)))
+
+    def campaign(self, name: str, value: str, *, ttl: float = 10, wait: float | None = None,
+                 owner: str | None = None, on_lost: Callable[[LockLostError], object] | None = None,
+                 on_resign: Callable[[], object] | None = None) -> Leadership:
+        """Waits until this candidate is elected, through any outage. `on_resign` reports a request to resign."""
+        hold = Candidacy(self._core, name, {"mode": "candidate", "value": value}, ttl, wait, owner, on_lost, None)
+        hold.on_resign = on_resign
+        return _open(Leadership(self, hold))
+
+    def leader(self, name: str) -> Leader | None:
+        core = self._core
+        return _run(Operation(core, lambda: _locks.leader(core, name)))
+
+    def observe(self, name: str) -> Watch[Leader | None]:
+        """Delivers the current leader, and then each change. A short leadership may be skipped."""
+        return _open(Watch(self, LeaderFeed(self._core, name)))
+
+    def register(self, service: str, *, id: str, address: str, port: int, ttl: float = 10, weight: int = 1,
+                 tags: Iterable[str] = (), metadata: Mapping[str, str] | None = None,
+                 ports: Mapping[str, int] | None = None, zone: str = "", version: str = "",
+                 health: Health = "passing", strict_health: bool = False, check_ttl: float | None = None,
+                 on_lost: Callable[[RejectedError], object] | None = None) -> Registration:
+        """Registers an instance, and registers it again after its lease has expired.
+
+        check_ttl: The instance becomes critical unless `set_health()` is called within this interval.
+        on_lost: Called if the instance cannot be registered again. "instance_not_found" means that an operator
+            has deregistered the instance, which is final. "not_holder" means that another process uses the ID.
+        """
+        instance = instance_json(id, address, port, weight, tags, metadata, ports, zone, version, strict_health,
+                                 check_ttl)
+        return _open(Registration(self, Registrar(self._core, service, instance, health, ttl, on_lost, None)))
+
+    def resolver(self, service: str, *, tags: Iterable[str] = ()) -> Resolver:
+        """Follows the routable instances that have all the tags. Keep the resolver for later requests."""
+        return _open(Resolver(self, ServiceView(self._core, service, tags)))

@@ -1,0 +1,71 @@
+"""Parses the text of settings and environment variables, and validates arguments."""
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Iterable
+
+from ._errors import invalid
+
+_BOOLEANS = {"true": True, "yes": True, "on": True, "1": True,
+             "false": False, "no": False, "off": False, "0": False}
+_DURATION = re.compile(r"(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?(?:(\d+)ms)?", re.ASCII)
+_UNIT_MS = (86_400_000, 3_600_000, 60_000, 1000, 1)
+_MAX_SECONDS = 9e9  # the members count nanoseconds in 63 bits
+
+
+def trimmed(text: str) -> str:
+    return text.strip().removeprefix("\ufeff").strip()
+
+
+def parse_str(text: str) -> str:
+    if re.search("[\udc80-\udcff]", text):
+        raise ValueError("is not UTF-8 text")
+    return text
+
+
+def parse_int(text: str) -> int:
+    if not re.fullmatch(r"[+-]?[0-9]{1,100}", trimmed(text)):
+        raise ValueError("is not an integer")
+    return int(trimmed(text))
+
+
+def parse_float(text: str) -> float:
+    text = trimmed(text)
+    if not re.fullmatch(r"[+-]?(\d+(\.\d*)?|\.\d+)([eE][+-]?\d+)?", text, re.ASCII) or math.isinf(float(text)):
+        raise ValueError("is not a finite number")
+    return float(text)
+
+
+def parse_bool(text: str) -> bool:
+    value = _BOOLEANS.get(trimmed(text).lower())
+    if value is None:
+        raise ValueError("is not true/false, yes/no, on/off or 1/0")
+    return value
+
+
+def parse_duration(text: str) -> float:
+    """Returns seconds. A number without a unit counts as seconds."""
+    text = trimmed(text)
+    match = _DURATION.fullmatch(text + "s" if text.isdigit() else text) if 0 < len(text) < 100 else None
+    total_ms = sum(int(count or 0) * unit for count, unit in zip(match.groups(), _UNIT_MS)) if match else -1
+    if not 0 <= total_ms <= _MAX_SECONDS * 1000:
+        raise ValueError("is not a duration such as 500ms, 10s or 1m30s")
+    return total_ms / 1000
+
+
+def seconds(name: str, value: object, minimum: float = 0) -> float:
+    if isinstance(value, bool) or not isinstance(value, (int, float)) or not minimum <= value <= _MAX_SECONDS:
+        raise invalid(f"{name} must be a number of seconds from {minimum:g} to {_MAX_SECONDS:g}, not {value!r}")
+    return value
+
+
+def milliseconds(duration: float) -> int:
+    return max(0, round(duration * 1000))
+
+
+def names(name: str, values: Iterable[str]) -> list[str]:
+    """A string is iterable too, and would silently become one name per character."""
+    if isinstance(values, (str, bytes)):
+        raise invalid(f"{name} must be a list of strings, such as [{values!r}]")
+    return list(values)

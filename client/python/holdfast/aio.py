@@ -1,0 +1,326 @@
+"""The asyncio front end. The methods are those of `holdfast.Client`, which documents their arguments.
+
+The client's own thread does all I/O, so a blocked event loop cannot delay the renewal of a lease.
+"""
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import inspect
+import time
+from collections.abc import Callable, Coroutine, Generator, Iterable, Mapping
+from typing import Any, TypeVar, cast
+
+from . import _keys, _locks
+from ._core import Call, Core, Operation, Resource
+from ._errors import HoldfastError, LockLostError, RejectedError, invalid
+from ._front import (BaseClient, BaseLock, BaseRegistration, BaseResolver, BaseSettings, BaseWatch, Handle,
+                     deadline_after, instance_json, replaces)
+from ._locks import Candidacy, Hold, LeaderFeed, lock_terms
+from ._model import (Compare, Data, Entry, Health, Leader, Listing, Revision, Step, TransactionResult, key_range,
+                     transaction_json)
+from ._runtime import Launcher
+from ._services import Registrar, ServiceView
+from ._settings import Snapshot
+from ._subscription import Feed
+from ._waiting import settle
+
+__all__ = ["Client", "Leadership", "Lock", "Opening", "Registration", "Resolver", "Settings", "Watch"]
+
+T = TypeVar("T")
+R = TypeVar("R", bound=Resource)
+H = TypeVar("H", bound="_Closing[Any]")
+L = TypeVar("L", bound="Lock")
+
+
+async def _run(operation: Operation[T]) -> T:
+    loop = asyncio.get_running_loop()
+    done: asyncio.Future[bool] = loop.create_future()
+    call = Call(operation, lambda: loop.call_soon_threadsafe(settle, done))
+    try:
+        call.submit()
+        await done
+    except BaseException:
+        call.cancel()
+        raise
+    return call.result()
+
+
+async def _await_shutdown(core: Core) -> None:
+    deadline = time.monotonic() + core.options.timeout
+    while core.is_closing(deadline):
+        await asyncio.sleep(0.001)
+
+
+def _plain(callback: Callable[..., object] | None) -> Callable[..., object] | None:
+    if inspect.iscoroutinefunction(callback):
+        raise invalid("a callback must be a plain function: let it set an Event or create a task")
+    return callback
+
+
+class _Closing(Handle[R]):
+    async def __aenter__(self: H) -> H:
+        return self
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        await self._close(in_block=True)
+
+    async def _close(self, in_block: bool) -> None:
+        resource = self._resource
+        try:
+            await _run(self._closing())
+        except HoldfastError as error:
+            self._closing_failed(error, in_block)
+        except BaseException:
+            resource.core.runtime.post(resource.stop)
+            raise
+
+
+class Opening(Coroutine[Any, Any, H]):
+    """A coroutine that returns a handle. `async with` enters the handle without a separate `await`."""
+
+    def __init__(self, create: Callable[[Launcher], H]) -> None:
+        self._coroutine = self._open(create)
+        self._handle: H
+
+    @staticmethod
+    async def _open(create: Callable[[Launcher], H]) -> H:
+        handle = create(asyncio.get_running_loop().call_soon_threadsafe)
+        try:
+            await _run(handle._opening())
+            return handle
+        except BaseException:
+            handle._resource.core.runtime.post(handle._resource.abandon)
+            raise
+
+    def __await__(self) -> Generator[Any, None, H]:
+        return self._coroutine.__await__()
+
+    def send(self, value: Any) -> Any:
+        return self._coroutine.send(value)
+
+    def throw(self, *error: Any) -> Any:
+        return self._coroutine.throw(*error)
+
+    def close(self) -> None:
+        self._coroutine.close()
+
+    async def __aenter__(self) -> H:
+        self._handle = await self._coroutine
+        return await self._handle.__aenter__()
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        await self._handle.__aexit__(kind, error, traceback)
+
+
+class _Block:
+    """Cancels the task that runs the block of a lock, but never after the block has been left."""
+
+    def __init__(self) -> None:
+        self._loop = asyncio.get_running_loop()
+        self._task = asyncio.current_task()
+        self._has_cancelled = False
+        self._earlier_requests: int = getattr(self._task, "cancelling", int)()
+
+    def interrupt(self) -> None:
+        with contextlib.suppress(RuntimeError):  # The loop is closed.
+            self._loop.call_soon_threadsafe(self._cancel)
+
+    def _cancel(self) -> None:
+        if self._task and not self._has_cancelled:
+            self._has_cancelled = self._task.cancel()
+
+    def leave(self) -> bool:
+        """Returns True if only the loss has cancelled the task. Before Python 3.11, requests are not counted."""
+        task, self._task = self._task, None
+        return self._has_cancelled and getattr(task, "uncancel", int)() <= self._earlier_requests
+
+
+class Lock(BaseLock, _Closing[Hold]):
+    """A held lock. A loss cancels the `async with` block, which then raises LockLostError."""
+
+    _block: _Block | None = None
+
+    async def wait_lost(self, timeout: float | None = None) -> bool:
+        hold, deadline = self._resource, deadline_after(timeout)
+        try:
+            return not self.is_safe() or await _run(Operation(hold.core, lambda: hold.wait_lost(deadline)))
+        except RejectedError:  # The client was closed.
+            return True
+
+    async def transact(self, then: Iterable[Step], *, compares: Iterable[Compare] = (),
+                       otherwise: Iterable[Step] = ()) -> TransactionResult:
+        return await _run(self._transaction(compares, then, otherwise))
+
+    async def downgrade(self) -> None:
+        await _run(self._write(self._resource.downgrade))
+
+    async def release(self) -> None:
+        """The release completes in the background if the task is cancelled."""
+        await self._close(in_block=False)
+
+    async def __aenter__(self: L) -> L:
+        self._block = block = _Block()
+        self._resource.on_signal = block.interrupt
+        if not self.is_safe():
+            await self.__aexit__(None, None, None)
+            raise self._resource.loss()
+        return self
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        is_own_cancellation = self._block and self._block.leave() and isinstance(error, asyncio.CancelledError)
+        self._block = self._resource.on_signal = None
+        try:
+            await self._close(in_block=True)
+            if is_own_cancellation:
+                raise self._resource.loss()
+        except LockLostError:
+            if is_own_cancellation or replaces(error):
+                raise
+
+    async def _close(self, in_block: bool) -> None:
+        hold = self._resource
+        if hold.is_released:
+            return
+        hold.on_signal = None
+        hold.mark_released()
+        await super()._close(in_block or hold.was_lost)
+        await _await_shutdown(hold.core)
+        if hold.was_lost:
+            raise hold.loss()
+
+
+class Leadership(Lock):
+    @property
+    def asked_to_resign(self) -> bool:
+        return cast(Candidacy, self._resource).is_asked_to_resign
+
+    async def proclaim(self, value: str) -> None:
+        hold = self._resource
+        await _run(self._write(lambda: hold.proclaim(value)))
+
+
+class Watch(BaseWatch[T], _Closing[Feed[T]]):
+    """An asynchronous iterator. Cancelling a wait loses no item."""
+
+    async def next(self, timeout: float | None = None) -> T:
+        deadline = deadline_after(timeout)
+        while not self._has_item():
+            if not await _run(self._waiting(deadline)):
+                raise TimeoutError(f"no change within {timeout} s")
+        return self._resource.items.popleft()
+
+    def __aiter__(self) -> Watch[T]:
+        return self
+
+    async def __anext__(self) -> T:
+        try:
+            return await self.next()
+        except RejectedError as error:
+            if self._ends_iteration(error):
+                raise StopAsyncIteration from None
+            raise
+
+    async def close(self) -> None:
+        await self._close(in_block=False)
+
+
+class Settings(BaseSettings, _Closing[_keys.KeyView]):
+    async def close(self) -> None:
+        await self._close(in_block=False)
+
+
+class Registration(BaseRegistration, _Closing[Registrar]):
+    async def set_health(self, health: Health, note: str = "") -> None:
+        registrar = self._resource
+        await _run(Operation(registrar.core, lambda: registrar.set_health(health, note), is_write=True))
+
+    async def close(self) -> None:
+        await self._close(in_block=False)
+
+
+class Resolver(BaseResolver, _Closing[ServiceView]):
+    async def close(self) -> None:
+        await self._close(in_block=False)
+
+
+class Client(BaseClient):
+    """A connection to a cluster, for any event loop. A callback runs on the loop of the call that set it."""
+
+    async def __aenter__(self) -> Client:
+        return self
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        core = self._core
+        core.begin_close()
+        await _await_shutdown(core)
+
+    async def get(self, key: Data) -> Entry | None:
+        core = self._core
+        return await _run(Operation(core, lambda: _keys.get(core, key)))
+
+    async def list(self, prefix: Data) -> Listing:
+        core = self._core
+        return await _run(Operation(core, lambda: _keys.list_prefix(core, prefix)))
+
+    async def put(self, key: Data, value: Data, *, expected: int | None = None) -> int:
+        core = self._core
+        return await _run(Operation(core, lambda: _keys.put(core, key, value, expected), is_write=True))
+
+    async def delete(self, key: Data, *, prefix: bool = False, expected: int | None = None) -> int:
+        core = self._core
+        return await _run(Operation(core, lambda: _keys.delete(core, key, prefix, expected), is_write=True))
+
+    async def transact(self, then: Iterable[Step], *, compares: Iterable[Compare] = (),
+                       otherwise: Iterable[Step] = ()) -> TransactionResult:
+        core, transaction = self._core, transaction_json(compares, then, otherwise)
+        return await _run(Operation(core, lambda: _keys.transact(core, transaction), is_write=True))
+
+    def watch(self, key: Data, *, prefix: bool = False,
+              start_revision: int | None = None) -> Opening[Watch[Revision]]:
+        return Opening(lambda _: Watch(self, _keys.KeyFeed(self._core, key_range(key, prefix), start_revision)))
+
+    def follow(self, prefix: str, *, on_change: Callable[[Snapshot], object] | None = None) -> Opening[Settings]:
+        return Opening(lambda launch: Settings(self, _keys.KeyView(self._core, prefix, _plain(on_change), launch)))
+
+    def lock(self, name: str, *, ttl: float = 10, wait: float | None = None, shared: bool = False,
+             permits: int | None = None, also: Iterable[str] = (), delay: float = 0, once: str | None = None,
+             at_least: float = 0, owner: str | None = None,
+             on_lost: Callable[[LockLostError], object] | None = None) -> Opening[Lock]:
+        terms = lock_terms(shared, permits, also, delay, once, at_least)
+        return Opening(
+            lambda launch: Lock(self, Hold(self._core, name, terms, ttl, wait, owner, _plain(on_lost), launch)))
+
+    def campaign(self, name: str, value: str, *, ttl: float = 10, wait: float | None = None,
+                 owner: str | None = None, on_lost: Callable[[LockLostError], object] | None = None,
+                 on_resign: Callable[[], object] | None = None) -> Opening[Leadership]:
+        def create(launch: Launcher) -> Leadership:
+            terms = {"mode": "candidate", "value": value}
+            hold = Candidacy(self._core, name, terms, ttl, wait, owner, _plain(on_lost), launch)
+            hold.on_resign = _plain(on_resign)
+            return Leadership(self, hold)
+
+        return Opening(create)
+
+    async def leader(self, name: str) -> Leader | None:
+        core = self._core
+        return await _run(Operation(core, lambda: _locks.leader(core, name)))
+
+    def observe(self, name: str) -> Opening[Watch[Leader | None]]:
+        return Opening(lambda _: Watch(self, LeaderFeed(self._core, name)))
+
+    def register(self, service: str, *, id: str, address: str, port: int, ttl: float = 10, weight: int = 1,
+                 tags: Iterable[str] = (), metadata: Mapping[str, str] | None = None,
+                 ports: Mapping[str, int] | None = None, zone: str = "", version: str = "",
+                 health: Health = "passing", strict_health: bool = False, check_ttl: float | None = None,
+                 on_lost: Callable[[RejectedError], object] | None = None) -> Opening[Registration]:
+        instance = instance_json(id, address, port, weight, tags, metadata, ports, zone, version, strict_health,
+                                 check_ttl)
+        return Opening(lambda launch: Registration(
+            self, Registrar(self._core, service, instance, health, ttl, _plain(on_lost), launch)))
+
+    def resolver(self, service: str, *, tags: Iterable[str] = ()) -> Opening[Resolver]:
+        return Opening(lambda _: Resolver(self, ServiceView(self._core, service, tags)))

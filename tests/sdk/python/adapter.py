@@ -1,0 +1,308 @@
+"""The conformance adapter of the Python SDK: `adapter.py sync` or `adapter.py asyncio`. See ../README.md."""
+import asyncio
+import contextlib
+import ctypes
+import inspect
+import json
+import os
+import sys
+import threading
+import time
+
+import holdfast
+
+OUTPUT = threading.Lock()
+
+
+def emit(**message):
+    with OUTPUT:
+        sys.stdout.write(json.dumps(message) + "\n")
+        sys.stdout.flush()
+
+
+def error_json(error):
+    if isinstance(error, (KeyboardInterrupt, asyncio.CancelledError)) or getattr(error, "code", "") == "closed":
+        return {"kind": "cancelled", "message": repr(error)}
+    kinds = {holdfast.RejectedError: "rejected", holdfast.UnknownOutcomeError: "unknown", holdfast.LockLostError: "lost"}
+    kind = next((name for base, name in kinds.items() if isinstance(error, base)), "other")
+    return {"kind": kind, "code": getattr(error, "code", ""), "message": f"{type(error).__name__}: {error}"}
+
+
+def arguments(request, **names):
+    """Renames the optional fields that are present, and converts milliseconds to seconds."""
+    return {name: request[field] / 1000 if field.endswith("_ms") else request[field]
+            for name, field in names.items() if field in request}
+
+
+def entry_json(entry):
+    return entry and {"key": entry.key, "value": entry.value.hex(), "revision": entry.mod_revision}
+
+
+def snapshot_json(snapshot):
+    values = {key: value.encode(errors="surrogateescape").hex() for key, value in snapshot.items()}
+    return {"revision": snapshot.revision, "values": values}
+
+
+def emit_item(handle, item):
+    if isinstance(item, holdfast.Revision):
+        changes = [{"key": one.entry.key, "value": None if one.deleted else one.entry.value.hex()} for one in item.changes]
+        emit(handle=handle, event="revision", revision=item.revision, changes=changes)
+    else:
+        emit(handle=handle, event="leader", value=item and item.value)
+
+
+def steps(listed):
+    return [holdfast.Put(one["key"], bytes.fromhex(one["value"])) if "value" in one else holdfast.Delete(one["key"])
+            for one in listed]
+
+
+async def result(value):
+    """Lets one coroutine drive both front ends. With the blocking front end, the coroutine never suspends."""
+    return await value if inspect.isawaitable(value) else value
+
+
+class Adapter:
+    """Has a method for each `op`."""
+
+    def __init__(self):
+        self.client = None
+        self.handles = {}
+
+    async def serve(self, request):
+        try:
+            emit(id=request["id"], ok=await getattr(self, request["op"])(request) or {})
+        except (Exception, KeyboardInterrupt, asyncio.CancelledError) as error:
+            emit(id=request["id"], error=error_json(error))
+
+    async def connect(self, request):
+        self.client = self.client_class(**arguments(
+            request, endpoints="endpoints", timeout="timeout_ms", discover="discovery", certs="certs", ca="ca",
+            user="user", password_file="password_file"))
+
+    async def close(self, _):
+        await result(self.client.close())
+
+    async def get(self, request):
+        return {"entry": entry_json(await result(self.client.get(request["key"])))}
+
+    async def list(self, request):
+        return {"entries": [entry_json(entry) for entry in await result(self.client.list(request["prefix"]))]}
+
+    async def put(self, request):
+        value = bytes.fromhex(request["value"])
+        return {"revision": await result(self.client.put(request["key"], value, expected=request.get("expected")))}
+
+    async def delete(self, request):
+        await result(self.client.delete(request["key"]))
+
+    async def transact(self, request):
+        compares = [holdfast.Compare(one["key"], value=bytes.fromhex(one["value"])) if "value" in one
+                    else holdfast.Compare(one["key"], mod_revision=one["revision"]) for one in request.get("compares", [])]
+        target = self.handles[request["handle"]] if "handle" in request else self.client
+        done = await result(target.transact(steps(request["then"]), compares=compares,
+                                            otherwise=steps(request.get("otherwise", []))))
+        return {"succeeded": done.succeeded}
+
+    async def watch(self, request):
+        await self.open_feed(request["id"], self.client.watch(request["prefix"], prefix=True, start_revision=request.get("from")))
+
+    async def observe(self, request):
+        await self.open_feed(request["id"], self.client.observe(request["name"]))
+
+    async def open_feed(self, handle, opening):
+        async def forward():
+            try:
+                await self.iterate(self.handles[handle], lambda item: emit_item(handle, item))
+            except holdfast.HoldfastError as error:
+                emit(handle=handle, event="ended", error=error_json(error))
+
+        self.handles[handle] = await result(opening)
+        self.start(forward())
+
+    async def follow(self, request):
+        def on_change(snapshot):
+            emit(handle=request["id"], event="changed", **snapshot_json(snapshot))
+            time.sleep(request.get("block_ms", 0) / 1000)
+
+        self.handles[request["id"]] = await result(self.client.follow(request["prefix"], on_change=on_change))
+
+    async def snapshot(self, request):
+        settings = self.handles[request["handle"]]
+        return {"age_ms": round(settings.age * 1000), **snapshot_json(settings.snapshot())}
+
+    async def setting(self, request):
+        settings, kind = self.handles[request["handle"]], request["type"]
+        if kind == "duration":
+            return {"value": round(settings.get_duration(request["key"], request["default"] / 1000) * 1000)}
+        return {"value": getattr(settings, "get_" + kind.replace("string", "str"))(request["key"], request["default"])}
+
+    def acquire(self, request, **callbacks):
+        if request["op"] == "campaign":
+            return self.client.campaign(request["name"], request["value"], ttl=request["ttl_ms"] / 1000, **callbacks,
+                                        on_resign=lambda: emit(handle=request["id"], event="asked_to_resign"))
+        options = arguments(request, ttl="ttl_ms", wait="wait_ms", shared="shared", permits="permits", also="also",
+                            delay="delay_ms", once="once", at_least="at_least_ms")
+        return self.client.lock(request["name"], **options | ({"wait": 0} if request.get("try") else {}), **callbacks)
+
+    async def campaign(self, request):
+        return await self.lock(request)
+
+    async def is_safe(self, request):
+        return {"safe": self.handles[request["handle"]].is_safe()}
+
+    async def proclaim(self, request):
+        await result(self.handles[request["handle"]].proclaim(request["value"]))
+
+    async def leader(self, request):
+        leader = await result(self.client.leader(request["name"]))
+        return {"value": leader and leader.value}
+
+    async def register(self, request):
+        options = arguments(request, id="instance", address="address", port="port", ttl="ttl_ms", weight="weight",
+                            check_ttl="check_ms")
+        self.handles[request["id"]] = await result(self.client.register(request["service"], **options))
+
+    async def set_health(self, request):
+        await result(self.handles[request["handle"]].set_health(request["health"]))
+
+    async def resolver(self, request):
+        self.handles[request["id"]] = await result(self.client.resolver(request["service"]))
+
+    async def pick(self, request):
+        try:
+            instance = self.handles[request["handle"]].pick()
+        except holdfast.RejectedError:
+            return {"instance": None}
+        return {"instance": instance.id, "address": instance.address, "port": instance.port}
+
+
+class Interruption:
+    """Raises KeyboardInterrupt in the thread that runs a `with` block, at any point, as Ctrl-C would."""
+
+    def __init__(self):
+        self.mutex = threading.Lock()
+        self.thread = None
+        self.is_requested = False
+
+    def request(self):
+        with self.mutex:
+            if self.thread and not self.is_requested:
+                ctypes.pythonapi.PyThreadState_SetAsyncExc(self.thread, ctypes.py_object(KeyboardInterrupt))
+            self.is_requested = True
+
+    def run(self, function):
+        try:
+            with self.mutex:
+                if self.is_requested:
+                    raise KeyboardInterrupt
+                self.thread = ctypes.c_ulong(threading.get_ident())
+            return function()
+        finally:
+            with self.mutex:
+                self.thread = None
+            time.sleep(0)  # A pending exception is raised here at the latest.
+
+
+class SyncAdapter(Adapter):
+    client_class = holdfast.Client
+
+    def __init__(self):
+        super().__init__()
+        self.interruptions = {}
+
+    def run(self):
+        for request in map(json.loads, sys.stdin):
+            if request["op"] in ("lock", "campaign"):
+                self.interruptions[request["id"]] = Interruption()
+            self.start(self.serve(request))
+
+    def start(self, coroutine):
+        def run():
+            with contextlib.suppress(StopIteration):
+                coroutine.send(None)
+
+        threading.Thread(target=run, daemon=True).start()
+
+    async def iterate(self, watch, consume):
+        for item in watch:
+            consume(item)
+
+    async def lock(self, request):
+        handle = request["id"]
+        lock = self.interruptions[handle].run(
+            lambda: self.acquire(request, on_lost=lambda _: emit(handle=handle, event="interrupted")))
+        self.handles[handle] = lock.__enter__()
+        return {"token": lock.token}
+
+    async def cancel(self, request):
+        self.interruptions[request["handle"]].request()
+
+    async def release(self, request):
+        handle = self.handles[request["handle"]]
+        if isinstance(handle, holdfast.Lock):
+            handle.__exit__(None, None, None)
+        else:
+            handle.close()
+
+
+class AsyncAdapter(Adapter):
+    client_class = holdfast.aio.Client
+
+    def __init__(self):
+        super().__init__()
+        self.tasks = set()
+        self.blocks = {}
+
+    def run(self):
+        self.loop = asyncio.new_event_loop()
+        threading.Thread(target=self.loop.run_forever, daemon=True).start()
+        for request in map(json.loads, sys.stdin):
+            self.loop.call_soon_threadsafe(self.start, self.serve(request))
+
+    def start(self, coroutine):
+        task = self.loop.create_task(coroutine)
+        self.tasks.add(task)
+        task.add_done_callback(self.tasks.discard)
+        return task
+
+    async def iterate(self, watch, consume):
+        async for item in watch:
+            consume(item)
+
+    async def lock(self, request):
+        handle, granted, leave = request["id"], self.loop.create_future(), asyncio.Event()
+
+        async def block():
+            async with self.acquire(request) as lock:
+                self.handles[handle] = lock
+                granted.set_result({"token": lock.token})
+                cancellation = None
+                while not leave.is_set():
+                    try:
+                        await leave.wait()
+                    except asyncio.CancelledError as error:
+                        cancellation = error
+                        emit(handle=handle, event="interrupted")
+                if cancellation:
+                    raise cancellation
+
+        task = self.start(block())
+        self.blocks[handle] = task, leave
+        await asyncio.wait([task, granted], return_when=asyncio.FIRST_COMPLETED)
+        return granted.result() if granted.done() else task.result()
+
+    async def cancel(self, request):
+        self.blocks[request["handle"]][0].cancel()
+
+    async def release(self, request):
+        if request["handle"] not in self.blocks:
+            return await self.handles[request["handle"]].close()
+        task, leave = self.blocks[request["handle"]]
+        leave.set()
+        with contextlib.suppress(asyncio.CancelledError):
+            await task
+
+
+if __name__ == "__main__":
+    {"sync": SyncAdapter, "asyncio": AsyncAdapter}[sys.argv[1]]().run()
+    os._exit(0)
