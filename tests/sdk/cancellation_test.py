@@ -32,9 +32,8 @@ class Cancellation(Scenario):
         self.await_no_leases_except(leases)
         self.assertEqual(self.cluster.lock_state(self.name)["delayMs"], 0, "the cancellation started the lock delay")
 
-    def assert_held_until_release(self, client, lock):
+    def assert_still_renewed(self, client, lock):
         throughout(SHORT_TTL_MS * 1.2 / 1000, lambda: self.cluster.tokens(self.name) == [client.token(lock)], "the lock is held")
-        client.release(lock)
 
     def assert_released(self):
         state = self.cluster.lock_state(self.name)
@@ -46,7 +45,8 @@ class Cancellation(Scenario):
         client.call("cancel", handle=lock)
         if self.sdk.cancel_reaches_held_lock:
             client.event(lock, "interrupted")
-        self.assert_held_until_release(client, lock)
+        self.assert_still_renewed(client, lock)
+        client.release(lock)
         self.assert_released()
 
     def test_closing_after_the_grant_only_signals_the_work(self):
@@ -55,7 +55,10 @@ class Cancellation(Scenario):
         close = client.send("close")
         if not self.sdk.close_releases_locks:
             client.event(lock, "interrupted")
-            self.assert_held_until_release(client, lock)
+            self.assert_still_renewed(client, lock)
+            release = client.send("release", handle=lock)
+            if "ok" not in client.response(release):  # An SDK may report interrupted work like a loss.
+                client.error(release, "lost")
         client.result(close)
         self.assert_released()
         self.await_no_leases_except(leases)

@@ -48,8 +48,9 @@ class Driver:
             self.received.wait_for(lambda: find() or self.has_ended, limit)
             if found := find():
                 return found
-            failure = AdapterFailure if self.has_ended else AssertionError
-        raise failure(f"not within {limit:g} s: {what}\nstderr: {self.log()[-3000:]}")
+            if self.has_ended:
+                raise AdapterFailure(f"the output ended before {what}\nstderr: {self.log()[-3000:]}")
+        raise AssertionError(f"not within {limit:g} s: {what}\nstderr: {self.log()[-3000:]}")
 
     def log(self):
         # A second descriptor, because seeking would move the position at which the adapter writes.
