@@ -1,0 +1,58 @@
+"""Proves that the suite can fail: each test seeds one bug into a copy of the Python SDK, and a scenario must detect that bug."""
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+import sdks
+
+
+class Mutations(unittest.TestCase):
+    def check(self, file, correct, broken, scenario, message):
+        """The scenario must fail at the assertion with `message`. A crash of the mutated SDK proves nothing."""
+        copy = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        path = shutil.copytree(sdks.PYTHON_SDK / "holdfast", copy / "holdfast") / file
+        source = path.read_text()
+        self.assertEqual(source.count(correct), 1, f"the patch does not apply: {file} must contain {correct!r} exactly once")
+        path.write_text(source.replace(correct, broken))
+        module, case = scenario.split(": ")
+        environment = os.environ | {"SDK": "python", "SDK_PYTHONPATH": str(copy), "PYTHONPATH": str(sdks.ROOT / "tests/cluster")}
+        report = subprocess.run([*sdks.PYTHON, "-m", "unittest", module, "-k", case], cwd=sdks.ROOT / "tests/sdk", env=environment,
+                                capture_output=True, text=True, timeout=120, check=False).stderr
+        self.assertRegex(report, r"Ran 1 test .*\s+FAILED \(failures=1\)", report)
+        self.assertIn(message, report.partition("\nAssertionError: ")[2], report)
+
+    def test_a_write_is_retried_without_a_session(self):
+        self.check("_session.py", '{**request, "call": call}', "request",
+                   "keys_test: a_write_whose_response_is_lost", "the put was applied twice")
+
+    def test_an_ambiguous_write_is_reported_as_rejected(self):
+        self.check("_transport.py", "write.is_ambiguous = True", "pass",
+                   "keys_test: stays_unknown", "put must fail as unknown")
+
+    def test_a_lease_is_trusted_beyond_its_ttl(self):
+        self.check("_leases.py", "_SAFE_FRACTION = 0.9", "_SAFE_FRACTION = 9",
+                   "locks_test: paused_past_its_ttl", "an expired lock is reported as safe")
+
+    def test_a_transaction_is_not_fenced(self):
+        self.check("_locks.py", '"compares": [fence]', '"compares": []',
+                   "locks_test: a_fenced_transaction", "transact must fail as lost")
+
+    def test_a_cancelled_request_only_revokes_its_lease(self):
+        self.check("_locks.py", "if lease and self._may_have_claim:", "if False:",
+                   "cancellation_test: never_received", "the cancellation started the lock delay")
+
+    def test_a_partial_revision_is_delivered(self):
+        self.check("_keys.py", 'if event["more"]:', "if False:",
+                   "watches_test: arrives_whole_and_once", "not the next whole revision")
+
+    def test_a_resumed_watch_repeats_a_revision(self):
+        self.check("_keys.py", "_Assembler(self._keys, self._stream.position)",
+                   "_Assembler(self._keys, Position(self._stream.position.revision - 1) if self.is_open else self._stream.position)",
+                   "watches_test: arrives_whole_and_once", "not the next whole revision")
+
+    def test_a_registration_overrides_an_operator(self):
+        self.check("_services.py", 'request["registeredAt"] = self._revision', "pass",
+                   "services_test: does_not_return", "the instance stays deregistered")
