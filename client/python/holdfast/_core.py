@@ -39,6 +39,13 @@ class Resource:
         self.guard: weakref.ref[Any] | None = None
 
     async def open(self) -> None:
+        try:
+            await self._open()
+        except BaseException:
+            self.abandon()
+            raise
+
+    async def _open(self) -> None:
         raise NotImplementedError
 
     def stop(self) -> None:
@@ -94,6 +101,8 @@ class Core:
         return self._successor.current()
 
     def start(self) -> None:
+        if not self.runtime.pid:
+            _running.add(self)
         if not self.has_ended:
             self.runtime.start(self._main, self._end)
 
@@ -104,7 +113,9 @@ class Core:
 
     def is_closing(self, deadline: float) -> bool:
         """True while `close()` must wait. `deadline` limits the wait for callbacks, in monotonic time."""
-        if not self.is_closed or sys.is_finalizing() or (self._awaits_locks and self.held_locks):
+        if not self.is_closed or sys.is_finalizing() or self.runtime.is_io_thread:
+            return False
+        if self._awaits_locks and self.held_locks:
             return False
         return self.runtime.is_running() or (self.runtime.runs_callbacks() and time.monotonic() < deadline)
 
@@ -113,7 +124,6 @@ class Core:
                         else "the client is closed")
 
     async def _main(self) -> None:
-        _running.add(self)
         tasks, changed = self.runtime.tasks, self.runtime.changed
         if self.options.discover:
             self.runtime.spawn(self._discover())
@@ -185,6 +195,8 @@ class Call(Generic[T]):
         core = self._core
         if core.runtime.is_inherited or sys.is_finalizing() or self._is_refused():
             raise core.closed_error()
+        if core.runtime.is_io_thread:
+            raise unavailable("a finalizer cannot make calls while it runs on the client's own thread")
         try:
             core.start()
         except (OSError, RuntimeError) as error:

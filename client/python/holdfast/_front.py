@@ -150,7 +150,7 @@ class BaseSettings(Handle[KeyView], TypedMapping):
 
     @property
     def age(self) -> float:
-        """The seconds since a member with a leader confirmed the copy. Normally below 2."""
+        """The seconds since a member with a leader confirmed the copy. Normally below 1."""
         return now() - self._resource.confirmed
 
 
@@ -171,7 +171,7 @@ class BaseResolver(Handle[ServiceView]):
 
     @property
     def age(self) -> float:
-        """The seconds since a member with a leader confirmed the list. Normally below 2."""
+        """The seconds since a member with a leader confirmed the list. Normally below 1."""
         return now() - self._resource.confirmed
 
     def pick(self) -> Instance:

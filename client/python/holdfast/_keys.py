@@ -10,7 +10,7 @@ from ._core import Core
 from ._errors import HISTORY_CODES, HoldfastError, RejectedError, code_of, rejected
 from ._model import (Change, Data, Entry, Json, Listing, Revision, TransactionResult, encode, entry_from, key_range,
                      transaction_result)
-from ._runtime import Launcher
+from ._runtime import Loop
 from ._settings import Snapshot, StoredValue
 from ._subscription import Feed, View
 
@@ -128,8 +128,8 @@ class KeyFeed(Feed[Revision]):
 
 class KeyView(View[Snapshot]):
     def __init__(self, core: Core, prefix: str, on_change: Callable[[Snapshot], object] | None,
-                 launch: Launcher | None) -> None:
-        super().__init__(core, f"the copy of {prefix!r}", on_change, launch)
+                 loop: Loop | None) -> None:
+        super().__init__(core, f"the copy of {prefix!r}", on_change, loop)
         self._keys = key_range(prefix, prefix=True)
         self._stream = _Assembler(self._keys, None)
         # Set after the state, so that a child that was forked between the two repeats changes and misses none.
@@ -138,7 +138,7 @@ class KeyView(View[Snapshot]):
     async def request(self) -> Json:
         if self._position is None:
             listing, position = await _read(self.core, self._keys)
-            self.confirm()
+            self.confirmed = now()
             self.publish(Snapshot({entry.key: StoredValue(entry.text) for entry in listing}, listing.revision))
             self._position = position
         self._stream = _Assembler(self._keys, self._position)

@@ -14,7 +14,7 @@ from ._errors import (AUTH_CODES, HoldfastError, LockLostError, RejectedError, U
                       is_transient, rejected, unavailable)
 from ._leases import Lease
 from ._model import Json, Leader, TransactionResult, transaction_result
-from ._runtime import AtClose, Launcher, Notifier
+from ._runtime import AtClose, Loop, Notifier
 from ._subscription import Feed, Subscription
 from ._transport import Write
 from ._values import milliseconds, names, seconds
@@ -46,11 +46,11 @@ class Hold(Resource):
 
     requested --> held --> released
                    |          ^
-                   +--> lost -+     Closing the client also reports a loss, but keeps renewing the lease.
+                   +--> lost -+     Closing the client signals the work as a loss does, but the lock stays held.
     """
 
     def __init__(self, core: Core, name: str, terms: Json, ttl: float, wait: float | None, owner: str | None,
-                 on_lost: Callable[[LockLostError], object] | None, launch: Launcher | None) -> None:
+                 on_lost: Callable[[LockLostError], object] | None, loop: Loop | None) -> None:
         super().__init__(core)
         self.name = name
         self.token = 0
@@ -61,9 +61,10 @@ class Hold(Resource):
         self._ttl = seconds("ttl", ttl, minimum=0.1)
         self._wait = math.inf if wait is None else seconds("wait", wait)
         self._on_lost = on_lost
-        self._launch = launch or core.runtime.launch_thread
+        self._loop = loop
         self._loss = ""
         self._is_held = False
+        self._is_signalled = False
         self._is_downgrading = False
         self._may_have_claim = False
         self._is_queued = False
@@ -72,36 +73,40 @@ class Hold(Resource):
         self._changed = Signal()
         self._successor = ""
 
-    # Any thread may call the next three methods.
-
     def safe_for(self) -> float:
         if self._loss or self.is_released or self.core.is_closed or self.core.runtime.is_inherited:
             return 0
         return self.lease.safe_for() if self.lease else 0
 
     def loss(self) -> LockLostError:
-        reason = ("it belongs to the parent process" if self.core.runtime.is_inherited else self._loss or
-                  ("the client was closed" if self.core.is_closed else
-                   "it has been released" if self.is_released else "its lease was not renewed in time"))
-        return LockLostError(f"lock {self.name!r} is lost: {reason}")
+        reason = self._find_loss() or ("has been released" if self.is_released else "belongs to a closed client")
+        return LockLostError(f"lock {self.name!r} {reason}")
 
     def mark_released(self) -> None:
         """Records the end of the work. A lease that lapses later has harmed nothing."""
-        if not self.safe_for() and not self._loss:
-            self._loss = "the client was closed" if self.core.is_closed else "its lease was not renewed in time"
+        self._loss = self._find_loss()
         self.is_released, self.guard = True, None
+
+    def _find_loss(self) -> str:
+        if self.core.runtime.is_inherited:
+            return "belongs to the parent process"
+        if self._loss or self.is_released or not self.lease or self.lease.safe_for():
+            return self._loss
+        return "was lost: its lease " + ("has ended" if self.lease.has_ended else "was not renewed in time")
 
     @property
     def was_lost(self) -> bool:
         return bool(self._loss)
 
-    async def open(self) -> None:
+    # The methods above are for any thread, and the methods below are for the I/O thread.
+
+    async def _open(self) -> None:
         limit = now() + self._wait
         deadline = max(limit + _WAIT_MARGIN, self.core.transport.deadline())
         # A wrong address fails quickly, but a candidate or a queued request outlasts outages.
         outlasts_outages = self._terms["mode"] == "candidate"
         backoff = Backoff()
-        while True:
+        while not self._is_stopped:
             try:
                 self.lease = self.lease or await self.core.leases.grant(self._ttl)
                 outlasts_outages = True
@@ -169,25 +174,27 @@ class Hold(Resource):
             self.core.leases.revoke(lease)
 
     def _check_lease(self) -> None:
-        if self.lease and not self.lease.safe_for() and not self.is_released:
-            self._lose("its lease has ended" if self.lease.has_ended else "its lease was not renewed in time")
+        if not self.is_released and (reason := self._find_loss()):
+            self._lose(reason)
 
-    def _lose(self, reason: str) -> LockLostError:
+    def _lose(self, reason: str = "was lost: the cluster rejected its fencing token") -> LockLostError:
+        self._loss = self._loss or reason
         if self.lease:
             self.core.leases.stop_renewing(self.lease)
-        self._signal(reason)
+        self._may_have_claim = False  # Cancelling the claim would skip the lock delay.
+        self._signal()
         self._forget()
         return self.loss()
 
-    def _signal(self, reason: str) -> None:
-        if self._loss:
+    def _signal(self) -> None:
+        if self._is_signalled:
             return
-        self._loss = reason
+        self._is_signalled = True
         self._changed.notify()
         if hook := self.on_signal:
             hook()
         if self._on_lost and not self.is_released:
-            Notifier(self._on_lost, self._launch, backlog=1).post(self.loss())
+            Notifier(self.core.runtime, self._on_lost, self._loop, backlog=1).post(self.loss())
 
     def _forget(self) -> None:
         self._is_held = False
@@ -196,7 +203,7 @@ class Hold(Resource):
         self.core.runtime.changed.notify()
 
     async def wait_lost(self, deadline: float) -> bool:
-        await self._changed.until(lambda: self._loss or self._is_stopped, deadline)
+        await self._changed.until(lambda: self._is_signalled or self._is_stopped, deadline)
         return not self.safe_for()
 
     def _held_lease(self) -> Lease:
@@ -215,7 +222,7 @@ class Hold(Resource):
             if result["succeeded"]:
                 return transaction_result(result["steps"][0]["transaction"], int(result["revision"]))
             if token == self.token and not self._is_downgrading:
-                raise self._lose("the cluster rejected its fencing token")
+                raise self._lose()
 
     async def proclaim(self, value: str) -> None:
         self._held_lease()
@@ -226,7 +233,7 @@ class Hold(Resource):
 
     def _lose_if_rejected(self, error: RejectedError) -> HoldfastError:
         is_lost = error.code in ("not_holder", "lock_not_found", "lease_not_found")
-        return self._lose("the cluster rejected its fencing token") if is_lost else error
+        return self._lose() if is_lost else error
 
     async def downgrade(self) -> None:
         lease = self._held_lease()
@@ -255,12 +262,13 @@ class Hold(Resource):
         if self._is_held and not self._is_stopped:
             self.core.runtime.warn(f"lock {self.name!r} was garbage collected, and is being released: "
                                    "keep the lock in a variable, or use a with block")
-            self._signal("it was garbage collected")
+            self._loss = "was garbage collected"
+            self._signal()
         self.stop()
 
     def on_client_closed(self) -> None:
         if not self.is_released:
-            self._signal("the client was closed")
+            self._signal()
 
     def stop(self) -> None:
         if self._is_stopped or not (self._is_held and self.lease):
@@ -285,7 +293,7 @@ class Hold(Resource):
                 retries.append(("locks/release", {**request, "token": self.token}))
                 raise
             if not (write.is_ambiguous and lease.safe_for()):
-                raise self._lose("the cluster rejected its fencing token") from None
+                raise self._lose() from None
         finally:
             self.core.leases.revoke(lease, *retries)
             self._forget()
@@ -298,8 +306,8 @@ class Candidacy(Hold):
     on_resign: Callable[[], object] | None = None
     _watch: _ElectionWatch | None = None
 
-    async def open(self) -> None:
-        await super().open()
+    async def _open(self) -> None:
+        await super()._open()
         self._watch = _ElectionWatch(self.core, self.name, self._on_holder)
         self._watch.start()
 
@@ -308,7 +316,8 @@ class Candidacy(Hold):
             self._successor = holder["successor"]
             was_asked, self.is_asked_to_resign = self.is_asked_to_resign, True
             if not was_asked and self.on_resign:
-                Notifier[Callable[[], object]](lambda callback: callback(), self._launch, 1).post(self.on_resign)
+                notifier = Notifier[Callable[[], object]](self.core.runtime, lambda call: call(), self._loop, 1)
+                notifier.post(self.on_resign)
 
     def _forget(self) -> None:
         if self._watch:

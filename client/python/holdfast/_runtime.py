@@ -17,7 +17,7 @@ from ._errors import HoldfastError
 from ._waiting import Signal
 
 T = TypeVar("T")
-Launcher = Callable[[Callable[[], None]], object]
+Loop = asyncio.AbstractEventLoop
 logger = logging.getLogger("holdfast")
 
 # Held by fork(), and while a socket is created or OpenSSL runs. A child therefore knows every socket that
@@ -34,15 +34,16 @@ class AtClose(enum.Enum):
 
 
 class Notifier(Generic[T]):
-    """Passes values to a callback in order, away from the I/O thread.
+    """Passes values to a callback in order, on the application's event loop or else on a temporary thread.
 
-    Each notifier runs separately, so a slow callback cannot delay the report of a lost lock. Beyond `backlog`
+    Each notifier has its own thread, so a slow callback cannot delay the report of a lost lock. Beyond `backlog`
     values, the oldest values are dropped.
     """
 
-    def __init__(self, callback: Callable[[T], object], launch: Launcher, backlog: int) -> None:
+    def __init__(self, runtime: Runtime, callback: Callable[[T], object], loop: Loop | None, backlog: int) -> None:
         self._callback = callback
-        self._launch = launch
+        self._loop = loop
+        self._runtime = runtime
         self._values: collections.deque[T] = collections.deque(maxlen=backlog)
         self._mutex = threading.Lock()
         self._is_running = False
@@ -53,11 +54,11 @@ class Notifier(Generic[T]):
             if self._is_running:
                 return
             self._is_running = True
-        self._start()
-
-    def _start(self) -> None:
         try:
-            self._launch(self._run)
+            if self._loop:
+                self._loop.call_soon_threadsafe(self._run)
+            else:
+                self._runtime.launch_thread(self._run)
         except RuntimeError:  # No thread can be started, or the application's event loop is closed.
             self._is_running = False
 
@@ -73,22 +74,25 @@ class Notifier(Generic[T]):
                 self._callback(value)
             except Exception:
                 logger.exception("a callback raised an exception")
+            if self._loop:
+                self._loop.call_soon(self._run)  # lets the application's other tasks run
+                return
 
 
 class Runtime:
-    """An event loop on a daemon thread. Only `start`, `post` and `is_running` are for other threads."""
+    """An event loop on a daemon thread. Other threads may only start it, post to it and query it."""
 
     def __init__(self) -> None:
         self.pid = 0
         self.sockets: set[socket.socket] = set()
         self.changed = Signal()  # notified when a task has ended
         self.tasks: dict[AtClose, set[asyncio.Task[Any]]] = {policy: set() for policy in AtClose}
-        self.loop: asyncio.AbstractEventLoop
+        self.loop: Loop
         self._thread: threading.Thread | None = None
         self._has_thread = threading.Lock()
         self._other_threads: list[threading.Thread] = []
         self._context = contextvars.Context()  # The tasks must not keep the callers' context variables alive.
-        self._log = Notifier[str](logger.warning, self.launch_thread, backlog=100)
+        self._log = Notifier[str](self, logger.warning, None, backlog=100)
 
     @property
     def is_inherited(self) -> bool:
@@ -118,6 +122,11 @@ class Runtime:
                 self.close_sockets()
                 self.loop.close()
             at_end()
+
+    @property
+    def is_io_thread(self) -> bool:
+        """Application code reaches this thread only as a finalizer, and must not wait for the thread there."""
+        return self._thread is not None and self._thread.ident == threading.get_ident() and self.is_running()
 
     def is_running(self) -> bool:
         return self.pid == os.getpid() and (self._thread is None or self._thread.is_alive())

@@ -12,7 +12,7 @@ from ._core import Core, Resource
 from ._errors import (HoldfastError, RejectedError, UnknownOutcomeError, code_of, invalid, is_transient, rejected)
 from ._leases import Lease
 from ._model import Health, Instance, Json, instance_from
-from ._runtime import AtClose, Launcher, Notifier
+from ._runtime import AtClose, Loop, Notifier
 from ._subscription import View
 from ._transport import Write
 from ._values import names, seconds
@@ -33,14 +33,14 @@ class Registrar(Resource):
     """One task sends all registrations and marks, so that an older request cannot overwrite a newer one."""
 
     def __init__(self, core: Core, service: str, instance: Json, health: Health, ttl: float,
-                 on_lost: Callable[[RejectedError], object] | None, launch: Launcher | None) -> None:
+                 on_lost: Callable[[RejectedError], object] | None, loop: Loop | None) -> None:
         super().__init__(core)
         self.is_registered = False
         self.lease: Lease | None = None
         self._names: Json = {"service": service, "id": instance["id"]}
         self._instance = instance
         self._ttl = seconds("ttl", ttl, minimum=0.1)
-        self._on_lost = on_lost and Notifier(on_lost, launch or core.runtime.launch_thread, backlog=16)
+        self._on_lost = on_lost and Notifier(core.runtime, on_lost, loop, backlog=16)
         self._wanted = self._stored = _health(health, "")  # compared by identity, because each mark counts
         self._refusal: tuple[Json, RejectedError] | None = None
         self._revision = 0
@@ -52,7 +52,7 @@ class Registrar(Resource):
         self._task: asyncio.Task[None] | None = None
         self._removal: asyncio.Task[None] | None = None
 
-    async def open(self) -> None:
+    async def _open(self) -> None:
         await self._register()
         self.core.resources.add(self)
         self._task = self.core.runtime.spawn(self._maintain())
@@ -215,8 +215,6 @@ class ServiceView(View[Rotation]):
         if self._is_first_batch:
             self._departed.update(self._listed)
             self._listed = {}
-            if self.is_open:
-                self.confirm()
         for instance_id, change in self._batch.items():
             last = self._listed.pop(instance_id, None) or self._departed.get(instance_id)
             self._departed.pop(instance_id, None)

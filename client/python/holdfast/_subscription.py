@@ -10,14 +10,12 @@ from ._clock import now
 from ._core import Core, Resource
 from ._errors import AUTH_CODES, HoldfastError, code_of, is_transient, rejected, unavailable
 from ._model import Json
-from ._runtime import Launcher, Notifier
+from ._runtime import Loop, Notifier
 from ._waiting import Backoff, Signal
 
 T = TypeVar("T")
 _HEARTBEAT = 0.5  # A hung member is left after three heartbeats.
 _MAX_QUEUED_BYTES = 4 << 20
-# A member without a leader accepts a stream, and may take a second to report that it has no leader.
-_PROBATION = 1.25
 
 
 class Subscription(Resource):
@@ -51,7 +49,7 @@ class Subscription(Resource):
         self.core.resources.add(self)
         self._task = self.core.runtime.spawn(self._run())
 
-    async def open(self) -> None:
+    async def _open(self) -> None:
         self.start()
         if not await self.changed.until(lambda: self.is_open or self.error, self.core.transport.deadline()):
             raise unavailable(self._last_failure)
@@ -115,39 +113,33 @@ class View(Subscription, Generic[T]):
     """Keeps an immutable `state` current, through any failure and in a forked child."""
 
     def __init__(self, core: Core, label: str, on_change: Callable[[T], object] | None,
-                 launch: Launcher | None) -> None:
+                 loop: Loop | None) -> None:
         super().__init__(core)
         self.state: T
         self.confirmed = now()
         self._label = label
         self._on_change = on_change
-        self._launch = launch
+        self._loop = loop
         self._notifier: Notifier[T] | None = None
-        self._trusted_from = 0.0
-        self._has_leader = True
+        self._is_watching = self._has_leader = False
         self._reported_code = ""
 
     def publish(self, state: T) -> None:
         self.state = state
         if self.is_open and self._on_change:
-            launch = self._launch or self.core.runtime.launch_thread
-            self._notifier = self._notifier or Notifier(self._on_change, launch, backlog=1)
+            self._notifier = self._notifier or Notifier(self.core.runtime, self._on_change, self._loop, backlog=1)
             self._notifier.post(state)
         self.opened()
 
     def track_age(self, name: str) -> None:
         if name == "started":
-            self._has_leader, self._trusted_from = True, float("inf")
+            self._is_watching, self._has_leader = False, True
         elif name == "watching":
-            self._trusted_from, self._reported_code = now() + _PROBATION, ""
+            self._is_watching, self._reported_code = True, ""
         elif name in ("leaderLost", "leaderFound"):
             self._has_leader = name == "leaderFound"
-        elif self._has_leader and now() >= self._trusted_from:
+        elif self._is_watching and self._has_leader:
             self.confirmed = now()
-
-    def confirm(self) -> None:
-        """Records a linearizable read, which proves that the member has a leader."""
-        self.confirmed, self._trusted_from = now(), 0
 
     def recover(self, error: HoldfastError) -> bool:
         if self.is_open and not is_transient(error) and code_of(error) != self._reported_code:

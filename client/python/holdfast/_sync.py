@@ -201,7 +201,8 @@ class Client(BaseClient):
     def close(self) -> None:
         """Ends all waits, watches and registrations, and frees the client's threads and descriptors.
 
-        A held lock is reported as lost, but stays held until its block exits. The client then finishes closing.
+        The work under a held lock is signalled as after a loss, but the lock stays held until its block exits.
+        The client then finishes closing.
         """
         core = self._core
         core.begin_close()

@@ -19,7 +19,7 @@ from ._front import (BaseClient, BaseLock, BaseRegistration, BaseResolver, BaseS
 from ._locks import Candidacy, Hold, LeaderFeed, lock_terms
 from ._model import (Compare, Data, Entry, Health, Leader, Listing, Revision, Step, TransactionResult, key_range,
                      transaction_json)
-from ._runtime import Launcher
+from ._runtime import Loop
 from ._services import Registrar, ServiceView
 from ._settings import Snapshot
 from ._subscription import Feed
@@ -79,13 +79,13 @@ class _Closing(Handle[R]):
 class Opening(Coroutine[Any, Any, H]):
     """A coroutine that returns a handle. `async with` enters the handle without a separate `await`."""
 
-    def __init__(self, create: Callable[[Launcher], H]) -> None:
+    def __init__(self, create: Callable[[Loop], H]) -> None:
         self._coroutine = self._open(create)
         self._handle: H
 
     @staticmethod
-    async def _open(create: Callable[[Launcher], H]) -> H:
-        handle = create(asyncio.get_running_loop().call_soon_threadsafe)
+    async def _open(create: Callable[[Loop], H]) -> H:
+        handle = create(asyncio.get_running_loop())
         try:
             await _run(handle._opening())
             return handle
@@ -172,8 +172,6 @@ class Lock(BaseLock, _Closing[Hold]):
         self._block = self._resource.on_signal = None
         try:
             await self._close(in_block=True)
-            if is_own_cancellation:
-                raise self._resource.loss()
         except LockLostError:
             if is_own_cancellation or replaces(error):
                 raise
@@ -284,7 +282,7 @@ class Client(BaseClient):
         return Opening(lambda _: Watch(self, _keys.KeyFeed(self._core, key_range(key, prefix), start_revision)))
 
     def follow(self, prefix: str, *, on_change: Callable[[Snapshot], object] | None = None) -> Opening[Settings]:
-        return Opening(lambda launch: Settings(self, _keys.KeyView(self._core, prefix, _plain(on_change), launch)))
+        return Opening(lambda loop: Settings(self, _keys.KeyView(self._core, prefix, _plain(on_change), loop)))
 
     def lock(self, name: str, *, ttl: float = 10, wait: float | None = None, shared: bool = False,
              permits: int | None = None, also: Iterable[str] = (), delay: float = 0, once: str | None = None,
@@ -292,14 +290,14 @@ class Client(BaseClient):
              on_lost: Callable[[LockLostError], object] | None = None) -> Opening[Lock]:
         terms = lock_terms(shared, permits, also, delay, once, at_least)
         return Opening(
-            lambda launch: Lock(self, Hold(self._core, name, terms, ttl, wait, owner, _plain(on_lost), launch)))
+            lambda loop: Lock(self, Hold(self._core, name, terms, ttl, wait, owner, _plain(on_lost), loop)))
 
     def campaign(self, name: str, value: str, *, ttl: float = 10, wait: float | None = None,
                  owner: str | None = None, on_lost: Callable[[LockLostError], object] | None = None,
                  on_resign: Callable[[], object] | None = None) -> Opening[Leadership]:
-        def create(launch: Launcher) -> Leadership:
+        def create(loop: Loop) -> Leadership:
             terms = {"mode": "candidate", "value": value}
-            hold = Candidacy(self._core, name, terms, ttl, wait, owner, _plain(on_lost), launch)
+            hold = Candidacy(self._core, name, terms, ttl, wait, owner, _plain(on_lost), loop)
             hold.on_resign = _plain(on_resign)
             return Leadership(self, hold)
 
@@ -319,8 +317,8 @@ class Client(BaseClient):
                  on_lost: Callable[[RejectedError], object] | None = None) -> Opening[Registration]:
         instance = instance_json(id, address, port, weight, tags, metadata, ports, zone, version, strict_health,
                                  check_ttl)
-        return Opening(lambda launch: Registration(
-            self, Registrar(self._core, service, instance, health, ttl, _plain(on_lost), launch)))
+        return Opening(lambda loop: Registration(
+            self, Registrar(self._core, service, instance, health, ttl, _plain(on_lost), loop)))
 
     def resolver(self, service: str, *, tags: Iterable[str] = ()) -> Opening[Resolver]:
         return Opening(lambda _: Resolver(self, ServiceView(self._core, service, tags)))

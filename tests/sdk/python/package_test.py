@@ -1,0 +1,65 @@
+"""The SDK as a user receives it: its types, its two ways of installation, and its README."""
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+
+from sdk_case import ROOT, SDK, SdkCase
+
+EXAMPLES = re.findall(r"```python\n(.*?)```", (SDK / "README.md").read_text(), re.S)
+PIP = ["-m", "pip", "--isolated", "--disable-pip-version-check", "--no-cache-dir"]
+OFFLINE = ["--no-index", "--no-build-isolation"]
+
+
+class Package(SdkCase):
+    def setUp(self):
+        super().setUp()
+        self.dir = pathlib.Path(tempfile.mkdtemp(prefix="holdfast-test."))
+        self.addCleanup(shutil.rmtree, self.dir)
+
+    def command(self, *words, **variables):
+        environment = {name: value for name, value in os.environ.items() if not name.startswith(("PYTHON", "GIT_"))}
+        done = subprocess.run(words, cwd=self.dir, env=environment | variables, capture_output=True, text=True, timeout=200,
+                              check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        return done.stdout
+
+    def prepare_installation(self):
+        """Copies the SDK, because a build writes into the source tree. Returns the Python of a new environment."""
+        shutil.copytree(SDK, self.dir / "clone/client/python")
+        self.command(sys.executable, "-m", "venv", "--system-site-packages", "--without-pip", "venv")
+        return self.dir / "venv/bin/python"
+
+    def assert_installed(self, python):
+        place, version = self.command(python, "-c", "import holdfast.aio, holdfast.testing, importlib.metadata as m\n"
+                                      "print(holdfast.__path__[0], m.version('holdfast-client'), sep='\\n')").splitlines()
+        self.assertTrue(pathlib.Path(place).is_relative_to(self.dir / "venv"), place)
+        self.assertTrue(pathlib.Path(place, "py.typed").exists())
+        self.assertIn(f"project(holdfast VERSION {version} ", (ROOT / "CMakeLists.txt").read_text())
+
+    def test_a_wheel_installs(self):
+        python = self.prepare_installation()
+        self.command(python, *PIP, "wheel", *OFFLINE, "--no-deps", "./clone/client/python")
+        self.command(python, *PIP, "install", *OFFLINE, *self.dir.glob("holdfast_client-*-py3-none-any.whl"))
+        self.assert_installed(python)
+
+    def test_a_local_git_url_installs(self):
+        python = self.prepare_installation()
+        git = ["git", "-C", "clone", "-c", "user.name=Test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false"]
+        for words in (["init"], ["add", "."], ["commit", "-m", "Add the SDK"]):
+            self.command(*git, *words)
+        self.command(python, *PIP, "install", *OFFLINE, f"git+file://{self.dir}/clone#subdirectory=client/python")
+        self.assert_installed(python)
+
+    def test_the_sdk_and_the_readme_pass_strict_type_checks(self):
+        for number, example in enumerate(EXAMPLES):
+            (self.dir / f"example_{number}.py").write_text(example)
+        self.command("mypy", "--strict", "--python-version=3.10", "--cache-dir=/dev/null", SDK / "holdfast",
+                     *self.dir.glob("example_*.py"))
+
+    def test_the_code_in_the_readme_runs(self):
+        outputs = [self.run_program(example.replace("127.0.0.1:2379", self.endpoint)) for example in EXAMPLES]
+        self.assertEqual(outputs, ["1 True 4\n8081\n", "deployed\n", "the loss was reported\n"])

@@ -1,0 +1,112 @@
+"""The lease clock, and the guards that keep requests and secrets from going astray."""
+import contextlib
+import http.server
+import logging
+import os
+import select
+import socket
+import threading
+import time
+import traceback
+from unittest import mock
+
+from cluster import eventually
+from sdk_case import PATIENCE, SdkCase, holdfast
+
+SECRET = "correct-horse-battery"
+
+
+class Stranger(http.server.ThreadingHTTPServer):
+    """Records requests. It responds to POST with `response`, and tunnels CONNECT to `target`."""
+
+    def __init__(self, case, response=b""):
+        super().__init__(("127.0.0.1", 0), StrangerHandler)
+        self.endpoint, self.response, self.requests = f"127.0.0.1:{self.server_port}", response, []
+        self.target = ("127.0.0.1", int(case.endpoint.split(":")[1]))
+        threading.Thread(target=self.serve_forever, args=(0.02,)).start()
+        case.addCleanup(self.server_close)
+        case.addCleanup(self.shutdown)
+
+
+class StrangerHandler(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        self.server.requests.append(self.path)
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.wfile.write(self.server.response)
+
+    def do_CONNECT(self):
+        self.server.requests.append(self.path)
+        with socket.create_connection(self.server.target) as member, contextlib.suppress(OSError):
+            self.wfile.write(b"HTTP/1.1 200 OK\r\n\r\n")
+            other = {member: self.connection, self.connection: member}
+            while data := (source := select.select(list(other), [], [])[0][0]).recv(65536):
+                other[source].sendall(data)
+
+
+class Clock(SdkCase):
+    def test_a_suspend_ends_safety_before_any_timer_fires(self):
+        real, lost = time.clock_gettime, threading.Event()
+        lock = self.connect().lock(self.name, ttl=600, on_lost=lambda _: lost.set())
+        with mock.patch("time.clock_gettime", lambda clock: real(clock) + (541 if clock == time.CLOCK_BOOTTIME else 0)):
+            self.assertFalse(lock.is_safe())
+            self.assertTrue(lost.wait(PATIENCE), "the callback waited for the monotonic clock")
+        self.assertFalse(lock.is_safe(), "the loss must be final")
+        self.assertRaises(holdfast.LockLostError, lock.release)
+
+    def test_the_portable_clock_takes_the_larger_of_monotonic_and_wall_time(self):
+        with mock.patch("holdfast._clock.time") as clocks:
+            clocks.monotonic.side_effect = [0, 1, 2, 3]
+            clocks.time.side_effect = [1000, 1100, 500, 560]  # a suspend, a step back, and another suspend
+            clock = holdfast._clock.PortableClock()
+            self.assertEqual([clock(), clock(), clock()], [100, 101, 161])
+
+
+class Requests(SdkCase):
+    def proxy_variables(self, proxy, exempt=""):
+        names = ("http_proxy", "https_proxy", "all_proxy", "HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY")
+        return mock.patch.dict(os.environ, dict.fromkeys(names, f"http://{proxy.endpoint}"), no_proxy=exempt, NO_PROXY=exempt)
+
+    def test_proxy_variables_are_ignored(self):
+        proxy = Stranger(self)
+        with self.proxy_variables(proxy):
+            self.connect().put(self.name, "x")
+        self.assertEqual(proxy.requests, [])
+
+    def test_a_proxy_is_used_on_request(self):
+        proxy = Stranger(self)
+        with self.proxy_variables(proxy, exempt="127.0.0.1"):
+            self.connect(proxy_from_environment=True).put(self.name, "x")
+        self.assertEqual(proxy.requests, [])
+        with self.proxy_variables(proxy):
+            self.assertEqual(self.connect(proxy_from_environment=True).get(self.name).text, "x")
+        self.assertEqual(set(proxy.requests), {self.endpoint})
+
+    def test_redirects_are_not_followed(self):
+        target = Stranger(self)
+        redirector = Stranger(self, f"HTTP/1.1 307 Moved\r\nLocation: http://{target.endpoint}/\r\nContent-Length: 0\r\n\r\n".encode())
+        with holdfast.Client([redirector.endpoint], token=SECRET, timeout=1, discover=False) as client:
+            with self.assertRaisesRegex(holdfast.RejectedError, "unavailable"):
+                client.put(self.name, "x")
+        eventually(lambda: redirector.requests, "the request arrives")
+        self.assertEqual(target.requests, [])
+
+    def test_secrets_appear_in_no_repr_error_or_log(self):
+        echo = Stranger(self, f"{SECRET}\r\n\r\n".encode())
+        texts = []
+        attempts = [([self.endpoint], {"user": "ana", "password": SECRET}), ([echo.endpoint], {"user": "ana", "password": SECRET}),
+                    ([echo.endpoint], {"token": SECRET}), ([self.endpoint], {"token": SECRET + "\r\nX: y"}),
+                    ([f"http://ana:{SECRET}@{self.endpoint}"], {})]
+        with self.assertLogs(level=logging.DEBUG) as logs:
+            for endpoints, options in attempts:
+                try:
+                    with holdfast.Client(endpoints, timeout=0.5, discover=False, **options) as client:
+                        texts += [repr(client), repr(vars(client)), repr(client._core.options)]
+                        client.get(self.name)
+                except holdfast.HoldfastError as error:
+                    texts += [repr(error), *traceback.format_exception(error)]
+            client = self.connect()
+            client.put(self.name, SECRET)
+            settings = client.follow(self.name)
+            texts += [repr(settings), repr(settings.snapshot()), repr(settings.get_int(self.name, 0))]
+        self.assertGreaterEqual(sum("Traceback" in text for text in texts), 4)
+        self.assertNotIn(SECRET, "".join(texts + logs.output))

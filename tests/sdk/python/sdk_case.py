@@ -1,0 +1,64 @@
+"""The base class of the Python SDK's tests. The tests of a class share one server."""
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import textwrap
+import unittest
+import urllib.request
+
+from cluster import eventually
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+SDK = ROOT / "client/python"
+sys.path.insert(0, str(SDK))
+for variable in [name for name in os.environ if name.startswith("HOLDFAST_") and name != "HOLDFAST_BIN"]:
+    del os.environ[variable]
+
+import holdfast.testing  # noqa: E402
+
+PATIENCE = 30
+
+
+class SdkCase(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.server = holdfast.testing.start_server()
+        cls.addClassCleanup(cls.server.close)
+        cls.endpoint = cls.server.endpoints[0]
+
+    def setUp(self):
+        self.name = self.id().rpartition(".")[2]
+
+    def connect(self, **options):
+        client = holdfast.Client(self.server.endpoints, **{"timeout": PATIENCE} | options)
+        self.addCleanup(client.close)
+        return client
+
+    def api(self, method, **request):
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with opener.open(f"http://{self.endpoint}/v1/{method}", json.dumps(request).encode(), PATIENCE) as response:
+            return json.load(response)
+
+    def leases(self):
+        return {lease["lease"] for lease in self.api("leases/list")["leases"]}
+
+    def claims(self, part):
+        """Returns the "holders" or the "queue" of the test's lock."""
+        return [claim for lock in self.api("locks/show", lock=self.name)["locks"] for claim in lock[part]]
+
+    def await_no_leases_except(self, leases):
+        eventually(lambda: self.leases() <= leases, "the leases are revoked")
+
+    def environment(self):
+        return os.environ | {"PYTHONPATH": str(SDK), "HOLDFAST_ENDPOINTS": self.endpoint, "NAME": self.name,
+                             "HOLDFAST_TIMEOUT": f"{PATIENCE}s", "PYTHONDONTWRITEBYTECODE": "1"}
+
+    def run_program(self, source):
+        """Runs a program that must succeed without warnings, and returns its output. NAME is the test's name."""
+        prelude = "import os, sys, threading, time, holdfast\nNAME = os.environ['NAME']\n"
+        done = subprocess.run([sys.executable, "-W", "error::ResourceWarning", "-c", prelude + textwrap.dedent(source)],
+                              env=self.environment(), capture_output=True, text=True, timeout=120, check=False)
+        self.assertEqual((done.returncode, done.stderr), (0, ""), done.stdout)
+        return done.stdout
