@@ -27,7 +27,9 @@ class Cancellation(Scenario):
         lock = self.lock(client, delay_ms=50_000)
         until(lambda: self.cluster.tokens(self.name), "the lock is granted")
         client.call("cancel", handle=lock)
-        if "ok" in client.response(lock):  # A retry on another connection was faster than the cancellation.
+        response = client.response(lock)
+        self.proxy.disconnect()
+        if "ok" in response:  # A retry on another connection was faster than the cancellation.
             client.release(lock)
         self.await_no_leases_except(leases)
         self.assertEqual(self.cluster.lock_state(self.name)["delayMs"], 0, "the cancellation started the lock delay")

@@ -1,5 +1,6 @@
 """The suite's side of the adapter protocol in README.md."""
 import collections
+import contextlib
 import itertools
 import json
 import subprocess
@@ -63,7 +64,8 @@ class Driver:
     def stop(self):
         """Checks the exit status, which is how sanitizers and race detectors report their findings."""
         try:
-            self.running.process.stdin.close()
+            with contextlib.suppress(BrokenPipeError):
+                self.running.process.stdin.close()
             status = self.running.end(LIMIT)
             if status != 0:
                 raise AdapterFailure(f"exit status {status}\nstderr: {self.log()[-6000:]}")
