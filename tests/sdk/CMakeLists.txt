@@ -11,7 +11,7 @@ include(${CMAKE_SOURCE_DIR}/tests/cluster/process_test.cmake)
 # The Python SDK needs h11, which Debian installs for its own Python.
 set(Python3_EXECUTABLE /usr/bin/python3)
 
-set(scenarios keys watches locks cancellation services failover connections)
+set(scenarios keys watches locks cancellation services faults connections)
 foreach(sdk python asyncio go cpp)
   holdfast_process_tests("sdk ${sdk}" ${scenarios})
   list(TRANSFORM scenarios PREPEND "sdk ${sdk}: " OUTPUT_VARIABLE names)

@@ -1,4 +1,4 @@
-"""Watches and follow() on one member. failover_test.py moves them between members."""
+"""Watches and follow() on one member. faults_test.py moves them between members."""
 import itertools
 import time
 
