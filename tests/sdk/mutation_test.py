@@ -53,6 +53,14 @@ class Mutations(unittest.TestCase):
                    "_Assembler(self._keys, Position(self._stream.position.revision - 1) if self.is_open else self._stream.position)",
                    "watches_test: arrives_whole_and_once", "not the next whole revision")
 
+    def test_a_hung_member_is_noticed_late(self):
+        self.check("_subscription.py", "_HEARTBEAT = 0.5", "_HEARTBEAT = 2.5",
+                   "faults_test: leaves_a_stopped_member", "the watch missed the limit")
+
+    def test_a_member_without_a_leader_is_kept(self):
+        self.check("_transport.py", 'if name == "leaderLost"', "if False",
+                   "faults_test: leaves_a_partitioned_member", "the event revision")
+
     def test_a_registration_overrides_an_operator(self):
         self.check("_services.py", 'request["registeredAt"] = self._revision', "pass",
                    "services_test: does_not_return", "the instance stays deregistered")
