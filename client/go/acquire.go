@@ -47,7 +47,8 @@ func AtLeast(hold time.Duration) LockOption {
 	return func(c *claim) { c.setDuration("atLeastMs", "minimum hold time", hold) }
 }
 
-// Once grants the lock only once for the named run. Later requests fail with ErrLockHeld for 30 days.
+// Once grants the lock only once for the named run. Later requests fail with ErrLockHeld for 30 days. An
+// interrupted request fails with ErrUnknown, because a grant may have used up the run.
 func Once(run string) LockOption { return func(c *claim) { c.fields.setIf(run != "", "once", run) } }
 
 // WithOwner sets the label that "holdfast locks" shows. The default is HOST:PID.
@@ -65,12 +66,10 @@ type claim struct {
 	deadline time.Time // of a bounded wait
 }
 
-// The client never repeats an acquisition under the same lease, so one attempt number is sufficient.
-const attemptNumber = 1
-
 func (cl *claim) setMode(mode string) {
 	if other, ok := cl.fields["mode"]; ok && other != mode {
-		cl.invalid = reject(ErrInvalidArgument, "a lock cannot have both the modes %s and %s; choose one", other, mode)
+		cl.invalid = reject(ErrInvalidArgument,
+			"a lock cannot have both the modes %s and %s; choose one", other, mode)
 	}
 	cl.fields["mode"] = mode
 }
@@ -88,7 +87,8 @@ func (cl *claim) validate() error {
 		}
 	}
 	if cl.wait < 0 {
-		return reject(ErrInvalidArgument, "the wait limit is %v; use a positive duration, or TryLock", cl.wait)
+		return reject(ErrInvalidArgument,
+			"the wait limit is %v; use a positive duration, or TryLock", cl.wait)
 	}
 	if cl.invalid != nil {
 		return cl.invalid
@@ -96,8 +96,8 @@ func (cl *claim) validate() error {
 	return checkTTL(cl.ttl)
 }
 
-// Lock waits for a lock, which is exclusive by default. Each call has its own lease, so two calls exclude each
-// other even within one goroutine. The caller must call Release.
+// Lock waits for a lock, which is exclusive by default. Each request has its own lease, so two calls exclude
+// each other even within one goroutine. The caller must call Release.
 //
 // Lock fails with ErrUnavailable if no member is reachable at the start. A request that is already waiting
 // keeps its place through outages. If ctx ends during the wait, the request is removed from the queue. If ctx
@@ -125,8 +125,14 @@ func (c *Client) acquire(parent context.Context, cl *claim, options []LockOption
 		return nil, err
 	}
 	defer leave()
+	logged := false
 	for outlastsOutages := cl.fields["mode"] == "candidate"; ; outlastsOutages = cl.queue {
-		lease, err := c.grant(ctx, cl.ttl)
+		var err error
+		lease := c.spares.take(cl.name, cl.ttl)
+		isSpare := lease != nil
+		if !isSpare {
+			lease, err = c.grant(ctx, cl.ttl)
+		}
 		if err == nil {
 			var lock *Lock
 			if lock, err = c.claimUnder(ctx, parent, cl, lease); err == nil {
@@ -136,12 +142,17 @@ func (c *Client) acquire(parent context.Context, cl *claim, options []LockOption
 		switch {
 		case ctx.Err() != nil:
 			return nil, c.explain(err)
+		case isSpare && hasCode(err, ErrLeaseNotFound):
 		case !hasCode(err, ErrLeaseNotFound) && !(outlastsOutages && hasCode(err, ErrUnavailable)):
 			return nil, err
 		case !cl.queue:
-			return nil, reject(ErrUnavailable, "the lease ended before lock %q was granted; use a longer TTL", cl.name)
+			return nil, reject(ErrUnavailable,
+				"the lease ended before lock %q was granted; use a longer TTL", cl.name)
 		case cl.bounded && time.Now().After(cl.deadline):
 			return nil, cl.timedOut()
+		case !logged && hasCode(err, ErrUnavailable):
+			logged = true
+			c.log.Printf("holdfast: still waiting for lock %q: %v", cl.name, err)
 		}
 	}
 }
@@ -167,6 +178,7 @@ func (c *Client) claimUnder(ctx, parent context.Context, cl *claim, lease *lease
 	if err == nil {
 		var lock *Lock
 		if lock, err = c.holdWhenSafe(waiting, parent, cl.name, token, lease); err == nil {
+			lock.isSettled = !s.ambiguous && len(cl.also) == 0
 			return lock, nil
 		}
 	}
@@ -174,20 +186,21 @@ func (c *Client) claimUnder(ctx, parent context.Context, cl *claim, lease *lease
 	undecided := s.ambiguous || token != 0
 	c.cleanUp(func(ctx context.Context) {
 		if undecided { // Revoking the lease alone would start the lock delay and keep the minimum hold time.
-			body := object{"lock": cl.name, "lease": lease.id, "attempt": attemptNumber}
+			body := object{"lock": cl.name, "lease": lease.id, "attempt": lease.attempt}
 			_ = c.retry(ctx, &request{method: "locks/cancel", body: body, timeout: lease.ttl})
 		}
 		c.revoke(ctx, lease)
 	})
 	switch _, isRun := cl.fields["once"]; {
-	case isRun && undecided && !hasCode(err, ErrLockHeld, ErrWaitTimedOut, ErrLeaseNotFound):
+	case isRun && undecided && (waiting.Err() != nil || !hasCode(err, ErrLockHeld, ErrWaitTimedOut)):
 		return nil, &unknownError{"the run may have been used up, although its lock is not held", ctx.Err()}
 	case ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded):
 		return nil, err
 	case cl.queue:
 		return nil, cl.timedOut()
 	}
-	return nil, reject(ErrUnavailable, "lock %q was not granted within %v: %s", cl.name, c.timeout, s.lastFailure())
+	return nil, reject(ErrUnavailable,
+		"lock %q was not granted within %v: %s", cl.name, c.timeout, s.lastFailure())
 }
 
 // limit ends a bounded wait locally too, because the cluster's clock can lag during an election.
@@ -205,14 +218,15 @@ func (cl *claim) remaining() time.Duration { return longer(time.Until(cl.deadlin
 
 func (cl *claim) body(lease *lease) object {
 	f := cl.fields
-	f["lock"], f["lease"], f["attempt"], f["queue"] = cl.name, lease.id, attemptNumber, cl.queue
+	f["lock"], f["lease"], f["attempt"], f["queue"] = cl.name, lease.id, lease.attempt, cl.queue
 	f.setIf(len(cl.also) > 0, "also", cl.also)
 	f.setIf(cl.queue && cl.bounded, "waitMs", milliseconds(cl.remaining()))
 	return object{"acquire": f}
 }
 
 // holdWhenSafe waits for a renewal if necessary, because a grant can arrive long after it was made.
-func (c *Client) holdWhenSafe(ctx, parent context.Context, name string, token uint64, lease *lease) (*Lock, error) {
+func (c *Client) holdWhenSafe(ctx, parent context.Context, name string, token uint64,
+	lease *lease) (*Lock, error) {
 	l := &Lock{client: c, name: name, lease: lease, lost: make(chan struct{})}
 	l.token.Store(token)
 	l.work, l.stopWork = c.untilClose(parent)
@@ -224,7 +238,7 @@ func (c *Client) holdWhenSafe(ctx, parent context.Context, name string, token ui
 			return nil, reject(ErrLeaseNotFound, "the lease ended during the grant")
 		case <-ctx.Done():
 			l.stopWork()
-			return nil, interrupted(ctx, "waiting for a lease renewal")
+			return nil, waitEnded(ctx, "waiting for a lease renewal")
 		}
 	}
 	c.addUsers(1)

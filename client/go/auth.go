@@ -27,7 +27,8 @@ func newSecretSource(name string, value Secret, path string) (*secretSource, err
 	s, text := &secretSource{}, string(value)
 	if path != "" {
 		if value != "" {
-			return nil, reject(ErrInvalidArgument, "both %s and %[1]sFile are set; use one or the other", name)
+			return nil, reject(ErrInvalidArgument,
+				"both %s and %[1]sFile are set; use one or the other", name)
 		}
 		var err error
 		if text, err = readSecret(path); err != nil {
@@ -110,8 +111,9 @@ func newAuthenticator(c *Client, o Options) (a *authenticator, err error) {
 	hasPassword := o.Password != "" || o.PasswordFile != ""
 	switch {
 	case o.Token != "" || o.TokenFile != "":
-		if a.secret, err = newSecretSource("Token", o.Token, o.TokenFile); err == nil && !isToken(a.secret.get()) {
-			err = reject(ErrInvalidArgument, `the token is not one word; use the output of "holdfast user token"`)
+		a.secret, err = newSecretSource("Token", o.Token, o.TokenFile)
+		if err == nil && !isToken(a.secret.get()) {
+			err = reject(ErrInvalidArgument, `the token is not one word; get one from "holdfast user token"`)
 		}
 	case o.User == "" && hasPassword:
 		err = reject(ErrInvalidArgument, "a password needs a user; set User or HOLDFAST_USER")
@@ -127,8 +129,8 @@ func newAuthenticator(c *Client, o Options) (a *authenticator, err error) {
 
 // isToken reports whether text fits in a header. The error of net/http would contain the token.
 func isToken(text string) bool {
-	text = trim(text)
-	return text != "" && strings.IndexFunc(text, func(r rune) bool { return r <= ' ' || r >= unicode.MaxASCII }) < 0
+	isInvalid := func(r rune) bool { return r <= ' ' || r >= unicode.MaxASCII }
+	return trim(text) != "" && strings.IndexFunc(trim(text), isInvalid) < 0
 }
 
 // token logs in if necessary. The token is empty without credentials, and while authentication is disabled.

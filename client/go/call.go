@@ -96,8 +96,8 @@ func (r *request) verdict(f *failure) error {
 		return f.rejection()
 	case hasCode(f.Code, ErrDiskFull, ErrLimitExceeded):
 		return nil
-	case hasCode(f.Code, ErrNotLoggedIn, ErrInvalidToken, ErrWrongPassword, ErrPermissionDenied, ErrNotEnabled,
-		"wrong_cluster", "corrupt", "storage", "state_differs", "internal"):
+	case hasCode(f.Code, ErrNotLoggedIn, ErrInvalidToken, ErrWrongPassword, ErrPermissionDenied),
+		f.Code == ErrNotEnabled, f.isInternal():
 		return unknown
 	}
 	return f.rejection()
@@ -140,7 +140,8 @@ func (c *Client) attempt(ctx context.Context, p *pool, r *request, limit time.Du
 	}
 }
 
-func (c *Client) exchange(parent context.Context, p *pool, r *request, token string, limit time.Duration) *failure {
+func (c *Client) exchange(parent context.Context, p *pool, r *request, token string,
+	limit time.Duration) *failure {
 	ctx, cancel := context.WithTimeout(parent, limit)
 	defer cancel()
 	if ctx.Err() != nil {

@@ -28,6 +28,7 @@ type Client struct {
 	auth     *authenticator
 	sessions *sessions
 	keeper   *keeper
+	spares   *spares
 	calls    *pool
 	renewals *pool
 
@@ -74,6 +75,7 @@ func newClient(o Options, now func() instant) (*Client, error) {
 		return nil, err
 	}
 	c.sessions = &sessions{client: c, gate: make(gate, 1)}
+	c.spares = &spares{client: c, byKey: map[spareKey][]*spare{}}
 	c.keeper = &keeper{client: c, now: now, wake: make(chan struct{}, 1), leases: map[*lease]struct{}{}}
 	c.connected, c.disconnect = context.WithCancel(context.Background())
 	c.lingering, c.stopLingering = context.WithCancel(c.connected)
@@ -85,8 +87,8 @@ func newClient(o Options, now func() instant) (*Client, error) {
 }
 
 // Close interrupts all calls and watches, deregisters the client's instances, revokes its leases and closes
-// its connections. If the cluster is unavailable, Close gives up after Options.Timeout, and the leases expire.
-// Close always returns nil.
+// its connections. If the cluster is unavailable, Close gives up after Options.Timeout, and the leases
+// expire. Close always returns nil.
 //
 // Close does not release locks, because their work may still be running. It cancels the context of each held
 // lock, and the client keeps renewing that lock until Release is called.
@@ -100,6 +102,7 @@ func (c *Client) Close() error {
 		c.mu.Unlock()
 		deadline := time.AfterFunc(c.timeout, c.stopLingering)
 		defer deadline.Stop()
+		c.spares.flush()
 		c.tasks.Wait()
 		c.sessions.close(c.lingering)
 		c.addUsers(-1)

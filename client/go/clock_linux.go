@@ -20,6 +20,7 @@ func systemClock() func() instant {
 func bootTime() (time.Duration, bool) {
 	const clockBoottime = 7
 	var t syscall.Timespec
-	_, _, errno := syscall.RawSyscall(syscall.SYS_CLOCK_GETTIME, clockBoottime, uintptr(unsafe.Pointer(&t)), 0)
+	_, _, errno := syscall.RawSyscall(syscall.SYS_CLOCK_GETTIME, clockBoottime, uintptr(unsafe.Pointer(&t)),
+		0)
 	return time.Duration(t.Nano()), errno == 0
 }

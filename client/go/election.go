@@ -32,9 +32,10 @@ type Leadership struct {
 
 // Campaign waits until this candidate is elected. Observers of the election receive value, such as the
 // candidate's address. Campaign behaves like Lock, but also waits if the cluster is unavailable at the start.
-func (c *Client) Campaign(ctx context.Context, name, value string, options ...LockOption) (*Leadership, error) {
-	lock, err := c.acquire(ctx, &claim{name: name, queue: true, fields: object{"mode": "candidate", "value": value}},
-		options)
+func (c *Client) Campaign(ctx context.Context, name, value string,
+	options ...LockOption) (*Leadership, error) {
+	candidate := &claim{name: name, queue: true, fields: object{"mode": "candidate", "value": value}}
+	lock, err := c.acquire(ctx, candidate, options)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +103,8 @@ func (c *Client) Leader(ctx context.Context, name string) (Leader, error) {
 // An Observer reports the leaders of an election.
 type Observer struct{ feed feed[Leader] }
 
-// Observe watches an election. The context limits only the opening of the watch. Call Close to stop the watch.
+// Observe watches an election. The context limits only the opening of the watch. Call Close to stop the
+// watch.
 func (c *Client) Observe(ctx context.Context, name string) (*Observer, error) {
 	if err := checkElection(name); err != nil {
 		return nil, err
@@ -131,7 +133,8 @@ func (o *Observer) Next(ctx context.Context) (Leader, error) { return o.feed.nex
 // Close stops the observer.
 func (o *Observer) Close() { o.feed.close() }
 
-func (c *Client) watchLeader(ctx context.Context, s *stream, name string, report func(Leader, bool) error) error {
+func (c *Client) watchLeader(ctx context.Context, s *stream, name string,
+	report func(Leader, bool) error) error {
 	s.watch("locks", func() object { return object{"lock": name, "holdersOnly": true} })
 	s.handle = func(e *event) error {
 		if e.name != "locks" {

@@ -88,6 +88,15 @@ func interrupted(ctx context.Context, activity string) *RejectedError {
 	return err
 }
 
+// waitEnded is like interrupted, for a wait whose deadline can pass although the cluster is available.
+func waitEnded(ctx context.Context, activity string) *RejectedError {
+	err := interrupted(ctx, activity)
+	if err.Code == ErrUnavailable {
+		err.Code = ErrWaitTimedOut
+	}
+	return err
+}
+
 func hasCode(err error, codes ...Code) bool {
 	for _, code := range codes {
 		if errors.Is(err, code) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log"
-	"math"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -59,7 +58,7 @@ func (s *Snapshot) Int(key string, fallback int) int {
 func (s *Snapshot) Float(key string, fallback float64) float64 {
 	return parseSetting(s, key, fallback, "a number, such as 0.5", func(text string) (float64, bool) {
 		value, err := strconv.ParseFloat(text, 64)
-		return value, err == nil && !math.IsNaN(value) && !math.IsInf(value, 0) && !strings.ContainsAny(text, "xX_")
+		return value, err == nil && strings.Trim(text, "0123456789+-.eE") == "" // excludes NaN, Inf and hex
 	})
 }
 
@@ -73,7 +72,8 @@ func (s *Snapshot) Duration(key string, fallback time.Duration) time.Duration {
 	return parseSetting(s, key, fallback, "a duration, such as 500ms, 10s or 2m", parseDuration)
 }
 
-func parseSetting[T any](s *Snapshot, key string, fallback T, expected string, parse func(string) (T, bool)) T {
+func parseSetting[T any](s *Snapshot, key string, fallback T, expected string,
+	parse func(string) (T, bool)) T {
 	found := s.values[key]
 	if found == nil {
 		return fallback
@@ -121,7 +121,7 @@ func (c *Client) Follow(ctx context.Context, prefix string) (*Settings, error) {
 			}
 			from := at
 			at = position{}
-			return c.watchKeys(ctx, s, Prefix(prefix), from, true, func() {}, f.apply)
+			return c.watchKeys(ctx, s, Prefix(prefix), from, func() {}, f.apply)
 		})
 	})
 	if err != nil {
@@ -149,7 +149,7 @@ func (f *Settings) reread(ctx context.Context, c *Client, prefix string) (positi
 		}
 	}
 	f.freshness.confirm()
-	f.publish(values, at.revision, changed)
+	f.publish(values, at.next-1, changed)
 	return at, nil
 }
 
@@ -181,8 +181,8 @@ func (f *Settings) publish(values map[string]*setting, revision uint64, changed 
 	}
 }
 
-// OnChange calls notify with the newest snapshot after each later change, until Close is called. The calls run
-// one at a time on their own goroutine. If notify is slow, it skips intermediate snapshots.
+// OnChange calls notify with the newest snapshot after each later change, until Close is called. The calls
+// run one at a time on their own goroutine. If notify is slow, it skips intermediate snapshots.
 func (f *Settings) OnChange(notify func(*Snapshot)) {
 	changed := *f.changed.Load()
 	go func() {

@@ -19,7 +19,8 @@ type wireEntry struct {
 }
 
 func (e wireEntry) entry() Entry {
-	return Entry{string(e.Key), string(e.Value), uint64(e.CreateRevision), uint64(e.ModRevision), uint64(e.Version)}
+	return Entry{string(e.Key), string(e.Value), uint64(e.CreateRevision), uint64(e.ModRevision),
+		uint64(e.Version)}
 }
 
 type wireRange struct {
@@ -71,7 +72,10 @@ func (c *Client) Get(ctx context.Context, key string) (Entry, error) {
 // Options.Timeout applies to each page of 1 MiB.
 func (c *Client) List(ctx context.Context, prefix string) (entries []Entry, revision uint64, err error) {
 	entries, at, err := c.read(ctx, Prefix(prefix))
-	return entries, at.revision, err
+	if err != nil {
+		return nil, 0, err
+	}
+	return entries, at.next - 1, nil
 }
 
 func (c *Client) read(ctx context.Context, keys Range) (entries []Entry, at position, err error) {
@@ -81,7 +85,7 @@ func (c *Client) read(ctx context.Context, keys Range) (entries []Entry, at posi
 			return nil, position{}, err
 		}
 		if entries = page.appendTo(entries); !at.known {
-			at = position{known: true, revision: uint64(page.Revision), epoch: uint64(page.Epoch)}
+			at = position{known: true, next: uint64(page.Revision) + 1, epoch: uint64(page.Epoch)}
 		}
 		body = object{}
 		for name, value := range page.Next {
@@ -100,7 +104,8 @@ func (c *Client) Put(ctx context.Context, key, value string) (revision uint64, e
 // CompareAndSwap writes a key only if its ModRevision equals expected, and fails with ErrRevisionMismatch
 // otherwise. An expected revision of 0 requires that the key does not exist.
 func (c *Client) CompareAndSwap(ctx context.Context, key, value string, expected uint64) (uint64, error) {
-	revision, _, err := c.write(ctx, "put", object{"key": blob(key), "value": blob(value), "expected": expected})
+	put := object{"key": blob(key), "value": blob(value), "expected": expected}
+	revision, _, err := c.write(ctx, "put", put)
 	return revision, err
 }
 
@@ -117,7 +122,8 @@ func (c *Client) CompareAndDelete(ctx context.Context, key string, expected uint
 	return err
 }
 
-func (c *Client) write(ctx context.Context, verb string, fields object) (revision uint64, deleted int, err error) {
+func (c *Client) write(ctx context.Context, verb string,
+	fields object) (revision uint64, deleted int, err error) {
 	var result struct{ Revision, Deleted number }
 	err = c.call(ctx, &request{method: "config/" + verb, body: object{verb: fields}, result: &result,
 		effect: exactlyOnce})

@@ -19,6 +19,7 @@ type lease struct {
 	keeper  *keeper
 	id      uint64
 	ttl     time.Duration
+	attempt uint64 // counts the lock requests under this ID
 	ended   chan struct{}
 	renewed chan struct{} // signaled after each acknowledged renewal
 
@@ -39,7 +40,8 @@ type keeper struct {
 
 	mu       sync.Mutex
 	leases   map[*lease]struct{}
-	nextScan time.Time // zero while the keeper has no leases
+	nextScan time.Time // zero while the keeper is idle
+	wasUsed  bool      // since the last scan; keeps short-lived leases from waking an idle keeper every time
 }
 
 func checkTTL(ttl time.Duration) error {
@@ -51,7 +53,8 @@ func checkTTL(ttl time.Duration) error {
 }
 
 // grant creates a lease and starts renewing it. If ctx ends first, the request continues in the background,
-// because only its response identifies the lease that must be revoked. The caller must have entered the client.
+// because only its response identifies the lease that must be revoked. The caller must have entered the
+// client.
 func (c *Client) grant(ctx context.Context, ttl time.Duration) (*lease, error) {
 	if ctx.Err() != nil {
 		return nil, interrupted(ctx, "leases/grant")
@@ -70,7 +73,8 @@ func (c *Client) grant(ctx context.Context, ttl time.Duration) (*lease, error) {
 		r := &request{method: "leases/grant", body: object{"ttlMs": milliseconds(ttl)}, result: &result,
 			abandoned: ctx.Done()}
 		if o.err = c.retry(c.lingering, r); o.err == nil {
-			o.lease = c.keeper.add(uint64(result.Lease), time.Duration(result.TTLMs)*time.Millisecond, sent)
+			ttl := time.Duration(result.TTLMs) * time.Millisecond
+			o.lease = c.keeper.add(&lease{id: uint64(result.Lease), ttl: ttl, attempt: 1, sent: sent})
 		}
 		select {
 		case done <- o:
@@ -165,13 +169,28 @@ func (l *lease) emptyAfter(t time.Time) bool {
 	return l.emptySince.After(t)
 }
 
-func (k *keeper) add(id uint64, ttl time.Duration, sent instant) *lease {
-	l := &lease{keeper: k, id: id, ttl: ttl, sent: sent,
-		ended: make(chan struct{}), renewed: make(chan struct{}, 1)}
+// isFresh reports whether no renewal is due yet.
+func (l *lease) isFresh() bool {
+	l.keeper.mu.Lock()
+	defer l.keeper.mu.Unlock()
+	return l.keeper.now().since(l.sent) < l.ttl/4
+}
+
+// successor resumes the renewals of an ended lease for the next lock request. The previous lock keeps the
+// ended object, so that lock cannot become safe again.
+func (l *lease) successor() *lease {
+	l.keeper.mu.Lock()
+	next := &lease{id: l.id, ttl: l.ttl, attempt: l.attempt + 1, sent: l.sent}
+	l.keeper.mu.Unlock()
+	return l.keeper.add(next)
+}
+
+func (k *keeper) add(l *lease) *lease {
+	l.keeper, l.ended, l.renewed = k, make(chan struct{}), make(chan struct{}, 1)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.leases[l] = struct{}{}
-	k.scanWithin(ttl/3 - k.now().since(sent))
+	k.leases[l], k.wasUsed = struct{}{}, true
+	k.scanWithin(l.ttl/3 - k.now().since(l.sent))
 	return l
 }
 
@@ -211,10 +230,11 @@ func (k *keeper) run(ctx context.Context) {
 func (k *keeper) scan() (batches map[time.Duration][]*lease, next time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if len(k.leases) == 0 {
+	if len(k.leases) == 0 && !k.wasUsed {
 		k.nextScan = time.Time{}
 		return nil, time.Hour
 	}
+	k.wasUsed = false
 	now, next := k.now(), clockCheckInterval
 	batches = map[time.Duration][]*lease{}
 	for l := range k.leases {

@@ -23,8 +23,10 @@ type Lock struct {
 	releaseOnce sync.Once
 	outcome     error // of Release
 
-	// Requests that use the token hold mu for reading. Requests that invalidate the token hold mu for writing.
+	// Requests that use the token hold mu for reading. Requests that invalidate the token hold mu for
+	// writing.
 	mu          sync.RWMutex
+	isSettled   bool // no request with this lease can still arrive, so the lease may be reused
 	downgrading bool // a downgrade has an unknown outcome, so the token may be outdated
 }
 
@@ -35,15 +37,16 @@ func (l *Lock) Name() string { return l.name }
 // at any time, so pass the token to the protected resource, and let the resource reject lower tokens.
 func (l *Lock) Token() uint64 { return l.token.Load() }
 
-// IsSafe reports whether the lock's lease is certain not to have expired. IsSafe reads a clock that runs during
-// suspend, and depends on no timer. Once IsSafe has returned false, it never returns true again.
+// IsSafe reports whether the lock's lease is certain not to have expired. IsSafe reads a clock that runs
+// during suspend, and depends on no timer. Once IsSafe has returned false, it never returns true again.
 func (l *Lock) IsSafe() bool { return l.lease.check() == "" && !l.releasing.Load() }
 
 // Context returns the context for the protected work. The context is cancelled when the lock is lost or
 // released, when the client is closed, and when the context of the acquiring call ends.
 func (l *Lock) Context() context.Context { return lockContext{l.work, l.lease} }
 
-// A lockContext checks the clock in Err, so that a process that has just resumed notices the loss immediately.
+// A lockContext checks the clock in Err, so that a process that has just resumed notices the loss
+// immediately.
 type lockContext struct {
 	context.Context
 	lease *lease
@@ -137,8 +140,10 @@ func (l *Lock) Downgrade(ctx context.Context) error {
 func (l *Lock) downgrade(ctx context.Context, send func(context.Context, *request) error) error {
 	var grant struct{ Token number }
 	body := object{"lock": l.name, "lease": l.lease.id, "token": l.Token()}
-	r := &request{method: "locks/downgrade", body: body, result: &grant, effect: idempotent, ambiguous: l.downgrading}
+	r := &request{method: "locks/downgrade", body: body, result: &grant, effect: idempotent,
+		ambiguous: l.downgrading}
 	err := send(ctx, r)
+	l.isSettled = l.isSettled && !r.ambiguous
 	if l.downgrading = err != nil && r.ambiguous; err == nil {
 		l.token.Store(uint64(grant.Token))
 	}
@@ -161,16 +166,19 @@ func (l *Lock) Release(ctx context.Context) error {
 			l.outcome = l.release(l.client.connected)
 		}
 		l.lease.end("the lock was released")
-		pending := errors.Is(l.outcome, ErrUnavailable) || errors.Is(l.outcome, ErrUnknown)
-		l.client.cleanUp(func(ctx context.Context) {
-			if pending { // Revoking the lease of a held lock would start the lock delay.
-				_ = l.release(ctx)
-			}
-			l.client.revoke(ctx, l.lease)
-		})
+		if l.outcome != nil || !l.isSettled || !l.client.spares.offer(l.name, l.lease) {
+			l.client.cleanUp(l.revoke)
+		}
 		l.client.addUsers(-1)
 	})
 	return l.outcome
+}
+
+func (l *Lock) revoke(ctx context.Context) {
+	if errors.Is(l.outcome, ErrUnavailable) || errors.Is(l.outcome, ErrUnknown) {
+		_ = l.release(ctx) // Revoking the lease of a held lock would start the lock delay.
+	}
+	l.client.revoke(ctx, l.lease)
 }
 
 func (l *Lock) release(ctx context.Context) error {

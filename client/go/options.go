@@ -37,7 +37,7 @@ type Options struct {
 	// DisableDiscovery restricts the client to Endpoints. By default, the client learns of all members.
 	DisableDiscovery bool
 	// Proxy selects an HTTP proxy, and disables discovery. Proxy variables are ignored unless you set this
-	// field to http.ProxyFromEnvironment.
+	// field to http.ProxyFromEnvironment. With a proxy, the TLS files are read only once.
 	Proxy func(*http.Request) (*url.URL, error)
 	// IgnoreEnvironment disables the HOLDFAST_* variables.
 	IgnoreEnvironment bool
@@ -64,7 +64,8 @@ func (o *Options) readEnvironment() error {
 	if text := variable("TIMEOUT"); o.Timeout == 0 && text != "" {
 		if o.Timeout, _ = parseDuration(text); o.Timeout == 0 {
 			return reject(ErrInvalidArgument,
-				"HOLDFAST_TIMEOUT: %q is not a duration greater than zero, such as 1500ms, 10s or 1m30s", text)
+				"HOLDFAST_TIMEOUT: %q is not a duration greater than zero, such as 1500ms, 10s or 1m30s",
+				text)
 		}
 	}
 	if o.Token == "" && o.TokenFile == "" {
@@ -107,7 +108,8 @@ func (o *Options) complete() error {
 			return err
 		}
 		if https && o.TLS.Mode == TLSOff {
-			return reject(ErrInvalidArgument, "endpoint %q needs TLS, but TLS is off; use %s", endpoint, address)
+			return reject(ErrInvalidArgument,
+				"endpoint %q needs TLS, but TLS is off; use %s", endpoint, address)
 		}
 		if addresses[i] = address; https {
 			o.TLS.Mode = TLSRequired
@@ -121,7 +123,8 @@ var endpointPattern = regexp.MustCompile(`(?i)^(?:http(s?)://)?((?:[\w.-]+|\[[\w
 
 func parseEndpoint(text string) (address string, https bool, err error) {
 	if strings.Contains(text, "@") { // The message must not repeat a password.
-		return "", false, reject(ErrInvalidArgument, "an endpoint contains a user; set User and Password instead")
+		return "", false, reject(ErrInvalidArgument,
+			"an endpoint contains a user; set User and Password instead")
 	}
 	if match := endpointPattern.FindStringSubmatch(trim(text)); match != nil {
 		_, port, _ := net.SplitHostPort(match[2])
@@ -130,7 +133,8 @@ func parseEndpoint(text string) (address string, https bool, err error) {
 		}
 	}
 	return "", false, reject(ErrInvalidArgument,
-		"endpoint %q is not HOST:PORT with a port from 1 to 65535, such as 127.0.0.1:2379 or [::1]:2379", text)
+		"endpoint %q is not HOST:PORT with a port from 1 to 65535, such as 127.0.0.1:2379 or [::1]:2379",
+		text)
 }
 
 const byteOrderMark = "\uFEFF"

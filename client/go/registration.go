@@ -47,7 +47,8 @@ type Registration struct {
 
 // Register registers an instance of a service until Close is called, and replaces any instance with the same
 // ID. The context limits only the first registration.
-func (c *Client) Register(ctx context.Context, service string, instance Instance, options RegisterOptions) (*Registration, error) {
+func (c *Client) Register(ctx context.Context, service string, instance Instance,
+	options RegisterOptions) (*Registration, error) {
 	r := &Registration{client: c, service: service, id: instance.ID, ttl: options.TTL,
 		done: make(chan struct{}), wake: make(chan struct{}, 1), gate: make(gate, 1),
 		instance: instance.wire(), health: instance.Health, note: instance.Note}
@@ -61,8 +62,8 @@ func (c *Client) Register(ctx context.Context, service string, instance Instance
 		return nil, err
 	}
 	if options.CheckInterval < 0 {
-		return nil, reject(ErrInvalidArgument, "CheckInterval is %v; use a positive duration, or 0 for no check",
-			options.CheckInterval)
+		return nil, reject(ErrInvalidArgument,
+			"CheckInterval is %v; use a positive duration, or 0", options.CheckInterval)
 	}
 	r.instance.setIf(options.CheckInterval > 0, "check",
 		object{"kind": "ttl", "intervalMs": milliseconds(options.CheckInterval)})
@@ -97,7 +98,8 @@ func (r *Registration) register(ctx context.Context) error {
 	body := object{"service": r.service, "instance": r.instance}
 	body.setIf(r.revision != 0, "registeredAt", r.revision)
 	var result struct{ Revision number }
-	err := r.client.retry(ctx, &request{method: "registry/register", body: body, result: &result, effect: idempotent})
+	err := r.client.retry(ctx,
+		&request{method: "registry/register", body: body, result: &result, effect: idempotent})
 	switch {
 	case err == nil:
 		r.revision, r.registeredAt, r.unreported = uint64(result.Revision), time.Now(), false
@@ -167,7 +169,8 @@ func (r *Registration) report(err error) {
 		}
 	}
 	if err != nil && previous == nil {
-		r.client.log.Printf("holdfast: instance %q of service %q may not be registered: %v", r.id, r.service, err)
+		r.client.log.Printf("holdfast: instance %q of service %q may not be registered: %v", r.id, r.service,
+			err)
 	}
 }
 
@@ -232,8 +235,8 @@ func (r *Registration) SetHealth(ctx context.Context, health Health, note string
 func (r *Registration) Done() <-chan struct{} { return r.done }
 
 // Err returns the current problem, or nil. ErrInstanceNotFound means that an operator has deregistered the
-// instance, which is final. ErrNotHolder means that another process has registered the same ID, and the client
-// registers again when that instance is gone.
+// instance, which is final. ErrNotHolder means that another process has registered the same ID, and the
+// client registers again when that instance is gone.
 func (r *Registration) Err() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

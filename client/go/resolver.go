@@ -16,8 +16,9 @@ const (
 
 // A Resolver watches a service and picks instances from memory. It keeps the last list during an outage.
 //
-// The resolver fails open. If all instances are critical, it uses those that have passed before. If the leases
-// of all instances have expired, which often indicates a network partition, it uses the last known instances.
+// The resolver fails open. If all instances are critical, it uses those that have passed before. If the
+// leases of all instances have expired, which often indicates a network partition, it uses the last known
+// instances.
 type Resolver struct {
 	service      string
 	subscription subscription
@@ -33,17 +34,20 @@ type target struct {
 	excludedUntil time.Time
 }
 
-// Resolver opens a resolver for the instances of a service that have all the given tags. The context limits only
-// the wait for the first list. Call Close to stop the resolver.
+// Resolver opens a resolver for the instances of a service that have all the given tags. The context limits
+// only the wait for the first list. Call Close to stop the resolver.
 func (c *Client) Resolver(ctx context.Context, service string, tags ...string) (*Resolver, error) {
 	r := &Resolver{service: service, freshness: freshness{now: c.keeper.now}}
 	view := &serviceView{tags: append([]string(nil), tags...)}
 	s := &stream{age: &r.freshness}
 	s.watch("service", func() object {
-		view.pending, view.replaces = nil, true
+		view.pending, view.pendingBytes, view.replaces = nil, 0, true
 		return object{"service": service, "routable": true, "linearizable": true}
 	})
 	s.handle = func(e *event) error {
+		if view.pendingBytes += e.size; view.pendingBytes > maxBatchBytes {
+			return reject(ErrLimitExceeded, "the instances of service %q are larger than 256 MiB", service)
+		}
 		if instances, complete := view.apply(e, time.Now()); complete {
 			r.replace(instances)
 			r.subscription.setReady()
@@ -52,7 +56,8 @@ func (c *Client) Resolver(ctx context.Context, service string, tags ...string) (
 	}
 	err := r.subscription.start(ctx, c, s, func(ctx context.Context) error {
 		name := fmt.Sprintf("the instances of service %q", service)
-		return c.keepCurrent(ctx, &r.subscription, &r.freshness, name, func() error { return c.runStream(ctx, s) })
+		update := func() error { return c.runStream(ctx, s) }
+		return c.keepCurrent(ctx, &r.subscription, &r.freshness, name, update)
 	})
 	if err != nil {
 		return nil, err
@@ -78,8 +83,8 @@ func (r *Resolver) replace(instances []Instance) {
 	r.freshness.confirm()
 }
 
-// Pick returns an instance by weighted round robin, or fails with ErrServiceNotFound. An instance with weight 0
-// is used only if no other instance is available. Do not modify the instance's slices and maps.
+// Pick returns an instance by weighted round robin, or fails with ErrServiceNotFound. An instance with weight
+// 0 is used only if no other instance is available. Do not modify the instance's slices and maps.
 func (r *Resolver) Pick() (Instance, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -90,7 +95,8 @@ func (r *Resolver) Pick() (Instance, error) {
 			}
 		}
 	}
-	return Instance{}, reject(ErrServiceNotFound, "service %q has no instance that can receive traffic", r.service)
+	return Instance{}, reject(ErrServiceNotFound,
+		"service %q has no instance that can receive traffic", r.service)
 }
 
 func (r *Resolver) pick(now time.Time, minWeight int) (best *target) {
@@ -144,12 +150,13 @@ func (r *Resolver) Close() { r.subscription.close() }
 
 // A serviceView turns the events of a service watch into lists of instances.
 type serviceView struct {
-	tags      []string
-	clusterID number
-	pending   []wireChange
-	replaces  bool // the pending changes are the first batch of a watch
-	listed    map[string]Instance
-	departed  map[string]departure // candidates for failing open
+	tags         []string
+	clusterID    number
+	pending      []wireChange
+	pendingBytes int
+	replaces     bool // the pending changes are the first batch of a watch
+	listed       map[string]Instance
+	departed     map[string]departure // candidates for failing open
 }
 
 type departure struct {
@@ -181,7 +188,7 @@ func (v *serviceView) apply(e *event, now time.Time) (instances []Instance, comp
 			delete(v.departed, id)
 		}
 	}
-	v.pending, v.replaces = nil, false
+	v.pending, v.pendingBytes, v.replaces = nil, 0, false
 	return v.inUse(e.Lost, now), true
 }
 

@@ -48,7 +48,8 @@ type stamp struct {
 	sequence uint64
 }
 
-// stamp opens the next number. It grants a session if the client has none, and waits while the window is full.
+// stamp opens the next number. It grants a session if the client has none, and waits while the window is
+// full.
 func (all *sessions) stamp(ctx context.Context) (*stamp, error) {
 	if !all.gate.enter(ctx) {
 		return nil, reject(ErrUnavailable, "no session was available")

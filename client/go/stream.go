@@ -106,7 +106,7 @@ func (c *Client) runStream(ctx context.Context, s *stream) error {
 		s.last = f.Message
 		s.mu.Unlock()
 	}
-	return interrupted(ctx, s.method)
+	return waitEnded(ctx, s.method)
 }
 
 func (c *Client) streamOnce(parent context.Context, s *stream, token string) *failure {

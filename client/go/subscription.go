@@ -16,7 +16,8 @@ type subscription struct {
 }
 
 // start launches run, and waits until run calls setReady. The context limits only this wait.
-func (u *subscription) start(ctx context.Context, c *Client, s *stream, run func(context.Context) error) error {
+func (u *subscription) start(ctx context.Context, c *Client, s *stream,
+	run func(context.Context) error) error {
 	running, leave, err := c.enter(context.Background())
 	if err != nil {
 		return err
@@ -79,7 +80,7 @@ func (f *feed[T]) next(ctx context.Context) (value T, err error) {
 	case <-f.done:
 		return value, f.err
 	case <-ctx.Done():
-		return value, interrupted(ctx, "waiting for an event")
+		return value, waitEnded(ctx, "waiting for an event")
 	}
 }
 
@@ -89,13 +90,13 @@ type freshness struct {
 
 	mu        sync.Mutex
 	confirmed instant
-	err       error // the rejection that keeps the copy from being updated
+	failing   bool // a failure has been logged since the last confirmation
 }
 
 func (f *freshness) confirm() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.confirmed, f.err = f.now(), nil
+	f.confirmed, f.failing = f.now(), false
 }
 
 func (f *freshness) age() time.Duration {
@@ -106,7 +107,8 @@ func (f *freshness) age() time.Duration {
 
 // keepCurrent repeats update for as long as ctx lasts, so that a copy recovers when a permission is restored.
 // Only a failure before the first complete copy is returned. Later failures are logged once.
-func (c *Client) keepCurrent(ctx context.Context, u *subscription, f *freshness, name string, update func() error) error {
+func (c *Client) keepCurrent(ctx context.Context, u *subscription, f *freshness, name string,
+	update func() error) error {
 	for pause := time.Duration(0); sleep(ctx, pause); {
 		err := update()
 		if pause = jitter(100 * time.Millisecond); hasCode(err, ErrCompacted, ErrHistoryChanged) {
@@ -116,8 +118,8 @@ func (c *Client) keepCurrent(ctx context.Context, u *subscription, f *freshness,
 			return err
 		}
 		f.mu.Lock()
-		isNew := f.err == nil
-		f.err = err
+		isNew := !f.failing
+		f.failing = true
 		f.mu.Unlock()
 		if pause = jitter(time.Second); isNew {
 			c.log.Printf("holdfast: %s cannot be updated, and may become stale: %v", name, err)

@@ -72,7 +72,8 @@ func newTLSDialer(o TLSOptions) (*tlsDialer, error) {
 	case o.Mode == TLSOff, o.Mode == "" && !o.Auto && !o.hasFiles():
 		return nil, nil
 	case o.Mode != "" && o.Mode != TLSOptional && o.Mode != TLSRequired:
-		return nil, reject(ErrInvalidArgument, "TLS mode (HOLDFAST_TLS) %q is not off, optional or required", o.Mode)
+		return nil, reject(ErrInvalidArgument,
+			"TLS mode (HOLDFAST_TLS) %q is not off, optional or required", o.Mode)
 	case o.Auto && o.hasFiles():
 		return nil, reject(ErrInvalidArgument, "automatic TLS verifies no certificates, so it cannot be "+
 			"combined with certificate files; use one or the other")
@@ -225,8 +226,7 @@ func (lists revocationLists) verify(state tls.ConnectionState) error {
 func (lists revocationLists) revokes(cert, issuer *x509.Certificate) bool {
 	for _, list := range lists {
 		for _, revoked := range list.RevokedCertificates {
-			if revoked.SerialNumber.Cmp(cert.SerialNumber) == 0 &&
-				issuer.CheckSignature(list.SignatureAlgorithm, list.RawTBSRevocationList, list.Signature) == nil {
+			if revoked.SerialNumber.Cmp(cert.SerialNumber) == 0 && list.CheckSignatureFrom(issuer) == nil {
 				return true
 			}
 		}

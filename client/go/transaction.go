@@ -86,7 +86,8 @@ type wireTxnResult struct {
 func (w wireTxnResult) result() TxnResult {
 	result := TxnResult{Succeeded: w.Succeeded, Revision: uint64(w.Revision)}
 	for _, step := range w.Steps {
-		result.Steps = append(result.Steps, StepResult{step.Range.appendTo(nil), step.Range.More, int(step.Deleted)})
+		entries := step.Range.appendTo(nil)
+		result.Steps = append(result.Steps, StepResult{entries, step.Range.More, int(step.Deleted)})
 	}
 	return result
 }

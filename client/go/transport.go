@@ -96,7 +96,8 @@ func (p *pool) close() {
 }
 
 // post returns the body of a response with status 200. The caller must close the body.
-func (p *pool) post(ctx context.Context, address, method, token string, body object) (io.ReadCloser, *failure) {
+func (p *pool) post(ctx context.Context, address, method, token string,
+	body object) (io.ReadCloser, *failure) {
 	text, err := encode(body)
 	if err != nil {
 		return nil, &failure{Code: ErrInvalidArgument, Message: err.Error()}

@@ -3,8 +3,8 @@ package holdfast
 import "context"
 
 const (
-	maxRevisionBytes = 256 << 20
-	progressMs       = 5000 // keeps the position of an idle watch ahead of compaction
+	maxBatchBytes = 256 << 20 // of the events that are buffered until their batch is complete
+	progressMs    = 5000      // keeps the position of an idle watch ahead of compaction
 )
 
 // A Change is a put or a deletion of one key.
@@ -19,10 +19,11 @@ type Revision struct {
 	Changes []Change
 }
 
-// A position is the last revision that a watch has seen, and the history to which that revision belongs.
+// A position is where a watch continues.
 type position struct {
-	known                      bool
-	revision, epoch, clusterID uint64
+	next             uint64 // the first revision to report, or 0 for future changes
+	known            bool   // the remaining fields identify the history of the revisions before next
+	epoch, clusterID uint64
 }
 
 // A Watch delivers every revision of a range of keys, once and in order. The watch moves to another member
@@ -33,29 +34,29 @@ type Watch struct{ feed feed[Revision] }
 // context limits only the opening of the watch. Call Close to stop the watch.
 func (c *Client) Watch(ctx context.Context, keys Range, from uint64) (*Watch, error) {
 	w, s := &Watch{feed[Revision]{values: make(chan Revision)}}, &stream{}
-	var at position
-	if from > 0 {
-		at.revision = from - 1
-	}
 	err := w.feed.start(ctx, c, s, func(ctx context.Context) error {
-		return c.watchKeys(ctx, s, keys, at, from > 0, w.feed.setReady, func(changes []Change, _ uint64) error {
-			for len(changes) > 0 {
-				n, number := 1, changes[0].ModRevision
-				for n < len(changes) && changes[n].ModRevision == number {
-					n++
-				}
-				if err := w.feed.send(ctx, Revision{number, changes[:n:n]}); err != nil {
-					return err
-				}
-				changes = changes[n:]
-			}
-			return nil
-		})
+		deliver := func(changes []Change, _ uint64) error { return w.deliver(ctx, changes) }
+		return c.watchKeys(ctx, s, keys, position{next: from}, w.feed.setReady, deliver)
 	})
 	if err != nil {
 		return nil, err
 	}
 	return w, nil
+}
+
+// deliver splits changes into revisions.
+func (w *Watch) deliver(ctx context.Context, changes []Change) error {
+	for len(changes) > 0 {
+		n, number := 1, changes[0].ModRevision
+		for n < len(changes) && changes[n].ModRevision == number {
+			n++
+		}
+		if err := w.feed.send(ctx, Revision{number, changes[:n:n]}); err != nil {
+			return err
+		}
+		changes = changes[n:]
+	}
+	return nil
 }
 
 // Next waits for the next revision. If ctx ends first, the watch stays usable and loses nothing. Any other
@@ -67,37 +68,37 @@ func (w *Watch) Next(ctx context.Context) (Revision, error) { return w.feed.next
 func (w *Watch) Close() { w.feed.close() }
 
 // watchKeys passes whole revisions to deliver, together with the revision up to which nothing is missing.
-// With replay, the watch starts after at.revision even if the rest of the position is not known yet.
-func (c *Client) watchKeys(ctx context.Context, s *stream, keys Range, at position, replay bool, opened func(),
+func (c *Client) watchKeys(ctx context.Context, s *stream, keys Range, at position, opened func(),
 	deliver func(changes []Change, revision uint64) error) error {
 	var pending []Change
 	var pendingBytes int
 	s.watch("keys", func() object {
 		pending, pendingBytes = nil, 0
 		watch := object{"range": keys.wire(), "options": object{"progressMs": progressMs}}
-		watch.setIf(at.known || replay, "startRevision", at.revision+1)
-		watch.setIf(at.known, "seen", object{"clusterId": at.clusterID, "revision": at.revision, "epoch": at.epoch})
+		watch.setIf(at.next != 0, "startRevision", at.next)
+		watch.setIf(at.known, "seen",
+			object{"clusterId": at.clusterID, "revision": at.next - 1, "epoch": at.epoch})
 		return watch
 	})
 	s.handle = func(e *event) error {
 		switch e.name {
 		case "watching":
 			if !at.known {
-				at = position{known: true, revision: uint64(e.StartRevision) - 1, epoch: uint64(e.Seen.Epoch)}
+				at = position{known: true, next: uint64(e.StartRevision), epoch: uint64(e.Seen.Epoch)}
 			}
 			at.clusterID = uint64(e.Seen.ClusterID)
 			opened()
 		case "keys":
-			if pendingBytes += e.size; pendingBytes > maxRevisionBytes {
+			if pendingBytes += e.size; pendingBytes > maxBatchBytes {
 				return reject(ErrLimitExceeded, "a revision is larger than 256 MiB; watch fewer keys")
 			}
 			for _, change := range e.Changes {
 				pending = append(pending, Change{change.Entry.entry(), change.Deleted})
 			}
 			if complete := pending; !e.More {
-				at.revision, at.epoch = uint64(e.NextRevision)-1, uint64(e.Epoch)
+				at.next, at.epoch = uint64(e.NextRevision), uint64(e.Epoch)
 				pending, pendingBytes = nil, 0
-				return deliver(complete, at.revision)
+				return deliver(complete, at.next-1)
 			}
 		}
 		return nil

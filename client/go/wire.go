@@ -94,24 +94,27 @@ func failureOf(err error) *failure {
 
 // classify sets the class from the code. The status is 0 for an error in an event stream.
 func (f *failure) classify(status int) *failure {
-	switch f.Code {
-	case ErrUnavailable, "not_leader", "not_committed", "stopping", "overloaded", "session_window_full":
+	switch {
+	case hasCode(f.Code, ErrUnavailable, "not_leader", "stopping") || f.isBackpressure():
 		f.class = temporary
-	case "unknown", "":
+	case hasCode(f.Code, ErrDiskFull, ErrInvalidArgument) || f.isInternal():
+		f.class = refused
+	case hasCode(f.Code, "unknown", "") || status >= 500:
 		f.class = ambiguous
-	case ErrDiskFull, "wrong_cluster", "corrupt", "storage", "state_differs", "internal":
-	default:
-		if status >= 500 && status != 501 {
-			f.class = ambiguous
-		}
 	}
 	return f
 }
 
-// blamesMember reports whether another member might do better.
-func (f *failure) blamesMember() bool {
-	return f.class != refused && !hasCode(f.Code, "overloaded", "not_committed", "session_window_full")
+func (f *failure) isBackpressure() bool {
+	return hasCode(f.Code, "overloaded", "not_committed", "session_window_full")
 }
+
+func (f *failure) isInternal() bool {
+	return hasCode(f.Code, "wrong_cluster", "corrupt", "storage", "state_differs", "internal")
+}
+
+// blamesMember reports whether another member might do better.
+func (f *failure) blamesMember() bool { return f.class != refused && !f.isBackpressure() }
 
 func (f *failure) rejection() *RejectedError {
 	return &RejectedError{Code: f.Code, Message: f.Message, Revision: uint64(f.Revision)}

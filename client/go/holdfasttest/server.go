@@ -37,8 +37,8 @@ type Server struct {
 	exited  chan struct{}
 }
 
-// Start starts a server with an empty data directory, and waits until the server is ready. The server stops when
-// the test ends. It ignores the HOLDFAST_* variables.
+// Start starts a server with an empty data directory, and waits until the server is ready. The server stops
+// when the test ends. It ignores the HOLDFAST_* variables.
 func Start(t testing.TB) *Server {
 	t.Helper()
 	return StartWith(t, Options{})
@@ -117,14 +117,15 @@ func (s *Server) Client(t testing.TB) *holdfast.Client {
 	return client
 }
 
-// LoseLock takes a lock or a leadership away from all its holders, like "holdfast unlock --now". The lock is free
-// and fenced transactions fail immediately. As in production, a holder's context is cancelled at the next lease
-// renewal, within a third of the TTL. The test fails if the lock is not held.
+// LoseLock takes a lock or a leadership away from all its holders, like "holdfast unlock --now". The lock is
+// free and fenced transactions fail immediately. As in production, a holder's context is cancelled at the
+// next lease renewal, within a third of the TTL. The test fails if the lock is not held.
 func (s *Server) LoseLock(t testing.TB, name string) {
 	t.Helper()
 	request, _ := json.Marshal(map[string]any{"lock": name, "atOnce": true, "by": "holdfasttest"})
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: timeout}
-	response, err := client.Post("http://"+s.Endpoint+"/v1/locks/unlock", "application/json", bytes.NewReader(request))
+	response, err := client.Post("http://"+s.Endpoint+"/v1/locks/unlock", "application/json",
+		bytes.NewReader(request))
 	if err != nil {
 		t.Fatal(err)
 	}

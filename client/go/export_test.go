@@ -1,0 +1,21 @@
+package holdfast
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// NewSuspendable returns a client on a simulated platform whose monotonic clock stops during suspend. The
+// function suspend advances only the wall clock, and fires no timer.
+func NewSuspendable(o Options) (c *Client, suspend func(time.Duration), err error) {
+	var slept atomic.Int64
+	c, err = newClient(o, func() instant {
+		now := portableNow()
+		now.wall += time.Duration(slept.Load())
+		return now
+	})
+	return c, func(d time.Duration) { slept.Add(int64(d)) }, err
+}
+
+// LeaseID returns the ID of the lock's lease.
+func (l *Lock) LeaseID() uint64 { return l.lease.id }

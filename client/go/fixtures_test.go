@@ -1,0 +1,134 @@
+package holdfast_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast"
+)
+
+// patience limits every wait for something that must happen.
+const patience = time.Minute
+
+var background = context.Background()
+
+// proxyTrap counts the requests to the proxy of the environment. The variables are set in TestMain, because
+// net/http reads them only once.
+var proxyTrap = make(chan string, 100)
+
+func TestMain(m *testing.M) {
+	trap := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		select {
+		case proxyTrap <- r.Host:
+		default:
+		}
+		io.WriteString(w, `{"entries": [{"key": "k", "value": "from the proxy"}]}`)
+	}))
+	for _, variable := range os.Environ() {
+		name, _, _ := strings.Cut(variable, "=")
+		if strings.HasSuffix(strings.ToUpper(name), "_PROXY") ||
+			strings.HasPrefix(name, "HOLDFAST_") && name != "HOLDFAST_BIN" {
+			os.Unsetenv(name)
+		}
+	}
+	os.Setenv("HTTP_PROXY", trap.URL)
+	os.Exit(m.Run())
+}
+
+// must panics on an error, which fails the test with the caller's stack.
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func connect(t *testing.T, o holdfast.Options) *holdfast.Client {
+	if o.DisableDiscovery = true; o.Timeout == 0 {
+		o.Timeout = patience
+	}
+	client := must(holdfast.New(o))
+	t.Cleanup(func() { client.Close() })
+	return client
+}
+
+func at(endpoint string) holdfast.Options { return holdfast.Options{Endpoints: []string{endpoint}} }
+
+func serve(t *testing.T, handler http.HandlerFunc) *httptest.Server {
+	server := httptest.NewServer(handler)
+	t.Cleanup(server.Close)
+	return server
+}
+
+// forwardTo returns a handler that passes requests on to a member.
+func forwardTo(endpoint string) http.Handler {
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: endpoint})
+	proxy.Transport = &http.Transport{DisableKeepAlives: true}
+	return proxy
+}
+
+func wantError(t *testing.T, err error, targets ...error) {
+	t.Helper()
+	for _, target := range targets {
+		if !errors.Is(err, target) {
+			t.Fatalf("got the error %v, want %v", err, target)
+		}
+	}
+	outcomes := 0
+	for _, outcome := range []error{holdfast.ErrRejected, holdfast.ErrUnknown, holdfast.ErrLockLost} {
+		if errors.Is(err, outcome) {
+			outcomes++
+		}
+	}
+	if err != nil && outcomes != 1 {
+		t.Fatalf("the error %v matches %d outcomes", err, outcomes)
+	}
+}
+
+func wantEqual(t *testing.T, got, want any) {
+	t.Helper()
+	if fmt.Sprintf("%+v", got) != fmt.Sprintf("%+v", want) {
+		t.Fatalf("got %+v, want %+v", got, want)
+	}
+}
+
+func eventually(t *testing.T, what string, condition func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(patience); !condition(); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("timed out waiting until %s", what)
+		}
+	}
+}
+
+func await(t *testing.T, what string, done <-chan struct{}) {
+	t.Helper()
+	select {
+	case <-done:
+	case <-time.After(patience):
+		t.Fatalf("timed out waiting until %s", what)
+	}
+}
+
+// post calls a member without the SDK.
+func post(endpoint, method, body string) string {
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}
+	response := must(client.Post("http://"+endpoint+"/v1/"+method, "application/json",
+		strings.NewReader(body)))
+	defer response.Body.Close()
+	return string(must(io.ReadAll(response.Body)))
+}
+
+func leaseCount(endpoint string) int {
+	return strings.Count(post(endpoint, "leases/list", "{}"), `"ttlMs"`)
+}

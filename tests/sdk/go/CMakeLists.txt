@@ -1,0 +1,12 @@
+# The tests run the Go toolchain themselves, so that the build does not need Go.
+if(NOT TARGET holdfastd OR NOT TARGET holdfast)
+  return()
+endif()
+
+set(names)
+foreach(check test vet staticcheck gofmt)
+  add_test(NAME "sdk go: ${check}" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check.sh ${check})
+  list(APPEND names "sdk go: ${check}")
+endforeach()
+set_tests_properties(${names} PROPERTIES LABELS sdk TIMEOUT 900 ENVIRONMENT
+                                         "HOLDFAST_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")

@@ -1,0 +1,37 @@
+#!/bin/sh
+# Checks the Go SDK and the programs that use it. Usage: check.sh test|vet|staticcheck|gofmt
+set -eu
+cd "$(dirname "$0")/../../.."
+export GO111MODULE=on GOPROXY=off GOFLAGS='-mod=mod -buildvcs=false'
+
+in_each_module() {
+  for module in client/go tests/sdk/go examples/orders/go; do
+    (cd "$module" && "$@" ./...)
+  done
+}
+
+case "${1-}" in
+  test)
+    cd client/go
+    CGO_ENABLED=1 go test -race -vet=off -count=1 -timeout=10m ./...
+    ;;
+  vet)
+    in_each_module go vet
+    cd client/go
+    # Compiles the files for other systems on this one. A cross build would first compile their standard library.
+    GOOS=windows go list -f '{{join .GoFiles " "}}' . | xargs go vet
+    ;;
+  staticcheck)
+    # Debian renames the program.
+    in_each_module "$(command -v staticcheck || echo go-staticcheck)"
+    ;;
+  gofmt)
+    difference=$(gofmt -s -d client/go tests/sdk/go examples/orders/go bench/compare/sdk_loads)
+    printf %s "$difference"
+    test -z "$difference"
+    ;;
+  *)
+    echo "usage: $0 test|vet|staticcheck|gofmt" >&2
+    exit 2
+    ;;
+esac
