@@ -5,6 +5,7 @@ import asyncio
 import collections
 import contextlib
 import encodings.idna  # noqa: F401  A fork during this import on the I/O thread would deadlock the child.
+import functools
 import os
 import socket
 import ssl
@@ -19,6 +20,7 @@ from ._waiting import settle, wait
 
 T = TypeVar("T")
 MAX_MESSAGE_BYTES = 64 << 20
+_END = h11.EndOfMessage()
 
 
 async def _look_up(runtime: Runtime, address: Address, deadline: float) -> list[Any]:
@@ -40,13 +42,21 @@ async def _look_up(runtime: Runtime, address: Address, deadline: float) -> list[
     return found
 
 
+def _request(host: str, method: str, length: int, token: str) -> h11.Request:
+    headers = [("Host", host), ("Content-Type", "application/json"), ("Content-Length", str(length))]
+    if token:
+        headers.append(("Authorization", "Bearer " + token))
+    return h11.Request(method="POST", target="/v1/" + method, headers=headers)
+
+
 class Connection:
     def __init__(self, runtime: Runtime, address: Address) -> None:
         self.address = address
         self._runtime = runtime
         self._socket: socket.socket
         self._http = h11.Connection(h11.CLIENT)
-        self._headers = [(b"Host", str(address).encode()), (b"Content-Type", b"application/json")]
+        self._host = str(address)
+        self._request = functools.lru_cache(maxsize=16)(_request)  # h11 validates every header that it is given.
         self._is_open = False
         self._events: collections.deque[tuple[str, bytes]] = collections.deque()
         self._unparsed = bytearray()
@@ -90,7 +100,7 @@ class Connection:
                 if number == len(candidates):
                     raise
         if proxy:
-            tunnel = h11.Request(method="CONNECT", target=str(self.address), headers=self._headers[:1])
+            tunnel = h11.Request(method="CONNECT", target=self._host, headers=[("Host", self._host)])
             if (status := await self._exchange(tunnel, b"", deadline)) != 200:
                 raise OSError(f"the proxy {proxy} responded with status {status}")
             self._http = h11.Connection(h11.CLIENT)
@@ -120,11 +130,7 @@ class Connection:
 
     async def post(self, method: str, body: bytes, token: str, deadline: float) -> int:
         """Sends a request, and returns the status of the response."""
-        headers = [*self._headers, (b"Content-Length", b"%d" % len(body))]
-        if token:
-            headers.append((b"Authorization", b"Bearer " + token.encode()))
-        return await self._exchange(h11.Request(method=b"POST", target="/v1/" + method, headers=headers),
-                                    body, deadline)
+        return await self._exchange(self._request(self._host, method, len(body), token), body, deadline)
 
     async def read_body(self, deadline: float) -> bytearray:
         body = bytearray()
@@ -153,7 +159,7 @@ class Connection:
         return self._events.popleft()
 
     async def _exchange(self, request: h11.Request, body: bytes, deadline: float) -> int:
-        parts = (request, h11.Data(data=body), h11.EndOfMessage())
+        parts = (request, h11.Data(data=body), _END)
         rest = memoryview(b"".join(self._http.send(part) or b"" for part in parts))
         # A member that rejects a large request responds and closes the connection without reading the rest.
         with contextlib.suppress(ConnectionError):

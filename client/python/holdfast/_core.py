@@ -132,6 +132,7 @@ class Core:
             task.cancel()
         for resource in list(self.resources):
             resource.on_client_closed()
+        self.leases.revoke_spares()
         deadline = self.transport.deadline()
         await self._drain(deadline)
         if self.held_locks:

@@ -17,6 +17,8 @@ _SAFE_FRACTION = 0.9
 _MAX_BATCH = 10_000
 # Timers stop while the machine is suspended, so a timer must not be long if a loss is to be reported soon.
 _MAX_TIMER = 0.25
+_SPARE_TIME = 0.1
+_MAX_SPARES = 1024
 
 
 class Lease:
@@ -26,6 +28,8 @@ class Lease:
         self.renewed = sent  # when the last acknowledged request was sent
         self.due = sent + ttl / 3
         self.instances: int | None = None  # the number of registered instances, as of `renewed`
+        self.attempt = 0  # numbers the lock requests under this lease
+        self.found_lock_free = False  # whether the last of those requests was granted without a wait
         self.has_ended = False
         self.guards_lock = False
         self.on_change: Callable[[], None] = lambda: None  # called after a renewal, a lapse and the end
@@ -44,6 +48,7 @@ class Leases:
         self._runtime = runtime
         self._transport = transport
         self._leases: set[Lease] = set()
+        self._spares: dict[tuple[str, float], tuple[Lease, asyncio.TimerHandle]] = {}
         self._timer: asyncio.TimerHandle | None = None
         self._wake_time = math.inf
 
@@ -94,6 +99,26 @@ class Leases:
         self.stop_renewing(lease)
         if not lease.has_ended:
             self._runtime.spawn(send(), AtClose.FINISH)
+
+    def keep_spare(self, lock: str, lease: Lease) -> None:
+        """Delays the revocation after a release, so that the next request for the same lock needs no grant."""
+        key = (lock, lease.ttl)
+        if key in self._spares or len(self._spares) >= _MAX_SPARES:
+            return self.revoke(lease)
+        lease.guards_lock, lease.on_change = False, lambda: None
+        timer = self._runtime.loop.call_later(_SPARE_TIME, lambda: self.revoke(self._spares.pop(key)[0]))
+        self._spares[key] = (lease, timer)
+
+    def take_spare(self, lock: str, ttl: float) -> Lease | None:
+        if (lock, ttl) not in self._spares:
+            return None
+        lease, timer = self._spares.pop((lock, ttl))
+        timer.cancel()
+        return lease
+
+    def revoke_spares(self) -> None:
+        for lease in filter(None, [self.take_spare(*key) for key in list(self._spares)]):
+            self.revoke(lease)
 
     def _wake_at(self, time: float) -> None:
         time = min(time, now() + _MAX_TIMER)

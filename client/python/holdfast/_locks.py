@@ -68,6 +68,7 @@ class Hold(Resource):
         self._is_downgrading = False
         self._may_have_claim = False
         self._is_queued = False
+        self._is_lease_reusable = "atLeastMs" not in terms
         self._is_stopped = False
         self._release: asyncio.Task[None] | None = None
         self._changed = Signal()
@@ -108,11 +109,15 @@ class Hold(Resource):
         backoff = Backoff()
         while not self._is_stopped:
             try:
-                self.lease = self.lease or await self.core.leases.grant(self._ttl)
+                if not self.lease:
+                    leases = self.core.leases
+                    self.lease = leases.take_spare(self.name, self._ttl) or await leases.grant(self._ttl)
+                    self.lease.attempt += 1
                 outlasts_outages = True
                 await self._claim(self.lease, limit, deadline)
                 return await self._begin(self.lease, deadline)
             except HoldfastError as error:
+                self._is_lease_reusable = False  # A delayed attempt could still arrive.
                 if code_of(error) == "lease_not_found":
                     self._withdraw()
                 elif not (outlasts_outages and (is_transient(error) or self._awaits_secret(error))):
@@ -142,13 +147,26 @@ class Hold(Resource):
                 raise self._timeout(None)
             return False
 
-        acquire: Json = {**self._terms, "lease": lease.id, "attempt": 1, "queue": self._wait > 0}
-        if 0 < self._wait < math.inf:
-            acquire["waitMs"] = milliseconds(limit - now())
+        acquire: Json = {**self._terms, "lease": lease.id, "attempt": lease.attempt}
+        transport = self.core.transport
         had_claim, self._may_have_claim = self._may_have_claim, True
         try:
-            await self.core.transport.stream("streams/acquire", {"acquire": acquire}, _HEARTBEAT, on_event,
-                                             deadline=deadline)
+            # A plain call costs a third less than a stream, but cannot tell a long queue from a hung member.
+            if self._wait == 0 or lease.found_lock_free:
+                try:
+                    timeout = transport.attempt_timeout(min(deadline, transport.deadline()))
+                    grant = await transport.attempt("locks/acquire", {"acquire": acquire}, now() + timeout)
+                    self.token = int(grant["token"])
+                    return
+                except RejectedError as error:
+                    if error.code != "lock_held" or self._wait == 0:
+                        raise
+                    lease.found_lock_free = False
+            if self._wait < math.inf:
+                acquire["waitMs"] = milliseconds(limit - now())
+            await transport.stream("streams/acquire", {"acquire": {**acquire, "queue": True}}, _HEARTBEAT, on_event,
+                                   deadline=deadline)
+            lease.found_lock_free = not self._is_queued
         except RejectedError:
             self._may_have_claim = had_claim or self._is_queued
             raise
@@ -169,7 +187,8 @@ class Hold(Resource):
     def _withdraw(self) -> None:
         lease, self.lease = self.lease, None
         if lease and self._may_have_claim:
-            self.core.leases.revoke(lease, ("locks/cancel", {"lock": self.name, "lease": lease.id, "attempt": 1}))
+            request = {"lock": self.name, "lease": lease.id, "attempt": lease.attempt}
+            self.core.leases.revoke(lease, ("locks/cancel", request))
         elif lease:
             self.core.leases.revoke(lease)
 
@@ -238,7 +257,7 @@ class Hold(Resource):
     async def downgrade(self) -> None:
         lease = self._held_lease()
         write = Write(is_ambiguous=self._is_downgrading)
-        self._is_downgrading = True
+        self._is_downgrading, self._is_lease_reusable = True, False
         await self._finish_downgrade(lease, write)
 
     async def _finish_downgrade(self, lease: Lease, write: Write | None = None) -> None:
@@ -284,10 +303,11 @@ class Hold(Resource):
 
     async def _send_release(self, lease: Lease) -> None:
         request: Json = {"lock": self.name, "successor": self._successor}
-        write, retries = Write(), []
+        write, retries, is_spare = Write(), [], False
         try:
             await self._finish_downgrade(lease)
             await self.core.transport.call("locks/release", {**request, "token": self.token}, write=write)
+            is_spare = self._is_lease_reusable and not write.is_ambiguous and lease.safe_for() > 0
         except HoldfastError as error:
             if code_of(error) not in ("not_holder", "lock_not_found"):
                 retries.append(("locks/release", {**request, "token": self.token}))
@@ -295,7 +315,10 @@ class Hold(Resource):
             if not (write.is_ambiguous and lease.safe_for()):
                 raise self._lose() from None
         finally:
-            self.core.leases.revoke(lease, *retries)
+            if is_spare and not self.core.is_closed:
+                self.core.leases.keep_spare(self.name, lease)
+            else:
+                self.core.leases.revoke(lease, *retries)
             self._forget()
 
 

@@ -120,7 +120,8 @@ class Registrar(Resource):
             self.stop()
         if error.code != self._reported_code:
             self._reported_code = error.code
-            self.core.runtime.warn("instance {id!r} of {service!r} is not registered: ".format(**self._names) + str(error))
+            service, instance_id = self._names["service"], self._names["id"]
+            self.core.runtime.warn(f"instance {instance_id!r} of {service!r} is not registered: {error}")
             if self._on_lost:
                 self._on_lost.post(error)
 

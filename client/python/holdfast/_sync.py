@@ -249,7 +249,8 @@ class Client(BaseClient):
 
         ttl: How long the lock stays held after this process dies.
         wait: The longest wait, after which LockBusyError is raised. 0 only tries, and None has no limit.
-        shared, permits: Acquire the lock as a reader, or as one of so many holders.
+            A request fails after `timeout` if no member responds, but a wait that has begun outlasts outages.
+        shared, permits: Acquire the lock as a reader, or as a semaphore with this number of permits.
         also: Further locks that are acquired atomically.
         delay: How long the lock stays unavailable after a loss.
         once: The name of a run, which is granted at most once.

@@ -87,15 +87,18 @@ class Transport:
     def deadline(self) -> float:
         return now() + self._options.timeout
 
+    def attempt_timeout(self, deadline: float, limit: float = math.inf) -> float:
+        """Leaves time to repeat the request on another member."""
+        remaining = deadline - now()
+        return min(remaining, max(min(remaining / 2, limit), 0.5)) if len(self.members) > 1 else remaining
+
     async def call(self, method: str, request: Json, deadline: float | None = None,
                    write: Write | None = None, attempt_limit: float = math.inf) -> Json:
         """Repeats the request until it succeeds, is rejected or times out. Only a `write` can be unknown."""
         deadline = deadline or self.deadline()
         backoff = Backoff()
         while True:
-            limit = math.inf
-            if len(self.members) > 1 and (not write or write.is_repeatable):
-                limit = max(min((deadline - now()) / 2, attempt_limit), 0.5)  # leaves time for another member
+            limit = self.attempt_timeout(deadline, attempt_limit) if not write or write.is_repeatable else math.inf
             try:
                 return await self._queued_attempt(method, request, deadline, limit)
             except UnknownOutcomeError as error:

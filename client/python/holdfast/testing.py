@@ -63,7 +63,7 @@ def _find(binary: Path | None) -> str:
 
 
 def _reserve_address(stack: contextlib.ExitStack) -> str:
-    """The socket does not listen, so the server can bind the port, but the kernel gives it to nobody else."""
+    """The socket does not listen, so the server can bind the port. The kernel assigns the port to no other socket."""
     reserved = stack.enter_context(socket.socket())
     reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
     reserved.bind(("127.0.0.1", 0))

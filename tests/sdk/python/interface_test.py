@@ -46,6 +46,38 @@ class Interface(SdkCase):
             self.assertTrue(lock.transact([]).succeeded)
         self.assertEqual(self.claims("holders"), [])
 
+    def test_a_lock_in_a_loop_reuses_its_lease_and_revokes_it_afterward(self):
+        client, before = self.connect(), self.leases()
+        with mock.patch("holdfast._leases._SPARE_TIME", 600):
+            with client.lock(self.name):
+                first, = self.claims("holders")
+            with client.lock(self.name), client.lock(self.name + "/other"):
+                self.assertEqual([holder["lease"] for holder in self.claims("holders")], [first["lease"]])
+                self.assertEqual(len(self.leases() - before), 2)
+        client.lock(self.name + "/other").release()
+        client.lock(self.name).release()
+        self.await_no_leases_except(before)
+
+    def test_a_lock_that_was_free_before_is_awaited_when_it_is_busy(self):
+        client = self.connect()
+        with mock.patch("holdfast._leases._SPARE_TIME", 600):
+            client.lock(self.name).release()
+        other = self.connect().lock(self.name)
+        releaser = threading.Thread(target=lambda: (eventually(lambda: self.claims("queue"), "a waiter"), other.release()))
+        releaser.start()
+        with client.lock(self.name, wait=PATIENCE) as lock:
+            self.assertGreater(lock.token, other.token)
+        releaser.join()
+
+    def test_a_spare_lease_that_an_operator_has_revoked_is_replaced(self):
+        client = self.connect()
+        with mock.patch("holdfast._leases._SPARE_TIME", 600):
+            with client.lock(self.name, ttl=600):
+                revoked, = self.claims("holders")
+            self.api("leases/revoke", lease=revoked["lease"])
+            with client.lock(self.name, ttl=600, wait=0) as lock:
+                self.assertTrue(lock.transact([]).succeeded)
+
     def test_a_slow_consumer_limits_the_queue_and_misses_nothing(self):
         client = self.connect()
         with client.watch(self.name) as watch:

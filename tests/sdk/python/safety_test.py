@@ -61,6 +61,26 @@ class Clock(SdkCase):
             self.assertEqual([clock(), clock(), clock()], [100, 101, 161])
 
 
+class Tls(SdkCase):
+    def test_optional_tls_falls_back_to_plaintext_and_required_tls_does_not(self):
+        self.connect(tls="optional").put(self.name, "x")
+        self.assertRaisesRegex(holdfast.RejectedError, "unavailable", self.connect(tls="required", timeout=0.5).get, self.name)
+
+    def test_an_unverified_certificate_needs_auto_tls_and_a_fork_leaves_the_parents_connections_intact(self):
+        with holdfast.testing.start_server(options=["--auto-tls"]) as server:
+            with holdfast.Client(server.endpoints, tls="optional", timeout=2) as client:
+                self.assertRaisesRegex(holdfast.RejectedError, "certificate", client.get, self.name)
+            output = self.run_program(f"""
+                client = holdfast.Client({server.endpoints}, auto_tls=True)
+                with client.lock(NAME) as lock:
+                    if not (pid := os.fork()):
+                        client.put(NAME, "from the child")
+                        sys.exit()
+                    print(os.waitpid(pid, 0)[1], client.get(NAME).text, lock.transact([]).succeeded)
+            """)
+        self.assertEqual(output, "0 from the child True\n")
+
+
 class Requests(SdkCase):
     def proxy_variables(self, proxy, exempt=""):
         names = ("http_proxy", "https_proxy", "all_proxy", "HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY")
