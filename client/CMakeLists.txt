@@ -16,6 +16,15 @@ target_include_directories(holdfast_sdk INTERFACE $<INSTALL_INTERFACE:${CMAKE_IN
                                                   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 target_link_libraries(holdfast_sdk INTERFACE CapnProto::capnp-rpc OpenSSL::SSL tl::expected Threads::Threads)
 add_library(holdfast::client ALIAS holdfast_sdk)
+add_custom_command(TARGET holdfast_sdk POST_BUILD VERBATIM
+                   COMMAND ${CMAKE_COMMAND} -DARCHIVE=$<TARGET_FILE:holdfast_sdk> -DNM=${CMAKE_NM} -DOBJCOPY=${CMAKE_OBJCOPY}
+                           -P ${CMAKE_CURRENT_SOURCE_DIR}/rename_asio.cmake)
+# objcopy cannot rename the symbols of objects that are compiled for link-time optimization.
+if(NOT PROJECT_IS_TOP_LEVEL OR CMAKE_INTERPROCEDURAL_OPTIMIZATION OR CMAKE_CXX_FLAGS MATCHES -flto)
+  foreach(part base schema tls net client)
+    target_compile_options(holdfast_${part} PRIVATE -fno-lto)
+  endforeach()
+endif()
 
 include(CMakePackageConfigHelpers)
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/holdfast)

@@ -88,7 +88,7 @@ Result<Watch> Client::watch(std::string_view key, WatchOptions options) {
   auto begun =
       impl_->runtime->run<Begun>([key = std::string(key), options, queue, number](sdk::Engine& engine) {
         *number = engine.next_number();
-        auto& watch = engine.make<sdk::ConfigWatch>(*number, key, options, queue);
+        auto& watch = engine.make<sdk::QueuedWatch>(*number, key, options, queue);
         return watch.begin().then([&watch, number](holdfast::Result<void> done) -> holdfast::Result<Begun> {
           if (!done) {
             return fail(std::move(done.error()));

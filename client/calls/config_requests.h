@@ -25,6 +25,7 @@ class RangeCursor {
   /// Each page has the revision and the count of the first. Requires: the cursor outlives the promise.
   kj::Promise<Result<client::GetResult>> next(Engine& engine, Instant deadline);
   bool is_at_end() const { return is_at_end_; }
+  std::uint64_t epoch() const { return epoch_; }
 
  private:
   struct Page {

@@ -55,16 +55,17 @@ class ConfigWatch::Receiver final : public schema::Config::Watcher::Server {
   const std::shared_ptr<Tie> tie_;  // owners: this receiver and the watch
 };
 
-ConfigWatch::ConfigWatch(Engine& engine, std::uint64_t number, std::string key, client::WatchOptions options,
-                         std::shared_ptr<WatchQueue> queue)
+ConfigWatch::ConfigWatch(Engine& engine, std::uint64_t number, const std::string& key,
+                         client::WatchOptions options, std::uint64_t epoch)
     : Subscription(engine, number, "watch \"" + abbreviated(key) + "\""),
       options_(options),
       range_(KeyRange::of(key, options.prefix)),
-      queue_(std::move(queue)),
       start_(options.from_revision),
-      position_(start_) {}
+      position_(start_) {
+  if (epoch != 0) position_.served({ClusterId(), start_.previous(), epoch});
+}
 
-ConfigWatch::~ConfigWatch() noexcept(false) { unsubscribed(); }
+ConfigWatch::~ConfigWatch() noexcept(false) { cut_tie(); }
 
 kj::Promise<Result<schema::Handle::Client>> ConfigWatch::subscribe(const Attempt& attempt) {
   unsubscribed();
@@ -104,15 +105,15 @@ void ConfigWatch::begun(schema::Config::Watching::Reader watching) {
   position_.served({ClusterId(before.getClusterId()), Revision(before.getRevision()), before.getEpoch()});
 }
 
-void ConfigWatch::unsubscribed() {
+void ConfigWatch::unsubscribed() { cut_tie(); }
+
+void ConfigWatch::cut_tie() {
   if (tie_) {
     tie_->watch = nullptr;
     tie_.reset();
   }
   waiting_.clear();
 }
-
-void ConfigWatch::finish(Error error) { queue_->finish(to_public(std::move(error))); }
 
 void ConfigWatch::on_room() {
   for (auto& waiting : std::exchange(waiting_, {})) {
@@ -123,14 +124,6 @@ void ConfigWatch::on_room() {
 /// Members of the first release do not filter.
 bool ConfigWatch::wants(schema::Config::Change::Reader change) const {
   return change.getDeleted() ? options_.deletes : options_.puts;
-}
-
-bool ConfigWatch::push(WatchItem item) {
-  std::size_t weight = sizeof(item);
-  if (item.event) {
-    weight += weight_of(item.event->entry) + (item.event->previous ? weight_of(*item.event->previous) : 0);
-  }
-  return queue_->push(std::move(item), weight);
 }
 
 kj::Promise<void> ConfigWatch::receive(schema::Config::Watcher::ChangesParams::Reader params) {
@@ -152,25 +145,43 @@ kj::Promise<void> ConfigWatch::receive(schema::Config::Watcher::ChangesParams::R
   }
   const Revision next = std::max(Revision(params.getNextRevision()), Revision(1));
   const std::size_t drop = position_.take(revisions, next, params.getEpoch());
-  bool full = false;
+  std::vector<WatchItem> items;
   for (std::size_t i = drop; i < changes.size(); ++i) {
     const Revision after = i + 1 < changes.size() ? revisions[i + 1] : next;
-    full = push({read_event(changes[i]), after.previous().value()});
+    items.push_back({read_event(changes[i]), after.previous().value()});
     begun_ = after == revisions[i] ? after : Revision();
   }
   const bool is_progress = options_.progress > milliseconds(0) && params.getChanges().size() == 0;
   if (drop == changes.size() && (is_progress || (begun_ && next > begun_))) {
-    full = push({std::nullopt, next.previous().value()});
+    items.push_back({std::nullopt, next.previous().value()});
     if (next > begun_) {
       begun_ = {};
     }
   }
-  if (!full) {
+  if (!deliver(std::move(items))) {
     return kj::READY_NOW;
   }
   auto room = kj::newPromiseAndFulfiller<void>();
   waiting_.push_back(kj::mv(room.fulfiller));
   return kj::mv(room.promise);
 }
+
+QueuedWatch::QueuedWatch(Engine& engine, std::uint64_t number, const std::string& key,
+                         client::WatchOptions options, std::shared_ptr<WatchQueue> queue)
+    : ConfigWatch(engine, number, key, options), queue_(std::move(queue)) {}
+
+bool QueuedWatch::deliver(std::vector<WatchItem> items) {
+  bool full = false;
+  for (WatchItem& item : items) {
+    std::size_t weight = sizeof(item);
+    if (item.event) {
+      weight += weight_of(item.event->entry) + (item.event->previous ? weight_of(*item.event->previous) : 0);
+    }
+    full = queue_->push(std::move(item), weight);
+  }
+  return full;
+}
+
+void QueuedWatch::finish(Error error) { queue_->finish(to_public(std::move(error))); }
 
 }  // namespace holdfast::sdk

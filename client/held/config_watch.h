@@ -25,18 +25,26 @@ struct WatchItem {
 };
 using WatchQueue = EventQueue<WatchItem>;
 
-/// A watch of the configuration: every change once and in order, whichever members serve it. A user who does
-/// not read leaves the service's call unreturned, and it sends no more. Thread: the I/O thread.
-class ConfigWatch final : public Subscription {
+/// A watch of keys: every change once and in order, whichever members serve it. A consumer that does not keep
+/// up leaves the member's call unreturned, and the member sends no more. Thread: the I/O thread.
+class ConfigWatch : public Subscription {
  public:
-  ConfigWatch(Engine& engine, std::uint64_t number, std::string key, client::WatchOptions options,
-              std::shared_ptr<WatchQueue> queue);
   ~ConfigWatch() noexcept(false) override;
 
   /// The first revision it covers. Requires: begin() is done.
   Revision start() const { return start_; }
   /// The user has read: the member may go on.
   void on_room();
+
+ protected:
+  /// `epoch`: that of the revision before options.from_revision, or zero if it is not known.
+  ConfigWatch(Engine& engine, std::uint64_t number, const std::string& key, client::WatchOptions options,
+              std::uint64_t epoch = 0);
+
+  /// Receives the items of one message. Returns: true to pause the member until on_room().
+  virtual bool deliver(std::vector<WatchItem> items) = 0;
+  kj::Promise<Result<schema::Handle::Client>> subscribe(const Attempt& attempt) override;
+  void unsubscribed() override;
 
  private:
   class Receiver;
@@ -45,24 +53,32 @@ class ConfigWatch final : public Subscription {
     ConfigWatch* watch = nullptr;
   };
 
-  kj::Promise<Result<schema::Handle::Client>> subscribe(const Attempt& attempt) override;
   /// A member serves it.
   void begun(schema::Config::Watching::Reader watching);
-  void unsubscribed() override;
-  void finish(Error error) override;
+  void cut_tie();
   kj::Promise<void> receive(schema::Config::Watcher::ChangesParams::Reader params);
   bool wants(schema::Config::Change::Reader change) const;
-  /// Hands it to the user. Returns: true if there is no room for more.
-  bool push(WatchItem item);
 
   const client::WatchOptions options_;
   const KeyRange range_;
-  const std::shared_ptr<WatchQueue> queue_;  // owners: this watch and the one the user holds
   Revision start_;
   session::WatchPosition position_;
   Revision begun_;            // the user has some of its events, and more may come; zero: none
   std::shared_ptr<Tie> tie_;  // owners: this watch and its receiver
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> waiting_;
+};
+
+/// The I/O thread's side of a client::Watch.
+class QueuedWatch final : public ConfigWatch {
+ public:
+  QueuedWatch(Engine& engine, std::uint64_t number, const std::string& key, client::WatchOptions options,
+              std::shared_ptr<WatchQueue> queue);
+
+ private:
+  bool deliver(std::vector<WatchItem> items) override;
+  void finish(Error error) override;
+
+  const std::shared_ptr<WatchQueue> queue_;  // owners: this watch and the one the user holds
 };
 
 }  // namespace holdfast::sdk

@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -21,11 +22,22 @@ namespace holdfast::client {
 
 class Lock::Impl {
  public:
+  /// Starts an operation on the I/O thread.
+  template <typename T>
+  using Start = std::function<kj::Promise<holdfast::Result<T>>(sdk::Engine&)>;
+  enum class OnDestruction { kWaitForRelease, kReleaseInBackground };
+
+  /// Validates the options, and adds the leases of enclosing `holdfast lock` commands.
+  static Result<sdk::LockWish> prepare(sdk::LockWish wish);
   /// Blocks as the wish says.
   static Result<Lock> acquire(std::shared_ptr<sdk::Runtime> runtime, sdk::LockWish wish);
+  /// Thread: the I/O thread.
+  static kj::Promise<holdfast::Result<sdk::HeldLock>> begin_claim(sdk::Engine& engine, std::uint64_t number,
+                                                                  sdk::LockWish wish);
 
-  Impl(std::shared_ptr<sdk::Runtime> runtime, sdk::HeldLock held);
-  /// Releases, and waits for it while the lock is still safe.
+  Impl(std::shared_ptr<sdk::Runtime> runtime, sdk::HeldLock held,
+       OnDestruction on_destruction = OnDestruction::kWaitForRelease);
+  /// Releases. Waits for that only while the lock is still safe.
   ~Impl();
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
@@ -35,10 +47,16 @@ class Lock::Impl {
   Duration safe_for() const { return released_ ? Duration(0) : held_.lease->safe_for(); }
   Result<void> release(sdk::ReleaseOptions options = {});
   Result<void> proclaim(std::string value);
+  /// The guard counts as released from this call on, so the result must be started. Errors: kNotHolder.
+  Result<Start<void>> prepare_release(sdk::ReleaseOptions options);
+  /// Errors: kNotHolder.
+  Result<Start<TransactionResult>> prepare_transact(const Transaction& transaction) const;
+  const std::shared_ptr<sdk::Runtime>& runtime() const { return runtime_; }
 
  private:
   const std::shared_ptr<sdk::Runtime> runtime_;  // owners: the client and its guards
   const sdk::HeldLock held_;
+  const OnDestruction on_destruction_;
   std::atomic<bool> released_ = false;
 };
 

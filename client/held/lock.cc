@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "client/calls/lock_requests.h"
+#include "client/calls/transaction_requests.h"
 #include "client/client_impl.h"
 #include "client/clock.h"
 #include "client/held/guards.h"
@@ -30,16 +31,8 @@ tl::unexpected<Error> wrong_options(const std::string& name, const std::string& 
   return tl::unexpected(Error{Errc::kInvalidArgument, "lock \"" + name + "\": " + why});
 }
 
-/// On the I/O thread.
-kj::Promise<holdfast::Result<sdk::HeldLock>> begin_claim(sdk::Engine& engine, std::uint64_t number,
-                                                         sdk::LockWish wish) {
-  if (wish.options.reentrant) {
-    if (const auto own = engine.held_locks().of_same_thread(wish.claim())) {
-      return engine.find<sdk::LockClaim>(*own)->enter_again(number, wish);
-    }
-  }
-  if (wish.options.owner.empty()) wish.options.owner = engine.default_owner();
-  return engine.make<sdk::LockClaim>(number, std::move(wish)).acquire();
+tl::unexpected<Error> not_held(const std::string& name, const char* why) {
+  return tl::unexpected(Error{Errc::kNotHolder, "lock \"" + name + "\" " + why});
 }
 
 }  // namespace
@@ -57,36 +50,59 @@ std::vector<LeaseId> outer_leases() {
 }
 
 Result<Lock> Client::lock(std::string name, LockOptions options) {
+  return Lock::Impl::acquire(impl_->runtime, {std::move(name), std::move(options)});
+}
+
+Result<Leadership> Client::campaign(std::string name, std::string value, LockOptions options,
+                                    std::function<void()> on_asked_to_resign) {
+  return Lock::Impl::acquire(impl_->runtime, {std::move(name), std::move(options), std::move(value),
+                                              std::move(on_asked_to_resign)})
+      .map([](Lock lock) { return Leadership(std::move(lock)); });
+}
+
+Result<sdk::LockWish> Lock::Impl::prepare(sdk::LockWish wish) {
+  const std::string& name = wish.name;
+  LockOptions& options = wish.options;
+  if (wish.value) {
+    if (options.shared || options.permits != 0 || options.reentrant || options.at_least != milliseconds(0)) {
+      return wrong_options(
+          name, "an election candidate cannot use the options shared, permits, reentrant or at_least");
+    }
+    options.outlast_outages = true;
+  }
   if (options.shared && options.permits != 0)
     return wrong_options(name, "the options shared and permits cannot be combined");
   if (options.reentrant && !options.once.empty())
     return wrong_options(name, "the options once and reentrant cannot be combined");
   if (options.at_least < milliseconds(0))
     return wrong_options(name, "the option at_least cannot be negative");
-  return Lock::Impl::acquire(impl_->runtime, {std::move(name), std::move(options)});
+  for (const LeaseId lease : outer_leases()) wish.around.emplace_back(lease.value);
+  wish.inside = wish.around;
+  return wish;
 }
 
-Result<Leadership> Client::campaign(std::string name, std::string value, LockOptions options,
-                                    std::function<void()> on_asked_to_resign) {
-  if (options.shared || options.permits != 0 || options.reentrant || options.at_least != milliseconds(0)) {
-    return wrong_options(
-        name, "an election candidate cannot use the options shared, permits, reentrant or at_least");
+kj::Promise<holdfast::Result<sdk::HeldLock>> Lock::Impl::begin_claim(sdk::Engine& engine,
+                                                                     std::uint64_t number,
+                                                                     sdk::LockWish wish) {
+  if (wish.options.reentrant) {
+    if (const auto own = engine.held_locks().of_same_thread(wish.claim())) {
+      return engine.find<sdk::LockClaim>(*own)->enter_again(number, wish);
+    }
   }
-  options.outlast_outages = true;
-  return Lock::Impl::acquire(impl_->runtime, {std::move(name), std::move(options), std::move(value),
-                                              std::move(on_asked_to_resign)})
-      .map([](Lock lock) { return Leadership(std::move(lock)); });
+  if (wish.options.owner.empty()) wish.options.owner = engine.default_owner();
+  return engine.make<sdk::LockClaim>(number, std::move(wish)).acquire();
 }
 
 /// `runtime` is a copy: another thread may close the client while this one waits.
 Result<Lock> Lock::Impl::acquire(std::shared_ptr<sdk::Runtime> runtime, sdk::LockWish wish) {
+  auto prepared = prepare(std::move(wish));
+  if (!prepared) return tl::unexpected(std::move(prepared.error()));
+  wish = *std::move(prepared);
   if (auto refused = runtime->begin()) {
     return tl::unexpected(std::move(*refused));
   }
   const auto keep_waiting = wish.options.keep_waiting;
   wish.thread = sdk::number_of_this_thread();
-  for (const LeaseId lease : outer_leases()) wish.around.emplace_back(lease.value);
-  wish.inside = wish.around;
   auto number = std::make_shared<std::atomic<std::uint64_t>>(0);  // owners: this call and the task's start
   const auto awaited =
       runtime->launch<sdk::HeldLock>([wish = std::move(wish), number](sdk::Engine& engine) mutable {
@@ -126,14 +142,15 @@ Lock::Lock(Lock&&) noexcept = default;
 Lock& Lock::operator=(Lock&&) noexcept = default;
 Lock::~Lock() = default;
 
-Lock::Impl::Impl(std::shared_ptr<sdk::Runtime> runtime, sdk::HeldLock held)
-    : runtime_(std::move(runtime)), held_(std::move(held)) {}
+Lock::Impl::Impl(std::shared_ptr<sdk::Runtime> runtime, sdk::HeldLock held, OnDestruction on_destruction)
+    : runtime_(std::move(runtime)), held_(std::move(held)), on_destruction_(on_destruction) {}
 
 Lock::Impl::~Impl() {
   if (released_) {
     return;
   }
-  if (held_.lease->is_safe() && !runtime_->on_io_thread()) {
+  if (on_destruction_ == OnDestruction::kWaitForRelease && held_.lease->is_safe() &&
+      !runtime_->on_io_thread()) {
     // So that the lock is free, also for this client, when the guard is gone.
     static_cast<void>(release());
     return;
@@ -146,18 +163,45 @@ Lock::Impl::~Impl() {
 }
 
 Result<void> Lock::Impl::release(sdk::ReleaseOptions options) {
-  if (released_.exchange(true)) {
-    return tl::unexpected(Error{Errc::kNotHolder, "lock \"" + held_.name + "\" was already released"});
-  }
-  return runtime_->run<void>(
-      [number = held_.number, guard = held_.guard,
-       options = std::move(options)](sdk::Engine& engine) -> kj::Promise<holdfast::Result<void>> {
-        if (auto* claim = engine.find<sdk::LockClaim>(number)) {
-          return claim->release(guard, options);
-        }
-        return holdfast::Result<void>(fail(holdfast::Errc::kNotHolder, "the lock is not held"));
-      },
-      holdfast::Errc::kUnknown);
+  return prepare_release(std::move(options)).and_then([this](Start<void> start) {
+    return runtime_->run<void>(std::move(start), holdfast::Errc::kUnknown);
+  });
+}
+
+Result<Lock::Impl::Start<void>> Lock::Impl::prepare_release(sdk::ReleaseOptions options) {
+  if (released_.exchange(true)) return not_held(held_.name, "was already released");
+  return [number = held_.number, guard = held_.guard,
+          options = std::move(options)](sdk::Engine& engine) -> kj::Promise<holdfast::Result<void>> {
+    if (auto* claim = engine.find<sdk::LockClaim>(number)) {
+      return claim->release(guard, options);
+    }
+    return holdfast::Result<void>(fail(holdfast::Errc::kNotHolder, "the lock is not held"));
+  };
+}
+
+/// The caller's transaction is nested, so that a failed fencing check differs from a failed comparison.
+Result<Lock::Impl::Start<TransactionResult>> Lock::Impl::prepare_transact(
+    const Transaction& transaction) const {
+  if (safe_for() <= Duration(0))
+    return not_held(held_.name, "was lost or released, so the transaction did not run");
+  using Transacted = holdfast::Result<TransactionResult>;
+  const Token token = held_.token();
+  Transaction fenced{.compares = {holds_lock(held_.name, token.value())}, .then = {transaction}};
+  return [name = held_.name, number = held_.number, token,
+          fenced = std::move(fenced)](sdk::Engine& engine) mutable -> kj::Promise<Transacted> {
+    return sdk::transact(engine, std::move(fenced))
+        .then([&engine, name, number, token](Transacted outer) -> Transacted {
+          if (!outer) return outer;
+          if (!outer->succeeded) {
+            if (auto* claim = engine.find<sdk::LockClaim>(number)) claim->token_rejected(token);
+            return fail(holdfast::Errc::kNotHolder,
+                        "lock \"" + name + "\" was lost, so the transaction did not run");
+          }
+          TransactionResult inner = std::move(outer->steps.at(0).transaction.at(0));
+          inner.revision = outer->revision;
+          return inner;
+        });
+  };
 }
 
 Result<void> Lock::Impl::proclaim(std::string value) {
@@ -174,6 +218,11 @@ bool Lock::is_safe() const { return impl_->safe_for() > Duration(0); }
 milliseconds Lock::safe_for() const { return in_ms(impl_->safe_for()); }
 bool Lock::wait_lost(milliseconds limit) const {
   return impl_->held().lease->wait_lost(sdk::clamp_limit(limit));
+}
+Result<TransactionResult> Lock::transact(const Transaction& transaction) const {
+  return impl_->prepare_transact(transaction).and_then([this](Impl::Start<TransactionResult> start) {
+    return impl_->runtime()->run<TransactionResult>(std::move(start), holdfast::Errc::kUnknown);
+  });
 }
 Result<void> Lock::release() { return impl_->release(); }
 Result<void> Lock::cancel() { return impl_->release({.cancel = true}); }

@@ -26,6 +26,8 @@ constexpr milliseconds kBeforeNewLease{50};
 /// Between attempts of a wait that outlasts an outage, which may last for days.
 constexpr milliseconds kDuringOutage{500};
 constexpr milliseconds kBetweenLooks{100};
+/// How long closing the client waits for the lease of a cancelled request, in order to revoke it.
+constexpr milliseconds kLateLeaseWait{250};
 /// A leader that may not read its lock may get that right.
 constexpr milliseconds kAfterRefusedLook{5000};
 
@@ -62,13 +64,15 @@ kj::Promise<Result<HeldLock>> LockClaim::acquire() {
 
 kj::Promise<Result<HeldLock>> LockClaim::with_new_lease() {
   Instant start = now();
-  auto lease = grant_lease(engine_.caller(), "lock \"" + name_ + "\"", options_.ttl, reach_deadline());
+  granting_ = grant_lease(engine_.caller(), "lock \"" + name_ + "\"", options_.ttl, reach_deadline()).fork();
+  auto lease = granting_->addBranch();
   if (options_.outlast_outages) {
     lease = lease.exclusiveJoin(
         all_refuse().then([](Error why) -> Result<Granted> { return fail(std::move(why)); }));
   }
   return lease
       .then([this, start](Result<Granted> granted) -> kj::Promise<Held> {
+        granting_.reset();
         if (!granted) {
           // A lease that nobody knows of holds no lock: nothing happened.
           Error& error = granted.error();
@@ -419,11 +423,14 @@ Result<void> LockClaim::downgraded(Result<Token> token, bool is_retry) {
     return fail(Errc::kNotHolder, token.error().message);
   }
   if (may_pass(code)) {
-    const auto retry = [this] {
+    auto retry = [this] {
       if (state_ == State::kHeld) engine_.spawn(downgrade().ignoreResult());
     };
-    retrying_downgrade_ =
-        engine_.loop().timer().afterDelay(delay(kDuringOutage)).then(retry).eagerlyEvaluate(nullptr);
+    retrying_downgrade_ = engine_.loop()
+                              .timer()
+                              .afterDelay(delay(kDuringOutage))
+                              .then(std::move(retry))
+                              .eagerlyEvaluate(nullptr);
   }
   return fail(std::move(token.error()));
 }
@@ -444,6 +451,12 @@ kj::Promise<Result<void>> LockClaim::end_hold(const ReleaseOptions& options) {
 kj::Promise<Result<void>> LockClaim::send_release(const std::string& successor, Instant deadline) {
   return release_claim(engine_.caller(), {name_, token_, successor}, deadline,
                        [this] { return lease_state_->is_safe(); });
+}
+
+void LockClaim::token_rejected(Token token) {
+  // A downgrade invalidates the old token, but keeps the lock.
+  if (state_ == State::kHeld && token == token_ && downgrade_ != Downgrade::kUncertain)
+    lease_lost({Errc::kLeaseNotFound, "the lock was lost: the cluster rejected its fencing token", {}});
 }
 
 void LockClaim::close() {
@@ -502,10 +515,28 @@ void LockClaim::abandon() {
 }
 
 void LockClaim::leave_nothing() {
-  if (std::exchange(state_, State::kOver) == State::kWaiting && lease_) {
+  // A grant can arrive in the same turn of the loop as the cancellation, so the claim may be held already.
+  const bool was_over = state_ == State::kOver;
+  stop_holding();
+  if (granting_) revoke_when_granted();
+  if (!was_over && lease_) {
     lease_state_->suspend();
     release_remote_claim(asked_);
   }
+}
+
+/// Dropping a request for a lease that a member has received would leave that lease behind for its TTL.
+void LockClaim::revoke_when_granted() {
+  auto granting = *std::exchange(granting_, std::nullopt);
+  if (engine_.calls().current().get() == nullptr) return;
+  auto revoke = [&engine = engine_](const Result<Granted>& granted) -> kj::Promise<void> {
+    if (!granted) return kj::READY_NOW;
+    return revoke_lease(engine.caller(), granted->lease, engine.call_deadline()).ignoreResult();
+  };
+  auto revoked = granting.addBranch().then(std::move(revoke)).fork();
+  engine_.spawn(revoked.addBranch());
+  engine_.remote_release(
+      revoked.addBranch().exclusiveJoin(engine_.loop().timer().afterDelay(delay(kLateLeaseWait))));
 }
 
 void LockClaim::release_remote_claim(bool cancel) {

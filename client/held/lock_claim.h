@@ -66,6 +66,9 @@ class LockClaim final : public Task {
   /// downgrades. Errors: kNotHolder, kUnavailable, kUnknown.
   kj::Promise<Result<void>> release(std::uint64_t guard, ReleaseOptions options);
 
+  /// The cluster has reported that `token` does not hold the lock.
+  void token_rejected(Token token);
+
   void close() override;
   void cancel_wait() override;
 
@@ -112,6 +115,7 @@ class LockClaim final : public Task {
   void discard();
   void abandon();
   void leave_nothing();
+  void revoke_when_granted();
   void release_remote_claim(bool cancel);
   Claim remote_claim() const { return {name_, lease_, number_}; }
   Error named(Errc code, const std::string& message) const;
@@ -137,6 +141,7 @@ class LockClaim final : public Task {
   /// Since the cluster was last seen to be in order.
   std::optional<session::Retry> trouble_;
   bool in_outage_ = false;  ///< which the wait outlasts, and the user was told of
+  std::optional<kj::ForkedPromise<Result<Granted>>> granting_;  ///< while the lease is being requested
   kj::Own<kj::PromiseFulfiller<void>> cancelled_;
   kj::Own<kj::PromiseFulfiller<void>> lost_;
   kj::Promise<void> reached_again_ = nullptr;

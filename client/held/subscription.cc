@@ -97,6 +97,11 @@ kj::Promise<void> Subscription::serve_over(kj::Own<Link> link) {
                              .timer()
                              .afterDelay(delay(Duration(engine_.options().call_timeout)))
                              .then([]() -> Handle { return fail(Errc::kUnknown, "no response in time"); }));
+  if (begun_ && engine_.calls().has_choice()) {
+    // Resuming can need a quorum, so a partitioned member would hold the request until the timeout.
+    subscribed = subscribed.exclusiveJoin(
+        member_failed(used).then([](Error why) -> Handle { return fail(std::move(why)); }));
+  }
   return subscribed
       .then([this, &used, ended = kj::mv(member_ended.promise)](Handle handle) mutable -> kj::Promise<Error> {
         if (!handle) {
@@ -108,17 +113,19 @@ kj::Promise<void> Subscription::serve_over(kj::Own<Link> link) {
           beginning_->fulfill({});
           beginning_ = nullptr;
         }
-        return ended
-            .exclusiveJoin(used.useless().then([]() {
-              return Error{Errc::kUnknown, "the member stopped responding, or its leader changed", {}};
-            }))
-            .attach(kj::mv(*handle));
+        return ended.exclusiveJoin(member_failed(used)).attach(kj::mv(*handle));
       })
       .then([this, &used](Error error) {
         unsubscribed();
         return again(&used, std::move(error));
       })
       .attach(kj::mv(link));
+}
+
+kj::Promise<Error> Subscription::member_failed(Link& link) {
+  return (engine_.calls().has_choice() ? link.stalled() : link.useless()).then([]() {
+    return Error{Errc::kUnknown, "the member stopped responding, or its leader changed", {}};
+  });
 }
 
 kj::Promise<void> Subscription::again(Link* link, Error error) {

@@ -177,14 +177,16 @@ void Channel::adopt(kj::Own<Link> link) {
     linked_->fulfill();
   }
   const Link* watched = current_.get();
-  current_->follow_members([this, watched](ClusterId cluster, const auto& endpoints) {
-    if (current_.get() == watched) {
-      members_are(cluster, endpoints);
-      if (other_ != nullptr) {
-        other_->members_are(cluster, endpoints);
+  if (discovers_members_) {
+    current_->follow_members([this, watched](ClusterId cluster, const auto& endpoints) {
+      if (current_.get() == watched) {
+        members_are(cluster, endpoints);
+        if (other_ != nullptr) {
+          other_->members_are(cluster, endpoints);
+        }
       }
-    }
-  });
+    });
+  }
   // The branch does not keep the link alive; it is gone before the link is, for tasks_ ends first.
   tasks_.add(current_->ended().then([this, watched]() {
     if (current_.get() == watched) {

@@ -35,6 +35,8 @@ class Channel final : private kj::TaskSet::ErrorHandler {
   std::string describe() const { return endpoints_.describe(); }
   bool is_refused() const { return endpoints_.are_refused(); }
 
+  /// Connects only to the configured endpoints. Requires: no link was made yet.
+  void disable_discovery() { discovers_members_ = false; }
   void learn(std::string_view address) { endpoints_.learn(address); }
   /// What this one hears of the cluster's members `other` is told as well: it may connect only when those
   /// that it began with are gone.
@@ -64,6 +66,7 @@ class Channel final : private kj::TaskSet::ErrorHandler {
   session::Endpoints endpoints_;
   ClusterId cluster_;         ///< the last that named its members
   Channel* other_ = nullptr;  ///< null: none
+  bool discovers_members_ = true;
 
   kj::Own<Link> current_;  ///< null: none
   std::vector<kj::Own<Link>> retired_;

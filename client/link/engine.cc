@@ -32,6 +32,10 @@ Engine::Engine(net::EventLoop& loop, const client::Options& options, net::Encryp
       remote_releases_(*this) {
   calls_.share_members_with(keepalives_);
   keepalives_.share_members_with(calls_);
+  if (!options.discover_members) {
+    calls_.disable_discovery();
+    keepalives_.disable_discovery();
+  }
   if (options.session_ttl > milliseconds(0)) {
     caller_.use_stamps(&stamps_);
   }

@@ -50,7 +50,7 @@ class Engine final : private kj::TaskSet::ErrorHandler {
   HeldLocks& held_locks() { return held_locks_; }
   /// Every call of a user goes through here.
   Caller& caller() {
-    leader_finder_.called();
+    if (options_.discover_members) leader_finder_.called();
     return caller_;
   }
   const client::Options& options() const { return options_; }

@@ -11,11 +11,9 @@
 namespace holdfast::sdk {
 
 namespace {
-constexpr milliseconds kProbeInterval{1000};
-constexpr milliseconds kProbePatience{2000};
 /// For a member to say that it is there.
 constexpr milliseconds kSilencePatience{750};
-/// Probes in a row that found no leader: longer than an election takes.
+/// How many consecutive probes without a leader end the probing.
 constexpr int kMostLeaderless = 3;
 /// Bytes of a call's message, generously.
 constexpr std::size_t kAroundParameters = 1024;
@@ -106,14 +104,20 @@ kj::Promise<void> Link::ask_for_members(ClusterId cluster, std::vector<std::stri
 }
 
 kj::Promise<void> Link::useless() {
-  if (!probing_) {
-    probing_ = true;
-    useless_ = probe({}, 0).exclusiveJoin(ended()).fork();
-  }
-  return useless_.addBranch();
+  // Leaves the member enough time for an election.
+  constexpr ProbePolicy kPolicy{milliseconds(1000), milliseconds(1000), milliseconds(2000)};
+  if (!useless_) useless_ = probe(kPolicy, {}, 0).exclusiveJoin(ended()).fork();
+  return useless_->addBranch();
 }
 
-kj::Promise<void> Link::probe(std::string leader, int leaderless) {
+kj::Promise<void> Link::stalled() {
+  // At worst 2.25 s for a hung member. A partitioned member reports its leader for up to 1.6 s, so 2.75 s.
+  constexpr ProbePolicy kPolicy{milliseconds(750), milliseconds(200), milliseconds(1500)};
+  if (!stalled_) stalled_ = probe(kPolicy, {}, 0).exclusiveJoin(ended()).fork();
+  return stalled_->addBranch();
+}
+
+kj::Promise<void> Link::probe(ProbePolicy policy, std::string leader, int leaderless) {
   struct Answer {
     bool came = false;
     std::string leader;
@@ -126,20 +130,20 @@ kj::Promise<void> Link::probe(std::string leader, int leaderless) {
                 return Answer{true, string_of(response.getMember().getLeader())};
               },
               [](kj::Exception&&) { return Answer{}; })
-          .exclusiveJoin(loop_.timer().afterDelay(delay(kProbePatience)).then([]() { return Answer{}; }));
-  return answer.then([this, leader = std::move(leader), leaderless](Answer got) mutable -> kj::Promise<void> {
-    in_touch_ = !got.leader.empty();
-    int in_a_row = in_touch_ ? 0 : leaderless + 1;
-    bool another = in_touch_ && !leader.empty() && got.leader != leader;
-    if (!got.came || in_a_row >= kMostLeaderless || another) {
-      return kj::READY_NOW;
-    }
-    return loop_.timer()
-        .afterDelay(delay(kProbeInterval))
-        .then([this, leader = in_touch_ ? std::move(got.leader) : std::move(leader), in_a_row]() mutable {
-          return probe(std::move(leader), in_a_row);
-        });
-  });
+          .exclusiveJoin(loop_.timer().afterDelay(delay(policy.timeout)).then([]() { return Answer{}; }));
+  return answer.then(
+      [this, policy, leader = std::move(leader), leaderless](Answer got) mutable -> kj::Promise<void> {
+        in_touch_ = !got.leader.empty();
+        int in_a_row = in_touch_ ? 0 : leaderless + 1;
+        bool another = in_touch_ && !leader.empty() && got.leader != leader;
+        if (!got.came || in_a_row >= kMostLeaderless || another) {
+          return kj::READY_NOW;
+        }
+        return loop_.timer()
+            .afterDelay(delay(in_touch_ ? policy.interval : policy.leaderless_interval))
+            .then([this, policy, leader = in_touch_ ? std::move(got.leader) : std::move(leader),
+                   in_a_row]() mutable { return probe(policy, std::move(leader), in_a_row); });
+      });
 }
 
 }  // namespace holdfast::sdk

@@ -39,6 +39,9 @@ class Link final : public kj::Refcounted {
   /// answered a probe, has known no leader for a while, or follows another leader than before (a call that it
   /// passed on may hang at the old one). From the first call on the member is probed.
   kj::Promise<void> useless();
+  /// Like useless(), for a watch that can move to another member. Detects a hung or partitioned member in
+  /// under 3 s with the default election timeout.
+  kj::Promise<void> stalled();
   /// Asks the member whether it is there, unless that is under way. For calls that are not answered for long.
   void ask_if_there();
   /// It has not answered that, in all the time that a member needs.
@@ -56,9 +59,15 @@ class Link final : public kj::Refcounted {
   bool in_touch() const { return in_touch_; }
 
  private:
+  struct ProbePolicy {
+    milliseconds interval;
+    milliseconds leaderless_interval;  ///< after a probe that found no leader
+    milliseconds timeout;
+  };
+
   template <typename Service>
   typename Service::Client service(kj::StringPtr method);
-  kj::Promise<void> probe(std::string leader, int leaderless);
+  kj::Promise<void> probe(ProbePolicy policy, std::string leader, int leaderless);
   kj::Promise<void> ask_for_members(ClusterId cluster, std::vector<std::string> known);
 
   net::EventLoop& loop_;
@@ -75,10 +84,10 @@ class Link final : public kj::Refcounted {
   kj::ForkedPromise<void> ended_;
   std::optional<kj::ForkedPromise<ClusterId>> cluster_id_;  ///< once it was asked
   std::uint64_t max_message_bytes_ = limits::kMaxClientFrameBytes;
-  kj::ForkedPromise<void> useless_ = nullptr;
+  std::optional<kj::ForkedPromise<void>> useless_;
+  std::optional<kj::ForkedPromise<void>> stalled_;
   std::optional<Instant> asked_if_there_;  ///< and not answered yet
   kj::Promise<void> asking_if_there_ = nullptr;
-  bool probing_ = false;
   bool in_touch_ = false;
   Learn learn_;
   kj::Promise<void> following_ = nullptr;

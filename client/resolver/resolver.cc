@@ -236,7 +236,7 @@ class ResolverTask final : public RegistryWatch {
 
   void finish(Error error) override { state_->cut_off(to_public(std::move(error))); }
 
-  /// A quiet watch and a hung member look the same, and Link::useless() tells them apart only seconds later:
+  /// A quiet watch and a hung member look the same, and Link::stalled() tells them apart only seconds later:
   /// the age counts from the last question that the member answered with a leader.
   kj::Promise<void> confirm() {
     return engine().loop().timer().afterDelay(delay(kConfirmEvery)).then([this] {

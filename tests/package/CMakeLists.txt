@@ -4,7 +4,7 @@ add_test(NAME "package: an external project finds, builds and runs against the i
          COMMAND ${CMAKE_COMMAND} -DBUILD=${CMAKE_BINARY_DIR} -DPROJECT=${CMAKE_CURRENT_SOURCE_DIR}/project
                  -DWORK=${CMAKE_CURRENT_BINARY_DIR}/work -DGENERATOR=${CMAKE_GENERATOR}
                  -DCOMPILER=${CMAKE_CXX_COMPILER} "-DFLAGS=${CMAKE_CXX_FLAGS}"
-                 -DPYTHON=${Python3_EXECUTABLE} -DPAGE=${CMAKE_SOURCE_DIR}/docs/LIBRARY.md
+                 -DPYTHON=${Python3_EXECUTABLE} -DDOCS=${CMAKE_SOURCE_DIR}/docs
                  -P ${CMAKE_CURRENT_SOURCE_DIR}/try_package.cmake)
 set_tests_properties("package: an external project finds, builds and runs against the installed SDK"
                      PROPERTIES LABELS package TIMEOUT 300)

@@ -16,17 +16,19 @@ foreach(header ${installed})
   endif()
 endforeach()
 
-# The examples of the library's page are part of the project.
-execute_process(COMMAND ${PYTHON} ${CMAKE_CURRENT_LIST_DIR}/page_examples.py ${PAGE}
+# The examples of the library's pages are part of the project.
+file(GLOB pages ${DOCS}/LIBRARY*.md)
+execute_process(COMMAND ${PYTHON} ${CMAKE_CURRENT_LIST_DIR}/page_examples.py ${pages}
                 OUTPUT_FILE ${WORK}/examples.cc RESULT_VARIABLE status)
 if(NOT status EQUAL 0)
-  message(FATAL_ERROR "the examples of ${PAGE} cannot be taken out")
+  message(FATAL_ERROR "the examples of ${pages} cannot be extracted")
 endif()
 
 run(${CMAKE_COMMAND} -G ${GENERATOR} -S ${PROJECT} -B ${WORK}/build -DCMAKE_CXX_COMPILER=${COMPILER}
     "-DCMAKE_CXX_FLAGS=${FLAGS}" -DCMAKE_PREFIX_PATH=${WORK}/prefix -DEXAMPLES=${WORK}/examples.cc)
 run(${CMAKE_COMMAND} --build ${WORK}/build)
 run(${WORK}/build/program)
+run(${CMAKE_COMMAND} -E env HOLDFAST_BIN=${BUILD}/bin ${WORK}/build/examples)
 
 execute_process(COMMAND ${CMAKE_COMMAND} --build ${WORK}/build --target ignored_lock RESULT_VARIABLE status
                 OUTPUT_VARIABLE output ERROR_VARIABLE output)

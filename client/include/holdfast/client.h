@@ -11,8 +11,10 @@
 #include "holdfast/fence.h"
 #include "holdfast/lock.h"
 #include "holdfast/lock_report.h"
+#include "holdfast/options.h"
 #include "holdfast/registration.h"
 #include "holdfast/result.h"
+#include "holdfast/settings.h"
 #include "holdfast/tls.h"
 #include "holdfast/transaction.h"
 #include "holdfast/types.h"
@@ -21,26 +23,6 @@
 #include "holdfast/watch.h"
 
 namespace holdfast::client {
-
-struct Options {
-  /// "host:port" of any members. While the client is connected it hears of others: it stays in touch when all
-  /// of these have been replaced. URLs are taken too; "https://" requires TLS, of all members.
-  std::vector<std::string> endpoints = {"127.0.0.1:2379"};
-  milliseconds connect_timeout = std::chrono::seconds(1);  ///< to one member
-  milliseconds call_timeout = std::chrono::seconds(5);     ///< of a call, with its retries
-  /// TTL of the session under which writes are exactly-once; it begins with the first write. Zero: no
-  /// session, and a write whose answer is lost is reported as kUnknown instead of being repeated.
-  milliseconds session_ttl = std::chrono::seconds(30);
-  /// Where the client's callbacks run; none: on its I/O thread, which they must not block.
-  std::function<void(std::function<void()>)> executor = {};
-  TlsOptions tls = {};  ///< not given: connections are in plaintext
-  Credentials credentials = {};
-};
-
-/// What variables say: HOLDFAST_ENDPOINTS, HOLDFAST_TIMEOUT, HOLDFAST_USER, _PASSWORD_FILE, _TOKEN_FILE, and
-/// HOLDFAST_TLS, _CERTS, _CA, _CERT, _KEY, _CRL and _AUTO_TLS, as the options of the holdfast command. What
-/// none of them names is as in `defaults`. Errors: kInvalidArgument, naming the variable.
-Result<Options> options_from_environment(Options defaults = {});
 
 /// A connection to a Holdfast cluster. It owns one I/O thread, follows the leader, and moves to another
 /// member when the one it talks to fails. Every call blocks the caller for at most its timeout. Thread: any,
@@ -69,6 +51,8 @@ class Client {
                     std::string_view from = {});
   Result<DeleteResult> remove(std::string_view key, DeleteOptions options = {});
   Result<Watch> watch(std::string_view key, WatchOptions options = {});
+  /// Reads all keys with the prefix, and keeps that copy current in the background.
+  Result<Settings> follow(std::string prefix, FollowOptions options = {});
   /// Errors: kInvalidArgument, kLimitExceeded, kLeaseNotFound, kKeyNotFound (nothing to keep), kCompacted (of
   /// a get); then nothing changed. That comparisons do not hold is no error.
   Result<TransactionResult> transact(const Transaction& transaction);
@@ -192,6 +176,7 @@ class Client {
   Result<std::string> who_am_i();
 
  private:
+  friend class CallbackClient;
   friend class Resolver;
   class Impl;
   std::unique_ptr<Impl> impl_;

@@ -23,6 +23,7 @@ class [[nodiscard]] Leadership : public Lock {
   Result<void> hand_to(std::string successor);
 
  private:
+  friend class CallbackClient;
   friend class Client;
   explicit Leadership(Lock lock) : Lock(std::move(lock)) {}
 };

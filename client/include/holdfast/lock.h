@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "holdfast/result.h"
+#include "holdfast/transaction.h"
 #include "holdfast/types.h"
 
 namespace holdfast::client {
@@ -78,6 +79,10 @@ class [[nodiscard]] Lock {
   /// Waits until the lock is lost, or for at most `limit`. Returns: true if it is lost.
   bool wait_lost(milliseconds limit) const;
 
+  /// As Client::transact(), with the fencing check: the cluster runs the transaction only if this guard's
+  /// token still holds the lock. Errors: kNotHolder if the lock is lost or released; then neither branch ran.
+  Result<TransactionResult> transact(const Transaction& transaction) const;
+
   /// Releases and ends the lease. Errors: kNotHolder if it was lost before; kUnknown.
   Result<void> release();
   /// Like release(), but also clears the minimum hold time. Use it if the work never started. A `once` run
@@ -85,6 +90,7 @@ class [[nodiscard]] Lock {
   Result<void> cancel();
 
  private:
+  friend class CallbackClient;
   friend class Client;
   friend class Leadership;
   class Impl;

@@ -1,0 +1,369 @@
+#include "holdfast/settings.h"
+
+#include <kj/timer.h>
+
+#include <algorithm>
+#include <atomic>
+#include <condition_variable>
+#include <mutex>
+#include <utility>
+
+#include "base/text.h"
+#include "client/calls/config_requests.h"
+#include "client/client_impl.h"
+#include "client/clock.h"
+#include "client/held/config_watch.h"
+#include "client/held/settings_data.h"
+
+namespace holdfast::sdk {
+
+using SettingsData = client::SettingsSnapshot::Data;
+
+/// The state that the I/O thread shares with a client::Settings. Thread: any.
+class SettingsState {
+ public:
+  SettingsState(std::string prefix, client::FollowOptions options)
+      : max_bytes_(options.max_bytes), on_change_(std::move(options.on_change)) {
+    owner_.claim();
+    source_->prefix = std::move(prefix);
+    source_->on_error = std::move(options.on_error);
+    data_ = std::make_shared<SettingsData>(SettingsData{source_});
+  }
+
+  bool is_forked() const { return owner_.is_forked(); }
+  const SettingsSource& source() const { return *source_; }
+
+  Result<void> check_size(std::size_t bytes) const {
+    if (bytes <= max_bytes_) return {};
+    return fail(Errc::kLimitExceeded, "the keys and values exceed " + std::to_string(max_bytes_) +
+                                          " bytes; follow a longer prefix, or raise FollowOptions.max_bytes");
+  }
+
+  std::shared_ptr<const SettingsData> data() {
+    const auto guard = lock();
+    return data_;
+  }
+
+  void publish(SettingsData next) {
+    std::shared_ptr<const SettingsData> other = std::make_shared<SettingsData>(std::move(next));
+    const auto guard = lock();
+    data_.swap(other);  // the previous data is freed after the mutex is released
+    changed_.notify_all();
+  }
+
+  void wait_for_change(const SettingsData* seen, milliseconds limit) {
+    // In a forked child nothing changes, and the parent's mutex and condition variable are not usable.
+    std::mutex unshared_mutex;
+    std::condition_variable never_notified;
+    std::unique_lock guard(is_forked() ? unshared_mutex : mutex_);
+    (is_forked() ? never_notified : changed_).wait_for(guard, clamp_limit(limit), [&] {
+      return data_.get() != seen;
+    });
+  }
+
+  void confirm(Instant time) { confirmed_at_ = time; }
+  Duration age() const { return now() - confirmed_at_.load(); }
+
+  void stop(client::Error why) {
+    const auto guard = lock();
+    if (!error_) error_ = std::move(why);
+  }
+
+  std::optional<client::Error> error() {
+    if (is_forked()) return made_before_fork();
+    const auto guard = lock();
+    return error_;
+  }
+
+  /// Returns: whether the caller must schedule call_on_change(). At most one call is waiting at a time.
+  bool request_on_change() { return on_change_ && !is_call_waiting_.exchange(true); }
+
+  void call_on_change() {
+    const std::lock_guard guard(callback_mutex_);
+    is_call_waiting_ = false;
+    const auto current = data();
+    if (is_silenced_ || std::exchange(last_reported_, current) == current) return;
+    on_change_(client::SettingsSnapshot(current));
+  }
+
+  /// Waits for an on_change that runs on another thread.
+  void silence() {
+    const std::lock_guard guard(callback_mutex_);
+    is_silenced_ = true;
+  }
+
+ private:
+  /// A forked child has no writer, and its copy of the mutex may be locked forever.
+  std::unique_lock<std::mutex> lock() {
+    return is_forked() ? std::unique_lock<std::mutex>() : std::unique_lock(mutex_);
+  }
+
+  const std::shared_ptr<SettingsSource> source_ =
+      std::make_shared<SettingsSource>();  // owners: all snapshots
+  const std::size_t max_bytes_;
+  const std::function<void(const client::SettingsSnapshot&)> on_change_;
+  OwnerProcess owner_;
+  std::atomic<Instant> confirmed_at_ = now();
+  std::atomic<bool> is_call_waiting_ = false;
+
+  std::recursive_mutex callback_mutex_;  // on_change may destroy its Settings
+  // Guarded by callback_mutex_.
+  bool is_silenced_ = false;
+  std::shared_ptr<const SettingsData> last_reported_;  // owners: see SettingsSnapshot
+
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  // Guarded by mutex_.
+  std::shared_ptr<const SettingsData> data_;  // owners: see SettingsSnapshot
+  std::optional<client::Error> error_;
+};
+
+namespace {
+
+constexpr milliseconds kConfirmSettingsEvery{1000};
+constexpr milliseconds kBeforeReadingAgain{200};
+
+/// The revision of a read or of a watch is not part of the cluster's history.
+bool is_history_gap(Errc code) {
+  return code == Errc::kCompacted || code == Errc::kHistoryChanged || code == Errc::kFutureRevision;
+}
+
+void notify_settings_changed(Engine& engine, const std::shared_ptr<SettingsState>& state) {
+  if (state->request_on_change()) engine.notify([state] { state->call_on_change(); });
+}
+
+/// Applies complete revisions to the copy, until the watch fails.
+class SettingsWatch final : public ConfigWatch {
+ public:
+  SettingsWatch(Engine& engine, const std::shared_ptr<SettingsState>& state, std::uint64_t epoch)
+      : ConfigWatch(engine, engine.next_number(), state->source().prefix,
+                    {.prefix = true, .from_revision = state->data()->revision + 1}, epoch),
+        state_(state) {}
+
+  /// Returns: why the watch ended.
+  kj::Promise<Error> run() {
+    auto ended = kj::newPromiseAndFulfiller<Error>();
+    ended_ = kj::mv(ended.fulfiller);
+    return begin(IfUnavailable::kGoOn)
+        .then([ended = kj::mv(ended.promise)](Result<void> begun) mutable -> kj::Promise<Error> {
+          if (!begun && begun.error().code != Errc::kUnavailable) return std::move(begun.error());
+          return kj::mv(ended);
+        });
+  }
+
+ private:
+  kj::Promise<Result<schema::Handle::Client>> subscribe(const Attempt& attempt) override {
+    return ConfigWatch::subscribe(attempt).then(
+        [this, &link = attempt.link](Result<schema::Handle::Client> handle) {
+          if (handle) confirming_ = confirm(link).eagerlyEvaluate([](kj::Exception&&) {});
+          return handle;
+        });
+  }
+
+  void unsubscribed() override {
+    ConfigWatch::unsubscribed();
+    confirming_ = nullptr;
+  }
+
+  void finish(Error error) override { ended_->fulfill(std::move(error)); }
+
+  bool deliver(std::vector<WatchItem> items) override {
+    SettingChanges complete;
+    std::uint64_t revision = 0;
+    for (WatchItem& item : items) {
+      if (item.event) add(std::move(*item.event));
+      if (partial_.empty() || item.seen < partial_revision_) continue;
+      for (auto& [key, setting] : partial_) complete[key] = std::move(setting);
+      partial_.clear();
+      revision = partial_revision_;
+    }
+    if (complete.empty()) return false;
+    SettingsData next = state_->data()->with(complete, revision);
+    if (auto fits = state_->check_size(next.bytes); !fits) {
+      unsubscribed();
+      finish(std::move(fits.error()));
+      return false;
+    }
+    state_->publish(std::move(next));
+    notify_settings_changed(engine(), state_);
+    return false;
+  }
+
+  void add(client::WatchEvent event) {
+    partial_revision_ = event.entry.mod_revision;
+    SharedSetting& setting = partial_[event.entry.key];
+    const bool is_put = event.type == client::WatchEvent::Type::kPut;
+    setting = is_put ? std::make_shared<Setting>(std::move(event.entry)) : nullptr;
+  }
+
+  /// A quiet watch looks like a hung member, so the age counts from the last response that named a leader.
+  kj::Promise<void> confirm(Link& link) {
+    return engine().loop().timer().afterDelay(delay(kConfirmSettingsEvery)).then([this, &link] {
+      return link.cluster().selfRequest().send().then([this, &link, sent_at = now()](auto&& response) {
+        if (response.getMember().getLeader().size() > 0) state_->confirm(sent_at);
+        return confirm(link);
+      });
+    });
+  }
+
+  const std::shared_ptr<SettingsState> state_;  // owners: see Settings::Impl
+  SettingChanges partial_;                      ///< of a revision that continues in a later message
+  std::uint64_t partial_revision_ = 0;
+  kj::Own<kj::PromiseFulfiller<Error>> ended_;
+  kj::Promise<void> confirming_ = nullptr;
+};
+
+/// Reads the prefix and watches it from the next revision. Starts over when the watch cannot continue.
+class SettingsFollower final : public Task {
+ public:
+  SettingsFollower(Engine& engine, std::uint64_t /*number*/, std::shared_ptr<SettingsState> state)
+      : engine_(engine), state_(std::move(state)) {}
+
+  /// Done after the first read. Requires: the follower outlives the promise.
+  kj::Promise<Result<void>> begin() {
+    return read(engine_.call_deadline()).then([this](Result<void> done) -> Result<void> {
+      if (!done) return fail(named(std::move(done.error())));
+      following_ = watch().eagerlyEvaluate([this](kj::Exception&& exception) {
+        give_up({Errc::kCorrupt, exception.getDescription().cStr(), {}});
+      });
+      return {};
+    });
+  }
+
+  void close() override {
+    state_->stop({client::Errc::kCancelled, "the client was closed"});
+    if (watch_) watch_->close();
+  }
+
+ private:
+  /// Replaces the copy. Starts over until `deadline` if the revision is compacted between two pages.
+  kj::Promise<Result<void>> read(Instant deadline) {
+    cursor_.emplace(state_->source().prefix, client::GetOptions{.prefix = true});
+    const Instant started_at = now();
+    return read_page({state_->data()->source})
+        .then([this, deadline, started_at](Result<SettingsData> data) -> kj::Promise<Result<void>> {
+          if (!data && is_history_gap(data.error().code) && now() < deadline) return read(deadline);
+          if (!data) return Result<void>(fail(std::move(data.error())));
+          state_->confirm(started_at);
+          state_->publish(*std::move(data));
+          return Result<void>();
+        });
+  }
+
+  kj::Promise<Result<SettingsData>> read_page(SettingsData data) {
+    using Read = Result<SettingsData>;
+    return cursor_->next(engine_, engine_.call_deadline())
+        .then([this, data = std::move(data)](Result<client::GetResult> page) mutable -> kj::Promise<Read> {
+          if (!page) return Read(fail(std::move(page.error())));
+          data.revision = page->revision;
+          const auto previous = state_->data();
+          for (client::KeyValue& entry : page->entries) {
+            // An unchanged value is kept, so that it is not reported as malformed a second time.
+            SharedSetting setting = previous->find(entry.key);
+            if (!setting || setting->value != entry.value)
+              setting = std::make_shared<Setting>(std::move(entry));
+            data.bytes += setting->bytes();
+            data.entries.push_back(std::move(setting));
+          }
+          if (auto fits = state_->check_size(data.bytes); !fits) return Read(fail(std::move(fits.error())));
+          if (cursor_->is_at_end()) return Read(std::move(data));
+          return read_page(std::move(data));
+        });
+  }
+
+  kj::Promise<void> watch() {
+    watch_ = std::make_unique<SettingsWatch>(engine_, state_, cursor_->epoch());
+    return watch_->run().then([this](Error why) { return recover(std::move(why)); });
+  }
+
+  kj::Promise<void> recover(Error why) {
+    if (!is_history_gap(why.code) && !is_safe_to_retry(why.code) && !is_unknown(why.code) &&
+        !engine_.login().awaits_rotation(why)) {
+      give_up(std::move(why));
+      return kj::READY_NOW;
+    }
+    return engine_.loop()
+        .timer()
+        .afterDelay(delay(kBeforeReadingAgain))
+        .then([this] { return read(engine_.call_deadline()); })
+        .then([this](Result<void> done) {
+          if (!done) return recover(std::move(done.error()));
+          notify_settings_changed(engine_, state_);
+          return watch();
+        });
+  }
+
+  void give_up(Error why) {
+    if (state_->error()) return;  // the client was closed
+    watch_.reset();
+    why.message = "the settings are not updated any more: " + why.message;
+    const client::Error error = to_public(named(std::move(why)));
+    state_->stop(error);
+    engine_.notify([source = state_->data()->source, error] { source->report(error); });
+  }
+
+  Error named(Error error) const {
+    error.message = "follow \"" + abbreviated(state_->source().prefix) + "\": " + error.message;
+    return error;
+  }
+
+  Engine& engine_;
+  const std::shared_ptr<SettingsState> state_;  // owners: see Settings::Impl
+  std::optional<RangeCursor> cursor_;
+  std::unique_ptr<SettingsWatch> watch_;
+  kj::Promise<void> following_ = nullptr;
+};
+
+}  // namespace
+}  // namespace holdfast::sdk
+
+namespace holdfast::client {
+
+class Settings::Impl {
+ public:
+  Impl(std::shared_ptr<sdk::Runtime> runtime, std::string prefix, FollowOptions options)
+      : state(sdk::make_fork_safe<sdk::SettingsState>(std::move(prefix), std::move(options))),
+        runtime_(std::move(runtime)) {}
+  ~Impl() {
+    if (state->is_forked()) return;
+    state->silence();
+    runtime_->post([number = number_](sdk::Engine& engine) { engine.discard(number); });
+  }
+  Impl(const Impl&) = delete;
+  Impl& operator=(const Impl&) = delete;
+
+  Result<void> begin() {
+    // This thread waits meanwhile.
+    return runtime_->run<void>([this](sdk::Engine& engine) {
+      number_ = engine.next_number();
+      return engine.make<sdk::SettingsFollower>(number_, state).begin();
+    });
+  }
+
+  const std::shared_ptr<sdk::SettingsState> state;  // owners: this, its follower, and a waiting on_change
+
+ private:
+  const std::shared_ptr<sdk::Runtime> runtime_;  // owners: the client and its guards
+  std::uint64_t number_ = 0;
+};
+
+Result<Settings> Client::follow(std::string prefix, FollowOptions options) {
+  auto impl = std::make_unique<Settings::Impl>(impl_->runtime, std::move(prefix), std::move(options));
+  return impl->begin().map([&impl] { return Settings(std::move(impl)); });
+}
+
+Settings::Settings(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+Settings::Settings(Settings&&) noexcept = default;
+Settings& Settings::operator=(Settings&&) noexcept = default;
+Settings::~Settings() = default;
+
+SettingsSnapshot Settings::snapshot() const { return SettingsSnapshot(impl_->state->data()); }
+milliseconds Settings::age() const { return std::chrono::ceil<milliseconds>(impl_->state->age()); }
+std::optional<Error> Settings::error() const { return impl_->state->error(); }
+
+SettingsSnapshot Settings::wait_for_change(const SettingsSnapshot& seen, milliseconds limit) const {
+  impl_->state->wait_for_change(seen.data_.get(), limit);
+  return snapshot();
+}
+
+}  // namespace holdfast::client

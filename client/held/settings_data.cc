@@ -1,0 +1,134 @@
+#include "client/held/settings_data.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cmath>
+#include <cstdio>
+#include <optional>
+
+#include "base/text.h"
+
+namespace holdfast::sdk {
+
+void SettingsSource::report(const client::Error& error) const {
+  if (on_error) return on_error(error);
+  std::fprintf(stderr, "holdfast: %s\n", error.message.c_str());
+}
+
+namespace {
+
+bool is_before_key(const SharedSetting& setting, std::string_view key) { return setting->key < key; }
+
+/// Accepts the whole text or nothing, whatever the locale is.
+template <typename Number>
+std::optional<Number> parse_setting_number(std::string_view text) {
+  if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
+  Number number{};
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc() || end != text.data() + text.size() || !std::isfinite(number)) return std::nullopt;
+  return number;
+}
+
+std::optional<bool> parse_setting_bool(std::string_view text) {
+  std::string word(text);
+  for (char& letter : word) {
+    if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
+  }
+  if (word == "true" || word == "yes" || word == "on" || word == "1") return true;
+  if (word == "false" || word == "no" || word == "off" || word == "0") return false;
+  return std::nullopt;
+}
+
+SharedSetting look_up_setting(const client::SettingsSnapshot::Data& data, std::string_view key) {
+  const SettingsSource& source = *data.source;
+  if (!key.starts_with(source.prefix) && !source.is_foreign_key_reported.exchange(true)) {
+    source.report({client::Errc::kInvalidArgument,
+                   "setting \"" + abbreviated(key) + "\" is outside the followed prefix \"" +
+                       abbreviated(source.prefix) + "\", so the default is used; pass the full key"});
+  }
+  return data.find(key);
+}
+
+/// The report leaves out the value, which may be a secret.
+template <typename T>
+T read_setting(const client::SettingsSnapshot::Data& data, std::string_view key, T fallback,
+               std::optional<T> (*parse)(std::string_view), const char* expected) {
+  const SharedSetting setting = look_up_setting(data, key);
+  if (!setting) return fallback;
+  std::string_view text = setting->value;
+  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
+  if (const std::optional<T> parsed = parse(trimmed(text))) return *parsed;
+  if (!setting->is_reported.exchange(true)) {
+    data.source->report({client::Errc::kInvalidArgument, "setting \"" + abbreviated(key) + "\" is not " +
+                                                             expected + ", so the default is used"});
+  }
+  return fallback;
+}
+
+}  // namespace
+}  // namespace holdfast::sdk
+
+namespace holdfast::client {
+
+sdk::SharedSetting SettingsSnapshot::Data::find(std::string_view key) const {
+  const auto found = std::lower_bound(entries.begin(), entries.end(), key, sdk::is_before_key);
+  return found != entries.end() && (*found)->key == key ? *found : nullptr;
+}
+
+SettingsSnapshot::Data SettingsSnapshot::Data::with(const sdk::SettingChanges& changes,
+                                                    std::uint64_t new_revision) const {
+  Data next{source, new_revision, {}, bytes};
+  next.entries.reserve(entries.size() + changes.size());
+  auto rest = entries.begin();
+  for (const auto& [key, setting] : changes) {
+    const auto place = std::lower_bound(rest, entries.end(), key, sdk::is_before_key);
+    next.entries.insert(next.entries.end(), rest, place);
+    rest = place;
+    if (rest != entries.end() && (*rest)->key == key) next.bytes -= (*rest++)->bytes();
+    if (!setting) continue;
+    next.bytes += setting->bytes();
+    next.entries.push_back(setting);
+  }
+  next.entries.insert(next.entries.end(), rest, entries.end());
+  return next;
+}
+
+std::uint64_t SettingsSnapshot::revision() const { return data_->revision; }
+
+std::map<std::string, std::string> SettingsSnapshot::values() const {
+  std::map<std::string, std::string> all;
+  for (const sdk::SharedSetting& setting : data_->entries)
+    all.emplace_hint(all.end(), setting->key, setting->value);
+  return all;
+}
+
+std::optional<std::string> SettingsSnapshot::find(std::string_view key) const {
+  const sdk::SharedSetting setting = sdk::look_up_setting(*data_, key);
+  return setting ? std::optional(setting->value) : std::nullopt;
+}
+
+std::string SettingsSnapshot::get_string(std::string_view key, std::string_view fallback) const {
+  return find(key).value_or(std::string(fallback));
+}
+
+std::int64_t SettingsSnapshot::get_int(std::string_view key, std::int64_t fallback) const {
+  return sdk::read_setting(*data_, key, fallback, sdk::parse_setting_number<std::int64_t>,
+                           "a 64-bit decimal integer");
+}
+
+double SettingsSnapshot::get_double(std::string_view key, double fallback) const {
+  return sdk::read_setting(*data_, key, fallback, sdk::parse_setting_number<double>,
+                           "a finite number such as 0.25");
+}
+
+bool SettingsSnapshot::get_bool(std::string_view key, bool fallback) const {
+  return sdk::read_setting(*data_, key, fallback, sdk::parse_setting_bool,
+                           "true, false, yes, no, on, off, 1 or 0");
+}
+
+milliseconds SettingsSnapshot::get_duration(std::string_view key, milliseconds fallback) const {
+  return sdk::read_setting(*data_, key, fallback, parse_duration_or_seconds,
+                           "a duration such as 500ms, 10s or 1m30s");
+}
+
+}  // namespace holdfast::client

@@ -1,0 +1,56 @@
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "holdfast/settings.h"
+
+namespace holdfast::sdk {
+
+/// One value of one key.
+struct Setting {
+  explicit Setting(client::KeyValue entry) : key(std::move(entry.key)), value(std::move(entry.value)) {}
+  std::size_t bytes() const { return key.size() + value.size(); }
+
+  const std::string key;
+  const std::string value;
+  mutable std::atomic<bool> is_reported = false;  ///< as malformed
+};
+using SharedSetting = std::shared_ptr<const Setting>;  // owners: the snapshots in which the value is current
+/// The new value of each changed key, or null for a deleted key.
+using SettingChanges = std::map<std::string, SharedSetting>;
+
+/// The part that all snapshots of one follow() share.
+struct SettingsSource {
+  void report(const client::Error& error) const;
+
+  std::string prefix;
+  std::function<void(const client::Error&)> on_error;
+  mutable std::atomic<bool> is_foreign_key_reported = false;
+};
+
+}  // namespace holdfast::sdk
+
+namespace holdfast::client {
+
+struct SettingsSnapshot::Data {
+  /// Returns: null if the key does not exist.
+  sdk::SharedSetting find(std::string_view key) const;
+  /// Takes time in proportion to the number of keys, but copies no value.
+  Data with(const sdk::SettingChanges& changes, std::uint64_t new_revision) const;
+
+  std::shared_ptr<const sdk::SettingsSource> source = {};  // owners: see SettingsSource
+  std::uint64_t revision = 0;
+  std::vector<sdk::SharedSetting> entries = {};  ///< sorted by key
+  std::size_t bytes = 0;                         ///< of all keys and values
+};
+
+}  // namespace holdfast::client

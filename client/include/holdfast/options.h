@@ -1,0 +1,38 @@
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "holdfast/result.h"
+#include "holdfast/tls.h"
+#include "holdfast/types.h"
+#include "holdfast/users.h"
+
+/// The options of a Client. Included by holdfast/client.h.
+namespace holdfast::client {
+
+struct Options {
+  /// "host:port" of any members. While the client is connected it hears of others: it stays in touch when all
+  /// of these have been replaced. URLs are taken too; "https://" requires TLS, of all members.
+  std::vector<std::string> endpoints = {"127.0.0.1:2379"};
+  milliseconds connect_timeout = std::chrono::seconds(1);  ///< to one member
+  milliseconds call_timeout = std::chrono::seconds(5);     ///< of a call, with its retries
+  /// TTL of the session under which writes are exactly-once; it begins with the first write. Zero: no
+  /// session, and a write whose answer is lost is reported as kUnknown instead of being repeated.
+  milliseconds session_ttl = std::chrono::seconds(30);
+  /// Where the client's callbacks run; none: on its I/O thread, which they must not block.
+  std::function<void(std::function<void()>)> executor = {};
+  TlsOptions tls = {};  ///< not given: connections are in plaintext
+  Credentials credentials = {};
+  /// False: connect only to `endpoints`, for example behind a proxy, and never to other members' addresses.
+  bool discover_members = true;
+};
+
+/// What variables say: HOLDFAST_ENDPOINTS, HOLDFAST_TIMEOUT, HOLDFAST_USER, _PASSWORD_FILE, _TOKEN_FILE, and
+/// HOLDFAST_TLS, _CERTS, _CA, _CERT, _KEY, _CRL and _AUTO_TLS, as the options of the holdfast command. What
+/// none of them names is as in `defaults`. Errors: kInvalidArgument, naming the variable.
+Result<Options> options_from_environment(Options defaults = {});
+
+}  // namespace holdfast::client

@@ -1,0 +1,102 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "holdfast/result.h"
+#include "holdfast/types.h"
+
+/// Live settings: a local copy of all keys with a prefix. Included by holdfast/client.h.
+namespace holdfast::client {
+
+/// The keys of a prefix at one revision. A snapshot is immutable and cheap to copy. Thread: any.
+///
+/// Getters take the full key. They return `fallback` if the key is missing or its value is malformed, and
+/// report a malformed value once through FollowOptions::on_error. All getters except find() and get_string()
+/// ignore a byte order mark and surrounding white space.
+class SettingsSnapshot {
+ public:
+  struct Data;
+  explicit SettingsSnapshot(std::shared_ptr<const Data> data) : data_(std::move(data)) {}
+
+  /// The revision of the latest change or complete read. It can decrease after a restore.
+  std::uint64_t revision() const;
+  std::map<std::string, std::string> values() const;
+  std::optional<std::string> find(std::string_view key) const;
+
+  std::string get_string(std::string_view key, std::string_view fallback) const;
+  std::int64_t get_int(std::string_view key, std::int64_t fallback) const;
+  /// Infinity and NaN are malformed.
+  double get_double(std::string_view key, double fallback) const;
+  /// Accepts true/false, yes/no, on/off and 1/0, in any case.
+  bool get_bool(std::string_view key, bool fallback) const;
+  /// Accepts the durations of the holdfast command, such as 500ms, 10s and 1m30s.
+  milliseconds get_duration(std::string_view key, milliseconds fallback) const;
+
+ private:
+  friend class Settings;
+  std::shared_ptr<const Data> data_;  // owners: the snapshots of one revision
+};
+
+struct FollowOptions {
+  /// Runs on the client's executor after a change, with the newest snapshot. Calls never overlap, and changes
+  /// that arrive during a call are combined into the next call. It does not run for the initial values.
+  std::function<void(const SettingsSnapshot&)> on_change = {};
+  /// Reports a malformed value or a key outside the prefix, on the thread that called the getter. Reports
+  /// Settings::error() on the client's executor. The default prints the message on standard error.
+  std::function<void(const Error&)> on_error = {};
+  /// The largest total size of the keys and values. Above it, following fails with kLimitExceeded.
+  std::size_t max_bytes = std::size_t{256} << 20;
+};
+
+/// Follows the keys of a prefix, and never exposes a part of a transaction. Reads come from memory, so they
+/// do not block and keep working during an outage. After a compaction or a restore, the prefix is read again.
+/// In a forked child the values stay as they were at the fork. Thread: any, several at once.
+class [[nodiscard]] Settings {
+ public:
+  Settings(Settings&&) noexcept;
+  Settings& operator=(Settings&&) noexcept;
+  /// Waits for a running on_change. No on_change runs afterwards.
+  ~Settings();
+
+  /// Use one snapshot to read several keys consistently.
+  SettingsSnapshot snapshot() const;
+  /// The time since a member with a leader last confirmed the copy. Normally at most about a second.
+  milliseconds age() const;
+  /// Waits until the values are newer than `seen`, for at most `limit`. Returns: the current snapshot.
+  SettingsSnapshot wait_for_change(const SettingsSnapshot& seen, milliseconds limit) const;
+  /// Why the updates have stopped permanently, for example kPermissionDenied. The last values stay readable.
+  std::optional<Error> error() const;
+
+  // Each of these reads the current snapshot.
+  std::uint64_t revision() const { return snapshot().revision(); }
+  std::optional<std::string> find(std::string_view key) const { return snapshot().find(key); }
+  std::string get_string(std::string_view key, std::string_view fallback) const {
+    return snapshot().get_string(key, fallback);
+  }
+  std::int64_t get_int(std::string_view key, std::int64_t fallback) const {
+    return snapshot().get_int(key, fallback);
+  }
+  double get_double(std::string_view key, double fallback) const {
+    return snapshot().get_double(key, fallback);
+  }
+  bool get_bool(std::string_view key, bool fallback) const { return snapshot().get_bool(key, fallback); }
+  milliseconds get_duration(std::string_view key, milliseconds fallback) const {
+    return snapshot().get_duration(key, fallback);
+  }
+
+ private:
+  friend class Client;
+  class Impl;
+  explicit Settings(std::unique_ptr<Impl> impl);
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace holdfast::client

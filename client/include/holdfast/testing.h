@@ -1,0 +1,37 @@
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "holdfast/client.h"
+
+/// Support for testing programs that use Holdfast.
+namespace holdfast::client::testing {
+
+/// A real one-member cluster on free loopback ports, with a temporary data directory. The destructor kills
+/// the member and removes the directory. The member is also killed if the test process crashes.
+class [[nodiscard]] Server {
+ public:
+  /// Returns when the member supports all features. `program` is holdfastd or its directory. The default is
+  /// HOLDFAST_BIN, or else PATH. Errors: kUnavailable, with the member's log.
+  static Result<Server> start(std::string program = {});
+  Server(Server&&) noexcept;
+  Server& operator=(Server&&) noexcept;
+  ~Server();
+
+  /// "127.0.0.1:PORT"
+  const std::string& endpoint() const;
+  /// The options for a client of this member.
+  Options options() const { return {.endpoints = {endpoint()}}; }
+
+ private:
+  class Impl;
+  explicit Server(std::unique_ptr<Impl> impl);
+  std::unique_ptr<Impl> impl_;
+};
+
+/// Takes the lock away from its holder, as `holdfast unlock --now` does. When this returns, the lock is free,
+/// is_safe() is false, and on_lost is scheduled. Errors: kNotHolder if the lock was not held.
+Result<void> lose_lock(Client& client, const Lock& lock);
+
+}  // namespace holdfast::client::testing
