@@ -9,3 +9,5 @@ foreach(example log_agent worker_queue microservice http_caller)
   target_link_libraries(${example} PRIVATE holdfast_client CLI11::CLI11 nlohmann_json::nlohmann_json
                                            holdfast_warnings)
 endforeach()
+add_executable(orders orders/orders.cc)
+target_link_libraries(orders PRIVATE holdfast_client holdfast_warnings)

@@ -5,7 +5,7 @@
 ///
 /// and the agent at 10.0.0.7 follows at once. What it collects comes out as JSON lines, {"topic", "path",
 /// "line"}; a real one would send them to a message queue. It is listed by `holdfast resolve log-agent` for
-/// as long as it lives.
+/// as long as it lives. The key /logagent/IP/interval sets how often the agent reads the files.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <atomic>
@@ -15,10 +15,11 @@
 #include <iostream>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "examples/log_agent/collect_list.h"
-#include "examples/log_agent/followed_key.h"
 #include "examples/log_agent/tail.h"
 #include "holdfast/client.h"
 
@@ -26,8 +27,10 @@ namespace log_agent {
 
 namespace client = holdfast::client;
 
-/// How often the files are looked at.
-constexpr client::milliseconds kLookEvery{100};
+/// How often the files are read. A signal is noticed only between reads, which limits the interval.
+constexpr client::milliseconds kDefaultInterval{100};
+constexpr client::milliseconds kMinInterval{10};
+constexpr client::milliseconds kMaxInterval{5000};
 
 // Atomic: a signal may find any thread, the client's own too.
 std::atomic<bool> stop_asked = false;
@@ -99,22 +102,27 @@ int run(client::Client& client, const std::string& ip) {
     say("cannot register: " + registration.error().message);
     return 1;
   }
-  const std::string key = "/logagent/" + ip + "/collect";
-  say("following " + key);
-  FollowedKey configuration(client, key);
+  const std::string prefix = "/logagent/" + ip + "/";
+  const auto settings =
+      client.follow(prefix, {.on_error = [](const client::Error& error) { say(error.message); }});
+  if (!settings) {
+    say(settings.error().message);
+    return 1;
+  }
+  say("following " + prefix + "collect");
+  client::SettingsSnapshot current = settings->snapshot();
+  std::optional<std::string> list = current.find(prefix + "collect");
   Collection collection;
+  collection.configure(list);
   while (!stop_asked) {
-    // The one place where it waits. Without the cluster it goes on collecting what it was last told to.
-    const auto changed = configuration.next(kLookEvery);
-    if (!changed) say("cannot follow " + key + ": " + changed.error().message);
-    if (changed && *changed) {
-      const FollowedKey::Value& value = **changed;
-      if (value.is_change) {
-        say("the list was: " + describe_list(value.previous) + "; it is now: " + describe_list(value.text));
-      }
-      collection.configure(value.text);
-    }
     collection.collect();
+    // During an outage the snapshot stays the same, so the agent keeps collecting the same files.
+    const auto interval = current.get_duration(prefix + "interval", kDefaultInterval);
+    current = settings->wait_for_change(current, std::clamp(interval, kMinInterval, kMaxInterval));
+    const auto previous = std::exchange(list, current.find(prefix + "collect"));
+    if (list == previous) continue;
+    say("the list was: " + describe_list(previous) + "; it is now: " + describe_list(list));
+    collection.configure(list);
   }
   return 0;  // the registration's destructor deregisters
 }
