@@ -1,0 +1,295 @@
+// Tests of the installed archive against a real member. This program compiles its own asio, so it would not
+// link if the archive exported the library's asio.
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <asio/bind_cancellation_slot.hpp>
+#include <asio/bind_executor.hpp>
+#include <asio/impl/src.hpp>
+#include <asio/io_context.hpp>
+#include <asio/signal_set.hpp>
+#include <catch2/catch.hpp>
+#include <chrono>
+#include <csignal>
+#include <filesystem>
+#include <future>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "holdfast/async.h"
+#include "holdfast/client.h"
+#include "holdfast/testing.h"
+
+namespace {
+
+using namespace holdfast::client;
+using namespace std::chrono_literals;
+
+constexpr auto kLimit = 30s;
+
+/// `condition` must make a request or wait, so that the loop does not spin.
+bool eventually(const std::function<bool()>& condition) {
+  const auto deadline = std::chrono::steady_clock::now() + kLimit;
+  while (std::chrono::steady_clock::now() < deadline) {
+    if (condition()) return true;
+  }
+  return false;
+}
+
+template <typename T>
+std::string_view outcome(const Result<T>& result) {
+  return result ? "ok" : name_of(result.error().code);
+}
+
+std::ptrdiff_t count_threads() {
+  return std::distance(std::filesystem::directory_iterator("/proc/self/task"), {});
+}
+
+struct Member {
+  /// Returns: the first snapshot that contains the write.
+  SettingsSnapshot put_and_wait(const Settings& settings, const std::string& key, const std::string& value) {
+    const std::uint64_t revision = client.put(key, value).value();
+    SettingsSnapshot current = settings.snapshot();
+    REQUIRE(eventually([&] {
+      if (current.revision() < revision) current = settings.wait_for_change(current, 1s);
+      return current.revision() >= revision;
+    }));
+    return current;
+  }
+
+  std::size_t waiters(const std::string& lock) {
+    const auto found = client.locks(lock);
+    return found && !found->empty() ? found->front().queue.size() : 0;
+  }
+
+  void run() {
+    io.restart();
+    io.run_for(kLimit);
+    REQUIRE(io.stopped());
+  }
+
+  /// One handler type for all lock requests keeps the compile time low.
+  void request(const AsyncClient& through, const std::string& name, std::optional<Result<Lock>>& result,
+               LockOptions options = {}, asio::cancellation_slot slot = {}) {
+    through.async_lock(
+        name, std::move(options),
+        asio::bind_cancellation_slot(slot, [&result](Result<Lock> lock) { result = std::move(lock); }));
+  }
+
+  testing::Server server = testing::Server::start().value();
+  asio::io_context io;
+  Client client{server.options()};
+  AsyncClient async{client, io.get_executor()};
+};
+
+TEST_CASE_METHOD(Member, "typed settings accept the usual spellings, and report a malformed value once") {
+  std::vector<std::string> reports;
+  const auto settings =
+      client.follow("app/", {.on_error = [&](const Error& error) { reports.push_back(error.message); }})
+          .value();
+  const auto with = [&](const std::string& value) { return put_and_wait(settings, "app/x", value); };
+
+  CHECK(settings.get_int("app/x", 7) == 7);
+  CHECK(with("\xEF\xBB\xBF -42\r\n").get_int("app/x", 7) == -42);
+  CHECK(with("+2.5e1").get_double("app/x", 7) == 25);
+  CHECK(with("YES").get_bool("app/x", false));
+  CHECK_FALSE(with("Off\n").get_bool("app/x", true));
+  CHECK(with("1m30s").get_duration("app/x", 7ms) == 90s);
+  CHECK(with(" text\n").get_string("app/x", "") == " text\n");
+  CHECK(reports.empty());
+
+  for (const char* malformed : {"", "4 workers", "+-1", "0x10", "nan", "1e999"}) {
+    CAPTURE(malformed);
+    reports.clear();
+    CHECK(with(malformed).get_int("app/x", 7) == 7);
+    CHECK(put_and_wait(settings, "app/other", "").get_double("app/x", 7) == 7);
+    CHECK(settings.get_bool("app/x", true));
+    CHECK(settings.get_duration("app/x", 7ms) == 7ms);
+    CHECK(reports == std::vector<std::string>{
+                         "setting \"app/x\" is not a 64-bit decimal integer, so the default is used"});
+  }
+  CHECK(with("9223372036854775808").get_int("app/x", 7) == 7);
+  CHECK(settings.get_int("x", 7) == 7);
+  CHECK_THAT(reports.back(), Catch::Contains("pass the full key"));
+}
+
+TEST_CASE_METHOD(Member, "a snapshot stays the same while keys are added, replaced and deleted") {
+  for (const char* key : {"app/b", "app/d", "app/f", "apple"}) REQUIRE(client.put(key, "old"));
+  const auto settings = client.follow("app/").value();
+  const SettingsSnapshot before = settings.snapshot();
+  REQUIRE(client.transact({.then = {PutStep{"app/a", "new"}, DeleteStep{"app/b"}, PutStep{"app/d", "new"}}}));
+
+  using Values = std::map<std::string, std::string>;
+  CHECK(put_and_wait(settings, "app/g", "new").values() ==
+        Values{{"app/a", "new"}, {"app/d", "new"}, {"app/f", "old"}, {"app/g", "new"}});
+  CHECK(before.values() == Values{{"app/b", "old"}, {"app/d", "old"}, {"app/f", "old"}});
+}
+
+TEST_CASE_METHOD(Member, "settings above max_bytes stop with an error and keep their last values") {
+  REQUIRE(client.put("app/a", "small"));
+  std::promise<Error> reported;
+  const auto settings =
+      client
+          .follow("app/",
+                  {.on_error = [&](const Error& error) { reported.set_value(error); }, .max_bytes = 100})
+          .value();
+  REQUIRE(client.put("app/a", std::string(100, 'x')));
+  CHECK(reported.get_future().get().code == Errc::kLimitExceeded);
+  CHECK(settings.error());
+  CHECK(settings.find("app/a") == "small");
+  CHECK(outcome(client.follow("app/", {.max_bytes = 100})) == "limit_exceeded");
+}
+
+TEST_CASE_METHOD(Member, "settings stay readable in a forked child and after their client is destroyed") {
+  REQUIRE(client.put("app/a", "1"));
+  const auto settings = client.follow("app/").value();
+  const pid_t child = ::fork();
+  if (child == 0) ::_exit(settings.get_int("app/a", 0) == 1 && settings.error() ? 0 : 1);
+  int status = -1;
+  ::waitpid(child, &status, 0);
+  CHECK(status == 0);
+
+  client = Client();
+  CHECK(settings.get_int("app/a", 0) == 1);
+  CHECK(settings.error().value_or(Error()).code == Errc::kCancelled);
+}
+
+TEST_CASE_METHOD(Member, "a fenced transaction distinguishes a failed comparison from a lost lock") {
+  std::promise<void> lost;
+  const Lock lock =
+      client.lock("deploy", {.ttl = 10min, .on_lost = [&](const Error&) { lost.set_value(); }}).value();
+  const Transaction create{{at_revision("a", 0)}, {PutStep{"a", "1"}}, {PutStep{"b", "1"}, GetStep{"a"}}};
+  const auto first = lock.transact(create).value();
+  CHECK(first.succeeded);
+  const auto second = lock.transact(create).value();
+  CHECK_FALSE(second.succeeded);
+  CHECK(second.steps.at(1).found.entries.at(0).mod_revision == first.revision);
+
+  REQUIRE(client.unlock("deploy", {.now = true}));
+  CHECK(outcome(lock.transact(create)) == "not_holder");
+  CHECK(client.get("b").value().entries.at(0).version == 1);
+  CHECK_FALSE(lock.is_safe());
+  lost.get_future().get();
+}
+
+TEST_CASE("a test server that cannot start names the program") {
+  const auto server = testing::Server::start("/nonexistent/holdfastd");
+  REQUIRE_FALSE(server);
+  CHECK_THAT(server.error().message, Catch::Contains("/nonexistent/holdfastd"));
+}
+
+TEST_CASE_METHOD(Member, "a hundred waiting lock requests use no threads, and are granted one at a time") {
+  Lock first = client.lock("deploy").value();
+  const auto threads = count_threads();
+  std::vector<std::uint64_t> tokens;
+  for (int i = 0; i < 100; ++i)
+    async.async_lock("deploy", {.ttl = 1min},
+                     [&](Result<Lock> lock) { tokens.push_back(lock.value().token()); });
+  REQUIRE(eventually([&] { return waiters("deploy") == 100; }));
+  CHECK(count_threads() <= threads);
+
+  REQUIRE(first.release());
+  run();
+  CHECK(tokens.size() == 100);
+  CHECK(std::adjacent_find(tokens.begin(), tokens.end(), std::greater_equal()) == tokens.end());
+}
+
+TEST_CASE_METHOD(Member, "a cancellation ends only its own lock request, and leaves no claim or lease") {
+  Lock holder = client.lock("deploy").value();
+  std::optional<Result<Lock>> patient;
+  request(async, "deploy", patient);
+  REQUIRE(eventually([&] { return waiters("deploy") == 1; }));
+  const std::size_t leases = client.list_leases().value().size();
+
+  for (int round = 0; round < 60; ++round) {
+    asio::cancellation_signal signal;
+    std::optional<Result<Lock>> cancelled;
+    request(async, round % 2 == 0 ? "deploy" : "free", cancelled, {.ttl = 10min}, signal.slot());
+    for (int calls = 0; calls < round % 5; ++calls) REQUIRE(client.get("delay"));
+    signal.emit(asio::cancellation_type::terminal);
+    while (!cancelled) REQUIRE(io.run_one_for(kLimit) == 1);
+    if (round % 2 == 0) CHECK(outcome(*cancelled) == "cancelled");
+  }
+  CHECK(eventually([&] { return client.list_leases().value().size() == leases; }));
+  CHECK(waiters("deploy") == 1);
+  REQUIRE(holder.release());
+  run();
+  CHECK(outcome(patient.value()) == "ok");
+}
+
+TEST_CASE_METHOD(Member, "a cancelled write has an unknown outcome, and a cancelled read has none") {
+  Client unreachable({.endpoints = {server.endpoint()}, .call_timeout = 10min});
+  server = testing::Server::start().value();
+  const AsyncClient stuck(unreachable, io.get_executor());
+  asio::cancellation_signal write;
+  asio::cancellation_signal read;
+  std::vector<std::string_view> outcomes;
+  const auto record = [&](const auto& result) { outcomes.push_back(outcome(result)); };
+  stuck.async_put("a", "1", {}, asio::bind_cancellation_slot(write.slot(), record));
+  stuck.async_get("a", {}, asio::bind_cancellation_slot(read.slot(), record));
+
+  write.emit(asio::cancellation_type::total);  // ignored, because the write may have side effects
+  read.emit(asio::cancellation_type::total);
+  while (outcomes.empty()) REQUIRE(io.run_one_for(kLimit) == 1);
+  write.emit(asio::cancellation_type::terminal);
+  run();
+  CHECK(outcomes == std::vector<std::string_view>{"cancelled", "unknown"});
+}
+
+TEST_CASE_METHOD(Member, "operations complete when their client is destroyed, and never inside the call") {
+  const Lock holder = client.lock("deploy").value();
+  std::optional<Client> other(server.options());
+  const AsyncClient closing(*other, io.get_executor());
+  std::optional<Result<Lock>> waiting;
+  std::optional<Result<Lock>> late;
+  std::optional<Result<Lock>> invalid;
+  request(closing, "deploy", waiting);
+  REQUIRE(eventually([&] { return waiters("deploy") == 1; }));
+  other.reset();
+  request(closing, "deploy", late);
+  request(async, "deploy", invalid, {.reentrant = true});
+  CHECK_FALSE((waiting || late || invalid));
+
+  run();
+  CHECK(outcome(waiting.value()) == "cancelled");
+  CHECK_FALSE(late.value());
+  CHECK(outcome(invalid.value()) == "invalid_argument");
+  CHECK(waiters("deploy") == 0);
+}
+
+TEST_CASE_METHOD(Member, "a handler runs on its own executor") {
+  asio::io_context other;
+  std::optional<Result<Leadership>> elected;
+  async.async_campaign("shop", "a", {}, {}, asio::bind_executor(other, [&](Result<Leadership> result) {
+                         elected = std::move(result);
+                       }));
+  run();
+  CHECK_FALSE(elected);
+  other.run_for(kLimit);
+  REQUIRE(elected.value().value().proclaim("b"));
+  CHECK(client.leader("shop").value().value == "b");
+}
+
+TEST_CASE_METHOD(Member, "the other operations return the results of the blocking calls") {
+  const auto registration = client.register_instance("web", {"web-1", "127.0.0.1", 80}).value();
+  async.async_resolve("web", {}, [](const auto& found) { CHECK(found.value().at(0).id == "web-1"); });
+  async.async_transact({.then = {PutStep{"a", "1"}}}, [this](const auto& done) {
+    CHECK(done.value().succeeded);
+    async.async_remove("a", {}, [](const auto& removed) { CHECK(removed.value().deleted == 1); });
+  });
+  run();
+  CHECK(client.get("a").value().entries.empty());
+}
+
+TEST_CASE_METHOD(Member, "the program's asio receives signals while the library's asio runs") {
+  REQUIRE(client.put("a", "1"));
+  asio::signal_set signals(io, SIGUSR1);
+  int received = 0;
+  signals.async_wait([&](std::error_code, int number) { received = number; });
+  std::raise(SIGUSR1);
+  run();
+  CHECK(received == SIGUSR1);
+}
+
+}  // namespace
