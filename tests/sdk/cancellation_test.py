@@ -1,5 +1,4 @@
 """Cancelling a lock request and closing a client, before and after the grant."""
-import collections
 import concurrent.futures
 import random
 import time
@@ -82,20 +81,26 @@ class Cancellation(Scenario):
         client.put(self.key, "opens the session")
         token = self.cluster.acquire(self.name)
         leases = self.cluster.leases()
+        longest_delay = 0.01
 
         def request_and_cancel(number):
-            """A quarter of the requests wait for a lock that is never free. The others compete for five locks."""
-            lock = self.lock(client, name=f"{self.prefix}{number % 5}" if number % 4 else self.name)
-            time.sleep(10 ** random.uniform(-4, -0.7))  # From 0.1 to 200 ms, to reach every step on fast and slow machines.
+            """A quarter of the requests wait for a lock that is never free. The others compete for a few locks."""
+            nonlocal longest_delay
+            lock = self.lock(client, name=f"{self.prefix}{number % 12}" if number % 4 else self.name)
+            time.sleep(random.uniform(0, longest_delay))
             client.call("cancel", handle=lock)
-            if "ok" in client.response(lock):
+            is_granted = "ok" in client.response(lock)
+            if number % 4:  # Keeps the delays around the time of the grant, on fast and slow machines.
+                longest_delay = min(longest_delay * (0.8 if is_granted else 1.1), 0.3)
+            if is_granted:
                 client.release(lock)
-                return "granted"
-            return client.error(lock, "cancelled")["kind"]
+            else:
+                client.error(lock, "cancelled")
+            return is_granted
         with concurrent.futures.ThreadPoolExecutor(8) as pool:
-            print(dict(collections.Counter(pool.map(request_and_cancel, range(1000)))), flush=True)
+            print(sum(pool.map(request_and_cancel, range(1000))), "requests were granted before their cancellation", flush=True)
 
         self.await_no_leases_except(leases)
         self.assertEqual((self.cluster.tokens(self.name), self.cluster.waiters(self.name)), ([token], []))
-        for number in range(5):
+        for number in range(12):
             client.release(client.open("lock", name=f"{self.prefix}{number}", ttl_ms=LONG_TTL_MS, **{"try": True}))

@@ -6,11 +6,13 @@ import threading
 from cluster import free_ports
 
 OVERLAP = 256  # Bytes of the previous read in which a marker may begin.
+GREETING_SIZE = 1024
 
 
 class Connection:
-    def __init__(self, client, server, client_port):
-        self.client, self.server, self.client_port = client, server, client_port
+    def __init__(self, client, server):
+        self.client, self.server = client, server
+        self.greeting = b""  # The first bytes from the client.
         self.withholds_responses = False
         self.is_closed = False
 
@@ -84,14 +86,14 @@ class FaultProxy:
     def accept(self, listener):
         with listener, contextlib.suppress(OSError):
             while True:
-                client, (_, port) = listener.accept()
-                threading.Thread(target=self.serve, args=(listener, client, port), daemon=True).start()
+                client, _ = listener.accept()
+                threading.Thread(target=self.serve, args=(listener, client), daemon=True).start()
 
-    def serve(self, listener, client, client_port):
+    def serve(self, listener, client):
         with client, contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.target_port)) as server:
             for side in (client, server):
                 side.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            connection = Connection(client, server, client_port)
+            connection = Connection(client, server)
             with self.changed:
                 if listener is not self.listener:
                     return
@@ -110,6 +112,8 @@ class FaultProxy:
                 data = source.recv(65536)
                 recent = recent[-OVERLAP:] + data
                 with self.changed:
+                    if source is connection.client:
+                        connection.greeting += data[:GREETING_SIZE - len(connection.greeting)]
                     self.changed.wait_for(lambda: connection.is_closed or not self.is_stalled(connection))
                     admit(connection, recent, len(data))
                 if not data or connection.is_closed:

@@ -1,9 +1,7 @@
 """A cluster behind fault proxies, and direct access to its state that does not depend on any SDK."""
 import contextlib
-import functools
 import http.client
 import json
-import os
 import pathlib
 import shutil
 import signal
@@ -13,16 +11,6 @@ from fault_proxy import FaultProxy
 from with_users import WithUsers, bearer, request
 
 LIMIT = 30.0  # Seconds to wait for a result that has no deadline of its own.
-
-
-def owns_port(pid, port):
-    """Whether the process has a TCP socket with this local port."""
-    sockets = set()
-    for path in pathlib.Path(f"/proc/{pid}/fd").iterdir():
-        with contextlib.suppress(OSError):
-            sockets.add(os.readlink(path))
-    rows = [line.split() for line in pathlib.Path("/proc/net/tcp").read_text(encoding="ascii").splitlines()[1:]]
-    return any(row[1].endswith(f":{port:04X}") and f"socket:[{row[9]}]" in sockets for row in rows)
 
 
 class Members(WithUsers):
@@ -67,10 +55,9 @@ class Members(WithUsers):
     def partition(self, name):
         """Cuts the member off from the other members. Clients can still reach it."""
         self.faulty.add(name)
-        pid = self.servers[name].pid
-        is_from_member = functools.cache(lambda connection: owns_port(pid, connection.client_port))
+        sender = self.proxies[name].address.encode() + b"\0"  # A member's handshake contains its advertised address.
         for other, proxy in self.peer_proxies.items():
-            proxy.stall((lambda connection: True) if other == name else is_from_member)
+            proxy.stall((lambda connection: True) if other == name else (lambda connection: sender in connection.greeting))
 
     def heal(self):
         """Ends all faults, and waits until every member serves reads."""
