@@ -97,6 +97,7 @@ class Transport:
         """Repeats the request until it succeeds, is rejected or times out. Only a `write` can be unknown."""
         deadline = deadline or self.deadline()
         backoff = Backoff()
+        cause: HoldfastError | None = None
         while True:
             limit = self.attempt_timeout(deadline, attempt_limit) if not write or write.is_repeatable else math.inf
             try:
@@ -115,12 +116,14 @@ class Transport:
                     raise UnknownOutcomeError(f"a response was lost, and the retry failed: {error}") from None
                 if not is_transient(error) and not (is_ambiguous and error.code in ("disk_full", "limit_exceeded")):
                     raise
+            if cause is None or now() < deadline:  # An attempt that the deadline cut short hides the real cause.
+                cause = failure
             await backoff.pause(deadline)
             if write and write.is_ambiguous:
                 if now() >= deadline:
-                    raise UnknownOutcomeError(f"{method} may have taken effect; the last error was: {failure}")
+                    raise UnknownOutcomeError(f"{method} may have taken effect; the last error was: {cause}")
             elif now() >= deadline - 0.05:
-                raise unavailable(failure)
+                raise unavailable(cause)
 
     async def _queued_attempt(self, method: str, request: Json, deadline: float, limit: float) -> Json:
         # A login needs no slot, because the calls that occupy the slots may be waiting for the login.

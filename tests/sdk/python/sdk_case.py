@@ -58,7 +58,9 @@ class SdkCase(unittest.TestCase):
     def run_program(self, source):
         """Runs a program that must succeed without warnings, and returns its output. NAME is the test's name."""
         prelude = "import os, sys, threading, time, holdfast\nNAME = os.environ['NAME']\n"
-        done = subprocess.run([sys.executable, "-W", "error::ResourceWarning", "-c", prelude + textwrap.dedent(source)],
+        # From Python 3.12, every fork of a process with threads causes a warning.
+        warnings = ["-W", "error::ResourceWarning", "-W", "ignore:This process:DeprecationWarning"]
+        done = subprocess.run([sys.executable, *warnings, "-c", prelude + textwrap.dedent(source)],
                               env=self.environment(), capture_output=True, text=True, timeout=120, check=False)
         self.assertEqual((done.returncode, done.stderr), (0, ""), done.stdout)
         return done.stdout
