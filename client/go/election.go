@@ -135,11 +135,13 @@ func (o *Observer) Close() { o.feed.close() }
 
 func (c *Client) watchLeader(ctx context.Context, s *stream, name string,
 	report func(Leader, bool) error) error {
-	s.watch("locks", func() object { return object{"lock": name, "holdersOnly": true} })
+	var after number
+	s.watch("locks", func() object { return object{"lock": name, "holdersOnly": true, "after": after} })
 	s.handle = func(e *event) error {
 		if e.name != "locks" {
 			return nil
 		}
+		after = e.ChangedRevision
 		return report(leaderOf(e.Locks))
 	}
 	return c.runStream(ctx, s)

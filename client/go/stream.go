@@ -24,7 +24,7 @@ type event struct {
 
 	Error                                         *failure
 	ClusterID, StartRevision, NextRevision, Epoch number
-	Token                                         number
+	ChangedRevision, Token                        number
 	Seen                                          struct{ ClusterID, Epoch number }
 	More, Complete                                bool
 	Changes                                       []wireChange
