@@ -1,0 +1,89 @@
+// Acquires and releases locks through a Go client, and prints the number of cycles per second.
+//
+//	locks holdfast|etcd ENDPOINTS WORKERS LOCKS SECONDS
+package main
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"go.etcd.io/etcd/clientv3"
+	"go.etcd.io/etcd/clientv3/concurrency"
+
+	"holdfast"
+)
+
+// A cycle acquires and releases one lock.
+type cycle func(ctx context.Context)
+
+// A connector creates one client, and returns a function that prepares the cycle of each worker.
+type connector func(endpoints []string) func(lock string) cycle
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func must[T any](value T, err error) T {
+	check(err)
+	return value
+}
+
+func connectHoldfast(endpoints []string) func(string) cycle {
+	client := must(holdfast.New(holdfast.Options{Endpoints: endpoints}))
+	return func(name string) cycle {
+		return func(ctx context.Context) {
+			check(must(client.Lock(ctx, name)).Release(ctx))
+		}
+	}
+}
+
+// connectEtcd gives each worker one session for all cycles, which is the fastest way to use the package.
+func connectEtcd(endpoints []string) func(string) cycle {
+	client := must(clientv3.New(clientv3.Config{Endpoints: endpoints}))
+	return func(name string) cycle {
+		mutex := concurrency.NewMutex(must(concurrency.NewSession(client)), name)
+		return func(ctx context.Context) {
+			check(mutex.Lock(ctx))
+			check(mutex.Unlock(ctx))
+		}
+	}
+}
+
+func main() {
+	connectors := map[string]connector{"holdfast": connectHoldfast, "etcd": connectEtcd}
+	if len(os.Args) != 6 || connectors[os.Args[1]] == nil {
+		log.Fatal("usage: locks holdfast|etcd ENDPOINTS WORKERS LOCKS SECONDS")
+	}
+	prepare := connectors[os.Args[1]](strings.Split(os.Args[2], ","))
+	workers, locks := must(strconv.Atoi(os.Args[3])), must(strconv.Atoi(os.Args[4]))
+	duration := must(time.ParseDuration(os.Args[5] + "s"))
+
+	cycles := make([]cycle, workers)
+	for worker := range cycles {
+		cycles[worker] = prepare(fmt.Sprintf("go-%d-%d", workers, worker%locks))
+		cycles[worker](context.Background()) // opens the connection
+	}
+	start := time.Now()
+	counts := make(chan int)
+	for _, run := range cycles {
+		go func(run cycle) {
+			count := 0
+			for ; time.Since(start) < duration; count++ {
+				run(context.Background())
+			}
+			counts <- count
+		}(run)
+	}
+	total := 0
+	for range cycles {
+		total += <-counts
+	}
+	fmt.Println(float64(total) / time.Since(start).Seconds())
+}

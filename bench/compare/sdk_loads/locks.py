@@ -1,0 +1,40 @@
+"""Acquires and releases locks through a Python client, and prints the number of cycles per second.
+
+    locks.py holdfast|etcd ENDPOINTS WORKERS LOCKS SECONDS
+"""
+import contextlib
+import importlib
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+
+def connect(service: str, endpoints: list[str]) -> Any:
+    """Both clients have a lock() method that returns a context manager."""
+    if service == "holdfast":
+        return importlib.import_module("holdfast").Client(endpoints)
+    host, port = endpoints[0].split(":")
+    return importlib.import_module("etcd3").client(host, int(port))
+
+
+def count_cycles(client: Any, name: str, end: float) -> int:
+    """Completes at least one cycle."""
+    count = 0
+    while count == 0 or time.monotonic() < end:
+        with client.lock(name, ttl=10):
+            count += 1
+    return count
+
+
+def main(service: str, endpoints: str, workers: str, locks: str, seconds: str) -> None:
+    names = [f"python-{workers}-{worker % int(locks)}" for worker in range(int(workers))]
+    with contextlib.closing(connect(service, endpoints.split(","))) as client, ThreadPoolExecutor(len(names)) as pool:
+        count_cycles(client, names[0], 0)  # opens the connection
+        start = time.monotonic()
+        total = sum(pool.map(lambda name: count_cycles(client, name, start + float(seconds)), names))
+        print(total / (time.monotonic() - start))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

@@ -1,0 +1,38 @@
+"""bench/compare/sdks.py: one short run, and the linters of its Go program. The rates are not judged."""
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+from cluster import BIN
+
+COMPARE = pathlib.Path(__file__).resolve().parents[2] / "bench/compare"
+sys.path.insert(0, str(COMPARE))
+
+import sdks  # noqa: E402
+
+
+class Sdks(unittest.TestCase):
+    def setUp(self):
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def test_every_load_has_a_rate_for_both_services(self):
+        table = sdks.output_of([sys.executable, "-B", str(COMPARE / "sdks.py"), "--bin", str(BIN),
+                                "--scratch", str(self.directory), "--rounds", "1", "--seconds", "0.3"])
+        rows = [row.strip("| ").split(" | ") for row in table.splitlines()[2:]]
+        self.assertEqual([row[:3] for row in rows], [list(map(str, load)) for load in sdks.LOADS])
+        for row in rows:
+            self.assertNotIn("0", row[3:5], table)
+        self.assertEqual(list(self.directory.iterdir()), [])
+
+    def test_the_go_program_passes_the_linters(self):
+        environment = {**os.environ, **sdks.go_variables(self.directory)}
+        for linter in (["go", "vet"], ["gofmt", "-d"]):
+            done = subprocess.run([*linter, sdks.SOURCES / "locks.go"], env=environment, capture_output=True, text=True)
+            self.assertEqual((done.returncode, done.stdout + done.stderr), (0, ""))
+
+
+if __name__ == "__main__":
+    unittest.main()
