@@ -14,7 +14,9 @@ HEAD = """#include <holdfast/async.h>
 #include <holdfast/testing.h>
 
 #include <asio.hpp>
+#ifdef ASIO_HAS_CO_AWAIT
 #include <asio/experimental/awaitable_operators.hpp>
+#endif
 #include <atomic>
 #include <chrono>
 #include <cstdint>
@@ -49,11 +51,12 @@ def main() -> None:
         assert examples, f"{page} has no example"
         for number, (code, output) in enumerate(examples, 1):
             name = f"{page.stem.lower()}_{number}"
-            print(f"[[maybe_unused]] auto {name} = []([[maybe_unused]] Client& client) {{ {{\n{code}}}}};\n")
+            condition = "defined(ASIO_HAS_CO_AWAIT)" if "co_await" in code else "1"  # not with Clang 14 and libstdc++
+            print(f"#if {condition}\n[[maybe_unused]] auto {name} = []([[maybe_unused]] Client& client) {{ {{\n{code}}}}};\n#endif\n")
             if output:
-                checks.append(f'prints({name}, R"({output})")')
+                checks.append(f'#if {condition}\n  if (!prints({name}, R"({output})")) return 1;\n#endif\n')
     assert checks, "no example has an expected output"
-    print(f"int main() {{ return {' && '.join(checks)} ? 0 : 1; }}")
+    print(f"int main() {{\n{''.join(checks)}}}")
 
 
 if __name__ == "__main__":

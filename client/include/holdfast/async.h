@@ -42,6 +42,8 @@ namespace program_asio = ::asio;
 /// A handler runs on its associated executor, by default `executor`, and never inside the initiating call.
 /// The executor's context must be running, and must outlive the operations: destroy the Client first.
 /// Thread: any.
+///
+/// GCC 12 miscompiles braced lists, even {}, inside a co_await expression. Pass a variable or LockOptions().
 class AsyncClient {
  public:
   using executor_type = program_asio::any_io_executor;
