@@ -50,8 +50,9 @@ def _request(host: str, method: str, length: int, token: str) -> h11.Request:
 
 
 class Connection:
-    def __init__(self, runtime: Runtime, address: Address) -> None:
+    def __init__(self, runtime: Runtime, address: Address, for_renewal: bool) -> None:
         self.address = address
+        self._for_renewal = for_renewal
         self._runtime = runtime
         self._socket: socket.socket
         self._http = h11.Connection(h11.CLIENT)
@@ -74,16 +75,21 @@ class Connection:
         try:
             await self._retry(secure.do_handshake, deadline)
         except (ssl.SSLError, ConnectionError) as error:
-            if not options.tls.is_optional or isinstance(error, ssl.SSLCertVerificationError):
+            if isinstance(error, ssl.SSLCertVerificationError):
                 raise
+            if not options.tls.is_optional:
+                raise OSError(f"the TLS handshake failed ({error}): if the member does not use TLS, "
+                              "remove https:// and the TLS options") from None
             self.close()
             await self._connect(proxy, deadline)
 
     async def _connect(self, proxy: Address | None, deadline: float) -> None:
+        self._runtime.prepare_connection(self._for_renewal)
         candidates = await _look_up(self._runtime, proxy or self.address, deadline)
         for number, (family, kind, protocol, _, target) in enumerate(candidates, 1):
             try:
                 with FORK_GUARD:
+                    self._runtime.prepare_connection(self._for_renewal)  # Other tasks ran during the lookup.
                     self._socket = socket.socket(family, kind, protocol)
                     self._runtime.sockets.add(self._socket)
                     self._is_open = True

@@ -20,7 +20,7 @@ from ._errors import HoldfastError, UnknownOutcomeError, rejected, unavailable
 from ._leases import Leases
 from ._model import Json
 from ._options import Options
-from ._runtime import FORK_GUARD, AtClose, Runtime
+from ._runtime import FORK_GUARD, AtClose, Runtime, reject_green_threads
 from ._session import Writer
 from ._transport import Transport
 from ._waiting import Backoff
@@ -28,7 +28,7 @@ from ._waiting import Backoff
 T = TypeVar("T")
 _EXIT_TIMEOUT = 2
 _running: set[Core] = set()
-_inherited: list[Core] = []  # Never freed, because freeing a coroutine would run the parent's cleanup.
+_inherited: set[Core] = set()  # Never freed, because freeing a coroutine would run the parent's cleanup.
 
 
 class Resource:
@@ -72,6 +72,7 @@ class Resource:
 
 class Core:
     def __init__(self, options: Options) -> None:
+        reject_green_threads()
         self.options = options
         self.runtime = Runtime()
         self.transport = Transport(self.runtime, options)
@@ -92,7 +93,7 @@ class Core:
         with FORK_GUARD:
             if self._successor is None:
                 _running.discard(self)
-                _inherited.append(self)
+                _inherited.add(self)
                 self.runtime.close_sockets()
                 self._successor = Core(self.options)
                 self._successor.is_closed = self.is_closed
@@ -196,6 +197,8 @@ class Call(Generic[T]):
         core = self._core
         if core.runtime.is_inherited or sys.is_finalizing() or self._is_refused():
             raise core.closed_error()
+        if not self._operation.after_close:
+            reject_green_threads()  # The patch can come after the client, as under gunicorn --preload.
         if core.runtime.is_io_thread:
             raise unavailable("a finalizer cannot make calls while it runs on the client's own thread")
         try:

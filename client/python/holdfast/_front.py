@@ -2,9 +2,10 @@
 from __future__ import annotations
 
 import math
+import threading
 import weakref
 from collections.abc import Callable, Coroutine, Iterable, Mapping
-from typing import Any, Generic, Literal, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, Literal, NoReturn, TypeVar
 
 from . import _options
 from ._clock import now
@@ -18,10 +19,30 @@ from ._runtime import logger
 from ._services import Registrar, ServiceView
 from ._settings import Snapshot, TypedMapping
 from ._subscription import Feed
-from ._values import milliseconds, names, parse_bool, parse_duration, seconds
+from ._values import flag, milliseconds, names, parse_bool, parse_duration, seconds
 
 T = TypeVar("T")
 R = TypeVar("R", bound=Resource)
+ONE_BLOCK = "call the client again for each block, as in `with client.lock(name):`"
+
+
+def misuse(hint: str) -> Callable[..., NoReturn]:
+    """Returns a special method that explains the correct statement. Hide the method from type checkers."""
+    def method(*_: object) -> NoReturn:
+        raise TypeError(hint)
+
+    return method
+
+
+class Blocking:
+    if not TYPE_CHECKING:
+        __aenter__ = __aexit__ = __aiter__ = misuse(
+            "this object is blocking: use `with` and `for`, or create a holdfast.aio.Client")
+
+
+class Asynchronous:
+    if not TYPE_CHECKING:
+        __enter__ = __exit__ = misuse("this object is for asyncio: use `async with`, or create a holdfast.Client")
 
 
 class BaseClient:
@@ -42,13 +63,16 @@ class BaseClient:
         session_ttl: The TTL of the lease that makes retried writes take effect once.
         proxy_from_environment: Connect through HTTP_PROXY or HTTPS_PROXY with CONNECT. Turns discovery off.
         """
+        flag("discover", discover)
+        flag("proxy_from_environment", proxy_from_environment)
         texts = _options.split_endpoints(endpoints)
         addresses = [_options.parse_address(text) for text in texts]
         if timeout is None:
             timeout = _options.variable("TIMEOUT", parse_duration)
         if auto_tls is None:
             auto_tls = bool(_options.variable("AUTO_TLS", parse_bool))
-        security = _options.tls_settings(tls, certs, {"ca": ca, "cert": cert, "key": key, "crl": crl}, auto_tls,
+        security = _options.tls_settings(tls, certs, {"ca": ca, "cert": cert, "key": key, "crl": crl},
+                                         flag("auto_tls", auto_tls),
                                          any(text.lower().startswith("https://") for text in texts))
         proxies = _options.proxies_from_environment(addresses, bool(security)) if proxy_from_environment else {}
         self._first_core = core = Core(_options.Options(
@@ -75,12 +99,21 @@ class Handle(Generic[R]):
     def __init__(self, client: BaseClient, resource: R) -> None:
         self._client = client
         self._resource = resource
+        self._is_used = threading.Lock()  # acquired by the first block, or by closing
         resource.guard = weakref.ref(self, lambda _: resource.core.runtime.post(resource.on_dropped))
 
     def _opening(self) -> Operation[None]:
         return Operation(self._resource.core, self._resource.open)
 
+    def _enter(self) -> None:
+        """A block must not run under a handle that has ended, or that another block will close."""
+        is_inherited = self._resource.core.runtime.is_inherited
+        if is_inherited or not self._is_used.acquire(blocking=False):
+            state = "belongs to the parent process" if is_inherited else "has already been entered or closed"
+            raise invalid(f"this {type(self).__name__} {state}: {ONE_BLOCK}")
+
     def _closing(self) -> Operation[None]:
+        self._is_used.acquire(blocking=False)
         return Operation(self._resource.core, self._resource.close, after_close=True)
 
     def _closing_failed(self, error: HoldfastError, in_block: bool) -> None:
@@ -111,6 +144,9 @@ class BaseLock(Handle[Hold]):
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r} with token {self.token}>"
+
+    def _lost_before_block(self) -> LockLostError:
+        return LockLostError(f"{self._resource.loss()}: {ONE_BLOCK}")
 
     def _transaction(self, compares: Iterable[Compare], then: Iterable[Step],
                      otherwise: Iterable[Step]) -> Operation[TransactionResult]:
@@ -155,6 +191,11 @@ class BaseSettings(Handle[KeyView], TypedMapping):
 
 
 class BaseRegistration(Handle[Registrar]):
+    def _enter(self) -> None:
+        super()._enter()
+        if end := self._resource.end:
+            raise rejected(end.code, f"{end.message}: {ONE_BLOCK}")
+
     @property
     def is_registered(self) -> bool:
         """False while the instance is missing or its lease may have expired."""
@@ -175,11 +216,11 @@ class BaseResolver(Handle[ServiceView]):
         return now() - self._resource.confirmed
 
     def pick(self) -> Instance:
-        """Chooses an instance by weight, from memory. Raises RejectedError with "no_instance" if there is none."""
+        """Chooses an instance by weight, from memory. Without an instance, the error is "service_not_found"."""
         self._resource.core.current()  # for a fork that ran no hooks
         rotation = self._resource.state
         if not rotation.instances:
-            raise rejected("no_instance", f"the service {self._resource.service!r} has no routable instance")
+            raise rejected("service_not_found", f"the service {self._resource.service!r} has no routable instance")
         return rotation.pick()
 
 
@@ -200,7 +241,7 @@ def instance_json(instance_id: str, address: str, port: int, weight: int, tags: 
     instance = {"id": instance_id, "address": address, "port": port, "weight": weight, "tags": names("tags", tags),
                 "metadata": [{"key": key, "value": value} for key, value in (metadata or {}).items()],
                 "ports": [{"name": name, "port": number} for name, number in (ports or {}).items()],
-                "zone": zone, "version": version, "strictHealth": strict_health}
+                "zone": zone, "version": version, "strictHealth": flag("strict_health", strict_health)}
     if check_ttl is not None:
         instance["check"] = {"kind": "ttl", "intervalMs": milliseconds(seconds("check_ttl", check_ttl, minimum=0.1))}
     return instance

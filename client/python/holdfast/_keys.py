@@ -11,7 +11,7 @@ from ._errors import HISTORY_CODES, HoldfastError, RejectedError, code_of, rejec
 from ._model import (Change, Data, Entry, Json, Listing, Revision, TransactionResult, encode, entry_from, key_range,
                      transaction_result)
 from ._runtime import Loop
-from ._settings import Snapshot, StoredValue
+from ._settings import Scope, Snapshot, StoredValue
 from ._subscription import Feed, View
 
 _MAX_REVISION_BYTES = 512 << 20
@@ -127,10 +127,11 @@ class KeyFeed(Feed[Revision]):
 
 
 class KeyView(View[Snapshot]):
-    def __init__(self, core: Core, prefix: str, on_change: Callable[[Snapshot], object] | None,
+    def __init__(self, core: Core, prefix: Data, on_change: Callable[[Snapshot], object] | None,
                  loop: Loop | None) -> None:
         super().__init__(core, f"the copy of {prefix!r}", on_change, loop)
         self._keys = key_range(prefix, prefix=True)
+        self._scope = Scope(prefix.decode(errors="surrogateescape") if isinstance(prefix, bytes) else prefix)
         self._stream = _Assembler(self._keys, None)
         # Set after the state, so that a child that was forked between the two repeats changes and misses none.
         self._position: Position | None = None
@@ -139,7 +140,8 @@ class KeyView(View[Snapshot]):
         if self._position is None:
             listing, position = await _read(self.core, self._keys)
             self.confirmed = now()
-            self.publish(Snapshot({entry.key: StoredValue(entry.text) for entry in listing}, listing.revision))
+            values = {entry.key: StoredValue(entry.text) for entry in listing}
+            self.publish(Snapshot(values, listing.revision, self._scope))
             self._position = position
         self._stream = _Assembler(self._keys, self._position)
         return self._stream.request

@@ -17,7 +17,7 @@ from ._model import Json, Leader, TransactionResult, transaction_result
 from ._runtime import AtClose, Loop, Notifier
 from ._subscription import Feed, Subscription
 from ._transport import Write
-from ._values import milliseconds, names, seconds
+from ._values import callback, flag, milliseconds, names, seconds
 from ._waiting import Backoff, Signal
 
 _HEARTBEAT = 1
@@ -27,6 +27,7 @@ _WAIT_MARGIN = 0.5  # The cluster's clock can lag during an election.
 def lock_terms(shared: bool, permits: int | None, also: Iterable[str], delay: float, once: str | None,
                at_least: float) -> Json:
     """Returns the fields of an acquire request that depend on the mode."""
+    flag("shared", shared)
     if permits is not None and (shared or permits < 1):
         raise invalid("permits must be at least 1, and cannot be combined with shared")
     if once == "":
@@ -52,6 +53,8 @@ class Hold(Resource):
     def __init__(self, core: Core, name: str, terms: Json, ttl: float, wait: float | None, owner: str | None,
                  on_lost: Callable[[LockLostError], object] | None, loop: Loop | None) -> None:
         super().__init__(core)
+        if not isinstance(name, str):
+            raise invalid(f"the name of a lock must be str, not {type(name).__name__}")
         self.name = name
         self.token = 0
         self.lease: Lease | None = None
@@ -60,7 +63,7 @@ class Hold(Resource):
         self._terms: Json = {**terms, "lock": name, "owner": owner or f"{socket.gethostname()}:{os.getpid()}"}
         self._ttl = seconds("ttl", ttl, minimum=0.1)
         self._wait = math.inf if wait is None else seconds("wait", wait)
-        self._on_lost = on_lost
+        self._on_lost = callback("on_lost", on_lost)
         self._loop = loop
         self._loss = ""
         self._is_held = False

@@ -7,6 +7,7 @@ from dataclasses import KW_ONLY, dataclass
 from typing import Any, Literal, Union
 
 from ._errors import invalid
+from ._values import flag
 
 Json = dict[str, Any]
 Data = Union[str, bytes]
@@ -31,7 +32,7 @@ def decode(data: str | Json) -> bytes:
 
 
 def key_range(key: Data, prefix: bool) -> Json:
-    return {"prefix" if prefix else "key": encode(key)}
+    return {"prefix" if flag("prefix", prefix) else "key": encode(key)}
 
 
 @dataclass(frozen=True)
@@ -145,6 +146,8 @@ def _step_json(step: Step) -> Json:
 
 
 def transaction_json(compares: Iterable[Compare], then: Iterable[Step], otherwise: Iterable[Step]) -> Json:
+    if not all(isinstance(part, Iterable) for part in (compares, then, otherwise)):
+        raise invalid("then, compares and otherwise must be lists, such as [Put(key, value)]")
     return {"compares": [_compare_json(compare) for compare in compares],
             "then": [_step_json(step) for step in then], "otherwise": [_step_json(step) for step in otherwise]}
 

@@ -49,7 +49,7 @@ def parse_address(text: str) -> Address:
 def split_endpoints(endpoints: str | Iterable[str] | None) -> list[str]:
     if endpoints is None:
         endpoints = variable("ENDPOINTS", str) or "127.0.0.1:2379"
-    listed = endpoints.split(",") if isinstance(endpoints, str) else endpoints
+    listed = str(endpoints).split(",") if isinstance(endpoints, (str, int)) else endpoints
     texts = [text for text in (trimmed(str(one)) for one in listed) if text]
     if not texts:
         raise invalid('endpoints is empty: name at least one member, such as ["127.0.0.1:2379"]')

@@ -13,7 +13,7 @@ import threading
 from collections.abc import Callable, Coroutine
 from typing import Any, Generic, TypeVar
 
-from ._errors import HoldfastError
+from ._errors import HoldfastError, invalid
 from ._waiting import Signal
 
 T = TypeVar("T")
@@ -23,6 +23,14 @@ logger = logging.getLogger("holdfast")
 # Held by fork(), and while a socket is created or OpenSSL runs. A child therefore knows every socket that
 # it inherits, and inherits none of OpenSSL's locks in a locked state.
 FORK_GUARD = threading.RLock()
+
+
+def reject_green_threads() -> None:
+    """On a greenlet, busy application code would delay the renewals, and a forked child would abort."""
+    for patched in (threading.get_ident, socket.socket):
+        if (library := patched.__module__.partition(".")[0]) in ("gevent", "eventlet"):
+            raise invalid(f"the client needs real threads and sockets, but {library} has patched them: use threads "
+                          "(gunicorn -k gthread) or holdfast.aio without monkey patching, or use the HTTP API")
 
 
 class AtClose(enum.Enum):
@@ -89,6 +97,7 @@ class Runtime:
         self.tasks: dict[AtClose, set[asyncio.Task[Any]]] = {policy: set() for policy in AtClose}
         self.loop: Loop
         self._thread: threading.Thread | None = None
+        self._reserve: socket.socket | None = None
         self._has_thread = threading.Lock()
         self._other_threads: list[threading.Thread] = []
         self._context = contextvars.Context()  # The tasks must not keep the callers' context variables alive.
@@ -166,6 +175,18 @@ class Runtime:
         """Logs from another thread, because a log handler is application code and may block."""
         if not self.is_inherited:
             self._log.post(message)
+
+    def prepare_connection(self, for_renewal: bool) -> None:
+        """Reserves a descriptor that only renewals can use. Raises OSError if no other descriptor is free."""
+        with FORK_GUARD:
+            if not for_renewal:
+                self._reserve = self._reserve or socket.socket()
+                self.sockets.add(self._reserve)
+                self._reserve.dup().close()  # A name lookup would fail without revealing the cause.
+            elif self._reserve:
+                self.sockets.discard(self._reserve)
+                self._reserve.close()
+                self._reserve = None
 
     def close_sockets(self) -> None:
         """Closes this process's descriptors without sending anything, so a forked child may call it too."""

@@ -15,7 +15,7 @@ from ._model import Health, Instance, Json, instance_from
 from ._runtime import AtClose, Loop, Notifier
 from ._subscription import View
 from ._transport import Write
-from ._values import names, seconds
+from ._values import callback, names, seconds
 from ._waiting import Signal
 
 _RETRY_PAUSE = 0.2
@@ -40,13 +40,14 @@ class Registrar(Resource):
         self._names: Json = {"service": service, "id": instance["id"]}
         self._instance = instance
         self._ttl = seconds("ttl", ttl, minimum=0.1)
+        on_lost = callback("on_lost", on_lost)
         self._on_lost = on_lost and Notifier(core.runtime, on_lost, loop, backlog=16)
         self._wanted = self._stored = _health(health, "")  # compared by identity, because each mark counts
         self._refusal: tuple[Json, RejectedError] | None = None
         self._revision = 0
         self._checked = 0.0  # Only a renewal that was sent later shows that the instance is missing.
         self._may_be_registered = False
-        self._end: RejectedError | None = None
+        self.end: RejectedError | None = None  # why the registration has ended
         self._reported_code = ""
         self._changed = Signal()
         self._task: asyncio.Task[None] | None = None
@@ -75,7 +76,7 @@ class Registrar(Resource):
         return not lease or lease.has_ended or (lease.instances == 0 and lease.renewed > self._checked)
 
     async def _maintain(self) -> None:
-        while not self._end:
+        while not self.end:
             await self._changed.until(
                 lambda: self._is_missing() or (self.is_registered and self._wanted is not self._stored))
             try:
@@ -116,7 +117,7 @@ class Registrar(Resource):
         if error.code == "not_holder":  # Another process has the ID. Try again after the next renewal.
             self._checked = now()
         elif error.code == "instance_not_found":  # An operator has deregistered the instance.
-            self._end, self._may_be_registered = error, False
+            self.end, self._may_be_registered = error, False
             self.stop()
         if error.code != self._reported_code:
             self._reported_code = error.code
@@ -126,24 +127,24 @@ class Registrar(Resource):
                 self._on_lost.post(error)
 
     async def set_health(self, health: Health, note: str) -> None:
-        if self._end:
-            raise self._end
+        if self.end:
+            raise self.end
         self._wanted = wanted = _health(health, note)
         self._changed.notify()
-        await self._changed.until(lambda: self._stored is self._wanted or self._stored is wanted or self._end,
+        await self._changed.until(lambda: self._stored is self._wanted or self._stored is wanted or self.end,
                                   self.core.transport.deadline())
         if self._refusal and self._refusal[0] is wanted:
             raise self._refusal[1]
         if self._stored is not self._wanted and self._stored is not wanted:
-            if self._end and self._end.code != "closed":
-                raise self._end
+            if self.end and self.end.code != "closed":
+                raise self.end
             raise UnknownOutcomeError("the cluster has not confirmed the health yet")
 
     def on_dropped(self) -> None:
         """The instance stays registered until the client is closed."""
 
     def stop(self) -> None:
-        self._end = self._end or rejected("closed", "the registration is closed")
+        self.end = self.end or rejected("closed", "the registration is closed")
         self.is_registered = False
         self.core.resources.discard(self)
         self._changed.notify()

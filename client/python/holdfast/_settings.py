@@ -23,11 +23,24 @@ class StoredValue:
         self.is_reported = False
 
 
+class Scope:
+    """The followed prefix. All snapshots share this object, so a key outside the prefix is reported only once."""
+
+    def __init__(self, prefix: str) -> None:
+        self._prefix = prefix
+        self._is_reported = False
+
+    def check(self, key: str) -> None:
+        if not self._is_reported and not str(key).startswith(self._prefix):
+            self._is_reported = True
+            logger.warning("the key %r is outside the followed prefix %r: use the full key", key, self._prefix)
+
+
 class TypedMapping(Mapping[str, str]):
     """Maps full keys to values.
 
     A getter returns its default if the key is missing or the value is malformed. A malformed value is also
-    logged to the logger "holdfast", once.
+    logged to the logger "holdfast", once. So is the first request for a key outside the prefix.
     """
 
     @abstractmethod
@@ -40,7 +53,9 @@ class TypedMapping(Mapping[str, str]):
         return self.snapshot()._revision
 
     def __getitem__(self, key: str) -> str:
-        return self.snapshot()._values[key].text
+        if (value := self.snapshot()._find(key)) is None:
+            raise KeyError(key)
+        return value.text
 
     def __iter__(self) -> Iterator[str]:
         return iter(self.snapshot()._values)
@@ -75,7 +90,7 @@ class TypedMapping(Mapping[str, str]):
         return self._parsed(key, default, parse_duration)
 
     def _parsed(self, key: str, default: Default, parse: Callable[[str], T]) -> T | Default:
-        value = self.snapshot()._values.get(key)
+        value = self.snapshot()._find(key)
         if value is None:
             return default
         try:
@@ -91,12 +106,18 @@ class TypedMapping(Mapping[str, str]):
 class Snapshot(TypedMapping):
     """The keys under a prefix at one revision."""
 
-    def __init__(self, values: dict[str, StoredValue], revision: int) -> None:
+    def __init__(self, values: dict[str, StoredValue], revision: int, scope: Scope) -> None:
+        self._scope = scope
         self._values = values
         self._revision = revision
 
     def snapshot(self) -> Snapshot:
         return self
+
+    def _find(self, key: str) -> StoredValue | None:
+        if (value := self._values.get(key)) is None:
+            self._scope.check(key)
+        return value
 
     def _with(self, changes: Iterable[Change]) -> Snapshot:
         values, revision = dict(self._values), self._revision
@@ -106,4 +127,4 @@ class Snapshot(TypedMapping):
                 values.pop(change.entry.key, None)
             else:
                 values[change.entry.key] = StoredValue(change.entry.text)
-        return Snapshot(values, revision)
+        return Snapshot(values, revision, self._scope)

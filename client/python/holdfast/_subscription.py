@@ -11,6 +11,7 @@ from ._core import Core, Resource
 from ._errors import AUTH_CODES, HoldfastError, code_of, is_transient, rejected, unavailable
 from ._model import Json
 from ._runtime import Loop, Notifier
+from ._values import callback
 from ._waiting import Backoff, Signal
 
 T = TypeVar("T")
@@ -118,7 +119,7 @@ class View(Subscription, Generic[T]):
         self.state: T
         self.confirmed = now()
         self._label = label
-        self._on_change = on_change
+        self._on_change = callback("on_change", on_change)
         self._loop = loop
         self._notifier: Notifier[T] | None = None
         self._is_watching = self._has_leader = False

@@ -10,18 +10,20 @@ from typing import Any, TypeVar, cast
 from . import _keys, _locks
 from ._core import Call, Core, Operation, Resource
 from ._errors import HoldfastError, LockLostError, RejectedError
-from ._front import (BaseClient, BaseLock, BaseRegistration, BaseResolver, BaseSettings, BaseWatch, Handle,
-                     deadline_after, instance_json, replaces)
+from ._front import (BaseClient, BaseLock, BaseRegistration, BaseResolver, BaseSettings, BaseWatch, Blocking,
+                     Handle, deadline_after, instance_json, replaces)
 from ._locks import Candidacy, Hold, LeaderFeed, lock_terms
 from ._model import (Compare, Data, Entry, Health, Leader, Listing, Revision, Step, TransactionResult, key_range,
                      transaction_json)
 from ._services import Registrar, ServiceView
 from ._settings import Snapshot
 from ._subscription import Feed
+from ._values import callback
 
 T = TypeVar("T")
 R = TypeVar("R", bound=Resource)
 H = TypeVar("H", bound="_Closing[Any]")
+L = TypeVar("L", bound="Lock")
 # Python runs a signal handler only between waits if the signal was delivered to another thread.
 _SIGNAL_INTERVAL = 0.05
 
@@ -56,8 +58,9 @@ def _await_shutdown(core: Core) -> None:
         time.sleep(0.001)
 
 
-class _Closing(Handle[R]):
+class _Closing(Handle[R], Blocking):
     def __enter__(self: H) -> H:
+        self._enter()
         return self
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
@@ -97,6 +100,14 @@ class Lock(BaseLock, _Closing[Hold]):
     def release(self) -> None:
         """Releases the lock. Raises LockLostError if the lock was lost. Further calls do nothing."""
         self._close(in_block=False)
+
+    def __enter__(self: L) -> L:
+        self._enter()
+        if not self.is_safe():
+            error = self._lost_before_block()
+            self.__exit__(None, error, None)
+            raise error
+        return self
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         try:
@@ -189,7 +200,7 @@ class Resolver(BaseResolver, _Closing[ServiceView]):
         self._close(in_block=False)
 
 
-class Client(BaseClient):
+class Client(BaseClient, Blocking):
     """A connection to a cluster. Callbacks run on separate threads, and may use the client."""
 
     def __enter__(self) -> Client:
@@ -265,7 +276,7 @@ class Client(BaseClient):
                  on_resign: Callable[[], object] | None = None) -> Leadership:
         """Waits until this candidate is elected, through any outage. `on_resign` reports a request to resign."""
         hold = Candidacy(self._core, name, {"mode": "candidate", "value": value}, ttl, wait, owner, on_lost, None)
-        hold.on_resign = on_resign
+        hold.on_resign = callback("on_resign", on_resign)
         return _open(Leadership(self, hold))
 
     def leader(self, name: str) -> Leader | None:

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import contextlib
+import errno
 import json
 import math
 from collections.abc import Awaitable, Callable
@@ -184,7 +185,7 @@ class Transport:
                          for_renewal: bool) -> T:
         member = self.members.choose()
         idle = member.borrow(for_renewal)
-        connection = idle or Connection(self._runtime, member.address)
+        connection = idle or Connection(self._runtime, member.address, for_renewal)
         is_sent = False
         try:
             if not idle:
@@ -194,6 +195,9 @@ class Transport:
             self.members.succeeded(member)
             return result
         except OSError as error:
+            if error.errno in (errno.EMFILE, errno.ENFILE) and not is_sent:  # The member is not at fault.
+                raise unavailable(f"{error.strerror}: each watch and each waiting lock needs a connection, "
+                                  "so watch a common prefix or raise the limit (ulimit -n)") from None
             self.members.failed(member)
             message = f"{member.address}: {error}"
             raise (UnknownOutcomeError(message) if is_sent else unavailable(message)) from None

@@ -1,12 +1,15 @@
 """Parses the text of settings and environment variables, and validates arguments."""
 from __future__ import annotations
 
+import inspect
 import math
 import re
 from collections.abc import Iterable
+from typing import TypeVar
 
 from ._errors import invalid
 
+T = TypeVar("T")
 _BOOLEANS = {"true": True, "yes": True, "on": True, "1": True,
              "false": False, "no": False, "off": False, "0": False}
 _DURATION = re.compile(r"(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?(?:(\d+)ms)?", re.ASCII)
@@ -62,6 +65,23 @@ def seconds(name: str, value: object, minimum: float = 0) -> float:
 
 def milliseconds(duration: float) -> int:
     return max(0, round(duration * 1000))
+
+
+def flag(name: str, value: object) -> bool:
+    """A string such as "false" would count as true."""
+    if not isinstance(value, bool):
+        raise invalid(f"{name} must be True or False, not {value!r}")
+    return value
+
+
+def callback(name: str, value: T) -> T:
+    if value is None:
+        return value
+    if (call := getattr(value, "__call__", None)) is None:
+        raise invalid(f"{name} must be a function, not {type(value).__name__}")
+    if any(map(inspect.iscoroutinefunction, [value, call])):
+        raise invalid(f"{name} must be a plain function, not async def: let it set an Event or create a task")
+    return value
 
 
 def names(name: str, values: Iterable[str]) -> list[str]:

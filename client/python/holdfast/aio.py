@@ -9,13 +9,13 @@ import contextlib
 import inspect
 import time
 from collections.abc import Callable, Coroutine, Generator, Iterable, Mapping
-from typing import Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from . import _keys, _locks
 from ._core import Call, Core, Operation, Resource
 from ._errors import HoldfastError, LockLostError, RejectedError, invalid
-from ._front import (BaseClient, BaseLock, BaseRegistration, BaseResolver, BaseSettings, BaseWatch, Handle,
-                     deadline_after, instance_json, replaces)
+from ._front import (ONE_BLOCK, Asynchronous, BaseClient, BaseLock, BaseRegistration, BaseResolver, BaseSettings,
+                     BaseWatch, Handle, deadline_after, instance_json, misuse, replaces)
 from ._locks import Candidacy, Hold, LeaderFeed, lock_terms
 from ._model import (Compare, Data, Entry, Health, Leader, Listing, Revision, Step, TransactionResult, key_range,
                      transaction_json)
@@ -23,6 +23,7 @@ from ._runtime import Loop
 from ._services import Registrar, ServiceView
 from ._settings import Snapshot
 from ._subscription import Feed
+from ._values import callback
 from ._waiting import settle
 
 __all__ = ["Client", "Leadership", "Lock", "Opening", "Registration", "Resolver", "Settings", "Watch"]
@@ -52,14 +53,9 @@ async def _await_shutdown(core: Core) -> None:
         await asyncio.sleep(0.001)
 
 
-def _plain(callback: Callable[..., object] | None) -> Callable[..., object] | None:
-    if inspect.iscoroutinefunction(callback):
-        raise invalid("a callback must be a plain function: let it set an Event or create a task")
-    return callback
-
-
-class _Closing(Handle[R]):
+class _Closing(Handle[R], Asynchronous):
     async def __aenter__(self: H) -> H:
+        self._enter()
         return self
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
@@ -76,8 +72,11 @@ class _Closing(Handle[R]):
             raise
 
 
-class Opening(Coroutine[Any, Any, H]):
+class Opening(Coroutine[Any, Any, H], Asynchronous):
     """A coroutine that returns a handle. `async with` enters the handle without a separate `await`."""
+
+    if not TYPE_CHECKING:
+        __aiter__ = misuse("open the watch first: `async with client.watch(key) as watch`, then iterate over `watch`")
 
     def __init__(self, create: Callable[[Loop], H]) -> None:
         self._coroutine = self._open(create)
@@ -106,6 +105,8 @@ class Opening(Coroutine[Any, Any, H]):
         self._coroutine.close()
 
     async def __aenter__(self) -> H:
+        if inspect.getcoroutinestate(self._coroutine) != inspect.CORO_CREATED:
+            raise invalid(f"this request has already been used: {ONE_BLOCK}")
         self._handle = await self._coroutine
         return await self._handle.__aenter__()
 
@@ -160,11 +161,13 @@ class Lock(BaseLock, _Closing[Hold]):
         await self._close(in_block=False)
 
     async def __aenter__(self: L) -> L:
+        self._enter()
         self._block = block = _Block()
         self._resource.on_signal = block.interrupt
         if not self.is_safe():
-            await self.__aexit__(None, None, None)
-            raise self._resource.loss()
+            error = self._lost_before_block()
+            await self.__aexit__(None, error, None)
+            raise error
         return self
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
@@ -200,6 +203,9 @@ class Leadership(Lock):
 
 class Watch(BaseWatch[T], _Closing[Feed[T]]):
     """An asynchronous iterator. Cancelling a wait loses no item."""
+
+    if not TYPE_CHECKING:
+        __iter__ = misuse("this watch is for asyncio: use `async for`")
 
     async def next(self, timeout: float | None = None) -> T:
         deadline = deadline_after(timeout)
@@ -242,7 +248,7 @@ class Resolver(BaseResolver, _Closing[ServiceView]):
         await self._close(in_block=False)
 
 
-class Client(BaseClient):
+class Client(BaseClient, Asynchronous):
     """A connection to a cluster, for any event loop. A callback runs on the loop of the call that set it."""
 
     async def __aenter__(self) -> Client:
@@ -282,23 +288,22 @@ class Client(BaseClient):
         return Opening(lambda _: Watch(self, _keys.KeyFeed(self._core, key_range(key, prefix), start_revision)))
 
     def follow(self, prefix: str, *, on_change: Callable[[Snapshot], object] | None = None) -> Opening[Settings]:
-        return Opening(lambda loop: Settings(self, _keys.KeyView(self._core, prefix, _plain(on_change), loop)))
+        return Opening(lambda loop: Settings(self, _keys.KeyView(self._core, prefix, on_change, loop)))
 
     def lock(self, name: str, *, ttl: float = 10, wait: float | None = None, shared: bool = False,
              permits: int | None = None, also: Iterable[str] = (), delay: float = 0, once: str | None = None,
              at_least: float = 0, owner: str | None = None,
              on_lost: Callable[[LockLostError], object] | None = None) -> Opening[Lock]:
         terms = lock_terms(shared, permits, also, delay, once, at_least)
-        return Opening(
-            lambda loop: Lock(self, Hold(self._core, name, terms, ttl, wait, owner, _plain(on_lost), loop)))
+        return Opening(lambda loop: Lock(self, Hold(self._core, name, terms, ttl, wait, owner, on_lost, loop)))
 
     def campaign(self, name: str, value: str, *, ttl: float = 10, wait: float | None = None,
                  owner: str | None = None, on_lost: Callable[[LockLostError], object] | None = None,
                  on_resign: Callable[[], object] | None = None) -> Opening[Leadership]:
         def create(loop: Loop) -> Leadership:
             terms = {"mode": "candidate", "value": value}
-            hold = Candidacy(self._core, name, terms, ttl, wait, owner, _plain(on_lost), loop)
-            hold.on_resign = _plain(on_resign)
+            hold = Candidacy(self._core, name, terms, ttl, wait, owner, on_lost, loop)
+            hold.on_resign = callback("on_resign", on_resign)
             return Leadership(self, hold)
 
         return Opening(create)
@@ -318,7 +323,7 @@ class Client(BaseClient):
         instance = instance_json(id, address, port, weight, tags, metadata, ports, zone, version, strict_health,
                                  check_ttl)
         return Opening(lambda loop: Registration(
-            self, Registrar(self._core, service, instance, health, ttl, _plain(on_lost), loop)))
+            self, Registrar(self._core, service, instance, health, ttl, on_lost, loop)))
 
     def resolver(self, service: str, *, tags: Iterable[str] = ()) -> Opening[Resolver]:
         return Opening(lambda _: Resolver(self, ServiceView(self._core, service, tags)))

@@ -2,10 +2,10 @@ if(NOT TARGET holdfastd)
   return()
 endif()
 include(${CMAKE_SOURCE_DIR}/tests/cluster/process_test.cmake)
-# Debian installs h11, setuptools and gunicorn for its own Python.
+# Debian installs h11, setuptools, gevent and gunicorn for its own Python.
 set(Python3_EXECUTABLE /usr/bin/python3)
 
-set(files package fork lifetime interrupts safety interface)
+set(files package fork lifetime interrupts safety interface misuse)
 holdfast_process_tests("sdk python only" ${files})
 list(TRANSFORM files PREPEND "sdk python only: ")
 set_tests_properties(${files} PROPERTIES LABELS sdk)

@@ -63,3 +63,10 @@ class Package(SdkCase):
     def test_the_code_in_the_readme_runs(self):
         outputs = [self.run_program(example.replace("127.0.0.1:2379", self.endpoint)) for example in EXAMPLES]
         self.assertEqual(outputs, ["1 True 4\n8081\n", "deployed\n", "the loss was reported\n"])
+
+    def test_the_top_level_readme_shows_code_that_tests_run(self):
+        blocks = dict(re.findall(r"```(python|go)\n(.*?)```", (ROOT / "README.md").read_text(), re.S))
+        self.assertEqual(blocks["python"], EXAMPLES[0])
+        tested = [line.strip() for line in (ROOT / "client/go/README.md").read_text().splitlines()]
+        for line in blocks["go"].splitlines():
+            self.assertIn(line.strip(), tested)

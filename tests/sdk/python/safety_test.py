@@ -64,7 +64,8 @@ class Clock(SdkCase):
 class Tls(SdkCase):
     def test_optional_tls_falls_back_to_plaintext_and_required_tls_does_not(self):
         self.connect(tls="optional").put(self.name, "x")
-        self.assertRaisesRegex(holdfast.RejectedError, "unavailable", self.connect(tls="required", timeout=0.5).get, self.name)
+        with self.assertRaisesRegex(holdfast.RejectedError, "unavailable.*remove https://"):
+            self.connect(tls="required", timeout=2).get(self.name)
 
     def test_an_unverified_certificate_needs_auto_tls_and_a_fork_leaves_the_parents_connections_intact(self):
         with holdfast.testing.start_server(options=["--auto-tls"]) as server:
