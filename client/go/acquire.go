@@ -39,17 +39,23 @@ func Also(names ...string) LockOption {
 
 // WithLockDelay keeps the lock unavailable for this long if the holder loses its lease.
 func WithLockDelay(delay time.Duration) LockOption {
-	return func(c *claim) { c.setDuration("delayMs", "lock delay", delay) }
+	return func(c *claim) { c.setDuration("delayMs", "the lock delay", delay) }
 }
 
 // AtLeast keeps the lock unavailable for this long after the grant, even if it is released earlier.
 func AtLeast(hold time.Duration) LockOption {
-	return func(c *claim) { c.setDuration("atLeastMs", "minimum hold time", hold) }
+	return func(c *claim) { c.setDuration("atLeastMs", "the minimum hold time", hold) }
 }
 
 // Once grants the lock only once for the named run. Later requests fail with ErrLockHeld for 30 days. An
 // interrupted request fails with ErrUnknown, because a grant may have used up the run.
-func Once(run string) LockOption { return func(c *claim) { c.fields.setIf(run != "", "once", run) } }
+func Once(run string) LockOption {
+	return func(c *claim) {
+		if c.fields["once"] = run; run == "" {
+			c.invalid = reject(ErrInvalidArgument, "the run of Once is empty; use a name, such as the date")
+		}
+	}
+}
 
 // WithOwner sets the label that "holdfast locks" shows. The default is HOST:PID.
 func WithOwner(owner string) LockOption { return func(c *claim) { c.fields["owner"] = owner } }
@@ -75,8 +81,9 @@ func (cl *claim) setMode(mode string) {
 }
 
 func (cl *claim) setDuration(field, name string, d time.Duration) {
-	if cl.fields.setIf(d > 0, field, milliseconds(d)); d < 0 {
-		cl.invalid = reject(ErrInvalidArgument, "the %s is %v; use a positive duration, or 0", name, d)
+	cl.fields.setIf(d > 0, field, milliseconds(d))
+	if err := checkDuration(name, d); err != nil {
+		cl.invalid = err
 	}
 }
 
@@ -86,9 +93,8 @@ func (cl *claim) validate() error {
 			return reject(ErrInvalidArgument, "the lock name %q must be UTF-8 text of at least 1 byte", name)
 		}
 	}
-	if cl.wait < 0 {
-		return reject(ErrInvalidArgument,
-			"the wait limit is %v; use a positive duration, or TryLock", cl.wait)
+	if err := checkDuration("the wait limit", cl.wait); err != nil {
+		return err
 	}
 	if cl.invalid != nil {
 		return cl.invalid

@@ -2,8 +2,13 @@ package holdfast
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 )
+
+// maxCalls limits the concurrent short requests, and thereby their connections. Renewals, logins and streams
+// never wait for a slot.
+const maxCalls = 128
 
 // An effect determines how a request is repeated after an ambiguous attempt.
 type effect int
@@ -24,10 +29,14 @@ type request struct {
 	timeout   time.Duration   // 0 selects the client's timeout
 	abandoned <-chan struct{} // closing it prevents further attempts, but does not interrupt an attempt
 
-	stamp     *stamp
-	refreshes int  // of the token
-	ambiguous bool // an attempt may have taken effect
+	sessionless bool                    // the client is closed, so no session is available
+	last        atomic.Pointer[failure] // of the most informative attempt
+	stamp       *stamp
+	refreshes   int  // of the token
+	ambiguous   bool // an attempt may have taken effect
 }
+
+type sendFunc func(context.Context, *request) error
 
 // call runs a request for the application. Close interrupts the call.
 func (c *Client) call(ctx context.Context, r *request) error {
@@ -55,6 +64,7 @@ func (c *Client) retry(parent context.Context, r *request) error {
 		}
 		if ctx.Err() == nil || pace.pause == 0 { // An attempt that the deadline cut short explains little.
 			last = f
+			r.last.Store(f)
 		}
 		if err := r.verdict(f); err != nil {
 			return err
@@ -105,7 +115,7 @@ func (r *request) verdict(f *failure) error {
 
 // stampedAttempt makes one attempt, under a session if the request needs one.
 func (c *Client) stampedAttempt(ctx context.Context, r *request) *failure {
-	if r.effect == exactlyOnce && r.stamp == nil {
+	if r.effect == exactlyOnce && r.stamp == nil && !r.sessionless {
 		var err error
 		// A full cluster grants no session, but must still accept deletes.
 		if r.stamp, err = c.sessions.stamp(ctx); err != nil && !hasCode(err, ErrDiskFull) {
@@ -132,7 +142,7 @@ func (c *Client) attempt(ctx context.Context, p *pool, r *request, limit time.Du
 				return f
 			}
 		}
-		f = c.exchange(ctx, p, r, token, shorter(limit, timeLeft(ctx)))
+		f = c.exchange(ctx, p, r, token, limit)
 		if f == nil || r.anonymous || r.refreshes == 2 || !c.auth.refresh(ctx, token, f) {
 			return f
 		}
@@ -142,6 +152,15 @@ func (c *Client) attempt(ctx context.Context, p *pool, r *request, limit time.Du
 
 func (c *Client) exchange(parent context.Context, p *pool, r *request, token string,
 	limit time.Duration) *failure {
+	if p == c.calls && !r.anonymous { // A renewal may depend on the anonymous login.
+		if !c.slots.enter(parent) {
+			current, _ := c.members.pick()
+			return fail(temporary, "waiting for one of %d connections to %s: %v",
+				maxCalls, current.address, parent.Err())
+		}
+		defer c.slots.leave()
+	}
+	limit = shorter(limit, timeLeft(parent))
 	ctx, cancel := context.WithTimeout(parent, limit)
 	defer cancel()
 	if ctx.Err() != nil {

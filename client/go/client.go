@@ -31,6 +31,7 @@ type Client struct {
 	spares   *spares
 	calls    *pool
 	renewals *pool
+	slots    gate // of the short requests in calls
 
 	// A client shuts down in three steps. Close first cancels the operations of the application. The tasks
 	// then have one timeout to clean up, until lingering ends. Finally connected ends, but only when the last
@@ -67,6 +68,7 @@ func newClient(o Options, now func() instant) (*Client, error) {
 		members:    newMembers(o.Endpoints),
 		calls:      newPool(secure, o.Proxy),
 		renewals:   newPool(secure, o.Proxy),
+		slots:      make(gate, maxCalls),
 		cleanups:   make(chan struct{}, maxCleanups),
 		operations: map[*context.CancelFunc]struct{}{},
 		users:      1,
@@ -91,7 +93,8 @@ func newClient(o Options, now func() instant) (*Client, error) {
 // expire. Close always returns nil.
 //
 // Close does not release locks, because their work may still be running. It cancels the context of each held
-// lock, and the client keeps renewing that lock until Release is called.
+// lock, and the client keeps renewing that lock until Release is called. The methods of the lock keep
+// working with any other context.
 func (c *Client) Close() error {
 	c.closeOnce.Do(func() {
 		c.mu.Lock()

@@ -51,6 +51,15 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
+// checkDuration accepts 0. A duration below 1 ms is almost certainly a number without a unit.
+func checkDuration(name string, d time.Duration) error {
+	if d != 0 && d < time.Millisecond {
+		return reject(ErrInvalidArgument,
+			"%s is %v; use a positive duration of at least 1ms, with a unit, such as 30*time.Second", name, d)
+	}
+	return nil
+}
+
 // milliseconds rounds up, because 0 has a special meaning in most fields of the API.
 func milliseconds(d time.Duration) int64 {
 	if d%time.Millisecond > 0 {

@@ -71,7 +71,7 @@ func (l *Leadership) AskedToResign() <-chan struct{} { return l.asked }
 func (l *Leadership) Proclaim(ctx context.Context, value string) error {
 	return l.withToken(func(token uint64) error {
 		body := object{"lock": l.name, "token": token, "value": value}
-		err := l.client.call(ctx, &request{method: "locks/proclaim", body: body, effect: exactlyOnce})
+		err := l.call(ctx, &request{method: "locks/proclaim", body: body, effect: exactlyOnce})
 		if hasCode(err, ErrNotHolder) {
 			return l.lose()
 		}

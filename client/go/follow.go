@@ -6,36 +6,69 @@ import (
 	"log"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 )
 
+const maxReportedKeys = 1024
+
 // A Snapshot is an immutable copy of the keys under a prefix at one revision.
 //
 // The typed getters take full keys, and ignore white space and a byte order mark around the value. A getter
-// returns the fallback if the key is missing or malformed. Each malformed value is logged once.
+// returns the fallback if the key is missing or malformed. Each malformed value is logged once, and so is
+// each key outside the prefix.
 type Snapshot struct {
 	revision uint64
-	values   map[string]*setting
-	log      *log.Logger
+	values   *tree
+	scope    *scope
+}
+
+// A scope is shared by all snapshots of a prefix.
+type scope struct {
+	prefix string
+	log    *log.Logger
+
+	mu       sync.Mutex
+	reported map[string]bool // keys outside the prefix
+}
+
+func (s *scope) reportOutside(key string) {
+	s.mu.Lock()
+	isNew := !s.reported[key] && len(s.reported) < maxReportedKeys
+	if isNew {
+		s.reported[key] = true
+	}
+	s.mu.Unlock()
+	if isNew {
+		s.log.Printf("holdfast: setting %q is outside the followed prefix %q; use the full key",
+			key, s.prefix)
+	}
 }
 
 // A setting is shared by all snapshots that contain the value.
 type setting struct {
-	value    string
-	revision uint64
-	reported atomic.Bool
+	key, value string
+	revision   uint64
+	reported   atomic.Bool
 }
 
 // Revision returns the revision of the snapshot.
 func (s *Snapshot) Revision() uint64 { return s.revision }
 
 // Keys returns the keys in ascending order.
-func (s *Snapshot) Keys() []string { return sortedKeys(s.values) }
+func (s *Snapshot) Keys() []string { return s.values.appendKeys(nil) }
+
+func (s *Snapshot) find(key string) *setting {
+	if !strings.HasPrefix(key, s.scope.prefix) {
+		s.scope.reportOutside(key)
+	}
+	return s.values.find(key)
+}
 
 // Lookup returns the exact value of a key, and whether the key exists.
 func (s *Snapshot) Lookup(key string) (value string, ok bool) {
-	if found := s.values[key]; found != nil {
+	if found := s.find(key); found != nil {
 		return found.value, true
 	}
 	return "", false
@@ -74,7 +107,7 @@ func (s *Snapshot) Duration(key string, fallback time.Duration) time.Duration {
 
 func parseSetting[T any](s *Snapshot, key string, fallback T, expected string,
 	parse func(string) (T, bool)) T {
-	found := s.values[key]
+	found := s.find(key)
 	if found == nil {
 		return fallback
 	}
@@ -82,7 +115,7 @@ func parseSetting[T any](s *Snapshot, key string, fallback T, expected string,
 		return value
 	}
 	if !found.reported.Swap(true) { // The value may be a secret, so the message omits it.
-		s.log.Printf("holdfast: setting %q (revision %d) is not %s; using the default %v",
+		s.scope.log.Printf("holdfast: setting %q (revision %d) is not %s; using the default %v",
 			key, found.revision, expected, fallback)
 	}
 	return fallback
@@ -102,7 +135,7 @@ type Settings struct {
 // restore from a backup, the keys are read again. The context limits only the first read.
 func (c *Client) Follow(ctx context.Context, prefix string) (*Settings, error) {
 	f := &Settings{freshness: freshness{now: c.keeper.now}}
-	f.current.Store(&Snapshot{log: c.log})
+	f.current.Store(&Snapshot{scope: &scope{prefix: prefix, log: c.log, reported: map[string]bool{}}})
 	changed := make(chan struct{})
 	f.changed.Store(&changed)
 	at, err := f.reread(ctx, c, prefix)
@@ -139,43 +172,39 @@ func (f *Settings) reread(ctx context.Context, c *Client, prefix string) (positi
 	if err != nil {
 		return at, err
 	}
-	old := f.Snapshot().values
-	values, changed := make(map[string]*setting, len(entries)), len(entries) != len(old)
+	values, present := f.Snapshot().values, make(map[string]bool, len(entries))
 	for _, e := range entries {
-		if kept := old[e.Key]; kept != nil && kept.revision == e.ModRevision && kept.value == e.Value {
-			values[e.Key] = kept
-		} else {
-			values[e.Key], changed = &setting{value: e.Value, revision: e.ModRevision}, true
+		present[e.Key] = true
+		if old := values.find(e.Key); old == nil || old.revision != e.ModRevision || old.value != e.Value {
+			values = values.with(&setting{key: e.Key, value: e.Value, revision: e.ModRevision})
+		}
+	}
+	for _, key := range f.Snapshot().Keys() {
+		if !present[key] {
+			values = values.without(key)
 		}
 	}
 	f.freshness.confirm()
-	f.publish(values, at.next-1, changed)
+	f.publish(values, at.next-1)
 	return at, nil
 }
 
 func (f *Settings) apply(changes []Change, revision uint64) error {
 	values := f.Snapshot().values
-	if len(changes) > 0 {
-		old := values
-		values = make(map[string]*setting, len(old))
-		for key, value := range old {
-			values[key] = value
-		}
-	}
 	for _, change := range changes {
 		if change.Deleted {
-			delete(values, change.Key)
+			values = values.without(change.Key)
 		} else {
-			values[change.Key] = &setting{value: change.Value, revision: change.ModRevision}
+			values = values.with(&setting{key: change.Key, value: change.Value, revision: change.ModRevision})
 		}
 	}
-	f.publish(values, revision, len(changes) > 0)
+	f.publish(values, revision)
 	return nil
 }
 
-func (f *Settings) publish(values map[string]*setting, revision uint64, changed bool) {
-	f.current.Store(&Snapshot{revision, values, f.Snapshot().log})
-	if changed {
+func (f *Settings) publish(values *tree, revision uint64) {
+	old := f.current.Swap(&Snapshot{revision, values, f.Snapshot().scope})
+	if values != old.values {
 		next := make(chan struct{})
 		close(*f.changed.Swap(&next))
 	}
@@ -201,7 +230,7 @@ func (f *Settings) OnChange(notify func(*Snapshot)) {
 func (f *Settings) Snapshot() *Snapshot { return f.current.Load() }
 
 // Age returns the time since a member with a leader last confirmed the copy. The age stays below one second
-// while the cluster is reachable, and grows during an outage.
+// while the cluster is reachable, and grows during an outage or while the client is behind on the changes.
 func (f *Settings) Age() time.Duration { return f.freshness.age() }
 
 // Close stops the updates. The getters keep returning the last values.

@@ -63,15 +63,15 @@ func (c *Client) grant(ctx context.Context, ttl time.Duration) (*lease, error) {
 		lease *lease
 		err   error
 	}
+	var result struct{ Lease, TTLMs number }
+	r := &request{method: "leases/grant", body: object{"ttlMs": milliseconds(ttl)}, result: &result,
+		abandoned: ctx.Done()}
 	done := make(chan outcome)
 	c.tasks.Add(1)
 	go func() {
 		defer c.tasks.Done()
-		var result struct{ Lease, TTLMs number }
 		var o outcome
 		sent := c.keeper.now()
-		r := &request{method: "leases/grant", body: object{"ttlMs": milliseconds(ttl)}, result: &result,
-			abandoned: ctx.Done()}
 		if o.err = c.retry(c.lingering, r); o.err == nil {
 			ttl := time.Duration(result.TTLMs) * time.Millisecond
 			o.lease = c.keeper.add(&lease{id: uint64(result.Lease), ttl: ttl, attempt: 1, sent: sent})
@@ -88,8 +88,12 @@ func (c *Client) grant(ctx context.Context, ttl time.Duration) (*lease, error) {
 	case o := <-done:
 		return o.lease, o.err
 	case <-ctx.Done():
-		return nil, interrupted(ctx, "leases/grant")
 	}
+	if last := r.last.Load(); last != nil {
+		return nil, interrupted(ctx, "leases/grant: "+last.Message)
+	}
+	current, _ := c.members.pick()
+	return nil, interrupted(ctx, "leases/grant: no response from "+current.address)
 }
 
 // revoke ignores failures, because a lease that is not renewed expires.

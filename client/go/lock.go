@@ -88,6 +88,16 @@ func (l *Lock) usable() error {
 	return nil
 }
 
+// call also works after Client.Close, because a held lock keeps the client connected. A closed client has no
+// session, so it does not repeat a write after an ambiguous attempt.
+func (l *Lock) call(ctx context.Context, r *request) error {
+	if err := l.client.call(ctx, r); !hasCode(err, ErrClosed) {
+		return err
+	}
+	r.stamp, r.sessionless = nil, true
+	return l.client.retry(ctx, r)
+}
+
 // withToken runs a request that needs the current token.
 func (l *Lock) withToken(run func(token uint64) error) error {
 	l.mu.RLock()
@@ -105,10 +115,10 @@ func (l *Lock) withToken(run func(token uint64) error) error {
 // nothing is written, and the error is ErrLockLost.
 func (l *Lock) Transact(ctx context.Context, txn Txn) (result TxnResult, err error) {
 	err = l.withToken(func(token uint64) error {
-		done, err := l.client.transact(ctx, Txn{
+		done, err := Txn{
 			If:   []Condition{compare(l.name, "lockToken", Equal, token)},
 			Then: []Step{{object{"transaction": txn.wire()}}},
-		})
+		}.run(ctx, l.call)
 		if err != nil {
 			return err
 		}
@@ -130,14 +140,14 @@ func (l *Lock) Downgrade(ctx context.Context) error {
 	if err := l.usable(); err != nil {
 		return err
 	}
-	err := l.downgrade(ctx, l.client.call)
+	err := l.downgrade(ctx, l.call)
 	if hasCode(err, ErrNotHolder, ErrLeaseNotFound) {
 		return l.lose()
 	}
 	return err
 }
 
-func (l *Lock) downgrade(ctx context.Context, send func(context.Context, *request) error) error {
+func (l *Lock) downgrade(ctx context.Context, send sendFunc) error {
 	var grant struct{ Token number }
 	body := object{"lock": l.name, "lease": l.lease.id, "token": l.Token()}
 	r := &request{method: "locks/downgrade", body: body, result: &grant, effect: idempotent,

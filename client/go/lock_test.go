@@ -107,6 +107,22 @@ func TestAFencedTransactionReturnsItsOwnResultOrTheLoss(t *testing.T) {
 	wantError(t, lock.Release(background), holdfast.ErrLockLost)
 }
 
+func TestAHeldLockWorksAfterClose(t *testing.T) {
+	server := holdfasttest.Start(t)
+	client := connect(t, at(server.Endpoint))
+	lock := must(client.Lock(background, "a", longTTL))
+	txn := holdfast.Txn{Then: []holdfast.Step{holdfast.PutStep("k", "v")}}
+	must(lock.Transact(background, txn))
+	client.Close()
+	must(lock.Transact(background, txn))
+	wantError(t, lock.Downgrade(background), nil)
+	wantError(t, lock.Release(background), nil)
+	_, err := lock.Transact(background, txn)
+	wantError(t, err, holdfast.ErrClosed)
+	wantEqual(t, must(server.Client(t).Get(background, "k")).Version, 2)
+	wantEqual(t, leaseCount(server.Endpoint), 0)
+}
+
 func TestABusyLockReusesItsLeaseAndItsConnection(t *testing.T) {
 	const cycles = 100
 	server := holdfasttest.Start(t)

@@ -89,8 +89,8 @@ func (o *Options) complete() error {
 			return err
 		}
 	}
-	if o.Timeout < 0 {
-		return reject(ErrInvalidArgument, "Timeout is %v; use a positive duration, or 0 for 5s", o.Timeout)
+	if err := checkDuration("Timeout", o.Timeout); err != nil {
+		return err
 	}
 	if o.Timeout == 0 {
 		o.Timeout = 5 * time.Second

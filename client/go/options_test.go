@@ -1,6 +1,7 @@
 package holdfast_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -34,6 +35,7 @@ func TestBadOptionsAreExplained(t *testing.T) {
 		"HOST:PORT":           at("127.0.0.1"),
 		"1 to 65535":          at("127.0.0.1:70000"),
 		"positive duration":   {Timeout: -1},
+		"Timeout is 5ns":      {Timeout: 5},
 		"needs a user":        {Password: "p"},
 		"has no password":     {User: "u"},
 		"one or the other":    {Token: "t", TokenFile: "f"},
@@ -56,6 +58,10 @@ func TestBadLockOptionsAreRejectedWithoutARequest(t *testing.T) {
 		"minimum is 100ms": {holdfast.WithTTL(-time.Second)},
 		"wait limit":       {holdfast.WithWait(-1)},
 		"lock delay":       {holdfast.WithLockDelay(-1)},
+		"30*time.Second":   {holdfast.WithWait(30)},
+		"delay is 30ns":    {holdfast.WithLockDelay(30)},
+		"time is 30ns":     {holdfast.AtLeast(30)},
+		"Once is empty":    {holdfast.Once("")},
 		"1 permit":         {holdfast.WithPermits(0)},
 		"choose one":       {holdfast.Shared(), holdfast.WithPermits(2)},
 		"UTF-8":            {holdfast.Also("\xff")},
@@ -63,6 +69,21 @@ func TestBadLockOptionsAreRejectedWithoutARequest(t *testing.T) {
 		_, err := client.Lock(background, "a", options...)
 		wantMessage(t, err, holdfast.ErrInvalidArgument, part)
 	}
+	options := holdfast.RegisterOptions{CheckInterval: 5}
+	_, err := client.Register(background, "s", holdfast.Instance{}, options)
+	wantMessage(t, err, holdfast.ErrInvalidArgument, "CheckInterval is 5ns")
+}
+
+func TestTLSToAPlaintextMemberNamesTheEndpointAndTheCause(t *testing.T) {
+	endpoint := holdfasttest.Start(t).Endpoint
+	client := connect(t, at("https://"+endpoint))
+	eventually(t, "the cause is reported", func() bool {
+		ctx, cancel := context.WithTimeout(background, 500*time.Millisecond)
+		defer cancel()
+		_, err := client.Put(ctx, "k", "v") // The deadline passes during the grant of the session.
+		wantMessage(t, err, holdfast.ErrUnavailable, endpoint)
+		return strings.Contains(err.Error(), "connect without TLS")
+	})
 }
 
 func TestSecretsAreNeverPrinted(t *testing.T) {

@@ -61,9 +61,8 @@ func (c *Client) Register(ctx context.Context, service string, instance Instance
 	if err := checkTTL(r.ttl); err != nil {
 		return nil, err
 	}
-	if options.CheckInterval < 0 {
-		return nil, reject(ErrInvalidArgument,
-			"CheckInterval is %v; use a positive duration, or 0", options.CheckInterval)
+	if err := checkDuration("CheckInterval", options.CheckInterval); err != nil {
+		return nil, err
 	}
 	r.instance.setIf(options.CheckInterval > 0, "check",
 		object{"kind": "ttl", "intervalMs": milliseconds(options.CheckInterval)})

@@ -12,7 +12,7 @@ const (
 	sessionExpired = "session_expired"
 )
 
-// A gate is a mutex whose wait can be cancelled. Create a gate with a capacity of 1.
+// A gate is a semaphore whose wait can be cancelled. With a capacity of 1, a gate is a mutex.
 type gate chan struct{}
 
 func (g gate) enter(ctx context.Context) bool {

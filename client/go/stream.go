@@ -14,6 +14,9 @@ import (
 // A stream fails after three silent intervals, which leaves time to resume on another member within 3 s.
 const heartbeatInterval = 500 * time.Millisecond
 
+// A read that takes this long has waited for the member, so the client has no backlog of events.
+const blockedRead = 250 * time.Microsecond
+
 // errFinished is returned by the handler of a stream's last event.
 var errFinished = errors.New("the stream has finished")
 
@@ -169,8 +172,14 @@ func (c *Client) readEvents(s *stream, reader *silenceReader, address string) *f
 		} else if err != nil {
 			return failureOf(err)
 		}
-		// The first events of a stream confirm nothing, because leaderLost may be about to follow.
-		if s.age != nil && watching && hasLeader && time.Since(opened) >= s.heartbeat/2 {
+		if e.More {
+			continue
+		}
+		// An event from a backlog confirms nothing, because it may be old. Neither do the first events of a
+		// stream, because leaderLost may be about to follow.
+		isRecent := reader.waited
+		reader.waited = false
+		if s.age != nil && isRecent && watching && hasLeader && time.Since(opened) >= s.heartbeat/2 {
 			s.age.confirm()
 		}
 	}
@@ -208,10 +217,14 @@ type silenceReader struct {
 	limit    time.Duration
 	timer    *time.Timer
 	finished bool // the ended event has arrived
+	waited   bool // a Read has blocked since the last complete batch
 }
 
 func (r *silenceReader) Read(p []byte) (int, error) {
 	r.timer.Reset(r.limit)
 	defer r.timer.Stop()
-	return r.body.Read(p)
+	start := time.Now()
+	n, err := r.body.Read(p)
+	r.waited = r.waited || time.Since(start) >= blockedRead
+	return n, err
 }

@@ -110,6 +110,10 @@ func (d *tlsDialer) dial(ctx context.Context, dial dialFunc, address string) (ne
 	if d.options.Mode == TLSOptional && ctx.Err() == nil && !isCertificateError(err) {
 		return dial(ctx, "tcp", address)
 	}
+	// A member without TLS responds with this alert, for which crypto/tls exports no type.
+	if strings.HasSuffix(err.Error(), "tls: handshake failure") || errors.As(err, &tls.RecordHeaderError{}) {
+		return nil, fmt.Errorf("TLS handshake: %w (if the member has no TLS, connect without TLS)", err)
+	}
 	return nil, fmt.Errorf("TLS handshake: %w", err)
 }
 

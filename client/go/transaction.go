@@ -110,15 +110,15 @@ func wireSteps(steps []Step) []object {
 
 // Transact runs a transaction.
 func (c *Client) Transact(ctx context.Context, txn Txn) (TxnResult, error) {
-	done, err := c.transact(ctx, txn)
+	done, err := txn.run(ctx, c.call)
 	if err != nil {
 		return TxnResult{}, err
 	}
 	return done.result(), nil
 }
 
-func (c *Client) transact(ctx context.Context, txn Txn) (done wireTxnResult, err error) {
-	err = c.call(ctx, &request{method: "config/transact", body: object{"transaction": txn.wire()},
+func (t Txn) run(ctx context.Context, send sendFunc) (done wireTxnResult, err error) {
+	err = send(ctx, &request{method: "config/transact", body: object{"transaction": t.wire()},
 		result: &done, effect: exactlyOnce})
 	return done, err
 }

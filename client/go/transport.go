@@ -37,7 +37,7 @@ func newPool(secure *tlsDialer, proxy func(*http.Request) (*url.URL, error)) *po
 		Proxy:                  proxy,
 		DialContext:            p.dial,
 		DisableCompression:     true,
-		MaxIdleConnsPerHost:    128,
+		MaxIdleConnsPerHost:    maxCalls,
 		IdleConnTimeout:        time.Minute,
 		MaxResponseHeaderBytes: 64 << 10,
 	}

@@ -33,6 +33,47 @@ func TestProxyVariablesApplyOnlyOnRequest(t *testing.T) {
 	wantEqual(t, "http://"+<-proxyTrap, withProxiedName(member.URL))
 }
 
+func TestShortRequestsAreLimitedButRenewalsAndStreamsAreNot(t *testing.T) {
+	const limit, calls = 128, 300
+	member, resume := forwardTo(holdfasttest.Start(t).Endpoint), make(chan struct{})
+	var reads, renewals atomic.Int32
+	client := connect(t, at(serve(t, func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/v1/config/get":
+			reads.Add(1)
+			<-resume
+			io.WriteString(w, `{"entries": [{"key": "k"}]}`)
+			return
+		case "/v1/leases/keepAlive":
+			renewals.Add(1)
+		}
+		member.ServeHTTP(w, r)
+	}).URL))
+	defer must(client.Lock(background, "a", holdfast.WithTTL(6*time.Second))).Release(background)
+	results := make(chan error, calls)
+	func() {
+		defer close(resume)
+		for i := 0; i < calls; i++ {
+			go func() {
+				_, err := client.Get(background, "k")
+				results <- err
+			}()
+		}
+		eventually(t, "all slots are in use", func() bool { return reads.Load() >= limit })
+		must(client.Watch(background, holdfast.Key("k"), 0)).Close()
+		before := renewals.Load()
+		eventually(t, "the lease is renewed", func() bool { return renewals.Load() > before })
+		ctx, cancel := context.WithTimeout(background, 10*time.Millisecond)
+		defer cancel()
+		_, err := client.Get(ctx, "k")
+		wantError(t, err, holdfast.ErrUnavailable)
+		wantEqual(t, reads.Load(), limit)
+	}()
+	for i := 0; i < calls; i++ {
+		wantError(t, <-results, nil)
+	}
+}
+
 func TestRedirectsAreNotFollowed(t *testing.T) {
 	target := serve(t, func(http.ResponseWriter, *http.Request) { t.Error("the redirect was followed") })
 	for _, status := range []int{http.StatusFound, http.StatusTemporaryRedirect} {

@@ -225,8 +225,10 @@ func typed[T any](c *call, getter func(key string, fallback T) T) (object, error
 
 func lockOptions(c *call) []holdfast.LockOption {
 	options := []holdfast.LockOption{holdfast.WithTTL(c.TTL.duration()), holdfast.Also(c.Also...),
-		holdfast.WithLockDelay(c.Delay.duration()), holdfast.Once(c.Once),
-		holdfast.AtLeast(c.AtLeast.duration())}
+		holdfast.WithLockDelay(c.Delay.duration()), holdfast.AtLeast(c.AtLeast.duration())}
+	if c.Once != "" {
+		options = append(options, holdfast.Once(c.Once))
+	}
 	if c.Wait != nil {
 		options = append(options, holdfast.WithWait(c.Wait.duration()))
 	}

@@ -1,0 +1,82 @@
+package holdfast
+
+import (
+	"fmt"
+	"log"
+	"math/rand"
+	"reflect"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestTreesMatchAMapAndNeverChange(t *testing.T) {
+	var values *tree
+	model, versions := map[string]*setting{}, map[*tree][]string{}
+	for i := 0; i < 2000; i++ {
+		key := fmt.Sprint(rand.Intn(60))
+		if s := (&setting{key: key}); i%3 > 0 {
+			values, model[key] = values.with(s), s
+		} else {
+			values = values.without(key)
+			delete(model, key)
+		}
+		if values.find(key) != model[key] {
+			t.Fatalf("step %d: key %s has the wrong value", i, key)
+		}
+		versions[values] = append([]string(nil), sortedKeys(model)...)
+	}
+	for version, want := range versions {
+		if got := version.appendKeys(nil); !reflect.DeepEqual(got, want) {
+			t.Fatalf("got the keys %v, want %v", got, want)
+		}
+	}
+}
+
+func TestAnUpdateDoesNotCopyAllKeys(t *testing.T) {
+	f, changed := &Settings{}, make(chan struct{})
+	f.current.Store(&Snapshot{})
+	f.changed.Store(&changed)
+	changes := make([]Change, 10000)
+	for i := range changes {
+		changes[i].Key = fmt.Sprintf("%05d", i)
+	}
+	_ = f.apply(changes, 1)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for i := 0; i < 1000; i++ {
+		_ = f.apply(changes[10*i:][:1], f.Snapshot().Revision()+1)
+	}
+	runtime.ReadMemStats(&after)
+	if size := (after.TotalAlloc - before.TotalAlloc) / 1000; size > uint64(len(changes)) {
+		t.Errorf("an update of one key allocates %d bytes", size)
+	}
+}
+
+func TestABacklogDoesNotResetTheAge(t *testing.T) {
+	const events = 1000
+	confirmations := 0
+	s := &stream{
+		handle: func(*event) error { return nil },
+		age:    &freshness{now: func() instant { confirmations++; return instant{} }},
+	}
+	backlog := strings.NewReader("event: watching\n\n" + strings.Repeat("event: keys\n\n", events))
+	reader := &silenceReader{body: backlog, limit: time.Hour, timer: time.NewTimer(time.Hour)}
+	(&Client{members: newMembers([]string{"member"})}).readEvents(s, reader, "member")
+	if confirmations > events/10 { // A preempted read looks like a wait.
+		t.Errorf("%d old events confirmed the copy", confirmations)
+	}
+}
+
+func TestAKeyOutsideThePrefixIsReportedOnce(t *testing.T) {
+	var output strings.Builder
+	s := &Snapshot{scope: &scope{prefix: "app/", log: log.New(&output, "", 0), reported: map[string]bool{}}}
+	if s.Int("n", 1)+s.Int("n", 2)+s.Int("app/missing", 4) != 7 {
+		t.Error("a getter did not return its fallback")
+	}
+	want := `holdfast: setting "n" is outside the followed prefix "app/"; use the full key` + "\n"
+	if output.String() != want {
+		t.Errorf("got the log %q, want %q", output.String(), want)
+	}
+}
