@@ -137,10 +137,11 @@ class Process(SdkCase):
             from gevent import monkey
             client = holdfast.Client()
             settings, lock = client.follow(NAME), client.lock(NAME)
+            waitpid = os.waitpid  # gevent's replacement can miss the exit of a short-lived child.
             monkey.patch_all(ssl=False)
             sys.unraisablehook = lambda _: None  # The fork hook reports the error too.
             if pid := os.fork():
-                print(os.waitpid(pid, 0)[1], lock.is_safe())
+                print(waitpid(pid, 0)[1], lock.is_safe())
             try:
                 client.get(NAME) if pid else settings.get(NAME)
             except holdfast.InvalidArgumentError as error:
