@@ -1,0 +1,5 @@
+// Everything that a console test imports. README.md describes each call.
+export { startCluster } from "./cluster.mjs";
+export { MARKUP, consoleUrl, expectFailedRequests, openPage } from "./browser.mjs";
+export { checkAccessibility, checkNarrowLayout, checkView, screenshots } from "./view_checks.mjs";
+export { eventually } from "./processes.mjs";
