@@ -1,0 +1,73 @@
+// Usage: node check.mjs MODULES_DIR HOLDFASTD [PATH...]
+// Checks the console against the API of that holdfastd. The checks run in a temporary copy of the sources,
+// because the tools expect node_modules and the generated types inside the tree.
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join, relative, resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+
+const [modulesDir, holdfastd, ...selected] = process.argv.slice(2).map((path) => resolve(path));
+if (!modulesDir || !holdfastd) {
+  console.error("usage: node check.mjs MODULES_DIR HOLDFASTD [PATH...]");
+  process.exit(2);
+}
+const root = fileURLToPath(new URL("..", import.meta.url));
+const folders = ["console", "tests/console"];
+const paths = selected.length > 0 ? selected.map((path) => relative(root, path)) : folders;
+const work = mkdtempSync(join(tmpdir(), "holdfast-console-"));
+
+async function freeAddresses(count) {
+  const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
+  await Promise.all(servers.map((server) => once(server, "listening")));
+  const addresses = servers.map((server) => `127.0.0.1:${server.address().port}`);
+  await Promise.all(servers.map((server) => once(server.close(), "close")));
+  return addresses;
+}
+
+async function fetchOpenApi() {
+  const [client, peer] = await freeAddresses(2);
+  const options = ["--data-dir", join(work, "data"), "--listen", client, "--peer-listen", peer];
+  const member = spawn(holdfastd, options, { stdio: "ignore" });
+  const exited = once(member, "exit");
+  try {
+    for (const deadline = Date.now() + 60_000; Date.now() < deadline && member.exitCode === null; ) {
+      const response = await fetch(`http://${client}/v1/openapi.json`).catch(() => undefined);
+      if (response?.ok) return await response.text();
+      await sleep(100);
+    }
+    throw new Error(`${holdfastd} did not serve openapi.json`);
+  } finally {
+    member.kill("SIGKILL");
+    await exited;
+  }
+}
+
+/** Prints the tool's output, except for the lines that `hide` selects. Returns whether the tool passed. */
+function run(tool, args, hide = () => false) {
+  const program = join(work, "node_modules/.bin", tool);
+  const { status, stdout, stderr, error } = spawnSync(program, args, { cwd: work, encoding: "utf8" });
+  if (error) throw error;
+  const lines = (stdout + stderr).replaceAll(`${work}/`, "").split(/\n(?! )/);
+  console.log(lines.filter((line) => !hide(line)).join("\n"));
+  console.log(`${tool}: ${status === 0 ? "passed" : "failed"}`);
+  return status === 0;
+}
+
+try {
+  for (const folder of folders) cpSync(join(root, folder), join(work, folder), { recursive: true });
+  symlinkSync(join(modulesDir, "node_modules"), join(work, "node_modules"));
+  writeFileSync(join(work, "openapi.json"), await fetchOpenApi());
+  const inOtherFolder = (line) => line.startsWith("console/") && !paths.some((path) => line.startsWith(path));
+  const results = [
+    run("openapi-typescript", ["openapi.json", "--output", "console/openapi.d.ts"]),
+    run("tsc", ["--project", "console"], inOtherFolder),
+    run("eslint", ["--config", "console/eslint.config.mjs", "--max-warnings", "0", ...paths]),
+  ];
+  process.exitCode = results.every(Boolean) ? 0 : 1;
+} finally {
+  rmSync(work, { recursive: true, force: true });
+}

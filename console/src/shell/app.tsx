@@ -1,0 +1,97 @@
+import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
+import { useSession } from "../api";
+import { Button, Card, Command, Empty, href, navigate, Notice, Page, useRoute } from "../ui";
+import { sentence, Toast } from "../ui/status";
+import { ConnectionBanner, ReadOnlyBanner } from "./banners";
+import { ExpiredLogin, LoginPage } from "./login";
+import { Sidebar } from "./sidebar";
+import { offeredViews, views } from "./views";
+
+export function App() {
+  const { phase, user } = useSession();
+  const { view, rest } = useRoute();
+  const main = useRef<HTMLElement>(null);
+
+  // When a link removes itself by navigating, keyboard users continue at the new content.
+  const visited = useRef(false);
+  useEffect(() => {
+    if (visited.current && document.activeElement === document.body) main.current?.focus({ preventScroll: true });
+    visited.current = true;
+  }, [view, rest]);
+  useEffect(() => scrollTo(0, 0), [view]);
+
+  if (phase === "login") return <LoginPage />;
+  return (
+    <div class="shell">
+      <Sidebar onSkip={() => main.current?.focus()} />
+      <main ref={main} tabIndex={-1}>
+        <ConnectionBanner />
+        {phase === "starting" ? (
+          <Starting />
+        ) : (
+          <>
+            <ReadOnlyBanner />
+            <CurrentView key={`${view}/${user}`} path={view} />
+          </>
+        )}
+        {phase === "expired" && <ExpiredLogin />}
+        <Toast />
+      </main>
+    </div>
+  );
+}
+
+function Starting() {
+  const { error } = useSession();
+  if (!error) return <p class="loading" role="status">Connecting…</p>;
+  return (
+    <Page title="Not connected">
+      <Notice tone="bad" title="The console could not start">
+        {sentence(error.message)} The console keeps trying.
+      </Notice>
+    </Page>
+  );
+}
+
+function CurrentView({ path }: { path: string }) {
+  const { user = "USER" } = useSession();
+  const [crash, retry] = useErrorBoundary((error) => console.error(error)) as [unknown, () => void];
+  const offered = offeredViews();
+  const view = views.find((candidate) => candidate.path === path);
+  const start = path === "" && offered[0]?.path;
+  useEffect(() => {
+    if (start) navigate(href(start), { replace: true });
+  }, [start]);
+
+  if (start) return null;
+  if (!view) {
+    return (
+      <Page title="Page not found">
+        <p>The console has no page at this address. <a href={href("")}>Go to the start page.</a></p>
+      </Page>
+    );
+  }
+  if (!offered.includes(view)) {
+    const [access, kind] = view.needs;
+    return (
+      <Page title={view.label}>
+        <Card>
+          <Empty icon="user" title="You do not have access to this view">
+            <p>An administrator can grant the permission to a role of the user {user}:</p>
+            <Command args={["role", "grant", "ROLE", access, kind === "cluster" ? kind : `${kind}:PREFIX`]} />
+          </Empty>
+        </Card>
+      </Page>
+    );
+  }
+  if (crash) {
+    return (
+      <Page title={view.label}>
+        <Notice tone="bad" title="This view has failed" actions={<Button small onClick={retry}>Retry</Button>}>
+          The cause is a bug in the console. The browser's log has the details.
+        </Notice>
+      </Page>
+    );
+  }
+  return <view.component />;
+}

@@ -1,0 +1,66 @@
+import { useConnection, useSession } from "../api";
+import { isStale } from "../api/connection";
+import { formatDuration, Icon, useRoute } from "../ui";
+import { useClock } from "../ui/time";
+
+/** Says that the page is stale, and links to the same view on the other members. */
+export function ConnectionBanner() {
+  const connection = useConnection();
+  const { member } = useSession();
+  useRoute();
+  if (!isStale(connection)) return null;
+  const subject = member ? `Member ${member}` : "The member";
+  const unreachable = connection.state === "unreachable";
+  const tone = unreachable ? "bad" : "warn";
+  // Any other text in an endpoint could make the link lead to an unexpected address.
+  const others = connection.members.filter(
+    ({ name, endpoint }) => name !== member && /^([\w.-]+|\[[\da-f:.]+\]):\d+$/i.test(endpoint),
+  );
+  return (
+    <div class={`banner banner-stale tone-${tone}`}>
+      <Icon name={tone} />
+      <p>
+        <span role="alert">
+          <strong>{unreachable ? `${subject} is not responding.` : `${subject} has no leader.`}</strong>{" "}
+          {unreachable ? "Reconnecting." : "It is partitioned, or the cluster has lost its quorum."}
+        </span>{" "}
+        {connection.currentAt > 0 && <DataAge currentAt={connection.currentAt} />}
+      </p>
+      {others.length > 0 && (
+        <nav class="row" aria-label="Other members">
+          {others.map(({ name, endpoint }) => (
+            <a key={name} class="button button-small" href={`//${endpoint}/ui/${location.hash}`} rel="noreferrer">
+              Open {name}
+              <Icon name="arrow" />
+            </a>
+          ))}
+        </nav>
+      )}
+    </div>
+  );
+}
+
+function DataAge({ currentAt }: { currentAt: number }) {
+  const ageMs = Math.max(1000, useClock() - currentAt);
+  return <span>The data on this page is <strong class="age">{formatDuration(ageMs)}</strong> old.</span>;
+}
+
+export function ReadOnlyBanner() {
+  if (!useSession().readOnly) return null;
+  return (
+    <details class="banner banner-read-only tone-info">
+      <summary>
+        <Icon name="eye" />
+        <span>
+          <strong>Read-only.</strong> This only prevents mistakes: the API at <code>/v1/</code> stays writable.
+        </span>
+        <span class="banner-more">Details</span>
+      </summary>
+      <p>
+        Authentication is not enabled, and this page was not opened on a loopback address. To make changes here,
+        enable authentication with <code>holdfast auth enable</code>, which also protects the API, or start the
+        member with <code>--ui write</code>.
+      </p>
+    </details>
+  );
+}
