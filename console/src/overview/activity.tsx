@@ -1,0 +1,81 @@
+// The cluster's totals and traffic, from the serving member's Prometheus metrics.
+import { can, useLive, useSession, type Live } from "../api";
+import { Card, Stat, formatCount, href, plural } from "../ui";
+import { Chart, type Series } from "./chart";
+import { HISTORY_MS, SCRAPE_INTERVAL_MS, parseScrape, pointBetween, type Point, type Scrape } from "./metrics";
+
+interface Activity {
+  latest: Scrape;
+  points: Point[];
+}
+
+const SCRAPE_TIMEOUT_MS = 5000;
+
+/** Outlives the view, so that a visit to another view does not empty the charts. */
+let activity: Activity | undefined;
+
+async function scrape(): Promise<Activity> {
+  const response = await fetch("../metrics", { signal: AbortSignal.timeout(SCRAPE_TIMEOUT_MS) });
+  if (!response.ok) throw new Error(`/metrics returned status ${response.status}`);
+  const latest = parseScrape(await response.text(), Date.now());
+  // An early reload, for example after a reconnection, would yield a rate from very few requests.
+  if (activity && Math.abs(latest.atMs - activity.latest.atMs) < SCRAPE_INTERVAL_MS / 2) return activity;
+  const points = activity ? [...activity.points, pointBetween(activity.latest, latest)] : [];
+  activity = { latest, points: points.filter((point) => point.atMs > latest.atMs - HISTORY_MS) };
+  return activity;
+}
+
+export function useActivity(): Live<Activity> {
+  return useLive(scrape, [], { everyMs: SCRAPE_INTERVAL_MS });
+}
+
+export function Totals({ live }: { live: Live<Activity> }) {
+  const total = (name: string) => live.data?.latest.totals.get(`holdfast_${name}`) ?? 0;
+  const count = (name: string) => (live.data ? formatCount(total(name)) : "–");
+  const failing = total("services_failing_open") + total("services_unavailable");
+  const warning = `${formatCount(failing)} without a healthy instance`;
+  const problem = can("read", "services") ? <a href={href("services")}>{warning}</a> : warning;
+  const counted = (name: string, noun: string) => live.data && plural(total(name), noun);
+  return (
+    <div class="stats">
+      <Stat
+        label="Services"
+        value={count("services")}
+        hint={failing > 0 ? problem : counted("service_instances", "instance")}
+      />
+      <Stat label="Locks held" value={count("locks_held")} hint={counted("lock_waiters", "waiter")} />
+      <Stat label="Keys" value={count("keys")} hint={live.data && `Revision ${total("revision")}`} />
+      <Stat label="Leases" value={count("leases")} />
+    </div>
+  );
+}
+
+const REQUESTS: Series[] = [
+  { label: "All", field: "requests" },
+  { label: "Errors", field: "errors" },
+];
+const LATENCY: Series[] = [
+  { label: "Median", field: "medianMs" },
+  { label: "99th percentile", field: "p99Ms" },
+];
+const COMMITS: Series[] = [{ label: "Log entries", field: "commits" }];
+
+const compact = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
+const formatRate = (perSecond: number) => `${compact.format(Math.round(perSecond * 10) / 10)}/s`;
+const formatLatency = (ms: number) =>
+  ms < 1000 ? `${compact.format(Math.round(ms * 100) / 100)} ms` : `${compact.format(ms / 1000)} s`;
+
+export function Traffic({ live }: { live: Live<Activity> }) {
+  const { member } = useSession();
+  const points = live.data?.points ?? [];
+  const note = live.error ? "Paused, because /metrics cannot be read" : "Without health checks and monitoring";
+  return (
+    <Card title="Traffic" actions={<span class="muted small">{note}</span>}>
+      <div class="overview-charts">
+        <Chart title={`Requests to ${member}`} series={REQUESTS} format={formatRate} points={points} />
+        <Chart title={`Latency on ${member}`} series={LATENCY} format={formatLatency} points={points} />
+        <Chart title="Commits in the cluster" series={COMMITS} format={formatRate} points={points} />
+      </div>
+    </Card>
+  );
+}

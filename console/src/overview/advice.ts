@@ -1,0 +1,119 @@
+// What an operator should do about each condition. Keep it in step with docs/TROUBLESHOOTING.md.
+
+export interface Advice {
+  title: string;
+  action: string;
+  /** Commands that help to diagnose the problem. None of them changes the cluster. */
+  commands?: string[];
+  /** Where the manual describes the procedure. */
+  manual: string;
+}
+
+const SHOW_LOG = "journalctl -u holdfastd -n 100";
+
+export const NO_QUORUM: Advice = {
+  title: "Restore the quorum",
+  action:
+    "Start the stopped members, or repair the network between the peer ports. A leader is elected " +
+    "automatically when a majority is connected. Removing a member does not help, because that also needs a " +
+    "quorum. If the other members are running, check their consoles: they may have a quorum without this one.",
+  commands: ["holdfast health"],
+  manual: "TROUBLESHOOTING.md, “The cluster has no leader”",
+};
+
+const BY_CONDITION: Record<string, Advice> = {
+  unreachable: {
+    title: "Unreachable",
+    action:
+      "Check that the process is running and that its ports are reachable, and read the log on its machine. " +
+      "If the machine is permanently lost, replace the member.",
+    commands: [SHOW_LOG],
+    manual: "OPERATING.md, “Replace a machine”",
+  },
+  no_leader: {
+    title: "No leader",
+    action: "Check the network between the peer ports of this member and the leader.",
+    commands: ["holdfast member list"],
+    manual: "TROUBLESHOOTING.md, “One member has no leader”",
+  },
+  cut_off: {
+    title: "Cut off",
+    action:
+      "Compare the member's peer address with its --peer-listen option. Check the firewall and name " +
+      "resolution for that address.",
+    commands: ["holdfast member list"],
+    manual: "TROUBLESHOOTING.md, “One member has no leader”",
+  },
+  stalled: {
+    title: "Writes are stalled",
+    action: "Writes are not reaching the disks of a majority. Check the disks and the network of all members.",
+    commands: ["journalctl -u holdfastd | grep event=slow"],
+    manual: "TROUBLESHOOTING.md, “A member lags behind”",
+  },
+  behind: {
+    title: "Lagging",
+    action: "If the lag is falling, wait. Otherwise check the member's disk, free space, CPU and network.",
+    manual: "TROUBLESHOOTING.md, “A member lags behind”",
+  },
+  short_of_space: {
+    title: "Disk nearly full",
+    action:
+      "Delete unrelated files or enlarge the volume. If the key history is large, compact it, which rules " +
+      "out rollbacks to earlier revisions. Never delete the database files. Writes resume automatically.",
+    commands: ["df -h /var/lib/holdfast"],
+    manual: "OPERATING.md, “Recover from a full disk”",
+  },
+  low_memory: {
+    title: "Low memory",
+    action:
+      "New data is rejected when the state reaches the quota. Find the client that writes the most data, " +
+      "stop it and delete its data, or give every member more memory.",
+    commands: ["holdfast usage"],
+    manual: "OPERATING.md, “Recover from low memory”",
+  },
+  state_disputed: {
+    title: "State differs",
+    action:
+      "No state is shared by a majority. Keep a copy of every data directory before you change anything, " +
+      "and read the members' logs.",
+    commands: [SHOW_LOG],
+    manual: "OPERATING.md, “Log events”",
+  },
+  older_copy: {
+    title: "Restored from an older copy",
+    action: "The member does not vote until it has caught up. If its newer disk still exists, use that disk.",
+    manual: "OPERATING.md, “Recover when the only voter has stale data”",
+  },
+  waits_for_founders: {
+    title: "Waiting for initial members",
+    action:
+      "A new cluster forms only when all initial members are connected. Start the missing members with the " +
+      "same --cluster and --cluster-token options.",
+    commands: [SHOW_LOG],
+    manual: "TROUBLESHOOTING.md, “A new cluster does not form”",
+  },
+  no_cluster: {
+    title: "Not joined yet",
+    action: "Check that the member was added, and that the other members can reach its peer address.",
+    commands: ["holdfast member list"],
+    manual: "OPERATING.md, “Replace a machine”",
+  },
+  not_a_member: {
+    title: "Not in the membership",
+    action: "If the member has just joined, wait until it has caught up. If it was removed, stop its process.",
+    commands: ["holdfast member list"],
+    manual: "HEALTH.md, “Conditions”",
+  },
+  stopping: {
+    title: "Shutting down",
+    action: "Wait until the member is healthy again before you stop another member.",
+    manual: "OPERATING.md, “Restart a member”",
+  },
+};
+
+/** Members of a newer version may report conditions that this console does not know. */
+export function adviceFor(condition: string): Advice {
+  if (Object.hasOwn(BY_CONDITION, condition)) return BY_CONDITION[condition] as Advice;
+  const action = "Read the member's log.";
+  return { title: condition, action, commands: [SHOW_LOG], manual: "HEALTH.md, “Conditions”" };
+}
