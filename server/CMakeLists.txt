@@ -4,5 +4,5 @@ holdfast_module(server EXCLUDE main.cc LINK holdfast_base holdfast_schema holdfa
 set_source_files_properties(version.cc PROPERTIES COMPILE_DEFINITIONS HOLDFAST_VERSION="${PROJECT_VERSION}")
 
 add_executable(holdfastd main.cc)
-target_link_libraries(holdfastd PRIVATE holdfast_allocator holdfast_server holdfast_warnings)
+target_link_libraries(holdfastd PRIVATE holdfast_allocator holdfast_console holdfast_server holdfast_warnings)
 install(TARGETS holdfastd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT server)

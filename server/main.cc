@@ -7,6 +7,7 @@
 #include <iostream>
 
 #include "net/event_loop.h"
+#include "rpc/http/console.h"
 #include "server/audit_file.h"
 #include "server/certificate_watch.h"
 #include "server/encryption.h"
@@ -79,6 +80,7 @@ int run(const Parsed& parsed) {
     audit_file = *std::move(opened);
     audit_log.emplace(*audit_file, options.audit_reads);
   }
+  const rpc::http::Console console(rpc::http::embedded_console(), options.ui == UiMode::kWrite);
   auto server = Server::open(options, *encryption, loop, logging, [&](int ended_with) {
     status = ended_with;
     asio::error_code ignored;
@@ -88,6 +90,7 @@ int run(const Parsed& parsed) {
   if (!server) return not_started(server.error());
   running = server->get();
   if (audit_log) running->set_audit_log(*audit_log);
+  if (options.ui != UiMode::kOff) running->set_console(console);
   running->start();
   {
     const StatusReport report(loop, running->node(), manager);

@@ -43,9 +43,12 @@ bool came_over_loopback(const net::Socket& socket) {
 std::unique_ptr<net::ServedConnection> Protocols::serve(net::Protocol spoken, net::Socket socket,
                                                         Callback<void()> closed) {
   rpc::ServiceContext& context = api_server_.context();
-  const rpc::http::Access access{
-      true,         came_over_loopback(socket), socket.has_verified_certificate(), host_names_,
-      proxy_names_, socket.is_encrypted()};
+  const rpc::http::Access access{.is_on_loopback = came_over_loopback(socket),
+                                 .is_certified = socket.has_verified_certificate(),
+                                 .host_names = host_names_,
+                                 .proxy_names = proxy_names_,
+                                 .is_encrypted = socket.is_encrypted(),
+                                 .console = console_};
   const std::shared_ptr<const rpc::Caller> caller = admit(socket);
   switch (spoken) {
     case net::Protocol::kHttp2:

@@ -48,6 +48,9 @@ class Protocols {
         host_names_(std::move(host_names)),
         proxy_names_(std::move(proxy_names)) {}
 
+  /// New connections serve the web console. `console` outlives the connections.
+  void set_console(const rpc::http::Console& console) { console_ = &console; }
+
   /// `closed` runs once, when the connection is over; the owner then destroys it later.
   std::unique_ptr<net::ServedConnection> serve(net::Protocol spoken, net::Socket socket,
                                                Callback<void()> closed);
@@ -65,6 +68,7 @@ class Protocols {
   rpc::ApiServer& api_server_;
   const std::vector<std::string> host_names_;
   const std::vector<std::string> proxy_names_;
+  const rpc::http::Console* console_ = nullptr;
 };
 
 }  // namespace holdfast::server

@@ -58,6 +58,8 @@ class Server final : private kj::TaskSet::ErrorHandler {
 
   /// Call before start(). `log` must outlive the server.
   void set_audit_log(rpc::AuditLog& log) { api_server_->context().audit = &log; }
+  /// Call before start(). `console` must outlive the server.
+  void set_console(const rpc::http::Console& console) { protocols_->set_console(console); }
   void start();
   /// Hands leadership over, answers those that wait, writes a last image. Takes a few seconds at most.
   void stop();

@@ -12,6 +12,8 @@ kj::StringPtr reason_phrase(unsigned status) {
   switch (status) {
     case 200:
       return "OK";
+    case 302:
+      return "Found";
     case 400:
       return "Bad Request";
     case 401:

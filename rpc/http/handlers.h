@@ -35,6 +35,10 @@ bool is_native_document(std::string_view path);
 // gateway/etcd_gateway.cc
 Handler serve_etcd_method, reject_etcd_method;
 
+// console.cc
+Handler serve_console;
+bool is_console_path(std::string_view path);
+
 // health_pages.cc, metrics/metrics_page.cc, prometheus_targets.cc
 Handler serve_health, serve_livez, serve_readyz, serve_version, serve_metrics, serve_targets;
 

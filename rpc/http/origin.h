@@ -8,6 +8,8 @@
 /// Decides which web pages may call this member. Only browsers send an `Origin` header.
 namespace holdfast::rpc::http {
 
+class Console;
+
 /// The properties of a connection that decide which requests it may make.
 struct Access {
   bool has_api = true;          ///< false: the port serves only health checks and metrics
@@ -17,6 +19,7 @@ struct Access {
   std::span<const std::string> host_names = {};   ///< of this member, in addition to localhost
   std::span<const std::string> proxy_names = {};  ///< of --allow-host
   bool is_encrypted = false;
+  const Console* console = nullptr;  ///< outlives the connection; null: the web console is disabled
 };
 
 enum class OriginPolicy {

@@ -86,6 +86,8 @@ constexpr Route kRoutes[] = {
        kAnyOrigin,  kNoLogin,      kBothPorts,  kTextErrors,   serve_version, ""},
   {exactly("/prometheus/sd"), kGet,
        kAnyOrigin,  kTokenOrBasic, kClientPort, kTargetErrors, serve_targets, ""},
+  {{"/ui", is_console_path}, kGetOrHead,
+       kAnyOrigin,  kNoLogin,      kClientPort, kTextErrors,   serve_console, "/ (the web console)"},
 
   {exactly("/"), kAnyVerb,
        kAnyOrigin,  kNoLogin,      kClientPort, kTextErrors,   serve_index},

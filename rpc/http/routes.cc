@@ -61,6 +61,27 @@ class TimedBody final : public kj::AsyncInputStream {
   const kj::TimePoint deadline_ = timer_.now() + kBodyTime;
 };
 
+/// Removes the Basic challenge from a response, because the challenge opens a browser's password dialog.
+class WithoutBasicChallenge final : public Response {
+ public:
+  explicit WithoutBasicChallenge(Response& response) : response_(response) {}
+
+  kj::Own<kj::AsyncOutputStream> send(unsigned status, kj::StringPtr text, const kj::HttpHeaders& headers,
+                                      kj::Maybe<std::uint64_t> length) override {
+    kj::HttpHeaders kept(Routes::headers());
+    headers.forEach([&](kj::StringPtr name, kj::StringPtr value) {
+      if (name != "WWW-Authenticate" || !value.startsWith("Basic ")) kept.add(name, value);
+    });
+    return response_.send(status, text, kept, length);
+  }
+  kj::Own<kj::WebSocket> acceptWebSocket(const kj::HttpHeaders& headers) override {
+    return response_.acceptWebSocket(headers);
+  }
+
+ private:
+  Response& response_;
+};
+
 kj::Promise<void> reject_verb(const Client& client, const Route& route, std::string_view path,
                               Response& response) {
   const ErrorFormat format = route.errors.wrong_verb;
@@ -114,6 +135,7 @@ struct RoutedRequest {
   const Route& route;
   TimedBody timed_body;
   const HttpRequest request;
+  kj::Own<WithoutBasicChallenge> filter;  ///< only for a request of the web console
 };
 
 }  // namespace
@@ -127,7 +149,9 @@ bool Routes::asks_to_continue(const kj::HttpHeaders& headers) {
 kj::Promise<void> Routes::request(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
                                   kj::AsyncInputStream& body, Response& response) {
   auto routed = kj::heap<RoutedRequest>(client_.timer, verb, url, headers, body);
-  auto served = check_and_serve(client_, routed->route, routed->request, response);
+  if (find_header(headers, "X-Holdfast-Console")) routed->filter = kj::heap<WithoutBasicChallenge>(response);
+  Response& out = routed->filter ? *routed->filter : response;
+  auto served = check_and_serve(client_, routed->route, routed->request, out);
   return served.attach(kj::mv(routed));
 }
 

@@ -13,9 +13,9 @@ StaticFiles::StaticFiles(std::initializer_list<File> files) {
   }
 }
 
-kj::Promise<void> StaticFiles::serve(Client& client, const HttpRequest& request, Response& response) const {
+kj::Promise<void> StaticFiles::serve(const HttpRequest& request, Response& response,
+                                     kj::HttpHeaders headers) const {
   const auto& [file, etag] = files_.at(request.path);
-  kj::HttpHeaders headers(client.headers);
   headers.add("ETag", etag.c_str());
   headers.add("Cache-Control", "no-cache");  // an upgrade changes the file but not its URL
   headers.add("X-Content-Type-Options", "nosniff");

@@ -25,9 +25,10 @@ class StaticFiles {
   StaticFiles(std::initializer_list<File> files);
 
   bool contains(std::string_view path) const { return files_.contains(path); }
-  /// Responds to GET or HEAD, with status 304 if the client's copy is current.
+  /// Responds to GET or HEAD, with status 304 if the client's copy is current. The response
+  /// includes `headers`.
   /// Requires: contains(request.path).
-  kj::Promise<void> serve(Client& client, const HttpRequest& request, Response& response) const;
+  kj::Promise<void> serve(const HttpRequest& request, Response& response, kj::HttpHeaders headers) const;
 
  private:
   struct TaggedFile {

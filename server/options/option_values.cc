@@ -161,6 +161,14 @@ Applied apply_format(const std::string& text, LogFormat& out) {
   return fail(Errc::kInvalidArgument, "\"" + abbreviated(text) + "\" is not a log format; use text or json");
 }
 
+Applied apply_ui(const std::string& text, Options& options) {
+  if (text == "auto") return options.ui = UiMode::kAuto, Applied();
+  if (text == "write") return options.ui = UiMode::kWrite, Applied();
+  if (text == "off") return options.ui = UiMode::kOff, Applied();
+  return fail(Errc::kInvalidArgument,
+              "\"" + abbreviated(text) + "\" is not a mode of the web console; use auto, write or off");
+}
+
 Applied apply_name(const std::string& text, Options& options) {
   if (auto good = check_member_name(text); !good) return good;
   options.name = text;
@@ -242,6 +250,10 @@ std::vector<OptionValue> options_of_member() {
        "Additional addresses that serve only health checks and metrics, without TLS or client certificates, "
        "for example for probes [none]",
        [](const std::string& text, Options& options) { return apply_endpoints(text, options.pages_listen); }},
+      {"ui", "MODE",
+       "Web console at /ui/ on the client port: auto, write or off. In a cluster without users, auto makes "
+       "the console read-only unless the page's host is loopback, and write always allows changes [auto]",
+       apply_ui},
   };
 }
 

@@ -20,6 +20,7 @@
 namespace holdfast::server {
 
 enum class LogFormat { kText, kJson };
+enum class UiMode { kAuto, kWrite, kOff };
 
 struct ClusterMember {
   std::string name;
@@ -54,6 +55,7 @@ struct Options {
   std::filesystem::path data_dir = "holdfast-data";
   std::vector<Endpoint> listen{{"127.0.0.1", 2379}};
   std::vector<Endpoint> pages_listen;  ///< health and metrics alone, in plaintext
+  UiMode ui = UiMode::kAuto;
   DnsOptions dns = {};
   Endpoint peer_listen{"127.0.0.1", 2380};
   std::optional<Endpoint> advertise;       ///< not given: reachable_address() of `listen`

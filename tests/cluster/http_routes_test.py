@@ -132,7 +132,7 @@ class Pages(WithMember):
     def test_the_index_lists_the_routes(self):
         self.assertEqual(self.fetch("GET", "/")[2].decode(),
                          "Holdfast\nPOST /v1/SERVICE/METHOD (Holdfast's API; GET /v1/ lists it), POST /v3/... (etcd's JSON gateway), "
-                         "GET /health, /livez, /readyz, /metrics, /version, /prometheus/sd\n")
+                         "GET /health, /livez, /readyz, /metrics, /version, /prometheus/sd, /ui/ (the web console)\n")
 
     def test_query_parameters_are_decoded(self):
         self.assertNotIn(b"linearizable_read", self.fetch("GET", "/readyz?%76erbose&bad=%z&exclude=linearizable%5Fread")[2])

@@ -72,6 +72,7 @@ TEST_CASE("every option can come from each of the three places") {
       {"data-dir", "D"},
       {"listen", "127.0.0.1:1,10.0.0.1:1"},
       {"pages-listen", "10.0.0.1:5"},
+      {"ui", "write"},
       {"allow-host", "a.example,b.example"},
       {"peer-listen", "127.0.0.1:2"},
       {"advertise", "10.0.0.1:3"},
@@ -118,6 +119,7 @@ TEST_CASE("every option can come from each of the three places") {
     CHECK(options.data_dir == "D");
     CHECK(options.listen == std::vector<Endpoint>{{"127.0.0.1", 1}, {"10.0.0.1", 1}});
     CHECK(options.pages_listen == std::vector<Endpoint>{{"10.0.0.1", 5}});
+    CHECK(options.ui == UiMode::kWrite);
     CHECK(options.allow_host == std::vector<std::string>{"a.example", "b.example"});
     CHECK(options.peer_listen.port == 2);
     CHECK(options.advertise == Endpoint{"10.0.0.1", 3});
@@ -205,6 +207,7 @@ TEST_CASE("what is wrong is named where it was given") {
       {{"--pages-listen", "0.0.0.0:2379"}, {}, {"--pages-listen 0.0.0.0:2379", "--listen 127.0.0.1:2379"}},
       {{"--pages-listen", "2381"}, {}, {"--pages-listen", "2381", "HOST:PORT"}},
       {{"--allow-host", "https://a.example"}, {}, {"--allow-host", "https://a.example", "without a scheme"}},
+      {{"--ui", "on"}, {}, {"--ui", "auto, write or off"}},
       {{"--allow-host", "a.example,"}, {}, {"--allow-host"}},
       {{"--advertise", "0:2379"}, {}, {"--advertise", "wildcard address"}},
       {{"--peer-advertise", "[::0]:2380"}, {}, {"--peer-advertise", "wildcard address"}},

@@ -308,7 +308,7 @@ kj::Promise<void> serve_native_method(Client& client, const HttpRequest& request
 }
 
 kj::Promise<void> serve_native_document(Client& client, const HttpRequest& request, Response& response) {
-  return native_documents().serve(client, request, response);
+  return native_documents().serve(request, response, kj::HttpHeaders(client.headers));
 }
 
 kj::Promise<void> reject_native_method(Client& client, const HttpRequest& request, Response& response) {
