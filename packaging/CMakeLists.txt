@@ -1,4 +1,5 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
+include(${PROJECT_SOURCE_DIR}/cmake/ServerCopyright.cmake)
 set(made ${CMAKE_CURRENT_BINARY_DIR}/made)
 add_custom_command(
   OUTPUT ${made}/holdfast.toml
@@ -43,8 +44,12 @@ macro(holdfast_package component name section description)
   execute_process(COMMAND gzip -9nf ${made}/doc/${name}/changelog COMMAND_ERROR_IS_FATAL ANY)
   # The manual keeps the layout of the source tree, because its pages link to each other by relative paths.
   set(doc DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/${name} COMPONENT ${component} EXCLUDE_FROM_ALL)
-  install(FILES debian/copyright ${made}/doc/${name}/changelog.gz ${PROJECT_SOURCE_DIR}/CHANGELOG.md
-                ${PROJECT_SOURCE_DIR}/README.md ${doc})
+  install(FILES ${made}/doc/${name}/changelog.gz ${PROJECT_SOURCE_DIR}/CHANGELOG.md ${PROJECT_SOURCE_DIR}/README.md ${doc})
+  if("${component}" STREQUAL "server")
+    holdfast_install_server_copyright(${CMAKE_CURRENT_SOURCE_DIR}/debian/copyright ${CMAKE_INSTALL_DATADIR}/doc/${name})
+  else()
+    install(FILES debian/copyright ${doc})
+  endif()
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs ${doc})
 endmacro()
 

@@ -50,6 +50,12 @@ class Contents(unittest.TestCase):
         self.assertEqual(hashlib.sha256((root / "etc/holdfast.toml").read_bytes()).hexdigest()[:16], "70e6c0a2008c24cc")
         self.assertIn("#hold-feature-level", (root / "usr/share/doc/holdfast-server/examples/holdfast.toml").read_text())
 
+    def test_the_server_includes_the_licences_of_the_console(self):
+        text = (self.unpack("holdfast-server") / "usr/share/doc/holdfast-server/copyright").read_text()
+        self.assertIn("The Holdfast authors", text)
+        libraries = json.loads((TREE / "console/package.json").read_text())["dependencies"].keys() - {"esbuild"}
+        self.assertEqual(set(re.findall(r"^== (\S+) ", text, re.M)), libraries)
+
     def test_every_package_includes_the_manual(self):
         for name in ("holdfast-server", "holdfast", "libholdfast-dev"):
             manual = self.unpack(name) / "usr/share/doc" / name
@@ -100,6 +106,7 @@ class EmptyRoot(unittest.TestCase):
             self.assertIn(f"/usr/share/doc/{package}/docs/", run("man", "-l", self.root / "usr/share/man" / page))
 
         self.sh("apt-get install -y /packages/lib*.deb python3 g++ cmake make")
+        self.sh("""python3 -c 'import urllib.request; urllib.request.urlopen("http://127.0.0.1:2379/ui/console.js")'""")
         self.take_the_tour()
         self.assertEqual(self.sh("(cmake -S /user -B /built && make -C /built) >&2; /built/user; holdfast get user/held"), "deploy\n")
         self.start_the_stateful_set()
