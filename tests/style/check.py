@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 MODULES = ("base schema raft lease lock registry config auth state node storage tls net peer rpc client "
-           "server cli examples tests bench packaging").split()
+           "console server cli examples tests bench packaging").split()
 
 DOMAINS = {"lease", "lock", "registry", "config", "auth"}
 # Who may include whom: a folder, or a folder with a path inside it, and the folders it may name. It may always name itself.
@@ -96,6 +96,12 @@ def sources(root):
     return sorted(p for m in MODULES for p in (root / m).rglob("*") if p.suffix in (".h", ".cc") and p.is_file())
 
 
+def console_sources(root):
+    """ESLint and tsc check these files. Only the rules on sizes, file names and unfinished work apply here."""
+    return sorted(p for folder in ("console", "tests/console") for p in (root / folder).rglob("*")
+                  if p.suffix in (".ts", ".tsx", ".mjs", ".css") and "node_modules" not in p.parts)
+
+
 def exempt(root, name="exempt.txt"):
     """Files that are older than the checks that ask for this."""
     lines = (root / "tests/style" / name).read_text().splitlines()
@@ -164,13 +170,13 @@ def functions(lines):
 
 
 def sizes(root):
-    for path in sources(root):
+    for path in sources(root) + console_sources(root):
         lines = path.read_text().splitlines()
         relative = path.relative_to(root)
         limit = MAX_HEADER if path.suffix == ".h" and relative.parts[0] != "tests" else MAX_FILE
         if len(lines) > limit:
             yield f"{relative}: {len(lines)} lines, at most {limit}: it holds two concepts"
-        if relative.parts[0] == "tests":
+        if relative.parts[0] in ("tests", "console"):
             continue
         for start, length in functions(lines):
             if length > MAX_FUNCTION:
@@ -183,14 +189,14 @@ def without_comments(text):
 
 
 def banned_words(root):
-    for path in sources(root):
+    for path in sources(root) + console_sources(root):
         relative = path.relative_to(root)
         if BANNED_NAMES.search(path.stem) or any(BANNED_NAMES.search(part) for part in relative.parts[:-1]):
             yield f"{relative}: a name that says nothing"
         text = path.read_text()
         for pattern, why, homes in BANNED:
             lines = text.splitlines() if "TODO" in pattern else without_comments(text)
-            if relative.parts[0] in homes:
+            if relative.parts[0] in homes or (path.suffix not in (".h", ".cc") and "TODO" not in pattern):
                 continue
             for number, line in enumerate(lines, 1):
                 if re.search(pattern, line):

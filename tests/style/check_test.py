@@ -42,6 +42,12 @@ class Rules(unittest.TestCase):
                            ("rpc/capnp/a.cc", '#include "net/connect.h"'), ("state/operations/put.h", '#include "state/tables.h"'), ("tests/a.cc", '#include "state/machine.h"')]:
             self.assertFalse(self.breaches(check.include_edges, {name: line + "\n"}), (name, line))
 
+    def test_the_files_of_the_console_are_checked(self):
+        self.assertTrue(self.breaches(check.sizes, {"console/src/a.tsx": "//\n" * 601}))
+        self.assertTrue(self.breaches(check.banned_words, {"console/src/utils.ts": ""}))
+        self.assertTrue(self.breaches(check.banned_words, {"tests/console/a_test.mjs": "// TODO\n"}))
+        self.assertFalse(self.breaches(check.banned_words, {"console/src/a.ts": "sleep(1);\n", "console/node_modules/utils.ts": ""}))
+
     def test_a_long_function_and_a_long_file_are_seen(self):
         body = "int f() {\n" + "  g();\n" * 69 + "}\n"
         self.assertTrue(self.breaches(check.sizes, {"raft/a.cc": body}))
