@@ -1,0 +1,61 @@
+// The command lines that are equivalent to the view's actions.
+
+import { fromBytes, type Int64 } from "../api";
+import { formatId, shellQuote } from "../ui";
+import { fromKey, type Key, toKey } from "./key";
+import { type Change, type Entry, leaseOf } from "./store";
+
+const MAX_INLINE_BYTES = 2048;
+export const VALUE_FILE = "value.bin";
+
+/** Returns undefined if an operand contains NUL, which a shell cannot pass as an argument. */
+export function command(name: string, operands: Key[], options: string[] = []): string | undefined {
+  if (operands.some((operand) => operand.includes("\0"))) return undefined;
+  const words = operands.map((operand) => shellQuote(fromKey(operand)));
+  const looksLikeOption = operands.some((operand) => operand.startsWith("-"));
+  const rest = looksLikeOption ? [...options, "--", ...words] : [...words, ...options];
+  return ["holdfast", name, ...rest].join(" ");
+}
+
+/** The syntax of `holdfast txn` can express every byte. */
+function transaction(key: Key, expected: Int64, step: string): string {
+  const lines = [`if mod ${quote(key)} = ${expected}`, "then", step];
+  return `printf '%s\\n' ${lines.map(shellQuote).join(" ")} | holdfast txn`;
+}
+
+function quote(bytes: Key): string {
+  const escape = (byte: string) => "\\x" + byte.charCodeAt(0).toString(16).padStart(2, "0");
+  return `"${bytes.replace(/[^ -~]|["'\\]/g, escape)}"`;
+}
+
+export interface WriteCommand {
+  text: string;
+  /** Set if the command reads the value from VALUE_FILE. */
+  file?: Uint8Array;
+}
+
+export function putCommand(key: Key, base: Entry | undefined, value: Uint8Array): WriteCommand {
+  const expected = base?.revision ?? 0;
+  const id = leaseOf(base);
+  const lease = id ? ["--lease", formatId(id)] : [];
+  const options = ["--if-revision", String(expected), ...lease];
+  const fromFile = value.length > MAX_INLINE_BYTES && command("put", [key], ["--file", VALUE_FILE, ...options]);
+  if (fromFile) return { text: fromFile, file: value };
+  const bytes = toKey(fromBytes(value));
+  const step = ["put", quote(key), quote(bytes), ...lease].join(" ");
+  return { text: command("put", [key, bytes], options) ?? transaction(key, expected, step) };
+}
+
+export function deleteCommand({ key, revision }: Entry): string {
+  return (
+    command("del", [key], ["--if-revision", String(revision)]) ??
+    transaction(key, revision, `del ${quote(key)}`)
+  );
+}
+
+/** Uses `put` where `holdfast rollback` would change the key's lease or could not read the revision. */
+export function rollbackCommand(current: Entry | undefined, target: Change, value: Uint8Array): WriteCommand {
+  const isEquivalent = !target.compacted && leaseOf(target) === leaseOf(current);
+  const text = isEquivalent && command("rollback", [target.key], ["--to", String(target.revision)]);
+  return text ? { text } : putCommand(target.key, current, value);
+}

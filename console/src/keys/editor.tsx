@@ -1,0 +1,188 @@
+// Editing a value: the text area, the review before saving, and the values of a conflict.
+
+import { useEffect, useMemo, useRef } from "preact/hooks";
+import { can } from "../api";
+import { Button, Card, Command, Id, Notice, Segmented } from "../ui";
+import { ValueFile } from "./actions";
+import { putCommand } from "./commands";
+import { Comparison } from "./comparison";
+import { type Draft, useDrafts } from "./drafts";
+import { fromEditable, toEditable } from "./editable";
+import { decodeText, isBinary, isJson, isJsonDocument, sameBytes } from "./encoding";
+import { fromKey, type Key } from "./key";
+import { type Entry, leaseOf } from "./store";
+import { FORMAT_LABELS, Value } from "./value";
+
+interface EditorProps {
+  name: Key;
+  draft: Draft;
+}
+
+/** `live` has the key's current entry, unless the key has not been read yet. */
+export function Editor({ name, draft, live }: EditorProps & { live: { entry: Entry | undefined } | undefined }) {
+  const isOutdated = live !== undefined && live.entry?.revision !== draft.base?.revision;
+  return (
+    <>
+      {draft.uncertain && (
+        <Notice tone="warn" title="The outcome of saving is unknown">
+          The value may have been saved, or may still be saved. Your draft is kept. Saving again is safe, because
+          it cannot overwrite a change that you have not seen.
+        </Notice>
+      )}
+      {draft.failure && (
+        <Notice tone="bad" title="This attempt to save failed">
+          {draft.failure.message}
+        </Notice>
+      )}
+      {isOutdated && draft.step === "edit" && !draft.conflict && !draft.uncertain && (
+        <Notice tone="info" title="The key has changed since you started editing">
+          Saving will not overwrite the change. It will show both values, and keep your draft.
+        </Notice>
+      )}
+      {draft.conflict && draft.step === "edit" && (
+        <Conflict original={draft.conflict.original} current={draft.base} />
+      )}
+      {draft.step === "edit" ? <Input name={name} draft={draft} /> : <Review name={name} draft={draft} />}
+    </>
+  );
+}
+
+function Conflict({ original, current }: { original: Entry | undefined; current: Entry | undefined }) {
+  const change = current ? (original ? "changed" : "created") : "deleted";
+  return (
+    <>
+      <Notice tone="warn" title={`Conflict: the key was ${change} while you were editing`}>
+        Your draft is kept below. Copy what you need from the current value into the draft, and save again.
+      </Notice>
+      <div class="keys-conflict">
+        <ConflictValue title="Original value" entry={original} />
+        <ConflictValue title="Current value" entry={current} />
+      </div>
+      {original && current && (
+        <details class="keys-details">
+          <summary>Compare the original with the current value</summary>
+          <Comparison
+            before={{ label: "Original value", value: original.value }}
+            after={{ label: "Current value", value: current.value }}
+          />
+        </details>
+      )}
+    </>
+  );
+}
+
+function ConflictValue({ title, entry }: { title: string; entry: Entry | undefined }) {
+  const source = entry && `revision ${entry.revision}${entry.changedBy && ` by ${entry.changedBy}`}`;
+  return (
+    <Card title={title} actions={<span class="muted small wrap">{source}</span>}>
+      {entry ? (
+        <Value label={title} value={entry.value} format={isBinary(entry.value) ? "bytes" : "text"} />
+      ) : (
+        <p class="keys-placeholder">No key</p>
+      )}
+    </Card>
+  );
+}
+
+function Input({ name, draft: { base, editable, conflict } }: EditorProps) {
+  const drafts = useDrafts();
+  const area = useRef<HTMLTextAreaElement>(null);
+  useEffect(() => area.current?.focus({ preventScroll: conflict !== undefined }), [conflict]);
+
+  // Text is always valid, and is converted only on request because restoring its line endings can be slow.
+  const isHex = editable.format === "bytes";
+  const bytes = useMemo(() => (isHex ? fromEditable(editable) : undefined), [isHex, editable]);
+  const isMalformed = isHex && !bytes;
+  const canBeText = !isHex || (bytes && decodeText(bytes) !== undefined);
+  const formats = canBeText ? (["text", "bytes"] as const) : (["bytes"] as const);
+  const convert = (format: string) => {
+    const value = fromEditable(editable);
+    if (value) drafts.update(name, { editable: toEditable(value, format) });
+  };
+  return (
+    <Card
+      title={base || conflict ? "Your draft" : "New key"}
+      actions={
+        <Segmented
+          label="Edit as"
+          value={editable.format}
+          options={formats.map((value) => ({ value, label: FORMAT_LABELS[value] }))}
+          onChange={convert}
+        />
+      }
+    >
+      <div class="stack">
+        <textarea
+          ref={area}
+          class="keys-input"
+          aria-label="Draft"
+          aria-invalid={isMalformed}
+          aria-describedby="keys-input-hint"
+          spellcheck={false}
+          autocapitalize="off"
+          autocomplete="off"
+          rows={Math.min(Math.max(editable.text.split("\n", 24).length + 1, 6), 24)}
+          value={editable.text}
+          onInput={(event) => drafts.update(name, { editable: { ...editable, text: event.currentTarget.value } })}
+        />
+        <div class="spread">
+          <span id="keys-input-hint" class="muted small">
+            {isHex ? "Write two hexadecimal digits for each byte." : "Nothing is saved before you review it."}
+          </span>
+          <div class="row">
+            <Button onClick={() => drafts.discard(name)}>Discard draft</Button>
+            <Button kind="primary" disabled={isMalformed} onClick={() => drafts.update(name, { step: "review" })}>
+              Review changes
+            </Button>
+          </div>
+        </div>
+      </div>
+    </Card>
+  );
+}
+
+function Review({ name, draft: { base, editable, step } }: EditorProps) {
+  const drafts = useDrafts();
+  const value = useMemo(() => fromEditable(editable) ?? new Uint8Array(), [editable]);
+  const top = useRef<HTMLDivElement>(null);
+  useEffect(() => top.current?.focus(), []);
+
+  const command = putCommand(name, base, value);
+  const lease = leaseOf(base);
+  const breaksJson = useMemo(
+    () => base !== undefined && isJsonDocument(base.value) && !isJson(decodeText(value) ?? ""),
+    [base, value],
+  );
+  const isSaving = step === "saving";
+  return (
+    <Card title="Review changes">
+      <div class="stack keys-review" ref={top} tabIndex={-1}>
+        {breaksJson && <Notice tone="warn">The stored value is valid JSON, but your draft is not.</Notice>}
+        <Comparison
+          before={{ label: base ? `Revision ${base.revision}` : "Before", value: base?.value }}
+          after={{ label: "Your draft", value }}
+        />
+        <p class="muted small">
+          The value is saved only if the key {base ? `is still at revision ${base.revision}` : "does not exist"}.
+          {base && sameBytes(base.value, value) && " Saving the same value still notifies the key's watchers."}
+          {lease && [" The key stays attached to the lease ", <Id id={lease} />]}
+        </p>
+        <div class="field">
+          <span>Equivalent command</span>
+          <Command text={command.text} />
+        </div>
+        <ValueFile command={command} />
+        <div class="row keys-buttons">
+          <Button disabled={isSaving} onClick={() => drafts.update(name, { step: "edit", failure: undefined })}>
+            Back to editing
+          </Button>
+          {can("write", "keys", fromKey(name)) && (
+            <Button kind="primary" disabled={isSaving} onClick={() => void drafts.save(name, value)}>
+              {isSaving ? "Saving…" : "Save"}
+            </Button>
+          )}
+        </div>
+      </div>
+    </Card>
+  );
+}

@@ -1,0 +1,91 @@
+// The keys whose names contain a text.
+
+import { useEffect, useState } from "preact/hooks";
+import { read, useLive } from "../api";
+import { Button, formatCount, Loaded } from "../ui";
+import { folderHref, formatKey, fromKey, type Key, keyHref, type Query, type Selection } from "./key";
+import { Pager, usePages } from "./pager";
+import { isSame, type Item, ItemLink, PAGE_SIZE, POLL_MS, toItem } from "./tree";
+
+/** A search that needs more requests is too expensive to repeat automatically. */
+const MAX_POLLED_REQUESTS = 2;
+
+interface SearchProps {
+  text: string;
+  folder: Key;
+  home: Key;
+  selection: Selection;
+  /** The parameters that keep the search open. */
+  query: Query;
+}
+
+export function SearchResults({ text, folder, home, selection, query }: SearchProps) {
+  const pages = usePages();
+  const [partial, setPartial] = useState<{ cursor: string; items: Item[] }>();
+  const live = useLive(
+    async (signal) => {
+      const search = { prefix: fromKey(folder), text, ignoreCase: true };
+      const found = { items: [] as Item[], next: pages.cursor, requests: 0 };
+      do {
+        const page = { cursor: found.next, limit: PAGE_SIZE - found.items.length };
+        const listing = await read("config/search", { ...search, page }, signal);
+        found.items = found.items.concat(listing.entries.map(toItem));
+        found.next = listing.page?.next ?? "";
+        found.requests++;
+        if (listing.entries.length > 0) setPartial({ cursor: pages.cursor, items: found.items });
+      } while (found.next !== "" && found.items.length < PAGE_SIZE);
+      return found;
+    },
+    [folder, text, pages.cursor],
+  );
+  const { data, reload } = live;
+  const isPolled = data !== undefined && data.requests <= MAX_POLLED_REQUESTS;
+  useEffect(() => {
+    const timer = isPolled ? setInterval(reload, POLL_MS) : undefined;
+    return () => clearInterval(timer);
+  }, [isPolled, reload]);
+
+  const items = data?.items ?? (partial?.cursor === pages.cursor ? partial.items : []);
+  return (
+    <div class="keys-level">
+      <div class="spread keys-tree-note">
+        <span role="status">{data ? summary(items.length, pages.number > 1 || data.next !== "") : "Searching…"}</span>
+        {folder !== home && <a href={folderHref(home, { q: text })}>Search all keys</a>}
+        {data && !isPolled && (
+          <Button small kind="quiet" icon="refresh" onClick={reload}>
+            Search again
+          </Button>
+        )}
+      </div>
+      {live.error && <Loaded live={live}>{() => null}</Loaded>}
+      <ul>
+        {items.map((item) => (
+          <li key={item.name}>
+            <ItemLink item={item} href={keyHref(item.name, query)} selected={isSame(item, selection)}>
+              <Highlighted name={formatKey(item.name)} text={text} />
+            </ItemLink>
+          </li>
+        ))}
+      </ul>
+      <Pager pages={pages} next={data?.next} of="the search" />
+    </div>
+  );
+}
+
+function summary(count: number, paged: boolean): string {
+  if (count === 0) return paged ? "No further matches" : "No key name contains this text";
+  return `${formatCount(count)} ${count === 1 ? "match" : "matches"}${paged ? " on this page" : ""}`;
+}
+
+function Highlighted({ name, text }: { name: string; text: string }) {
+  const lowercase = (word: string) => word.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
+  const start = lowercase(name).indexOf(lowercase(text));
+  if (start < 0) return <>{name}</>;
+  return (
+    <>
+      {name.slice(0, start)}
+      <mark>{name.slice(start, start + text.length)}</mark>
+      {name.slice(start + text.length)}
+    </>
+  );
+}

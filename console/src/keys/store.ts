@@ -1,0 +1,98 @@
+// Reads and writes single keys.
+
+import { call, fromBytes, type Int64, type Outcome, read, type Schemas, toBytes } from "../api";
+import { sameBytes } from "./encoding";
+import { fromKey, type Key, toKey } from "./key";
+
+/** The state of a key after one change. A deletion has no value. */
+export interface Version {
+  key: Key;
+  value: Uint8Array | undefined;
+  revision: Int64;
+  lease: Int64;
+  changedMs: Int64;
+  changedBy: string;
+}
+
+/** A key that exists. */
+export interface Entry extends Version {
+  value: Uint8Array;
+  createRevision: Int64;
+  version: Int64;
+}
+
+export interface Change extends Version {
+  /** Undefined if the change created the key, or if the change is older than the history. */
+  previous: Entry | undefined;
+  /** True for a version that is known only because the oldest retained change replaced it. */
+  compacted: boolean;
+}
+
+const HISTORY_PAGE = 10;
+
+function toEntry(stored: Schemas["Config.KeyValue"]): Entry {
+  return { ...stored, key: toKey(stored.key), value: toBytes(stored.value), revision: stored.modRevision };
+}
+
+function toChange({ deleted, entry, previous }: Schemas["Config.Change"]): Change {
+  const after = toEntry(entry);
+  const value = deleted ? undefined : after.value;
+  return { ...after, value, previous: previous && toEntry(previous), compacted: false };
+}
+
+export async function readEntry(key: Key, signal: AbortSignal): Promise<Entry | undefined> {
+  const { entries } = await read("config/get", { get: { range: { key: fromKey(key) } } }, signal);
+  return entries[0] && toEntry(entries[0]);
+}
+
+/** Reads one page of the changes below the revision `before`, newest first. 0 starts with the newest change. */
+export async function readHistory(key: Key, before: Int64, signal: AbortSignal, limit = HISTORY_PAGE) {
+  const page = await read("config/changes", { range: { key: fromKey(key) }, before, limit }, signal);
+  const changes = page.changes.map(toChange);
+  const oldest = changes.at(-1)?.previous;
+  if (oldest && !page.more) changes.push({ ...oldest, previous: undefined, compacted: true });
+  return { changes, more: page.more };
+}
+
+export async function readRecentChanges(prefix: Key, signal: AbortSignal): Promise<Change[]> {
+  const request = { range: { prefix: fromKey(prefix) }, limit: HISTORY_PAGE };
+  return (await read("config/changes", request, signal)).changes.map(toChange);
+}
+
+/** Returns undefined if the history has no change of the key at this revision. */
+export async function readChange(key: Key, revision: string, signal: AbortSignal) {
+  const { changes } = await readHistory(key, String(BigInt(revision) + 1n), signal, 1);
+  return changes.find((change) => String(change.revision) === revision);
+}
+
+export type Swap = { saved: true; revision: Int64 } | { saved: false; current: Entry | undefined };
+
+/**
+ * Writes the value if the key is still in the state `base`, and keeps the key's lease. Otherwise returns the
+ * current entry. A key that already has the value counts as saved, so a retry after an unknown outcome is safe.
+ */
+export async function compareAndSwap(key: Key, base: Entry | undefined, value: Uint8Array) {
+  const range = { key: fromKey(key) };
+  const outcome = await call("config/transact", {
+    transaction: {
+      compares: [{ range, modRevision: base?.revision ?? 0 }],
+      then: [{ put: { key: range.key, value: fromBytes(value), keepLease: base !== undefined } }],
+      otherwise: [{ get: { range } }],
+    },
+  });
+  return outcome.status === "ok" ? toSwap(outcome.value, value) : outcome;
+}
+
+function toSwap(result: Schemas["Config.Transacted"], value: Uint8Array): Outcome<Swap> {
+  if (result.succeeded) return { status: "ok", value: { saved: true, revision: result.revision } };
+  const stored = result.steps[0]?.range?.entries[0];
+  const current = stored && toEntry(stored);
+  if (current && sameBytes(current.value, value)) {
+    return { status: "ok", value: { saved: true, revision: current.revision } };
+  }
+  return { status: "ok", value: { saved: false, current } };
+}
+
+export function leaseOf(version: Version | undefined): Int64 | undefined {
+  return version?.lease === 0 ? undefined : version?.lease;
+}

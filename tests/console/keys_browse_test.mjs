@@ -1,0 +1,106 @@
+// The Keys view: the tree, the search, the formats of a value, and URLs.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { checkView, eventually, openPage, startCluster } from "./harness.mjs";
+import {
+  button, bytes, expectText, goTo, group, link, put, runShownCommand, tree, treeItem,
+} from "./keys_fixtures.mjs";
+
+const cluster = await startCluster();
+const search = (page, text) => tree(page).getByRole("searchbox").fill(text);
+
+test("an empty cluster explains how to start, and keys appear and disappear live", async (t) => {
+  const page = await openPage(t, cluster, "#/keys");
+  await page.getByText("No keys yet").waitFor();
+  await checkView(page, "keys-empty");
+
+  await runShownCommand(cluster, page);
+  await treeItem(page, "app/").click();
+  await treeItem(page, "color").click();
+  await expectText(group(page, "Value"), "blue");
+  await put(cluster, "app/color", "green");
+  await expectText(group(page, "Value"), "green");
+  await cluster.cli("del", "app/color");
+  await page.getByText("This key does not exist").waitFor();
+});
+
+test("a value is shown as JSON without changing its numbers, as text and as bytes", async (t) => {
+  const json = '{"id":9007199254740993,"rate":1.10,"a":[1e400,{ }],"a":"\\"},\\u00e9"}\r\n';
+  await put(cluster, "app/limits", json);
+  const page = await openPage(t, cluster, "#/keys/app/limits");
+  const lines = ["{", '  "id": 9007199254740993,', '  "rate": 1.10,', '  "a": [', "    1e400,", "    {}", "  ],"];
+  await expectText(group(page, "Value"), [...lines, '  "a": "\\"},\\u00e9"', "}"].join("\n"));
+  await checkView(page, "keys-value");
+
+  await group(page, "Format").getByText("Text").click();
+  await expectText(group(page, "Value"), json.replace("\r", "CR"));
+  await group(page, "Format").getByText("Bytes").click();
+  await page.getByText(/^00000000 +7b 22 69 64 .* \{"id":9007199254/).waitFor();
+});
+
+test("every key has a URL that survives a reload, and a command that reads it", async (t) => {
+  const names = ["100%", "%41", "a#b", "a?q=1&b", "a//b", "/lead", "end/", " a b ", "..", "-x", "it's $HOME", "é\n"];
+  const keys = [...names.map((name) => Buffer.from(name)), bytes("bad\xff/\xfe")];
+  for (const [i, key] of keys.entries()) await put(cluster, key, `odd ${i}`);
+  const page = await openPage(t, cluster, "#/keys");
+
+  const steps = [["100%"], ["%41"], ["a#b"], ["a?q=1&b"], ["a/", "/", "b"], ["/", "lead"]];
+  steps.push(["end/", "(key with this name)"], ["a b"], [".."], ["-x"], ["it's $HOME"], ["é\\x0a"]);
+  steps.push(["bad\\xff/", "\\xfe"]);
+  for (const [i, path] of steps.entries()) {
+    await goTo(page, "#/keys");
+    await eventually(async () => assert.equal(await page.locator(".keys-level").count(), 1));
+    for (const [depth, name] of path.entries()) {
+      await page.locator(".keys-level").nth(depth).getByText(name, { exact: true }).click();
+    }
+    await page.reload();
+    await expectText(group(page, "Value"), `odd ${i}`);
+    assert.equal(String(await runShownCommand(cluster, page)), `odd ${i}`);
+  }
+});
+
+test("a folder of 100,000 keys is paged and searched without reading or watching all of it", async (t) => {
+  const name = (i) => `job-${String(i).padStart(6, "0")}`;
+  const write = (first) => {
+    const then = Array.from({ length: 125 }, (_, i) => ({ put: { key: `big/${name(first + i)}`, value: "v" } }));
+    return cluster.call("config/transact", { call: { timeoutMs: 30_000 }, transaction: { then } });
+  };
+  for (let first = 0; first < 100_000; first += 2000) {
+    await Promise.all(Array.from({ length: 16 }, (_, i) => write(first + 125 * i)));
+  }
+  const page = await openPage(t, cluster, "#/keys");
+  const requests = [];
+  page.on("request", (request) => requests.push({ url: request.url(), body: request.postDataJSON() }));
+  await treeItem(page, "big/").click();
+  await page.getByText("100,000 keys").waitFor();
+  await treeItem(page, name(99)).waitFor();
+  assert.equal(await tree(page).getByText(/^job-/).count(), 100);
+  await checkView(page, "keys-folder");
+
+  await button(page, "Next").click();
+  await treeItem(page, name(100)).waitFor();
+  assert.equal(await treeItem(page, name(99)).count(), 0);
+  await put(cluster, `big/${name(100)}-new`, "v");
+  await treeItem(page, `${name(100)}-new`).waitFor();
+  await button(page, "Previous").click();
+  await treeItem(page, name(0)).waitFor();
+
+  await search(page, "JOB-0999");
+  await page.getByText("100 matches").waitFor();
+  await search(page, "nowhere");
+  await page.getByText("No key name contains this text").waitFor();
+  await search(page, "99999");
+  await treeItem(page, `big/${name(99_999)}`).click();
+  await expectText(group(page, "Value"), "v");
+  await page.getByText("1 match", { exact: true }).waitFor();
+  await checkView(page, "keys-search");
+  await search(page, "");
+  await tree(page).locator("[aria-current=page]", { hasText: name(99_999) }).waitFor();
+  await link(page, "big").waitFor();
+
+  const bodies = (method) => requests.filter(({ url }) => url.endsWith(method)).map(({ body }) => body);
+  const watches = bodies("streams/watch").flatMap((body) => body.watches.filter((watch) => watch.keys));
+  assert.ok(watches.length > 0 && watches.every(({ keys }) => keys.range.key));
+  assert.ok(bodies("config/get").every(({ get }) => get.range.key || get.countOnly));
+  assert.equal(new Set(bodies("config/browse").map((body) => body.page.cursor)).size, 2);
+});
