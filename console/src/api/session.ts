@@ -89,9 +89,9 @@ export function startSession(): void {
     if (visible.value && connection.value.state !== "unreachable") void refresh();
   };
   rejections.subscribe(() => {
-    ++lastRefresh;
     session.update({ phase: loginPhase() });
     token.set(undefined);
+    void refresh(); // Authentication may have been disabled, which also ends all logins.
   });
   visible.subscribe(refreshIfReachable);
   connection.subscribe(() => session.value.error && refreshIfReachable());

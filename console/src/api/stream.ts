@@ -98,7 +98,9 @@ async function run(): Promise<void> {
       } else {
         receive(event);
       }
-      if (knowsMembers && mustTakeTurns() && endsTurn(event, openedAt)) reopen(turn.pauseMs);
+      // A member that has hung may have lost its leader. A new stream starts with the current state.
+      if (knowsMembers && connection.value.state === "unreachable") reopen(0);
+      else if (knowsMembers && mustTakeTurns() && endsTurn(event, openedAt)) reopen(turn.pauseMs);
     }
   } catch {
     // monitorSilence reports the failure if the next attempts fail too.

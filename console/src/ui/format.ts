@@ -25,11 +25,17 @@ export function formatName(name: Bytes): string {
   return escape(name, (text) => text);
 }
 
+const shellEscapes: Record<string, string> = { "\n": "n", "\r": "r", "\t": "t" };
+
+function escapeForShell(text: string): string {
+  return text.replace(/['\\\n\r\t]/g, (character) => `\\${shellEscapes[character] ?? character}`);
+}
+
 /** Quotes for a POSIX shell. Unprintable bytes need the $'...' form of bash and zsh. */
 export function shellQuote(word: Bytes): string {
   if (typeof word === "string" && /^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word)) return word;
   if (typeof word === "string" && formatName(word) === word) return `'${word.replaceAll("'", "'\\''")}'`;
-  return `$'${escape(word, (text) => text.replace(/['\\]/g, "\\$&"))}'`;
+  return `$'${escape(word, escapeForShell)}'`;
 }
 
 /** Formats a lease, member or cluster ID as the command line prints it. */

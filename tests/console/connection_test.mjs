@@ -1,0 +1,118 @@
+// The tab's stream: what it costs, and how the page reports a member that has failed.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { checkView, eventually, expectFailedRequests, openPage, startCluster } from "./harness.mjs";
+
+const cluster = await startCluster({ size: 3 });
+const [member, ...others] = cluster.members;
+
+const put = (key) => cluster.call("config/put", { put: { key, value: "1" } });
+const listed = (page, key) => page.getByRole("main").getByText(key, { exact: true }).first().waitFor();
+const live = (page) => page.getByRole("banner").getByText("Live", { exact: true }).waitFor();
+
+/** A headless browser never hides a tab. */
+function setHidden(page, hidden) {
+  return page.evaluate((value) => {
+    Object.defineProperty(document, "hidden", { value, configurable: true });
+    document.dispatchEvent(new Event("visibilitychange"));
+  }, hidden);
+}
+
+test("a tab has one stream, which is closed while the tab is hidden", async (t) => {
+  await put("first");
+  const page = await openPage(t, member, "#/services");
+  const open = new Set();
+  let requests = 0;
+  page.on("request", (request) => {
+    ++requests;
+    if (request.url().endsWith("streams/watch")) open.add(request);
+  });
+  for (const end of ["requestfailed", "requestfinished"]) page.on(end, (request) => open.delete(request));
+  await page.getByRole("link", { name: "Keys" }).click();
+  await listed(page, "first");
+  await eventually(() => assert.equal(open.size, 1));
+
+  await setHidden(page, true);
+  await eventually(() => assert.equal(open.size, 0));
+  const requestsWhenHidden = requests;
+  await put("while-hidden");
+  await page.waitForTimeout(2500); // Longer than the silence that a visible tab would report.
+  assert.equal(requests, requestsWhenHidden);
+  assert.equal(await page.getByRole("alert").count(), 0);
+
+  await setHidden(page, false);
+  await listed(page, "while-hidden");
+  await eventually(() => assert.equal(open.size, 1));
+});
+
+test("six visible tabs stay live and leave a connection for a seventh", async (t) => {
+  const pages = [await openPage(t, member, "#/keys")];
+  while (pages.length < 7) {
+    await live(pages.at(-1));
+    pages.push(await openPage(t, member, "#/keys", { context: pages[0].context() }));
+  }
+  for (const key of ["seen-by-all", "seen-again"]) {
+    await put(key);
+    for (const page of pages) await listed(page, key);
+  }
+  for (const page of pages) await live(page);
+});
+
+const faults = {
+  partitioned: {
+    // To the page's member, silent peers look the same as a network partition.
+    cause: () => others.forEach((other) => other.pause()),
+    repair: () => others.forEach((other) => other.resume()),
+    message: "Member n1 has no leader.",
+  },
+  hung: { cause: () => member.pause(), repair: () => member.resume(), message: "Member n1 is not responding." },
+  gone: { cause: () => member.kill(), repair: () => member.start(), message: "Member n1 is not responding." },
+};
+
+/** Returns the time until the banner appears. The page takes the time, so that Playwright adds no delay. */
+async function timeToReport(page, cause) {
+  const report = await page.evaluateHandle(() => ({
+    at: new Promise((resolve) => {
+      const check = () => document.querySelector(".banner-stale") && resolve(Date.now());
+      new MutationObserver(check).observe(document.body, { childList: true, subtree: true });
+    }),
+  }));
+  const causedAt = Date.now();
+  await cause();
+  await page.getByRole("navigation", { name: "Other members" }).waitFor();
+  return (await report.evaluate(({ at }) => at)) - causedAt;
+}
+
+for (const [name, { cause, repair, message }] of Object.entries(faults)) {
+  test(`a member that is ${name} is reported within 3 s, and the page recovers`, async (t) => {
+    await put("before");
+    const page = await openPage(t, member, "#/keys");
+    expectFailedRequests(page, /\/v1\//);
+    await listed(page, "before");
+
+    // A loaded machine can delay any single attempt.
+    const timesMs = [];
+    do {
+      await live(page);
+      timesMs.push(await timeToReport(page, cause));
+      try {
+        await page.getByText(message).waitFor();
+        await page.getByText(/The data on this page is \d+ s old/).waitFor();
+        await listed(page, "before");
+        for (const other of others) {
+          const link = page.getByRole("link", { name: `Open ${other.name}` });
+          assert.equal(await link.evaluate(({ href }) => href), `${other.url}/ui/#/keys`);
+        }
+        if (name === "gone" && timesMs.length === 1) await checkView(page, "member-gone");
+      } finally {
+        await repair();
+      }
+      const key = `after-${name}-${timesMs.length}`;
+      await eventually(() => put(key));
+      await listed(page, key);
+    } while (timesMs.at(-1) > 3000 && timesMs.length < 4);
+    t.diagnostic(`reported after ${timesMs.join(", ")} ms`);
+    assert.ok(timesMs.at(-1) <= 3000);
+    await page.getByText(message).waitFor({ state: "detached" });
+  });
+}
