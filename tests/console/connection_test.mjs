@@ -58,6 +58,7 @@ test("six visible tabs stay live and leave a connection for a seventh", async (t
   for (const page of pages) await live(page);
 });
 
+const notResponding = "Member n1 is not responding.";
 const faults = {
   partitioned: {
     // To the page's member, silent peers look the same as a network partition.
@@ -65,8 +66,8 @@ const faults = {
     repair: () => others.forEach((other) => other.resume()),
     message: "Member n1 has no leader.",
   },
-  hung: { cause: () => member.pause(), repair: () => member.resume(), message: "Member n1 is not responding." },
-  gone: { cause: () => member.kill(), repair: () => member.start(), message: "Member n1 is not responding." },
+  hung: { cause: () => member.pause(), repair: () => member.resume(), message: notResponding },
+  gone: { cause: () => member.kill(), repair: () => member.start(), message: notResponding },
 };
 
 /** Returns the time until the banner appears. The page takes the time, so that Playwright adds no delay. */

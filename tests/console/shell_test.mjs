@@ -39,12 +39,12 @@ async function startNginx(upstream, prefix) {
   const request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=console.test";
   const files = "-keyout key.pem -out cert.pem";
   execFileSync("openssl", `${request} ${files}`.split(" "), { cwd: scratchDir, stdio: "pipe" });
-  const temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((use) => `${use}_temp_path ${use};`);
+  const modules = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"];
   writeFileSync(
     join(scratchDir, "nginx.conf"),
     `daemon off; master_process off; pid nginx.pid; events {}
      http {
-       access_log off; ${temporary.join(" ")}
+       access_log off; ${modules.map((name) => `${name}_temp_path ${name};`).join(" ")}
        server {
          listen 127.0.0.1:${port} ssl; ssl_certificate cert.pem; ssl_certificate_key key.pem;
          location ${prefix} { proxy_pass ${upstream}; }

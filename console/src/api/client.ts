@@ -6,7 +6,7 @@ const defaultTimeoutMs = 5000;
 const timeoutMarginMs = 3000;
 
 /** The codes with a 5xx status that still prove that the request had no effect. */
-const temporaryCodes = new Set([
+export const temporaryCodes = new Set([
   "unavailable",
   "not_leader",
   "not_committed",
@@ -28,7 +28,7 @@ function post(method: Method, request: unknown, signal: AbortSignal): Promise<gl
   return fetch(`../v1/${method}`, { method: "POST", headers, body: JSON.stringify(request), signal });
 }
 
-/** Only a Holdfast error body proves a failure. A proxy can return any status after the request took effect. */
+/** Only a Holdfast error body proves a failure, because a proxy can fail after the request took effect. */
 async function classifyError(response: globalThis.Response): Promise<Outcome<never>> {
   const body = (await response.json().catch(() => null)) as { error?: Partial<ApiError> } | null;
   if (typeof body?.error?.code !== "string") {

@@ -13,7 +13,12 @@ export interface Connection {
   leader: string;
 }
 
-export const connection = new Store<Connection>({ state: "connecting", currentAt: 0, members: [], leader: "" });
+export const connection = new Store<Connection>({
+  state: "connecting",
+  currentAt: 0,
+  members: [],
+  leader: "",
+});
 
 export function useConnection(): Connection {
   return useStore(connection);

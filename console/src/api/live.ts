@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
-import { toApiError } from "./client";
+import { temporaryCodes, toApiError } from "./client";
 import { connection } from "./connection";
 import { session } from "./session";
 import { subscribe } from "./stream";
@@ -10,7 +10,7 @@ const shortestGapMs = 250;
 const retryMs = 2000;
 
 /** Errors that another attempt can resolve although no watch has fired. */
-const retriedCodes = new Set(["unreachable", "unavailable", "unknown", "not_leader", "overloaded", "stopping"]);
+const retriedCodes = new Set([...temporaryCodes, "unreachable", "unknown"]);
 
 export interface Live<T> {
   data: T | undefined;

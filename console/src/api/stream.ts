@@ -157,7 +157,9 @@ function deliver(subscription: Subscription, event: WatchEvent): void {
 
 /** Watches of services and of the cluster have no position. They always start with the complete state. */
 function resumeAfter(watch: Watch, { event, data }: WatchEvent): Watch | undefined {
-  if ("locks" in watch && event === "locks") return { locks: { ...watch.locks, after: data.changedRevision } };
+  if ("locks" in watch && event === "locks") {
+    return { locks: { ...watch.locks, after: data.changedRevision } };
+  }
   if (!("keys" in watch)) return undefined;
   if (event === "watching") {
     return { keys: { ...watch.keys, startRevision: data.startRevision, seen: data.seen } };

@@ -15,7 +15,8 @@ export function App() {
   // When a link removes itself by navigating, keyboard users continue at the new content.
   const visited = useRef(false);
   useEffect(() => {
-    if (visited.current && document.activeElement === document.body) main.current?.focus({ preventScroll: true });
+    const lostFocus = visited.current && document.activeElement === document.body;
+    if (lostFocus) main.current?.focus({ preventScroll: true });
     visited.current = true;
   }, [view, rest]);
   useEffect(() => scrollTo(0, 0), [view]);
@@ -87,7 +88,7 @@ function CurrentView({ path }: { path: string }) {
   if (crash) {
     return (
       <Page title={view.label}>
-        <Notice tone="bad" title="This view has failed" actions={<Button small onClick={retry}>Retry</Button>}>
+        <Notice tone="bad" title="This view crashed" actions={<Button small onClick={retry}>Retry</Button>}>
           The cause is a bug in the console. The browser's log has the details.
         </Notice>
       </Page>

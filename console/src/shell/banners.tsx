@@ -3,11 +3,11 @@ import { isStale } from "../api/connection";
 import { formatDuration, Icon, useRoute } from "../ui";
 import { useClock } from "../ui/time";
 
-/** Says that the page is stale, and links to the same view on the other members. */
+/** Reports that the page is stale, and links to the same view on the other members. */
 export function ConnectionBanner() {
   const connection = useConnection();
   const { member } = useSession();
-  useRoute();
+  useRoute(); // The links contain the route.
   if (!isStale(connection)) return null;
   const subject = member ? `Member ${member}` : "The member";
   const unreachable = connection.state === "unreachable";
@@ -29,7 +29,7 @@ export function ConnectionBanner() {
       {others.length > 0 && (
         <nav class="row" aria-label="Other members">
           {others.map(({ name, endpoint }) => (
-            <a key={name} class="button button-small" href={`//${endpoint}/ui/${location.hash}`} rel="noreferrer">
+            <a key={name} class="button button-small" href={`//${endpoint}/ui/${location.hash}`}>
               Open {name}
               <Icon name="arrow" />
             </a>
@@ -52,14 +52,15 @@ export function ReadOnlyBanner() {
       <summary>
         <Icon name="eye" />
         <span>
-          <strong>Read-only.</strong> This only prevents mistakes: the API at <code>/v1/</code> stays writable.
+          <strong>Read-only.</strong> This only prevents mistakes: the API at <code>/v1/</code> stays
+          writable.
         </span>
         <span class="banner-more">Details</span>
       </summary>
       <p>
-        Authentication is not enabled, and this page was not opened on a loopback address. To make changes here,
-        enable authentication with <code>holdfast auth enable</code>, which also protects the API, or start the
-        member with <code>--ui write</code>.
+        Authentication is not enabled, and this page was not opened on a loopback address. To make changes
+        here, enable authentication with <code>holdfast auth enable</code>, which also protects the API, or
+        start the member with <code>--ui write</code>.
       </p>
     </details>
   );

@@ -70,7 +70,7 @@ export function LoginPage() {
         <div class="card card-body stack">
           <div>
             <h1>Log in</h1>
-            <p class="muted">Use your account in the cluster of member {member}.</p>
+            <p class="muted">Connected to member {member}</p>
           </div>
           <LoginForm />
         </div>

@@ -2,7 +2,7 @@ import { useConnection, useSession } from "../api";
 import type { Connection } from "../api/connection";
 import { logOut } from "../api/session";
 import { token } from "../api/token";
-import { Button, href, Icon, type Tone, useRoute, useTheme } from "../ui";
+import { Button, href, Icon, type IconName, type Tone, useRoute, useTheme } from "../ui";
 import { toggleTheme } from "../ui/theme";
 import { offeredViews } from "./views";
 
@@ -20,6 +20,10 @@ export function Brand() {
       <span>Holdfast</span>
     </span>
   );
+}
+
+function IconButton({ icon, label, onClick }: { icon: IconName; label: string; onClick: () => void }) {
+  return <Button kind="quiet" icon={icon} aria-label={label} title={label} onClick={onClick} />;
 }
 
 export function Sidebar({ onSkip }: { onSkip: () => void }) {
@@ -46,7 +50,7 @@ export function Sidebar({ onSkip }: { onSkip: () => void }) {
             <Icon name="user" />
             <span class="truncate" title={user}>{user}</span>
             {token.value !== undefined && (
-              <Button kind="quiet" icon="logout" aria-label="Log out" title="Log out" onClick={() => void logOut()} />
+              <IconButton icon="logout" label="Log out" onClick={() => void logOut()} />
             )}
           </div>
         )}
@@ -55,7 +59,7 @@ export function Sidebar({ onSkip }: { onSkip: () => void }) {
           <span class="truncate" title={`This page is connected to the member ${member}`}>
             <strong>{text}</strong> <span class="sidebar-member">{member}</span>
           </span>
-          <Button kind="quiet" icon={dark ? "sun" : "moon"} aria-label={themeLabel} title={themeLabel} onClick={toggleTheme} />
+          <IconButton icon={dark ? "sun" : "moon"} label={themeLabel} onClick={toggleTheme} />
         </div>
       </div>
     </header>

@@ -18,7 +18,13 @@ export interface View {
 
 export const views: View[] = [
   { path: "", label: "Overview", icon: "overview", component: OverviewView, needs: ["read", "cluster"] },
-  { path: "services", label: "Services", icon: "services", component: ServicesView, needs: ["read", "services"] },
+  {
+    path: "services",
+    label: "Services",
+    icon: "services",
+    component: ServicesView,
+    needs: ["read", "services"],
+  },
   { path: "locks", label: "Locks", icon: "locks", component: LocksView, needs: ["read", "locks"] },
   { path: "keys", label: "Keys", icon: "keys", component: KeysView, needs: ["read", "keys"] },
   { path: "usage", label: "Usage", icon: "usage", component: UsageView, needs: ["administer", "cluster"] },

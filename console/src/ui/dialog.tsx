@@ -84,7 +84,13 @@ export function ActionDialog<T>(props: ActionDialogProps<T>) {
   const footer = (
     <>
       <Button disabled={running} onClick={onClose}>Cancel</Button>
-      <Button type="submit" form={formId} kind={danger ? "danger" : "primary"} disabled={disabled} aria-busy={running}>
+      <Button
+        type="submit"
+        form={formId}
+        kind={danger ? "danger" : "primary"}
+        disabled={disabled}
+        aria-busy={running}
+      >
         {confirm}
       </Button>
     </>

@@ -20,8 +20,10 @@ export function useNow(everyMs = 1000): number {
   return (isStale(connection) && connection.currentAt) || now;
 }
 
-export function Age({ sinceMs, suffix = "" }: { sinceMs: Int64; suffix?: string }) {
-  const ageMs = useNow() - Number(sinceMs);
+export function Age({ sinceMs, suffix = "" }: { sinceMs: Int64; suffix?: "" | " ago" }) {
+  // The time since a past event keeps growing even while the data is stale.
+  const now = useNow();
+  const ageMs = (suffix ? Date.now() : now) - Number(sinceMs);
   return (
     <span class="age" title={formatTime(sinceMs)}>
       {ageMs < 1000 ? "<1 s" : formatDuration(ageMs)}
