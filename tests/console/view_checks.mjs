@@ -51,7 +51,8 @@ export async function checkNarrowLayout(page) {
 export async function screenshots(page, name) {
   const directory = process.env.HOLDFAST_SCREENSHOTS;
   if (!directory) return;
-  const save = (variant) => page.screenshot({ path: join(directory, `${name}-${variant}.png`), fullPage: true });
+  const save = (variant) =>
+    page.screenshot({ path: join(directory, `${name}-${variant}.png`), fullPage: true });
   await inBothThemes(page, save);
   await whileNarrow(page, () => save("narrow"));
 }

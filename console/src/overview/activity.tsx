@@ -2,7 +2,9 @@
 import { can, useLive, useSession, type Live } from "../api";
 import { Card, Stat, formatCount, href, plural } from "../ui";
 import { Chart, type Series } from "./chart";
-import { HISTORY_MS, SCRAPE_INTERVAL_MS, parseScrape, pointBetween, type Point, type Scrape } from "./metrics";
+import {
+  HISTORY_MS, SCRAPE_INTERVAL_MS, parseScrape, pointBetween, type Point, type Scrape,
+} from "./metrics";
 
 interface Activity {
   latest: Scrape;
@@ -68,7 +70,7 @@ const formatLatency = (ms: number) =>
 export function Traffic({ live }: { live: Live<Activity> }) {
   const { member } = useSession();
   const points = live.data?.points ?? [];
-  const note = live.error ? "Paused, because /metrics cannot be read" : "Without health checks and monitoring";
+  const note = live.error ? "Paused: /metrics cannot be read" : "Excludes health checks and monitoring";
   return (
     <Card title="Traffic" actions={<span class="muted small">{note}</span>}>
       <div class="overview-charts">

@@ -15,17 +15,17 @@ export const NO_QUORUM: Advice = {
   title: "Restore the quorum",
   action:
     "Start the stopped members, or repair the network between the peer ports. A leader is elected " +
-    "automatically when a majority is connected. Removing a member does not help, because that also needs a " +
-    "quorum. If the other members are running, check their consoles: they may have a quorum without this one.",
+    "automatically when a majority is connected. Members cannot be removed or replaced until then. If the " +
+    "other members are running, open their consoles, because they may have a quorum without this member.",
   commands: ["holdfast health"],
-  manual: "TROUBLESHOOTING.md, “The cluster has no leader”",
+  manual: "OPERATING.md, “Recover from quorum loss”, if a majority is permanently lost",
 };
 
 const BY_CONDITION: Record<string, Advice> = {
   unreachable: {
     title: "Unreachable",
     action:
-      "Check that the process is running and that its ports are reachable, and read the log on its machine. " +
+      "Check that the process is running and its ports are reachable, and read the log on its machine. " +
       "If the machine is permanently lost, replace the member.",
     commands: [SHOW_LOG],
     manual: "OPERATING.md, “Replace a machine”",
@@ -46,7 +46,7 @@ const BY_CONDITION: Record<string, Advice> = {
   },
   stalled: {
     title: "Writes are stalled",
-    action: "Writes are not reaching the disks of a majority. Check the disks and the network of all members.",
+    action: "Writes are not reaching the disks of a majority. Check the disks and network of all members.",
     commands: ["journalctl -u holdfastd | grep event=slow"],
     manual: "TROUBLESHOOTING.md, “A member lags behind”",
   },
@@ -100,7 +100,7 @@ const BY_CONDITION: Record<string, Advice> = {
   },
   not_a_member: {
     title: "Not in the membership",
-    action: "If the member has just joined, wait until it has caught up. If it was removed, stop its process.",
+    action: "If the member has just joined, wait for it to catch up. If it was removed, stop its process.",
     commands: ["holdfast member list"],
     manual: "HEALTH.md, “Conditions”",
   },

@@ -23,6 +23,11 @@ const MIN_SPAN_MS = 60_000;
 
 const formatClock = (ms: number) => new Date(ms).toLocaleTimeString([], { hourCycle: "h23" });
 
+function timeRange({ data: [times] }: uPlot): uPlot.Range.MinMax {
+  const last = times[times.length - 1] ?? Date.now();
+  return [Math.min(times[0] ?? last, last - MIN_SPAN_MS), last];
+}
+
 function plotOptions(element: HTMLElement, { series, format }: Props): uPlot.Options {
   const style = getComputedStyle(element);
   const token = (name: string) => style.getPropertyValue(name).trim();
@@ -35,7 +40,7 @@ function plotOptions(element: HTMLElement, { series, format }: Props): uPlot.Opt
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false } },
     scales: {
-      x: { range: (_, first, last) => [Math.min(first, last - MIN_SPAN_MS), last] },
+      x: { range: timeRange },
       y: { range: (_, __, highest) => [0, Math.max(1, 1.15 * highest)] },
     },
     axes: [
@@ -43,7 +48,7 @@ function plotOptions(element: HTMLElement, { series, format }: Props): uPlot.Opt
       {
         ...axis,
         size: 54,
-        space: 28,
+        space: 22,
         grid: { stroke: token("--line"), width: 1 },
         values: (_, values) => values.map(format),
       },
@@ -65,8 +70,8 @@ function plotOptions(element: HTMLElement, { series, format }: Props): uPlot.Opt
 
 /** A value between two gaps has no line, so it needs a dot. */
 function isolatedPoints(plot: uPlot, seriesIndex: number): number[] {
-  const values = Array.from(plot.data[seriesIndex] ?? [], (value) => typeof value === "number");
-  return values.flatMap((present, index) => (present && !values[index - 1] && !values[index + 1] ? index : []));
+  const present = Array.from(plot.data[seriesIndex] ?? [], (value) => typeof value === "number");
+  return [...present.keys()].filter((index) => present[index] && !present[index - 1] && !present[index + 1]);
 }
 
 function describe({ title, series, format, points }: Props): string {
@@ -90,7 +95,8 @@ export function Chart(props: Props) {
     if (!element) return;
     const hooks = { setCursor: [({ cursor }: uPlot) => setHoveredIndex(cursor.idx ?? undefined)] };
     const created = new uPlot({ ...plotOptions(element, props), hooks }, [[]], element);
-    const observer = new ResizeObserver(() => created.setSize({ width: element.clientWidth, height: HEIGHT }));
+    const resize = () => created.setSize({ width: element.clientWidth, height: HEIGHT });
+    const observer = new ResizeObserver(resize);
     observer.observe(element);
     setPlot(created);
     return () => {

@@ -76,7 +76,9 @@ export function problemsOf({ members, leader }: Snapshot): Problem[] {
   for (const member of members) {
     for (const { name, reason } of causesOf(member)) {
       const problem = problems.get(name) ?? { ...adviceFor(name), condition: name, reports: [] };
-      problem.reports.push({ member: member.name, reason });
+      // Some reasons start with the member's name, which the report already contains.
+      const start = reason.startsWith(`${member.name} `) ? member.name.length + 1 : 0;
+      problem.reports.push({ member: member.name, reason: reason.slice(start) });
       problems.set(name, problem);
     }
   }

@@ -28,7 +28,9 @@ function MembersCard({ snapshot, stale }: { snapshot: Snapshot; stale: boolean }
   return (
     <>
       <Card title="Members" actions={transfer} flush>
-        <Members snapshot={snapshot} />
+        <div class="overview-members">
+          <Members snapshot={snapshot} />
+        </div>
       </Card>
       {transferring && <TransferDialog snapshot={snapshot} onClose={() => setTransferring(false)} />}
     </>

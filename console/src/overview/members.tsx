@@ -11,8 +11,8 @@ function Name({ member }: { member: Member }) {
   const isServing = useSession().member === member.name;
   return (
     <>
-      <strong class="wrap">{member.name}</strong> {isServing && <span class="muted small">(this console)</span>}
-      <div class="mono muted small wrap">{member.endpoint}</div>
+      <strong>{member.name}</strong> {isServing && <span class="muted small">(this console)</span>}
+      <div class="mono muted small">{member.endpoint}</div>
     </>
   );
 }
@@ -93,10 +93,10 @@ export function Members({ snapshot }: { snapshot: Snapshot }) {
         { header: "Role", cell: (member) => <Role member={member} leader={snapshot.leader} /> },
         { header: "Health", cell: (member) => <Conditions member={member} /> },
         { header: "ID", cell: id, secondary: true },
-        { header: "Version", cell: (member) => member.status?.version || NO_VALUE, secondary: true },
-        { header: "Lag", cell: lag, numeric: true, secondary: true },
-        { header: "Disk", cell: (member) => <Disk member={member} />, numeric: true, secondary: true },
-        { header: "Memory", cell: (member) => <Memory member={member} />, secondary: true },
+        { header: "Version", cell: (member) => member.status?.version || NO_VALUE },
+        { header: "Lag", cell: lag, numeric: true },
+        { header: "Disk", cell: (member) => <Disk member={member} />, numeric: true },
+        { header: "Memory", cell: (member) => <Memory member={member} /> },
       ]}
     />
   );

@@ -41,7 +41,14 @@ function add<Key>(sums: Map<Key, number>, key: Key, value: number): void {
 }
 
 export function parseScrape(text: string, atMs: number): Scrape {
-  const scrape: Scrape = { atMs, source: "", totals: new Map(), requests: 0, errors: 0, latencyBuckets: new Map() };
+  const scrape: Scrape = {
+    atMs,
+    source: "",
+    totals: new Map(),
+    requests: 0,
+    errors: 0,
+    latencyBuckets: new Map(),
+  };
   for (const [line, name = "", labels = "", number] of text.matchAll(/^(\w+)(?:\{(.*)\})? (\S+)$/gm)) {
     const value = Number(number);
     const label = (key: string) => new RegExp(`\\b${key}="([^"]*)"`).exec(labels)?.[1] ?? "";

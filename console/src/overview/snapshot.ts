@@ -50,7 +50,9 @@ export async function readLocalSnapshot(signal: AbortSignal): Promise<Snapshot> 
   ]);
   const members = list.members.map(({ id, name, endpoint, part }): Member => {
     const member = { id, name, endpoint, voter: part !== "learner" };
-    if (id === self.id) return { ...member, conditions: [...self.conditions, ...self.warnings], status: self };
+    if (id === self.id) {
+      return { ...member, conditions: [...self.conditions, ...self.warnings], status: self };
+    }
     const reached = self.others.some((other) => other.id === id && other.reached);
     const reason = `${self.name} cannot connect to this member`;
     return { ...member, conditions: reached ? [] : [{ name: "unreachable", reason }] };

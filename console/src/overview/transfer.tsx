@@ -27,8 +27,8 @@ export function TransferDialog({ snapshot, onClose }: { snapshot: Snapshot; onCl
       onClose={onClose}
     >
       <p>
-        Transfer leadership before you restart the leader, or if its machine is slow. Writes pause briefly while
-        the new leader takes over. Locks, leases and watches are kept.
+        Transfer leadership before you restart the leader, or if its machine is slow. Writes pause briefly
+        while the new leader takes over. Locks, leases and watches are kept.
       </p>
       <Field label="New leader" hint={snapshot.leader && `The current leader is ${snapshot.leader}.`}>
         <select value={name} onChange={(event) => setName(event.currentTarget.value)}>

@@ -1,6 +1,6 @@
 // The Usage view: which keys, services, locks and users take the most memory.
 import { useEffect, useState } from "preact/hooks";
-import { can, read, useLive, useSession, type Bytes, type Response, type Schemas } from "../api";
+import { read, useLive, type Bytes, type Response, type Schemas } from "../api";
 import {
   Button, Card, Command, Empty, Loaded, Meter, Page, SearchBox, Stat,
   formatName, formatSize, href, navigate, plural, useRoute,
@@ -45,7 +45,7 @@ function PrefixForm({ prefix }: { prefix: Bytes }) {
 
 function Quota({ memory }: { memory: Schemas["Cluster.Memory"] }) {
   const [state, quota] = [Number(memory.state), Number(memory.quota)];
-  if (quota === 0) return <Stat label="Whole state" value={formatSize(state)} hint="No memory quota" />;
+  if (quota === 0) return <Stat label="Total" value={formatSize(state)} hint="No memory quota" />;
   const tone = state >= quota ? "bad" : state >= 0.8 * quota ? "warn" : undefined;
   const hint = (
     <>
@@ -53,7 +53,7 @@ function Quota({ memory }: { memory: Schemas["Cluster.Memory"] }) {
       <Meter label="Memory quota used" value={state} max={quota} tone={tone ?? "info"} />
     </>
   );
-  return <Stat label="Whole state" value={formatSize(state)} tone={tone} hint={hint} />;
+  return <Stat label="Total" value={formatSize(state)} tone={tone} hint={hint} />;
 }
 
 function NothingStored({ prefix }: { prefix: Bytes }) {
@@ -104,7 +104,7 @@ function Rankings({ report: { usage, memory }, prefix }: { report: Report; prefi
   );
 }
 
-function UsageReport() {
+export function UsageView() {
   const { name: prefix, query } = useRoute();
   const limit = query.has("more") ? LONG_LIMIT : DEFAULT_LIMIT;
   const live = useLive((signal) => readReport(prefix, limit, signal), [JSON.stringify(prefix), limit], {
@@ -134,28 +134,14 @@ function UsageReport() {
       <Loaded live={live}>{(report) => <Rankings report={report} prefix={prefix} />}</Loaded>
       <div class="spread">
         <p class="muted small">
-          A name that ends with * is a prefix and includes the longer prefixes below it. Deleted keys use memory
-          until their history is compacted.{" "}
+          A name that ends with * is a prefix and includes the longer prefixes below it. Deleted keys use
+          memory until their history is compacted.{" "}
           {limit === DEFAULT_LIMIT && hasMore && (
             <a href={href("usage", prefix, { more: "1" })}>Show the {LONG_LIMIT} largest</a>
           )}
         </p>
         <Command args={command} />
       </div>
-    </Page>
-  );
-}
-
-export function UsageView() {
-  // Read-only mode exists only without users, where the member allows this report to every client.
-  if (useSession().readOnly || can("administer", "cluster")) return <UsageReport />;
-  return (
-    <Page title="Usage">
-      <Card>
-        <Empty icon="usage" title="Usage is for administrators">
-          The report reveals names of every kind, so it needs the permission <code>administer cluster</code>.
-        </Empty>
-      </Card>
     </Page>
   );
 }

@@ -55,7 +55,7 @@ function Share({ group, total }: { group: Group; total: number }) {
   const percent = (100 * Number(group.bytes)) / total;
   return (
     <div class="usage-share">
-      <Meter label={`Share of ${formatName(group.name)}`} value={Number(group.bytes)} max={total} tone="info" />
+      <Meter label={`Share of ${formatName(group.name)}`} value={percent} max={100} tone="info" />
       <span class="numeric muted small">{percent < 1 ? "<1" : Math.round(percent)}%</span>
     </div>
   );
@@ -71,7 +71,10 @@ export function Ranking({ kind, list }: { kind: UsageKind; list: Schemas["Cluste
         rows={list.largest}
         rowKey={({ name, isPrefix }) => JSON.stringify([name, isPrefix])}
         columns={[
-          { header: field === "leases" ? "User" : "Name", cell: (group) => <Name field={field} group={group} /> },
+          {
+            header: field === "leases" ? "User" : "Name",
+            cell: (group) => <Name field={field} group={group} />,
+          },
           {
             header: `${item.charAt(0).toUpperCase()}${item.slice(1)}s`,
             cell: (group) => formatCount(group.count),

@@ -1,0 +1,91 @@
+// The Overview view of a single member. Rare conditions are added to the member's real responses.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MARKUP, checkView, eventually, expectFailedRequests, openPage, startCluster } from "./harness.mjs";
+
+const cluster = await startCluster();
+const { status } = await cluster.call("cluster/status");
+
+const verdict = (page, title) => page.getByRole("heading", { name: title }).waitFor();
+const condition = (name, reason = "a reason") => ({ conditions: [{ name, reason }] });
+
+/** Answers the page's status requests with one copy of the real member for each set of changed fields. */
+function reportMembers(page, ...changes) {
+  const voters = changes.map((_, index) => index + 1);
+  const members = changes.map((change, index) => {
+    return { ...status.members[0], id: index + 1, name: `n${index + 1}`, voters, ...change };
+  });
+  const json = { status: { ...status, leader: members[0].leader, members } };
+  return page.route("**/v1/cluster/status", (route) => route.fulfill({ json }));
+}
+
+test("a new single-member cluster is healthy, idle and has no transfer", async (t) => {
+  const page = await openPage(t, cluster);
+  await verdict(page, "The cluster is healthy");
+  await page.getByText("It has a single voter").waitFor();
+  await page.getByRole("img", { name: /^Latency on n1/ }).waitFor();
+  assert.equal(await page.getByRole("button", { name: "Transfer leadership" }).count(), 0);
+  await checkView(page, "overview-single");
+});
+
+test("each condition leads to a verdict and to advice", async (t) => {
+  const page = await openPage(t, cluster);
+  const full = { ...condition("low_memory"), memory: { limit: 400, quota: 100, state: 100 } };
+  for (const [members, title, advice] of [
+    [[condition("short_of_space"), {}, {}], "rejects new data", "Never delete the database files"],
+    [[{}, condition("behind"), {}], "needs attention", "If the lag is falling, wait"],
+    [[condition("stalled"), {}, {}], "not committing writes", "disks of a majority"],
+    [[full, full, full], "rejects new data", "holdfast usage"],
+    [[{ ...condition("waits_for_founders"), leader: "" }], "has not formed yet", "--cluster-token"],
+    [[{}, {}, {}, {}, { version: "9.9.9" }], "is healthy", "run different versions"],
+  ]) {
+    await reportMembers(page, ...members);
+    await page.getByText(advice).waitFor();
+    await verdict(page, title);
+  }
+  await page.getByText("tolerates 2 failures").waitFor();
+});
+
+test("markup in a member's fields and in an unknown condition is shown as text", async (t) => {
+  const page = await openPage(t, cluster);
+  const marked = { name: MARKUP, endpoint: MARKUP, version: MARKUP, sharedCa: MARKUP };
+  await reportMembers(page, condition(MARKUP, MARKUP), marked, {});
+  await verdict(page, MARKUP);
+  await page.getByRole("region", { name: "Health" }).getByText(`n1: ${MARKUP}`).waitFor();
+  assert.equal(await page.getByRole("table").getByText(MARKUP, { exact: true }).count(), 4);
+  await checkView(page, "overview-markup");
+  await page.getByRole("button", { name: "Transfer leadership" }).click();
+  assert.equal(await page.getByLabel("New leader").inputValue(), MARKUP);
+});
+
+test("percentiles cover the latest interval, and exclude monitoring and restarts", async (t) => {
+  const page = await openPage(t, cluster);
+  let scrapes = 0;
+  let restarts = 0;
+  let restarting = false;
+  const bucket = (method, le, count) =>
+    `holdfast_call_duration_seconds_bucket{method="${method}",le="${le}"} ${count}\n`;
+  await page.route("**/metrics", (route) => {
+    scrapes++;
+    if (restarting) restarts++;
+    const body =
+      `process_start_time_seconds ${restarts}\n` +
+      bucket("put", 0.004, 5000 + 50 * scrapes) +
+      bucket("put", 0.104, 5000 + 100 * scrapes) +
+      bucket("put", "+Inf", 5000 + 100 * scrapes) +
+      bucket("show_status", "+Inf", 100 * scrapes);
+    return route.fulfill({ body });
+  });
+  const legend = page.getByRole("figure").filter({ hasText: "Latency" }).getByRole("definition");
+  await eventually(async () => assert.deepEqual(await legend.allTextContents(), ["4 ms", "102 ms"]));
+  restarting = true;
+  await eventually(async () => assert.deepEqual(await legend.allTextContents(), ["–", "–"]));
+});
+
+test("the verdict does not depend on /metrics, which a proxy may block", async (t) => {
+  const page = await openPage(t, cluster);
+  expectFailedRequests(page, /\/metrics$/);
+  await page.route("**/metrics", (route) => route.fulfill({ status: 403 }));
+  await page.getByText("/metrics cannot be read").waitFor();
+  await verdict(page, "The cluster is healthy");
+});
