@@ -1,9 +1,9 @@
 // The Keys view: the tree, the search, the formats of a value, and URLs.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkView, eventually, openPage, startCluster } from "./harness.mjs";
+import { checkView, openPage, startCluster } from "./harness.mjs";
 import {
-  button, bytes, expectText, goTo, group, link, put, runShownCommand, tree, treeItem,
+  button, bytes, expectText, group, link, put, runShownCommand, tree, treeItem,
 } from "./keys_fixtures.mjs";
 
 const cluster = await startCluster();
@@ -28,8 +28,8 @@ test("a value is shown as JSON without changing its numbers, as text and as byte
   const json = '{"id":9007199254740993,"rate":1.10,"a":[1e400,{ }],"a":"\\"},\\u00e9"}\r\n';
   await put(cluster, "app/limits", json);
   const page = await openPage(t, cluster, "#/keys/app/limits");
-  const lines = ["{", '  "id": 9007199254740993,', '  "rate": 1.10,', '  "a": [', "    1e400,", "    {}", "  ],"];
-  await expectText(group(page, "Value"), [...lines, '  "a": "\\"},\\u00e9"', "}"].join("\n"));
+  const lines = ["{", '  "id": 9007199254740993,', '  "rate": 1.10,', '  "a": [', "    1e400,", "    {}"];
+  await expectText(group(page, "Value"), [...lines, "  ],", '  "a": "\\"},\\u00e9"', "}"].join("\n"));
   await checkView(page, "keys-value");
 
   await group(page, "Format").getByText("Text").click();
@@ -38,31 +38,41 @@ test("a value is shown as JSON without changing its numbers, as text and as byte
   await page.getByText(/^00000000 +7b 22 69 64 .* \{"id":9007199254/).waitFor();
 });
 
-test("every key has a URL that survives a reload, and a command that reads it", async (t) => {
-  const names = ["100%", "%41", "a#b", "a?q=1&b", "a//b", "/lead", "end/", " a b ", "..", "-x", "it's $HOME", "é\n"];
-  const keys = [...names.map((name) => Buffer.from(name)), bytes("bad\xff/\xfe")];
-  for (const [i, key] of keys.entries()) await put(cluster, key, `odd ${i}`);
+test("every key has a URL, and a command that reads it", async (t) => {
+  // Each key is followed by its path in the tree, unless the path is the key itself.
+  const keys = [
+    ...["100%", "%41", "a#b", "a?q=1&b", "..", "-x", "it's $HOME"].map((key) => [key]),
+    ["a//b", "a/", "/", "b"],
+    ["/lead", "/", "lead"],
+    ["end/", "end/", "(key with this name)"],
+    [" a b ", "a b"],
+    ["é\x01", "é\\x01"],
+    [bytes("bad\xff/\xfe"), "bad\\xff/", "\\xfe"],
+  ];
+  for (const [i, [key]] of keys.entries()) await put(cluster, key, `odd ${i}`);
   const page = await openPage(t, cluster, "#/keys");
-
-  const steps = [["100%"], ["%41"], ["a#b"], ["a?q=1&b"], ["a/", "/", "b"], ["/", "lead"]];
-  steps.push(["end/", "(key with this name)"], ["a b"], [".."], ["-x"], ["it's $HOME"], ["é\\x0a"]);
-  steps.push(["bad\\xff/", "\\xfe"]);
-  for (const [i, path] of steps.entries()) {
-    await goTo(page, "#/keys");
-    await eventually(async () => assert.equal(await page.locator(".keys-level").count(), 1));
-    for (const [depth, name] of path.entries()) {
-      await page.locator(".keys-level").nth(depth).getByText(name, { exact: true }).click();
+  const urls = [];
+  for (const [i, [key, ...path]] of keys.entries()) {
+    for (const [depth, name] of (path.length > 0 ? path : [key]).entries()) {
+      const items = page.locator(".keys-level").nth(depth).locator("> ul > li > a");
+      await items.getByText(name, { exact: true }).click();
     }
-    await page.reload();
     await expectText(group(page, "Value"), `odd ${i}`);
     assert.equal(String(await runShownCommand(cluster, page)), `odd ${i}`);
+    urls.push(page.url());
+  }
+  const other = await openPage(t, cluster, "#/keys");
+  for (const [i, url] of urls.entries()) {
+    await other.goto(url);
+    await expectText(group(other, "Value"), `odd ${i}`);
   }
 });
 
 test("a folder of 100,000 keys is paged and searched without reading or watching all of it", async (t) => {
   const name = (i) => `job-${String(i).padStart(6, "0")}`;
+  const step = (i) => ({ put: { key: `big/${name(i)}`, value: "v" } });
   const write = (first) => {
-    const then = Array.from({ length: 125 }, (_, i) => ({ put: { key: `big/${name(first + i)}`, value: "v" } }));
+    const then = Array.from({ length: 125 }, (_, i) => step(first + i));
     return cluster.call("config/transact", { call: { timeoutMs: 30_000 }, transaction: { then } });
   };
   for (let first = 0; first < 100_000; first += 2000) {
@@ -76,6 +86,10 @@ test("a folder of 100,000 keys is paged and searched without reading or watching
   await treeItem(page, name(99)).waitFor();
   assert.equal(await tree(page).getByText(/^job-/).count(), 100);
   await checkView(page, "keys-folder");
+
+  assert.ok(!requests.some(({ url }) => url.endsWith("config/changes")));
+  await button(page, "Show changes").click();
+  await page.getByRole("row", { name: "Created" }).first().waitFor();
 
   await button(page, "Next").click();
   await treeItem(page, name(100)).waitFor();

@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkView, expectFailedRequests, openPage, startCluster } from "./harness.mjs";
 import {
-  assertStored, button, draft, expectDiff, expectText, get, goTo, group, link, put, review, runShownCommand, save,
+  assertStored, button, draft, expectDiff, expectText, get, goTo, group, link, put, review,
+  runShownCommand, save,
 } from "./keys_fixtures.mjs";
 
 const cluster = await startCluster();
@@ -89,7 +90,9 @@ test("a lost response is shown as unknown, and saving again does not write twice
 test("any two versions are compared, also across pages, and a rollback keeps the lease", async (t) => {
   const { lease } = await cluster.call("leases/grant", { ttlMs: 600_000 });
   const revisions = [];
-  for (let i = 0; i < 13; i++) revisions.push(await put(cluster, "app/size", `unit = MB\nsize = ${i}\n`, { lease }));
+  for (let i = 0; i < 13; i++) {
+    revisions.push(await put(cluster, "app/size", `unit = MB\nsize = ${i}\n`, { lease }));
+  }
   const page = await openPage(t, cluster, "#/keys/app/size");
   await link(page, "History").click();
   await expectDiff(page, ["size = 11"], ["size = 12"]);
@@ -108,12 +111,13 @@ test("any two versions are compared, also across pages, and a rollback keeps the
   await checkView(page, "keys-rollback");
   await runShownCommand(cluster, dialog(page));
   await assertStored(cluster, "app/size", "unit = MB\nsize = 5\n");
-  await put(cluster, "app/size", "newer", { lease });
+  const newer = await put(cluster, "app/size", "newer", { lease });
   await button(dialog(page), "Roll back").click();
   await dialog(page).getByText("The key has changed since").waitFor();
   await assertStored(cluster, "app/size", "newer");
 
   await page.keyboard.press("Escape");
+  await page.getByRole("row", { name: `revision ${newer}` }).getByText("Current").waitFor();
   await button(page, `Roll back to revision ${revisions[12]}`).click();
   await confirm(page, "Roll back");
   await assertStored(cluster, "app/size", "unit = MB\nsize = 12\n");

@@ -68,7 +68,7 @@ export async function review(page, edit) {
 
 export async function save(page) {
   await button(page, "Save").click();
-  await button(page, "Edit").waitFor();
+  await button(page, "Edit").and(page.locator(":focus")).waitFor();
 }
 
 /** Runs the command that is shown in `scope` with bash, and returns its output. */

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MARKUP, expectFailedRequests, openPage, startCluster } from "./harness.mjs";
 import {
-  assertStored, button, draft, expectDiff, expectText, get, goTo, group, keyUrl, link, put, review, save, tree,
-  treeItem,
+  assertStored, button, draft, expectDiff, expectText, get, goTo, group, keyUrl, link, put, review, save,
+  tree, treeItem,
 } from "./keys_fixtures.mjs";
 
 const cluster = await startCluster();

@@ -100,7 +100,9 @@ test("large values are shown in part, compared in bounded time and passed in a f
   await review(page, (text) => text.replace("old", "new"));
   const excerpt = (word) => `…${"x ".repeat(100)}${word}${" x".repeat(100)}…`;
   await expectDiff(page, [excerpt("old")], [excerpt("new")]);
-  const [download] = await Promise.all([page.waitForEvent("download"), button(page, "Download value.bin").click()]);
+  const started = page.waitForEvent("download");
+  await button(page, "Download value.bin").click();
+  const download = await started;
   await download.saveAs(join(cluster.directory, download.suggestedFilename()));
   await runShownCommand(cluster, page);
   await assertStored(cluster, "large/line", `${padding}new ${padding}`);

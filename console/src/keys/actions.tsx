@@ -45,7 +45,7 @@ export function CreateDialog({ folder, onClose }: { folder: Key; onClose: () => 
       </Button>
     </>
   );
-  const hint = isNamed && !isAllowed ? "You have no permission to edit this key." : "Slashes separate folders.";
+  const hint = isNamed && !isAllowed ? "You may not edit this key." : "Slashes separate folders.";
   return (
     <Dialog title="New key" onClose={onClose} footer={footer}>
       <form id="keys-create" onSubmit={submit}>
@@ -79,8 +79,8 @@ export function DeleteDialog({ entry, onClose }: { entry: Entry; onClose: () => 
     >
       <p class="mono wrap">{formatKey(entry.key)}</p>
       <p>
-        The key is deleted only if it is still at revision {entry.revision}. You can restore its value from the
-        history until the history is compacted.
+        The key is deleted only if it is still at revision {entry.revision}. You can restore its value from
+        the history until the history is compacted.
       </p>
     </ActionDialog>
   );
@@ -99,7 +99,7 @@ export function RollbackDialog({ current, target, onClose }: RollbackProps) {
     const outcome = await compareAndSwap(key, current, value);
     if (outcome.status !== "ok") return outcome;
     if (outcome.value.saved) return { status: "ok", value: outcome.value.revision };
-    const message = "The key has changed since you opened this dialog. Close the dialog and check the history.";
+    const message = "The key has changed since you opened this dialog. Check the history again.";
     return { status: "failed", error: { code: "revision_mismatch", message } };
   };
   const lease = leaseOf(current);

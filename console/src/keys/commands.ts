@@ -39,7 +39,8 @@ export function putCommand(key: Key, base: Entry | undefined, value: Uint8Array)
   const id = leaseOf(base);
   const lease = id ? ["--lease", formatId(id)] : [];
   const options = ["--if-revision", String(expected), ...lease];
-  const fromFile = value.length > MAX_INLINE_BYTES && command("put", [key], ["--file", VALUE_FILE, ...options]);
+  const isLarge = value.length > MAX_INLINE_BYTES;
+  const fromFile = isLarge && command("put", [key], ["--file", VALUE_FILE, ...options]);
   if (fromFile) return { text: fromFile, file: value };
   const bytes = toKey(fromBytes(value));
   const step = ["put", quote(key), quote(bytes), ...lease].join(" ");

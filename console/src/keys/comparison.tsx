@@ -73,7 +73,7 @@ function Legend({ sign, tone, side }: { sign: string; tone: string; side: Side }
 function Line({ row, limit, marksEnd }: { row: Row; limit: number; marksEnd: boolean }) {
   if (row.kind === "skipped") return <p class="keys-diff-skipped">{plural(row.count, "unchanged line")}</p>;
   const Text = ({ same: "span", removed: "del", added: "ins" } as const)[row.kind];
-  const [head, changed, tail] = splitAtChange(row.text, row.counterpart, limit);
+  const { head, changed, tail } = splitAtChange(row.text, row.counterpart, limit);
   return (
     <div class={`keys-diff-line keys-diff-${row.kind}`}>
       <span class="keys-diff-number">{formatCount(row.number)}</span>
@@ -93,10 +93,10 @@ function Line({ row, limit, marksEnd }: { row: Row; limit: number; marksEnd: boo
 }
 
 /** Splits a line around the words that differ from its counterpart, and shortens a line above `limit`. */
-function splitAtChange(line: string, counterpart: string | undefined, limit: number): [string, string, string] {
+function splitAtChange(line: string, counterpart: string | undefined, limit: number) {
   const text = line.replace(/\n$/, "");
   const cut = (part: string, length: number) => (part.length > length ? part.slice(0, length) + "…" : part);
-  if (counterpart === undefined) return [cut(text, limit), "", ""];
+  if (counterpart === undefined) return { head: cut(text, limit), changed: "", tail: "" };
 
   const common = commonEnds(text, counterpart.replace(/\n$/, ""));
   const isInWord = (index: number) => /[\w\ud800-\udfff]/.test(text.charAt(index));
@@ -104,7 +104,7 @@ function splitAtChange(line: string, counterpart: string | undefined, limit: num
   while (common.start - start < 30 && isInWord(start - 1)) start--;
   while (end - (text.length - common.end) < 30 && isInWord(end)) end++;
   const [head, changed, tail] = [text.slice(0, start), text.slice(start, end), text.slice(end)];
-  if (text.length <= limit) return [head, changed, tail];
+  if (text.length <= limit) return { head, changed, tail };
   const shortHead = head.length > LINE_CONTEXT ? "…" + head.slice(-LINE_CONTEXT) : head;
-  return [shortHead, cut(changed, limit), cut(tail, LINE_CONTEXT)];
+  return { head: shortHead, changed: cut(changed, limit), tail: cut(tail, LINE_CONTEXT) };
 }

@@ -1,6 +1,6 @@
 // The selected key: its value, its history or its draft.
 
-import { useMemo, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { can, useLive } from "../api";
 import {
   Button,
@@ -27,6 +27,8 @@ import { fromKey, type Key, keyHref, type Query } from "./key";
 import { type Entry, readEntry } from "./store";
 import { download, type Format, FORMAT_LABELS, formatsOf, Value } from "./value";
 
+const EDIT_BUTTON = "keys-edit";
+
 /** `search` has the parameters that keep the search open. */
 export function KeyDetails({ name, search }: { name: Key; search: Query }) {
   if (can("read", "keys", fromKey(name))) return <ReadableKey name={name} search={search} />;
@@ -41,9 +43,17 @@ function ReadableKey({ name, search }: { name: Key; search: Query }) {
   const showsHistory = useRoute().query.get("tab") === "history";
   const drafts = useDrafts();
   const draft = drafts.get(name);
-  const live = useLive(async (signal) => ({ entry: await readEntry(name, signal) }), [name], {
+  const isEditing = draft !== undefined;
+  // The end of an edit clears the data, so the value from before saving is never shown as current.
+  const live = useLive(async (signal) => ({ entry: await readEntry(name, signal) }), [name, isEditing], {
     watches: [{ keys: { range: { key: fromKey(name) } } }],
   });
+  const wasEditing = useRef(false);
+  useEffect(() => {
+    if (live.loading && !isEditing) return;
+    if (wasEditing.current && !isEditing) document.getElementById(EDIT_BUTTON)?.focus();
+    wasEditing.current = isEditing;
+  }, [isEditing, live.loading]);
   const edit = can("write", "keys", fromKey(name)) ? () => drafts.start(name, live.data?.entry) : undefined;
   const tabs = [
     { label: draft ? "Draft" : "Value", href: keyHref(name, search), current: !showsHistory },
@@ -71,7 +81,7 @@ function MissingKey({ onCreate }: { onCreate: (() => void) | undefined }) {
     <Empty icon="file" title="This key does not exist">
       <p>If the key was deleted, its history has the earlier values.</p>
       {onCreate && (
-        <Button icon="plus" onClick={onCreate}>
+        <Button id={EDIT_BUTTON} icon="plus" onClick={onCreate}>
           Create this key
         </Button>
       )}
@@ -103,7 +113,7 @@ function CurrentValue({ entry, onEdit }: { entry: Entry; onEdit: (() => void) | 
                   <Button icon="trash" onClick={() => setDeleting(entry)}>
                     Delete
                   </Button>
-                  <Button kind="primary" icon="edit" onClick={onEdit}>
+                  <Button id={EDIT_BUTTON} kind="primary" icon="edit" onClick={onEdit}>
                     Edit
                   </Button>
                 </>

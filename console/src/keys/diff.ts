@@ -42,7 +42,7 @@ export function commonEnds(a: ArrayLike<string>, b: ArrayLike<string>): { start:
   return { start, end };
 }
 
-/** A row of a unified diff. `counterpart` is the line on the other side that corresponds to a changed line. */
+/** A row of a unified diff. `counterpart` of a changed line is the matching line on the other side. */
 export type Row =
   | { kind: "same" | "removed" | "added"; text: string; number: number; counterpart?: string | undefined }
   | { kind: "skipped"; count: number };

@@ -1,11 +1,11 @@
-// Converts a value to the contents of a text area and back, without changing bytes that the user did not edit.
+// Converts a value to the contents of a text area and back. Only the edited bytes change.
 
 import { diffLines } from "./diff";
 import { BOM, decodeText, encodeText, hexRows, isBinary, parseHex, splitLines } from "./encoding";
 
 /**
- * A text area turns CRLF and CR into LF, so `text` has only LF and no byte order mark. `original` is the exact
- * text, from which both are restored.
+ * A text area turns CRLF and CR into LF, so `text` has only LF and no byte order mark. `original` is the
+ * exact text, from which both are restored.
  */
 export type Editable = { format: "text"; text: string; original: string } | { format: "bytes"; text: string };
 
@@ -44,7 +44,8 @@ function restoreEndings(text: string, original: string): string {
   const { blocks } = diffLines(splitLines(original.replace(/\r\n?/g, "\n")), splitLines(text));
   for (const { same, removed, added } of blocks) {
     for (const line of same) append(line, endings[position++]);
-    for (const [i, line] of added.entries()) append(line, i < removed.length ? endings[position + i] : ending);
+    const replaced = endings.slice(position, position + removed.length);
+    for (const [i, line] of added.entries()) append(line, replaced[i]);
     position += removed.length;
   }
   return lines.join("");

@@ -13,20 +13,24 @@ import { fromKey, type Key } from "./key";
 import { type Entry, leaseOf } from "./store";
 import { FORMAT_LABELS, Value } from "./value";
 
-interface EditorProps {
+interface StepProps {
   name: Key;
   draft: Draft;
 }
 
-/** `live` has the key's current entry, unless the key has not been read yet. */
-export function Editor({ name, draft, live }: EditorProps & { live: { entry: Entry | undefined } | undefined }) {
+interface EditorProps extends StepProps {
+  /** The key's current state, or undefined if the key has not been read yet. */
+  live: { entry: Entry | undefined } | undefined;
+}
+
+export function Editor({ name, draft, live }: EditorProps) {
   const isOutdated = live !== undefined && live.entry?.revision !== draft.base?.revision;
   return (
     <>
       {draft.uncertain && (
         <Notice tone="warn" title="The outcome of saving is unknown">
-          The value may have been saved, or may still be saved. Your draft is kept. Saving again is safe, because
-          it cannot overwrite a change that you have not seen.
+          The value may have been saved, or may still be saved. Your draft is kept. Saving again is safe,
+          because it cannot overwrite a change that you have not seen.
         </Notice>
       )}
       {draft.failure && (
@@ -52,7 +56,7 @@ function Conflict({ original, current }: { original: Entry | undefined; current:
   return (
     <>
       <Notice tone="warn" title={`Conflict: the key was ${change} while you were editing`}>
-        Your draft is kept below. Copy what you need from the current value into the draft, and save again.
+        Your draft is kept. Merge the current value into the draft, and save again.
       </Notice>
       <div class="keys-conflict">
         <ConflictValue title="Original value" entry={original} />
@@ -84,7 +88,7 @@ function ConflictValue({ title, entry }: { title: string; entry: Entry | undefin
   );
 }
 
-function Input({ name, draft: { base, editable, conflict } }: EditorProps) {
+function Input({ name, draft: { base, editable, conflict } }: StepProps) {
   const drafts = useDrafts();
   const area = useRef<HTMLTextAreaElement>(null);
   useEffect(() => area.current?.focus({ preventScroll: conflict !== undefined }), [conflict]);
@@ -95,6 +99,8 @@ function Input({ name, draft: { base, editable, conflict } }: EditorProps) {
   const isMalformed = isHex && !bytes;
   const canBeText = !isHex || (bytes && decodeText(bytes) !== undefined);
   const formats = canBeText ? (["text", "bytes"] as const) : (["bytes"] as const);
+  const setText = (text: string) => drafts.update(name, { editable: { ...editable, text } });
+  const review = () => drafts.update(name, { step: "review" });
   const convert = (format: string) => {
     const value = fromEditable(editable);
     if (value) drafts.update(name, { editable: toEditable(value, format) });
@@ -123,7 +129,7 @@ function Input({ name, draft: { base, editable, conflict } }: EditorProps) {
           autocomplete="off"
           rows={Math.min(Math.max(editable.text.split("\n", 24).length + 1, 6), 24)}
           value={editable.text}
-          onInput={(event) => drafts.update(name, { editable: { ...editable, text: event.currentTarget.value } })}
+          onInput={(event) => setText(event.currentTarget.value)}
         />
         <div class="spread">
           <span id="keys-input-hint" class="muted small">
@@ -131,7 +137,7 @@ function Input({ name, draft: { base, editable, conflict } }: EditorProps) {
           </span>
           <div class="row">
             <Button onClick={() => drafts.discard(name)}>Discard draft</Button>
-            <Button kind="primary" disabled={isMalformed} onClick={() => drafts.update(name, { step: "review" })}>
+            <Button kind="primary" disabled={isMalformed} onClick={review}>
               Review changes
             </Button>
           </div>
@@ -141,7 +147,7 @@ function Input({ name, draft: { base, editable, conflict } }: EditorProps) {
   );
 }
 
-function Review({ name, draft: { base, editable, step } }: EditorProps) {
+function Review({ name, draft: { base, editable, step } }: StepProps) {
   const drafts = useDrafts();
   const value = useMemo(() => fromEditable(editable) ?? new Uint8Array(), [editable]);
   const top = useRef<HTMLDivElement>(null);
@@ -153,6 +159,8 @@ function Review({ name, draft: { base, editable, step } }: EditorProps) {
     () => base !== undefined && isJsonDocument(base.value) && !isJson(decodeText(value) ?? ""),
     [base, value],
   );
+  const back = () => drafts.update(name, { step: "edit", failure: undefined });
+  const condition = base ? `is still at revision ${base.revision}` : "does not exist";
   const isSaving = step === "saving";
   return (
     <Card title="Review changes">
@@ -163,8 +171,8 @@ function Review({ name, draft: { base, editable, step } }: EditorProps) {
           after={{ label: "Your draft", value }}
         />
         <p class="muted small">
-          The value is saved only if the key {base ? `is still at revision ${base.revision}` : "does not exist"}.
-          {base && sameBytes(base.value, value) && " Saving the same value still notifies the key's watchers."}
+          The value is saved only if the key {condition}.
+          {base && sameBytes(base.value, value) && " Saving the same value still notifies watchers."}
           {lease && [" The key stays attached to the lease ", <Id id={lease} />]}
         </p>
         <div class="field">
@@ -173,7 +181,7 @@ function Review({ name, draft: { base, editable, step } }: EditorProps) {
         </div>
         <ValueFile command={command} />
         <div class="row keys-buttons">
-          <Button disabled={isSaving} onClick={() => drafts.update(name, { step: "edit", failure: undefined })}>
+          <Button disabled={isSaving} onClick={back}>
             Back to editing
           </Button>
           {can("write", "keys", fromKey(name)) && (

@@ -2,7 +2,9 @@
 
 import { useRef, useState } from "preact/hooks";
 import { can, useLive } from "../api";
-import { Age, Badge, Button, Card, Command, Empty, formatSize, Loaded, navigate, Table, useRoute } from "../ui";
+import {
+  Age, Badge, Button, Card, Command, Empty, formatSize, Loaded, navigate, Table, useRoute,
+} from "../ui";
 import { RollbackDialog } from "./actions";
 import { command } from "./commands";
 import { Comparison } from "./comparison";
@@ -92,7 +94,7 @@ export function History({ name, current, search }: HistoryProps) {
         <Pager pages={pages} next={next} of="the history" />
       </Card>
       {to === null || from === null ? (
-        <p class="keys-placeholder">The retained history has no change of this key at the selected revision.</p>
+        <p class="keys-placeholder">The history has no change of this key at the selected revision.</p>
       ) : (
         to &&
         (from || !chosenFrom) && (
@@ -139,13 +141,15 @@ function Revision({ change }: { change: Change }) {
 }
 
 export function When({ version }: { version: Version }) {
-  return version.changedMs === 0 ? <span class="muted">Unknown</span> : <Age sinceMs={version.changedMs} suffix=" ago" />;
+  if (version.changedMs === 0) return <span class="muted">Unknown</span>;
+  return <Age sinceMs={version.changedMs} suffix=" ago" />;
 }
 
 export function ChangeBadge({ change }: { change: Change }) {
   if (!change.value) return <Badge tone="warn" icon="trash">Deleted</Badge>;
   if (change.compacted) return <Badge icon="history">Oldest retained</Badge>;
-  return change.previous ? <Badge icon="edit">Changed</Badge> : <Badge tone="info" icon="plus">Created</Badge>;
+  if (change.previous) return <Badge icon="edit">Changed</Badge>;
+  return <Badge tone="info" icon="plus">Created</Badge>;
 }
 
 export function Author({ version }: { version: Version }) {

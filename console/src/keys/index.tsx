@@ -47,10 +47,9 @@ export function KeysView() {
   const searched = selection.folder ? selection.name : toKey(decodeName(query.get("in") ?? "")) || home;
   const searchQuery = (q: string) => (q ? { q, in: encodeName(fromKey(searched)) || undefined } : {});
   const search = (q: string) => {
-    const kept = { ...Object.fromEntries(query), q: q || undefined, in: undefined };
-    navigate(selectionHref(selection, selection.folder ? { q: q || undefined } : { ...kept, ...searchQuery(q) }), {
-      replace: true,
-    });
+    const others = { ...Object.fromEntries(query), q: undefined, in: undefined };
+    const parameters = selection.folder ? { q: q || undefined } : { ...others, ...searchQuery(q) };
+    navigate(selectionHref(selection, parameters), { replace: true });
   };
 
   if (!can("read", "keys")) {
@@ -67,6 +66,7 @@ export function KeysView() {
     label: formatKey(parent.slice(parents[i - 1]?.length)).replace(/(?<=.)\/$/, "") || "Keys",
     href: folderHref(parent),
   }));
+  const subtitle = crumbs.length === 0 && "Browse, edit and roll back your configuration.";
   const create = can("write", "keys") && (
     <Button icon="plus" onClick={() => setCreating(true)}>
       New key
@@ -74,16 +74,24 @@ export function KeysView() {
   );
   return (
     <div class={selection.folder ? "keys" : "keys keys-with-key"}>
-      <Page title={formatKey(selection.name) || "Keys"} crumbs={crumbs} actions={create}>
+      <Page title={formatKey(selection.name) || "Keys"} subtitle={subtitle} crumbs={crumbs} actions={create}>
         <div class="keys-panes">
           <nav class="keys-tree" aria-label="Key tree">
-            <SearchBox label={searched ? `Search in ${formatKey(searched)}` : "Search keys"} value={text} onInput={search} />
+            <SearchBox
+              label={searched ? `Search in ${formatKey(searched)}` : "Search keys"}
+              value={text}
+              onInput={search}
+            />
             <DraftList />
             <div class="keys-tree-scroll">
               {text ? (
                 <SearchResults
                   key={`${text.length}:${text}${searched}`}
-                  {...{ text, folder: searched, home, selection, query: searchQuery(text) }}
+                  text={text}
+                  folder={searched}
+                  home={home}
+                  selection={selection}
+                  query={searchQuery(text)}
                 />
               ) : (
                 <Level key={path[0]} path={path} selection={selection} />

@@ -45,11 +45,12 @@ export function SearchResults({ text, folder, home, selection, query }: SearchPr
     return () => clearInterval(timer);
   }, [isPolled, reload]);
 
+  const isPaged = pages.number > 1 || data?.next !== "";
   const items = data?.items ?? (partial?.cursor === pages.cursor ? partial.items : []);
   return (
     <div class="keys-level">
       <div class="spread keys-tree-note">
-        <span role="status">{data ? summary(items.length, pages.number > 1 || data.next !== "") : "Searching…"}</span>
+        <span role="status">{data ? summary(items.length, isPaged) : "Searching…"}</span>
         {folder !== home && <a href={folderHref(home, { q: text })}>Search all keys</a>}
         {data && !isPolled && (
           <Button small kind="quiet" icon="refresh" onClick={reload}>

@@ -45,7 +45,7 @@ export async function readEntry(key: Key, signal: AbortSignal): Promise<Entry | 
   return entries[0] && toEntry(entries[0]);
 }
 
-/** Reads one page of the changes below the revision `before`, newest first. 0 starts with the newest change. */
+/** Reads one page of the changes below the revision `before`, newest first. 0 reads the first page. */
 export async function readHistory(key: Key, before: Int64, signal: AbortSignal, limit = HISTORY_PAGE) {
   const page = await read("config/changes", { range: { key: fromKey(key) }, before, limit }, signal);
   const changes = page.changes.map(toChange);
@@ -69,7 +69,8 @@ export type Swap = { saved: true; revision: Int64 } | { saved: false; current: E
 
 /**
  * Writes the value if the key is still in the state `base`, and keeps the key's lease. Otherwise returns the
- * current entry. A key that already has the value counts as saved, so a retry after an unknown outcome is safe.
+ * current entry. A key that already has the value counts as saved, which makes a retry after an unknown
+ * outcome safe.
  */
 export async function compareAndSwap(key: Key, base: Entry | undefined, value: Uint8Array) {
   const range = { key: fromKey(key) };
