@@ -28,6 +28,8 @@ interface Props {
 
 /** Shorter tables have no filter. */
 const FILTER_FROM_ROWS = 10;
+/** Keeps the past holders within reach below a long queue. */
+const WAITERS_PER_PAGE = 20;
 
 function useClaimFilter<Claim extends Holder | Waiter>(label: string, claims: Claim[]) {
   const [text, setText] = useState("");
@@ -176,6 +178,7 @@ export function QueueCard({ lock, report }: Props) {
     <Card title={`${title} (${formatCount(lock.queue.length)})`} actions={box} flush>
       <Table
         label={title}
+        limit={WAITERS_PER_PAGE}
         rows={rows}
         rowKey={(waiter) => String(waiter.lease)}
         rowTone={(waiter) => (deadlocked.has(waiter.lease) ? "bad" : undefined)}

@@ -9,7 +9,7 @@
 
 import { formatCount, formatName } from "../ui";
 import { ownerName } from "./parts";
-import type { Cycle } from "./report";
+import { type Cycle, programOf } from "./report";
 
 interface Node {
   kind: "program" | "lock" | "omitted";
@@ -31,11 +31,10 @@ const MAX_CHARACTERS = 19;
 /** Returns an even number of nodes. Each node points to the next, and the last to the first. */
 function nodesOf({ waits }: Cycle): Node[] {
   const nodes = waits.flatMap((wait, index): Node[] => {
-    // A program can hold a lock under one owner label and wait under another.
-    const blocker = waits.at(index - 1)?.blocker ?? wait.owner;
-    const caption = blocker === wait.owner ? "program" : `waits as ${ownerName(wait.owner)}`;
+    const program = programOf(waits, index);
+    const caption = program === wait.owner ? "program" : `waits as ${ownerName(wait.owner)}`;
     return [
-      { kind: "program", name: ownerName(blocker), caption },
+      { kind: "program", name: ownerName(program), caption },
       { kind: "lock", name: formatName(wait.lock), caption: "lock" },
     ];
   });

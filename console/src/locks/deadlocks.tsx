@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { Button, Card, formatCount, plural } from "../ui";
 import { CycleGraph } from "./cycle_graph";
 import { LockLink, Owner } from "./parts";
-import type { Cycle, Report } from "./report";
+import { type Cycle, type Report, programOf } from "./report";
 
 const CYCLES_PER_STEP = 2;
 const MAX_LISTED_WAITS = 100;
@@ -52,10 +52,16 @@ function Deadlock({ cycle }: { cycle: Cycle }) {
             : `${plural(waits.length, "program")} wait for each other`}
         </strong>
         <ol aria-label="Waits in this deadlock">
-          {waits.slice(0, MAX_LISTED_WAITS).map((wait) => (
+          {waits.slice(0, MAX_LISTED_WAITS).map((wait, index) => (
             <li key={`${wait.lease} ${wait.lock}`}>
-              <Owner owner={wait.owner} /> waits for <Owner owner={wait.blocker} /> on lock{" "}
-              <LockLink name={wait.lock} />
+              <Owner owner={programOf(waits, index)} />
+              {programOf(waits, index) !== wait.owner && (
+                <span class="muted">
+                  {" "}
+                  (as <Owner owner={wait.owner} />)
+                </span>
+              )}{" "}
+              waits for <Owner owner={wait.blocker} /> on lock <LockLink name={wait.lock} />
             </li>
           ))}
         </ol>

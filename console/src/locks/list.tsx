@@ -119,9 +119,13 @@ function Totals({ all, report }: { all: Summary[]; report: Report }) {
       <Stat
         label="In use"
         value={formatCount(all.length)}
-        hint={`including ${plural(elections, "election")}`}
+        hint={elections > 0 ? `including ${plural(elections, "election")}` : undefined}
       />
-      <Stat label="Waiters" value={formatCount(waiters)} hint={`for ${plural(contended.length, "lock")}`} />
+      <Stat
+        label="Waiters"
+        value={formatCount(waiters)}
+        hint={waiters > 0 ? `for ${plural(contended.length, "lock")}` : undefined}
+      />
       <Stat
         label="Longest wait"
         value={longest ? <Elapsed ms={longest.longestWaitMs} report={report} /> : "None"}

@@ -1,8 +1,14 @@
 // Small pieces that the list of services and the page of one service share.
 
-import { Notice, formatCount } from "../ui";
+import { Notice, formatCount, href } from "../ui";
 import { type Counts, STATES, STATE_STATUS, describeCounts } from "./health";
 import { type Listing, POLL_MS, isPolled } from "./registry";
+
+/** The address of a service's page with some query parameters changed. An empty value removes a parameter. */
+export function withQuery(name: string, query: URLSearchParams, changes: Record<string, string>): string {
+  const entries = Object.entries({ ...Object.fromEntries(query), ...changes });
+  return href("services", name, Object.fromEntries(entries.filter(([, value]) => value !== "")));
+}
 
 /** The shares of the instances by state, with the same numbers as text. */
 export function HealthBar({ counts }: { counts: Counts }) {

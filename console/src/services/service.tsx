@@ -1,11 +1,7 @@
 // The page of one service: which instances receive traffic, and why the others do not.
 
 import { useMemo, useState } from "preact/hooks";
-import { can } from "../api";
 import {
-  Age,
-  Badge,
-  Button,
   Card,
   Command,
   Empty,
@@ -15,7 +11,6 @@ import {
   SearchBox,
   Segmented,
   Stat,
-  Table,
   commandLine,
   formatCount,
   formatId,
@@ -35,7 +30,8 @@ import {
   serviceStatus,
   stateOf,
 } from "./health";
-import { SizeNotice } from "./parts";
+import { InstanceTable } from "./instances";
+import { SizeNotice, withQuery } from "./parts";
 import { type Instance, type InstanceListing, useInstances } from "./registry";
 
 interface Props {
@@ -82,12 +78,6 @@ export function ServicePage({ name }: { name: string }) {
   );
 }
 
-/** The address of the page with some query parameters changed. An empty value removes a parameter. */
-function withQuery(name: string, query: URLSearchParams, changes: Record<string, string>): string {
-  const entries = Object.entries({ ...Object.fromEntries(query), ...changes });
-  return href("services", name, Object.fromEntries(entries.filter(([, value]) => value !== "")));
-}
-
 function matches(instance: Instance, text: string): boolean {
   const { id, zone, version, note, tags, metadata, lease } = instance;
   const pairs = metadata.map(({ key, value }) => `${key}=${value}`);
@@ -126,100 +116,11 @@ function Contents({ name, listing, onToggle }: Props & { onToggle: (instance: In
         />
       </div>
       <Card flush>
-        <InstanceTable name={name} rows={rows} onToggle={onToggle} />
+        <InstanceTable name={name} rows={rows} routing={listing.routing} onToggle={onToggle} />
       </Card>
       <SizeNotice listing={listing} items="instances" />
       <Command args={commandLine("resolve", [name], ["--watch"])} />
     </div>
-  );
-}
-
-function InstanceTable({
-  name,
-  rows,
-  onToggle,
-}: {
-  name: string;
-  rows: Instance[];
-  onToggle: (instance: Instance) => void;
-}) {
-  const { query } = useRoute();
-  const none = <span class="muted">–</span>;
-  const text = (value: string) =>
-    value === "" ? none : <bdi class="services-text">{formatName(value)}</bdi>;
-  const identity = (instance: Instance) => (
-    <>
-      <a class="mono wrap" href={withQuery(name, query, { instance: instance.id })}>
-        <bdi>{formatName(instance.id)}</bdi>
-      </a>
-      <div class="mono muted small wrap">{formatName(endpointOf(instance))}</div>
-    </>
-  );
-  const toggle = (instance: Instance) => (
-    <Button
-      small
-      icon="wrench"
-      aria-label={`${instance.maintenance ? "End" : "Start"} maintenance of ${formatName(instance.id)}`}
-      onClick={() => onToggle(instance)}
-    >
-      {instance.maintenance ? "End" : "Start"}
-    </Button>
-  );
-  return (
-    <Table
-      label="Instances"
-      rows={rows}
-      rowKey={({ id }) => id}
-      rowTone={(instance) =>
-        instance.maintenance || instance.health === "passing" ? undefined : STATE_STATUS[instance.health].tone
-      }
-      empty="No instance matches the filter."
-      columns={[
-        { header: "Instance", cell: identity },
-        { header: "Health", cell: (instance) => <Health instance={instance} /> },
-        {
-          header: "Check output",
-          secondary: true,
-          cell: ({ note }) =>
-            note === "" ? none : <bdi class="services-output small">{formatName(note)}</bdi>,
-        },
-        { header: "Zone", secondary: true, cell: ({ zone }) => text(zone) },
-        { header: "Version", secondary: true, cell: ({ version }) => text(version) },
-        {
-          header: "Age",
-          numeric: true,
-          secondary: true,
-          cell: ({ sinceMs }) => (Number(sinceMs) > 0 ? <Age sinceMs={sinceMs} /> : none),
-        },
-        ...(can("write", "services", name) ? [{ header: "Maintenance", numeric: true, cell: toggle }] : []),
-      ]}
-    />
-  );
-}
-
-function Health({ instance }: { instance: Instance }) {
-  const { label, tone } = STATE_STATUS[stateOf(instance)];
-  const remarks = [
-    !instance.hasPassed && "never passed",
-    instance.strictHealth && instance.health === "critical" && "strict health",
-    instance.removed && "removed from lookups",
-    instance.unchecked && "unchecked",
-  ];
-  return (
-    <>
-      <Badge tone={tone} icon={instance.maintenance ? "wrench" : undefined}>
-        {label}
-      </Badge>
-      <div class="muted small">
-        {instance.maintenance && `${instance.health} `}
-        {Number(instance.healthSinceMs) > 0 && (
-          <>
-            for <Age sinceMs={instance.healthSinceMs} />
-          </>
-        )}
-        {remarks.map((remark) => remark && `, ${remark}`)}
-      </div>
-    </>
   );
 }
 
