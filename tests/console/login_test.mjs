@@ -1,14 +1,16 @@
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { test } from "node:test";
 import { checkView, eventually, expectFailedRequests, openPage, startCluster } from "./harness.mjs";
 
 const cluster = await startCluster();
-for (const key of ["shop/color", "bank/secret"]) await cluster.call("config/put", { put: { key, value: "1" } });
+for (const key of ["shop/color", "bank/secret"]) await cluster.cli("put", key, "1");
 const ana = await cluster.addUser("ana", [["read,write", "keys:shop/"]]);
 const guest = await cluster.addUser("guest");
 const root = await cluster.enableAuth();
 
-const offeredViews = (page) => page.getByRole("navigation", { name: "Views" }).getByRole("link").allInnerTexts();
+const offeredViews = (page) =>
+  page.getByRole("navigation", { name: "Views" }).getByRole("link").allInnerTexts();
 const loginsOf = async ({ user }) =>
   (await cluster.call("auth/listTokens", { user })).tokens.filter(({ login }) => login);
 
@@ -50,7 +52,7 @@ test("the token travels in Authorization, survives a reload, and is revoked by l
 test("a restricted user starts at the permitted prefix and sees no errors", async (t) => {
   const page = await openPage(t, cluster, "#/", { login: ana });
   await page.getByRole("main").getByText("color").first().waitFor();
-  assert.deepEqual(await offeredViews(page), ["Keys"]);
+  assert.deepEqual(await offeredViews(page), ["Overview", "Keys"]);
   assert.doesNotMatch(await page.getByRole("main").innerText(), /bank|permission|could not/);
 
   await page.evaluate(() => (location.hash = "#/usage"));
@@ -59,9 +61,9 @@ test("a restricted user starts at the permitted prefix and sees no errors", asyn
 });
 
 test("a user without permissions is told what to ask for", async (t) => {
-  const page = await openPage(t, cluster, "#/", { login: guest });
+  const page = await openPage(t, cluster, "#/keys", { login: guest });
   await page.getByText("You do not have access to this view").waitFor();
-  assert.deepEqual(await offeredViews(page), []);
+  assert.deepEqual(await offeredViews(page), ["Overview"]);
 });
 
 test("after a login has expired, the view continues with its input", async (t) => {
@@ -77,4 +79,25 @@ test("after a login has expired, the view continues with its input", async (t) =
   await page.getByRole("main").getByText("collar").first().waitFor();
   await eventually(async () => assert.equal(await page.getByRole("dialog").count(), 0));
   assert.equal(await page.getByRole("searchbox").inputValue(), "col");
+});
+
+test("with TLS, a client certificate replaces the login", async (t) => {
+  const [member] = cluster.members;
+  const directory = join(cluster.directory, "certs");
+  await cluster.cli("cert", "member", "n1", "127.0.0.1", "--dir", directory);
+  await cluster.cli("cert", "client", "ana", "--dir", directory);
+  await member.kill();
+  await member.start(["--certs", join(directory, "n1"), "--tls", "optional"]);
+  await member.waitForProbe("readyz");
+
+  const origin = `https://${member.address}`;
+  const anonymous = await openPage(t, `${origin}/ui/`, "#/", { ignoreHTTPSErrors: true, login: ana });
+  await anonymous.getByRole("main").getByText("color").first().waitFor();
+
+  const [certPath, keyPath] = ["cert.pem", "key.pem"].map((name) => join(directory, "ana", name));
+  const clientCertificates = [{ origin, certPath, keyPath }];
+  const page = await openPage(t, `${origin}/ui/`, "#/", { ignoreHTTPSErrors: true, clientCertificates });
+  await page.getByRole("main").getByText("color").first().waitFor();
+  await page.getByRole("banner").getByText("ana").waitFor();
+  assert.equal(await page.getByRole("button", { name: "Log out" }).count(), 0);
 });

@@ -1,11 +1,11 @@
-import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
+import { useEffect, useErrorBoundary, useLayoutEffect, useRef } from "preact/hooks";
 import { useSession } from "../api";
 import { Button, Card, Command, Empty, href, navigate, Notice, Page, useRoute } from "../ui";
 import { sentence, Toast } from "../ui/status";
 import { ConnectionBanner, ReadOnlyBanner } from "./banners";
 import { ExpiredLogin, LoginPage } from "./login";
 import { Sidebar } from "./sidebar";
-import { offeredViews, views } from "./views";
+import { offeredViews, startPath, views } from "./views";
 
 export function App() {
   const { phase, user } = useSession();
@@ -20,6 +20,9 @@ export function App() {
     visited.current = true;
   }, [view, rest]);
   useEffect(() => scrollTo(0, 0), [view]);
+  useLayoutEffect(() => {
+    if (user !== undefined && view === "") navigate(href(startPath()), { replace: true });
+  }, [user]);
 
   if (phase === "login") return <LoginPage />;
   return (
@@ -57,14 +60,8 @@ function Starting() {
 function CurrentView({ path }: { path: string }) {
   const { user = "USER" } = useSession();
   const [crash, retry] = useErrorBoundary((error) => console.error(error)) as [unknown, () => void];
-  const offered = offeredViews();
   const view = views.find((candidate) => candidate.path === path);
-  const start = path === "" && offered[0]?.path;
-  useEffect(() => {
-    if (start) navigate(href(start), { replace: true });
-  }, [start]);
 
-  if (start) return null;
   if (!view) {
     return (
       <Page title="Page not found">
@@ -72,7 +69,7 @@ function CurrentView({ path }: { path: string }) {
       </Page>
     );
   }
-  if (!offered.includes(view)) {
+  if (view.needs && !offeredViews().includes(view)) {
     const [access, kind] = view.needs;
     return (
       <Page title={view.label}>

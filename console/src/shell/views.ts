@@ -13,11 +13,11 @@ export interface View {
   label: string;
   icon: IconName;
   component: FunctionComponent;
-  needs: [Access, Kind];
+  needs?: [Access, Kind];
 }
 
 export const views: View[] = [
-  { path: "", label: "Overview", icon: "overview", component: OverviewView, needs: ["read", "cluster"] },
+  { path: "", label: "Overview", icon: "overview", component: OverviewView },
   {
     path: "services",
     label: "Services",
@@ -33,5 +33,10 @@ export const views: View[] = [
 /** Read-only mode implies that there are no users, and every view is then readable. */
 export function offeredViews(): View[] {
   const { readOnly, phase } = session.value;
-  return phase === "starting" ? [] : views.filter((view) => readOnly || can(...view.needs));
+  return phase === "starting" ? [] : views.filter(({ needs }) => !needs || readOnly || can(...needs));
+}
+
+/** A user who may not read the cluster's status starts at the first view with that user's data. */
+export function startPath(): string {
+  return can("read", "cluster") ? "" : (offeredViews().find(({ needs }) => needs)?.path ?? "");
 }
