@@ -142,6 +142,7 @@ test("with users, each user sees and may do what the permissions allow", async (
   assert.equal(await transferButton(observerPage).count(), 0);
 
   const page = await openPage(t, first, "#/", { login: restricted });
+  await page.waitForURL(/#\/keys/);
   await page.getByRole("link", { name: "Overview" }).click();
   await verdict(page, "The cluster is healthy");
   await cell(page, first, "Healthy");

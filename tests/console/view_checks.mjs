@@ -44,7 +44,7 @@ export async function checkNarrowLayout(page) {
     eventually(async () => {
       const width = await page.evaluate("document.documentElement.scrollWidth");
       assert.ok(width <= NARROW.width, `the page is ${width} px wide in a window of ${NARROW.width} px`);
-    }, 5000),
+    }),
   );
 }
 

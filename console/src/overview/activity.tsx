@@ -63,7 +63,7 @@ const LATENCY: Series[] = [
 const COMMITS: Series[] = [{ label: "Log entries", field: "commits" }];
 
 const compact = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
-const formatRate = (perSecond: number) => `${compact.format(Math.round(perSecond * 10) / 10)}/s`;
+const formatRate = (perSecond: number) => `${compact.format(Math.round(perSecond * 100) / 100)}/s`;
 const formatLatency = (ms: number) =>
   ms < 1000 ? `${compact.format(Math.round(ms * 100) / 100)} ms` : `${compact.format(ms / 1000)} s`;
 
