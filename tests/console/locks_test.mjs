@@ -60,8 +60,8 @@ test("a deadlock is drawn and described until it is resolved", async (t) => {
   await waits.first().waitFor();
   assert.deepEqual((await waits.allInnerTexts()).sort(), [
     "billing-1 waits for reports-2 on lock ledger",
-    "reports-2 (as export) waits for mailer-3 on lock invoices",
     "mailer-3 waits for billing-1 on lock accounts/eu",
+    "reports-2 (as export) waits for mailer-3 on lock invoices",
   ]);
   const ring = await page
     .getByRole("img", { name: /Graph of the deadlock/ })

@@ -19,7 +19,7 @@ export function expectText(locator, pattern) {
   return eventually(async () => assert.match((await locator.innerText()).replace(/\s+/g, " "), pattern));
 }
 
-/** Parses the command that a dialog displays with a real shell, and returns the arguments after "holdfast". */
+/** Parses the command in a dialog with a real shell, and returns the arguments after "holdfast". */
 export async function displayedArguments(dialog) {
   const command = await dialog.locator("code", { hasText: /^holdfast / }).textContent();
   const script = `holdfast() { printf '%s\\0' "$@"; }; ${command}`;

@@ -54,7 +54,7 @@ async function readReport(name: string, signal: AbortSignal): Promise<Report> {
   return { ...report, truncated: cursor !== "" };
 }
 
-/** The owner label under which a waiter blocks the previous waiter. Its own request may have another label. */
+/** The label under which a waiter blocks the previous waiter. Its own request may have another label. */
 export function programOf(waits: Cycle["waits"], index: number): string {
   return waits.at(index - 1)?.blocker ?? "";
 }

@@ -175,7 +175,8 @@ function Notices({ name, listing: { items, routing } }: Props) {
         <Notice tone="bad" title="No instance receives traffic">
           {items.every(({ maintenance }) => maintenance)
             ? "All instances are in maintenance."
-            : "No instance is healthy. The service cannot fail open, because each critical instance has never passed, has strict health or is out of rotation."}
+            : "No instance is healthy. The service cannot fail open, because each critical instance has " +
+              "never passed, has strict health or is out of rotation."}
         </Notice>
       )}
       {items.some(({ unchecked }) => unchecked) && (
