@@ -107,7 +107,11 @@ test("a folder of 100,000 keys is paged and searched without reading or watching
   await treeItem(page, `big/${name(99_999)}`).click();
   await expectText(group(page, "Value"), "v");
   await page.getByText("1 match", { exact: true }).waitFor();
+  await put(cluster, "big/x99999", "v");
   await checkView(page, "keys-search");
+  assert.equal(await treeItem(page, "big/x99999").count(), 0);
+  await button(page, "Search again").click();
+  await treeItem(page, "big/x99999").waitFor();
   await search(page, "");
   await tree(page).locator("[aria-current=page]", { hasText: name(99_999) }).waitFor();
   await link(page, "big").waitFor();

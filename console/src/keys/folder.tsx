@@ -53,7 +53,7 @@ function RecentChanges({ folder }: { folder: Key }) {
               <Card title="Recent changes" actions={<span class="muted">{plural(count, "key")}</span>} flush>
                 {!isCurrent && (
                   <div class="spread keys-card-note">
-                    <span class="muted">The changes of a folder this large are read only on request.</span>
+                    <span class="muted">This folder is large, so its changes are loaded on request.</span>
                     <Button small icon="refresh" onClick={request}>
                       {changes ? "Refresh" : "Show changes"}
                     </Button>

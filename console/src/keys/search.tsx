@@ -1,6 +1,6 @@
 // The keys whose names contain a text.
 
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { read, useLive } from "../api";
 import { Button, formatCount, Loaded } from "../ui";
 import { folderHref, formatKey, fromKey, type Key, keyHref, type Query, type Selection } from "./key";
@@ -9,6 +9,14 @@ import { isSame, type Item, ItemLink, PAGE_SIZE, POLL_MS, toItem } from "./tree"
 
 /** A search that needs more requests is too expensive to repeat automatically. */
 const MAX_POLLED_REQUESTS = 2;
+const REPEAT = "Search again";
+
+interface Found {
+  cursor: string;
+  items: Item[];
+  next: string;
+  requests: number;
+}
 
 interface SearchProps {
   text: string;
@@ -21,19 +29,23 @@ interface SearchProps {
 
 export function SearchResults({ text, folder, home, selection, query }: SearchProps) {
   const pages = usePages();
-  const [partial, setPartial] = useState<{ cursor: string; items: Item[] }>();
+  const [partial, setPartial] = useState<Found>();
+  // Reconnections also start a load, and must not repeat an expensive search.
+  const expensive = useRef<Found>();
   const live = useLive(
     async (signal) => {
+      if (expensive.current?.cursor === pages.cursor) return expensive.current;
       const search = { prefix: fromKey(folder), text, ignoreCase: true };
-      const found = { items: [] as Item[], next: pages.cursor, requests: 0 };
+      const found: Found = { cursor: pages.cursor, items: [], next: pages.cursor, requests: 0 };
       do {
         const page = { cursor: found.next, limit: PAGE_SIZE - found.items.length };
         const listing = await read("config/search", { ...search, page }, signal);
         found.items = found.items.concat(listing.entries.map(toItem));
         found.next = listing.page?.next ?? "";
         found.requests++;
-        if (listing.entries.length > 0) setPartial({ cursor: pages.cursor, items: found.items });
+        if (listing.entries.length > 0) setPartial({ ...found });
       } while (found.next !== "" && found.items.length < PAGE_SIZE);
+      if (found.requests > MAX_POLLED_REQUESTS) expensive.current = found;
       return found;
     },
     [folder, text, pages.cursor],
@@ -45,6 +57,10 @@ export function SearchResults({ text, folder, home, selection, query }: SearchPr
     return () => clearInterval(timer);
   }, [isPolled, reload]);
 
+  const repeat = () => {
+    expensive.current = undefined;
+    reload();
+  };
   const isPaged = pages.number > 1 || data?.next !== "";
   const items = data?.items ?? (partial?.cursor === pages.cursor ? partial.items : []);
   return (
@@ -53,9 +69,7 @@ export function SearchResults({ text, folder, home, selection, query }: SearchPr
         <span role="status">{data ? summary(items.length, isPaged) : "Searching…"}</span>
         {folder !== home && <a href={folderHref(home, { q: text })}>Search all keys</a>}
         {data && !isPolled && (
-          <Button small kind="quiet" icon="refresh" onClick={reload}>
-            Search again
-          </Button>
+          <Button small kind="quiet" icon="refresh" aria-label={REPEAT} title={REPEAT} onClick={repeat} />
         )}
       </div>
       {live.error && <Loaded live={live}>{() => null}</Loaded>}
