@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { checkView, consoleUrl, eventually, openPage, startCluster } from "./harness.mjs";
+import { checkView, consoleUrl, eventually, expectFailedRequests, openPage, startCluster } from "./harness.mjs";
 import { reservePort, scratchDir, startProcess } from "./processes.mjs";
 
 const options = ["--allow-host", "console.test"];
@@ -32,6 +32,15 @@ test("on loopback, or with --ui write, the console offers changes", async (t) =>
   const page = await openPage(t, `${writable.members[0].url}/ui/`, "#/keys/color", { host: "console.test" });
   await editButton(page).waitFor();
   assert.equal(await page.getByText("Read-only").count(), 0);
+});
+
+test("a rejected host name is explained, and is not reported as an outage", async (t) => {
+  const page = await openPage(t, cluster, "icon.svg", { host: "other.test" });
+  expectFailedRequests(page, /\/v1\/|favicon/);
+  await page.goto(new URL("./", page.url()).href);
+  await page.getByText("--allow-host other.test").waitFor();
+  await page.getByText("Offline").waitFor();
+  assert.equal(await page.getByText("is not responding").count(), 0);
 });
 
 async function startNginx(upstream, prefix) {

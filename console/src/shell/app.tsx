@@ -29,11 +29,11 @@ export function App() {
     <div class="shell">
       <Sidebar onSkip={() => main.current?.focus()} />
       <main ref={main} tabIndex={-1}>
-        <ConnectionBanner />
         {phase === "starting" ? (
           <Starting />
         ) : (
           <>
+            <ConnectionBanner />
             <ReadOnlyBanner />
             <CurrentView key={`${view}/${user}`} path={view} />
           </>
@@ -48,10 +48,17 @@ export function App() {
 function Starting() {
   const { error } = useSession();
   if (!error) return <p class="loading" role="status">Connecting…</p>;
+  // Behind a proxy, the member's message cannot name the host that the browser uses.
+  const option = `--allow-host ${location.hostname}`;
   return (
     <Page title="Not connected">
       <Notice tone="bad" title="The console could not start">
-        {sentence(error.message)} The console keeps trying.
+        <p>{sentence(error.message)} The console keeps trying.</p>
+        {error.code === "permission_denied" && !error.message.includes(option) && (
+          <p>
+            To allow this host name, start the member with <code>{option}</code>.
+          </p>
+        )}
       </Notice>
     </Page>
   );

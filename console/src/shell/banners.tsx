@@ -16,6 +16,9 @@ export function ConnectionBanner() {
   const others = connection.members.filter(
     ({ name, endpoint }) => name !== member && /^([\w.-]+|\[[\da-f:.]+\]):\d+$/i.test(endpoint),
   );
+  // If a proxy provides the TLS, the members' own scheme is unknown, and a link would probably be dead.
+  const own = connection.members.find(({ name }) => name === member);
+  const proxied = location.protocol === "https:" && !own?.endpoint.endsWith(`:${location.port || "443"}`);
   return (
     <div class={`banner banner-stale tone-${tone}`}>
       <Icon name={tone} />
@@ -26,7 +29,12 @@ export function ConnectionBanner() {
         </span>{" "}
         {connection.currentAt > 0 && <DataAge currentAt={connection.currentAt} />}
       </p>
-      {others.length > 0 && (
+      {others.length > 0 && proxied && (
+        <p class="small">
+          Other members: {others.map(({ name, endpoint }) => `${name} at ${endpoint}`).join(", ")}
+        </p>
+      )}
+      {others.length > 0 && !proxied && (
         <nav class="row" aria-label="Other members">
           {others.map(({ name, endpoint }) => (
             <a key={name} class="button button-small" href={`//${endpoint}/ui/${location.hash}`}>
