@@ -3,9 +3,10 @@
 #   cmake -DSOURCE=console -DMODULES=dir -P NpmInstall.cmake
 cmake_minimum_required(VERSION 3.25)
 
-# holdfast_npm_install(SOURCE MODULES ERROR [option...]): runs "npm ci" in MODULES, unless MODULES already has the packages
-# of the lock file in SOURCE. Sets the variable ERROR to the reason for a failure, or to an empty string.
-function(holdfast_npm_install source modules error)
+# holdfast_npm_install(SOURCE MODULES SECONDS ERROR [option...]): runs "npm ci" in MODULES for at most SECONDS, unless
+# MODULES already has the packages of the lock file in SOURCE. Sets the variable ERROR to the reason for a failure, or to
+# an empty string.
+function(holdfast_npm_install source modules seconds error)
   set(${error} "" PARENT_SCOPE)
   file(SHA256 ${source}/package-lock.json lock_hash)
   set(stamp ${modules}/node_modules/.installed-${lock_hash})
@@ -32,7 +33,7 @@ function(holdfast_npm_install source modules error)
   # By default, npm waits for minutes if the registry is unreachable. No package needs its install script.
   execute_process(COMMAND ${NPM} ci ${ARGN} --ignore-scripts --prefer-offline --no-audit --no-fund --no-update-notifier
                           --fetch-retries=1 --fetch-retry-mintimeout=500 --fetch-timeout=15000
-                  WORKING_DIRECTORY ${modules} TIMEOUT 90
+                  WORKING_DIRECTORY ${modules} TIMEOUT ${seconds}
                   RESULT_VARIABLE status OUTPUT_VARIABLE output ERROR_VARIABLE output)
   if(status EQUAL 0)
     # esbuild's program is an optional dependency, so npm succeeds even if that download fails.
@@ -48,7 +49,7 @@ function(holdfast_npm_install source modules error)
 endfunction()
 
 if(CMAKE_SCRIPT_MODE_FILE STREQUAL CMAKE_CURRENT_LIST_FILE)
-  holdfast_npm_install(${SOURCE} ${MODULES} error --include=dev)
+  holdfast_npm_install(${SOURCE} ${MODULES} 540 error --include=dev)
   if(error)
     message(FATAL_ERROR "${error}")
   endif()

@@ -7,7 +7,7 @@ set(console ${PROJECT_SOURCE_DIR}/console)
 set(modules ${HOLDFAST_CONSOLE_WORK_DIR}/test_modules)
 add_test(NAME "console: install the test tools"
          COMMAND ${CMAKE_COMMAND} -DSOURCE=${console} -DMODULES=${modules} -P ${PROJECT_SOURCE_DIR}/cmake/NpmInstall.cmake)
-set_tests_properties("console: install the test tools" PROPERTIES LABELS console FIXTURES_SETUP console_modules TIMEOUT 300)
+set_tests_properties("console: install the test tools" PROPERTIES LABELS console FIXTURES_SETUP console_modules TIMEOUT 600)
 
 # holdfast_console_test(NAME SCRIPT [argument...]): runs a script with Node.js. It takes two slots, because it computes.
 function(holdfast_console_test name)
