@@ -49,6 +49,7 @@ test("a conflict shows all three values, and the draft outlasts navigation", asy
   await expectDiff(page, ["pool = 10"], ["pool = 20"]);
   await checkView(page, "keys-review");
   await put(cluster, "app/db", settings(10, "9s"));
+  await page.getByText("The key has changed during your edit").waitFor();
   await button(page, "Save").click();
 
   await expectText(group(page, "Original value"), settings(10, "5s"));
@@ -65,6 +66,7 @@ test("a conflict shows all three values, and the draft outlasts navigation", asy
   await button(page, "Review changes").click();
   await expectDiff(page, ["pool = 10"], ["pool = 20"]);
   await cluster.cli("del", "app/db");
+  await page.getByText("The key has changed again").waitFor();
   await button(page, "Save").click();
   await page.getByText("the key was deleted while you were editing").waitFor();
   await button(page, "Review changes").click();

@@ -38,8 +38,8 @@ export function Editor({ name, draft, live }: EditorProps) {
           {draft.failure.message}
         </Notice>
       )}
-      {isOutdated && draft.step === "edit" && !draft.conflict && !draft.uncertain && (
-        <Notice tone="info" title="The key has changed since you started editing">
+      {isOutdated && draft.step !== "saving" && !draft.uncertain && (
+        <Notice tone="info" title={`The key has changed ${draft.conflict ? "again" : "during your edit"}`}>
           Saving will not overwrite the change. It will show both values, and keep your draft.
         </Notice>
       )}
