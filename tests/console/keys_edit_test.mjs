@@ -67,6 +67,10 @@ test("a conflict shows all three values, and the draft outlasts navigation", asy
   await expectDiff(page, ["pool = 10"], ["pool = 20"]);
   await cluster.cli("del", "app/db");
   await page.getByText("The key has changed again").waitFor();
+  await button(page, "Back to editing").click();
+  await page.getByText("No key", { exact: true }).waitFor();
+  assert.equal(await group(page, "Current value").count(), 0);
+  await button(page, "Review changes").click();
   await button(page, "Save").click();
   await page.getByText("the key was deleted while you were editing").waitFor();
   await button(page, "Review changes").click();
@@ -74,16 +78,22 @@ test("a conflict shows all three values, and the draft outlasts navigation", asy
   await assertStored(cluster, "app/db", settings(20, "9s"));
 });
 
-test("a lost response is shown as unknown, and saving again does not write twice", async (t) => {
+test("a save is unknown until its value appears, and saving again does not write twice", async (t) => {
   await put(cluster, "app/mode", "old");
   const page = await openPage(t, cluster, "#/keys/app/mode");
   expectFailedRequests(page, /config\/transact/);
-  const loseResponse = (route) => route.fetch().then(() => route.abort("connectionreset"));
-  await page.route("**/config/transact", loseResponse, { times: 1 });
+  await page.route("**/config/transact", (route) => route.abort("connectionreset"), { times: 1 });
   await review(page, () => "new");
   await button(page, "Save").click();
-  await page.getByText("The outcome of saving is unknown").waitFor();
+  const warning = page.getByText("The outcome of saving is unknown");
+  await warning.waitFor();
   await expectDiff(page, ["old"], ["new"]);
+
+  const loseResponse = (route) => route.fetch().then(() => route.abort("connectionreset"));
+  await page.route("**/config/transact", loseResponse, { times: 1 });
+  await button(page, "Save").click();
+  await page.getByText("The current value equals your draft").waitFor();
+  assert.equal(await warning.count(), 0);
   await save(page);
   await assertStored(cluster, "app/mode", "new");
   assert.equal((await get(cluster, "app/mode")).version, 2);

@@ -24,10 +24,21 @@ interface EditorProps extends StepProps {
 }
 
 export function Editor({ name, draft, live }: EditorProps) {
-  const isOutdated = live !== undefined && live.entry?.revision !== draft.base?.revision;
+  const drafts = useDrafts();
+  const current = live ? live.entry : draft.base;
+  const isOutdated = current?.revision !== draft.base?.revision;
+  const { uncertain, editable } = draft;
+  const value = useMemo(() => (uncertain ? fromEditable(editable) : undefined), [uncertain, editable]);
+  const isSaved = isOutdated && current && value && sameBytes(current.value, value);
+  const close = <Button small onClick={() => drafts.discard(name)}>Close draft</Button>;
   return (
     <>
-      {draft.uncertain && (
+      {isSaved && (
+        <Notice tone="ok" title="The current value equals your draft" actions={close}>
+          The key has this value at revision {current.revision}. You do not need to save again.
+        </Notice>
+      )}
+      {uncertain && !isSaved && (
         <Notice tone="warn" title="The outcome of saving is unknown">
           The value may have been saved, or may still be saved. Your draft is kept. Saving again is safe,
           because it cannot overwrite a change that you have not seen.
@@ -38,13 +49,13 @@ export function Editor({ name, draft, live }: EditorProps) {
           {draft.failure.message}
         </Notice>
       )}
-      {isOutdated && draft.step !== "saving" && !draft.uncertain && (
+      {isOutdated && draft.step !== "saving" && !isSaved && (
         <Notice tone="info" title={`The key has changed ${draft.conflict ? "again" : "during your edit"}`}>
           Saving will not overwrite the change. It will show both values, and keep your draft.
         </Notice>
       )}
-      {draft.conflict && draft.step === "edit" && (
-        <Conflict original={draft.conflict.original} current={draft.base} />
+      {draft.conflict && draft.step === "edit" && !isSaved && (
+        <Conflict original={draft.conflict.original} current={current} />
       )}
       {draft.step === "edit" ? <Input name={name} draft={draft} /> : <Review name={name} draft={draft} />}
     </>
