@@ -51,6 +51,7 @@ test("every key has a URL, and a command that reads it", async (t) => {
   ];
   for (const [i, [key]] of keys.entries()) await put(cluster, key, `odd ${i}`);
   const page = await openPage(t, cluster, "#/keys");
+  await link(page.getByRole("table"), "\\x20a b\\x20").waitFor();
   const urls = [];
   for (const [i, [key, ...path]] of keys.entries()) {
     for (const [depth, name] of (path.length > 0 ? path : [key]).entries()) {
@@ -101,8 +102,16 @@ test("a folder of 100,000 keys is paged and searched without reading or watching
 
   await search(page, "JOB-0999");
   await page.getByText("100 matches").waitFor();
+  const progress = page.getByText("3 batches of keys searched so far");
+  let batches = 0;
+  await page.route("**/config/search", async (route) => {
+    if (route.request().postDataJSON().text === "nowhere" && ++batches === 4) await progress.waitFor();
+    await route.continue();
+  });
   await search(page, "nowhere");
   await page.getByText("No key name contains this text").waitFor();
+  assert.ok(batches >= 4);
+  assert.equal(await page.getByText("searched so far").count(), 0);
   await search(page, "99999");
   await treeItem(page, `big/${name(99_999)}`).click();
   await expectText(group(page, "Value"), "v");

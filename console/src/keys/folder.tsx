@@ -89,9 +89,11 @@ function ChangeTable({ folder, changes }: { folder: Key; changes: Change[] }) {
 }
 
 function ChangeLink({ folder, change }: { folder: Key; change: Change }) {
+  const name = formatKey(change.key.slice(folder.length) || change.key);
+  // A space at either end would be invisible, and the name would look like that of another key.
   return (
     <a class="mono wrap" href={keyHref(change.key, { tab: "history", to: String(change.revision) })}>
-      {formatKey(change.key.slice(folder.length) || change.key)}
+      {name.replace(/^ | $/g, "\\x20")}
     </a>
   );
 }

@@ -43,8 +43,9 @@ export function SearchResults({ text, folder, home, selection, query }: SearchPr
         found.items = found.items.concat(listing.entries.map(toItem));
         found.next = listing.page?.next ?? "";
         found.requests++;
-        if (listing.entries.length > 0) setPartial({ ...found });
+        setPartial({ ...found });
       } while (found.next !== "" && found.items.length < PAGE_SIZE);
+      setPartial(undefined);
       if (found.requests > MAX_POLLED_REQUESTS) expensive.current = found;
       return found;
     },
@@ -62,7 +63,8 @@ export function SearchResults({ text, folder, home, selection, query }: SearchPr
     reload();
   };
   const isPaged = pages.number > 1 || data?.next !== "";
-  const items = data?.items ?? (partial?.cursor === pages.cursor ? partial.items : []);
+  const running = partial?.cursor === pages.cursor ? partial : undefined;
+  const items = (data ?? running)?.items ?? [];
   return (
     <div class="keys-level">
       <div class="spread keys-tree-note">
@@ -72,6 +74,9 @@ export function SearchResults({ text, folder, home, selection, query }: SearchPr
           <Button small kind="quiet" icon="refresh" aria-label={REPEAT} title={REPEAT} onClick={repeat} />
         )}
       </div>
+      {running && running.requests > MAX_POLLED_REQUESTS && !live.error && (
+        <p class="keys-tree-note">{formatCount(running.requests)} batches of keys searched so far</p>
+      )}
       {live.error && <Loaded live={live}>{() => null}</Loaded>}
       <ul>
         {items.map((item) => (
