@@ -1,7 +1,12 @@
 // The tab's stream: what it costs, and how the page reports a member that has failed.
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect, createServer } from "node:net";
+import { pipeline } from "node:stream";
 import { test } from "node:test";
-import { checkView, eventually, expectFailedRequests, openPage, startCluster } from "./harness.mjs";
+import {
+  checkView, consoleUrl, eventually, expectFailedRequests, openPage, startCluster,
+} from "./harness.mjs";
 
 const cluster = await startCluster({ size: 3 });
 const [member, ...others] = cluster.members;
@@ -117,3 +122,23 @@ for (const [name, { cause, repair, message }] of Object.entries(faults)) {
     await page.getByText(message).waitFor({ state: "detached" });
   });
 }
+
+test("behind a load balancer, the sidebar stops naming a member that is gone", async (t) => {
+  const [first, second] = await Promise.all([member, others[0]].map(consoleUrl));
+  const balancer = createServer((socket) => {
+    const { port } = new URL(member.running ? first : second);
+    pipeline(socket, connect(port, "127.0.0.1"), socket, () => {});
+  });
+  await once(balancer.listen(0, "127.0.0.1").unref(), "listening");
+  const page = await openPage(t, `http://127.0.0.1:${balancer.address().port}/ui/`, "#/keys");
+  expectFailedRequests(page, /\/v1\//);
+  // The periodic refresh of the session would also correct the name, but only after many seconds.
+  await page.addInitScript(() => {
+    const original = setInterval;
+    globalThis.setInterval = (run, everyMs) => (everyMs < 10_000 ? original(run, everyMs) : 0);
+  });
+  await page.reload();
+  await page.getByRole("banner").getByText("Live n1").waitFor();
+  await member.kill();
+  await page.getByRole("banner").getByText("Live n2").waitFor();
+});

@@ -20,6 +20,9 @@ export const connection = new Store<Connection>({
   leader: "",
 });
 
+/** Counts the streams that have replaced a failed stream. A load balancer may have chosen another member. */
+export const reconnections = new Store(0);
+
 export function useConnection(): Connection {
   return useStore(connection);
 }

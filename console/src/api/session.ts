@@ -1,5 +1,5 @@
 import { call, read, toApiError, watchEvents } from "./client";
-import { connection } from "./connection";
+import { connection, reconnections } from "./connection";
 import { Store, useStore } from "./store";
 import { visible } from "./tabs";
 import { rejections, token } from "./token";
@@ -95,6 +95,7 @@ export function startSession(): void {
   });
   visible.subscribe(refreshIfReachable);
   connection.subscribe(() => session.value.error && refreshIfReachable());
+  reconnections.subscribe(() => void refresh());
   setInterval(refreshIfReachable, refreshEveryMs);
   void refresh();
 }

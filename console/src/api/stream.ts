@@ -1,7 +1,7 @@
 // The one streams/watch stream of this tab. A stream's watches are fixed, so the stream is reopened whenever
 // a view adds or removes a watch, and each watch resumes at its position.
 import { watchEvents } from "./client";
-import { connection, heartbeatMs, monitorSilence, noteContact, setState } from "./connection";
+import { connection, heartbeatMs, monitorSilence, noteContact, reconnections, setState } from "./connection";
 import { mustTakeTurns, visible } from "./tabs";
 import { noteRejection, token } from "./token";
 import type { Int64, Schemas, StreamEvent, Watch, WatchEvent } from "./types";
@@ -33,6 +33,7 @@ let lastId = 0;
 let controller: AbortController | undefined;
 let reopenTimer: ReturnType<typeof setTimeout> | undefined;
 let clusterId: Int64 = 0;
+let hasFailed = false;
 
 /** Adds a watch to the stream. Returns the function that removes it. */
 export function subscribe(watch: Watch, listener: (event: WatchEvent) => void): () => void {
@@ -70,6 +71,11 @@ function reopen(afterMs: number): void {
   if (visible.value) reopenTimer = setTimeout(() => void run(), afterMs);
 }
 
+function reconnect(afterMs: number): void {
+  hasFailed = true;
+  reopen(afterMs);
+}
+
 async function run(): Promise<void> {
   const { signal } = (controller = new AbortController());
   const active = [...subscriptions].filter(([, { state }]) => state !== "closed");
@@ -81,7 +87,7 @@ async function run(): Promise<void> {
   };
   const abandonIfSilent = () => {
     clearTimeout(reopenTimer);
-    reopenTimer = setTimeout(() => reopen(0), abandonAfterMs);
+    reopenTimer = setTimeout(() => reconnect(0), abandonAfterMs);
   };
   const onBytes = () => {
     noteContact();
@@ -105,7 +111,7 @@ async function run(): Promise<void> {
   } catch {
     // monitorSilence reports the failure if the next attempts fail too.
   }
-  if (!signal.aborted) reopen(reconnectMs);
+  if (!signal.aborted) reconnect(reconnectMs);
 }
 
 /** A turn ends when the stream is idle, or between two batches if the stream is never idle. */
@@ -122,6 +128,8 @@ function receiveMembers({ members, leader }: Schemas["Streams.WatchEvents.cluste
   // An open stream waits for leaderLost instead, so that an ordinary election raises no alarm.
   if (leader) setState("live");
   else if (!known) setState("noLeader");
+  if (hasFailed) reconnections.set(reconnections.value + 1);
+  hasFailed = false;
 }
 
 function receive(event: StreamEvent): void {
