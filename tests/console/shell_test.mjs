@@ -4,7 +4,9 @@ import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { checkView, consoleUrl, eventually, expectFailedRequests, openPage, startCluster } from "./harness.mjs";
+import {
+  checkView, consoleUrl, eventually, expectFailedRequests, openPage, startCluster,
+} from "./harness.mjs";
 import { reservePort, scratchDir, startProcess } from "./processes.mjs";
 
 const options = ["--allow-host", "console.test"];
@@ -66,14 +68,16 @@ async function startNginx(upstream, prefix) {
 }
 
 test("every view works behind nginx with TLS, and stays under the path prefix", async (t) => {
-  const base = await startNginx(new URL("/", await consoleUrl(cluster)).href, "/tools/holdfast/");
+  const proxied = await startCluster({ size: 2, options });
+  await put("color", proxied);
+  const base = await startNginx(new URL("/", await consoleUrl(proxied)).href, "/tools/holdfast/");
   const page = await openPage(t, `${base}ui`, "#/keys", { ignoreHTTPSErrors: true });
   assert.equal(page.url(), `${base}ui/#/keys`);
   const urls = [];
   page.on("request", (request) => urls.push(request.url()));
   await page.reload();
   await page.getByRole("main").getByText("color").first().waitFor();
-  await put("through-proxy");
+  await put("through-proxy", proxied);
   await page.getByRole("main").getByText("through-proxy").first().waitFor();
 
   for (const name of ["Overview", "Services", "Locks", "Usage"]) {
@@ -83,6 +87,12 @@ test("every view works behind nginx with TLS, and stays under the path prefix", 
   }
   assert.ok(urls.includes(`${base}v1/streams/watch`));
   assert.deepEqual(urls.filter((url) => !url.startsWith(base)), []);
+
+  // The members do not serve TLS, so a link with the page's scheme would be dead.
+  expectFailedRequests(page, /\/tools\/holdfast\//);
+  await proxied.stop();
+  await page.getByText(`Other members: n2 at ${proxied.members[1].address}`).waitFor();
+  assert.equal(await page.locator(".banner-stale").getByRole("link").count(), 0);
 });
 
 test("the theme follows the system until the user chooses one", async (t) => {
