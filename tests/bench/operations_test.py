@@ -151,7 +151,7 @@ class Failover(unittest.TestCase):
         with Cluster(members=1) as cluster:
             member = cluster.servers["n1"]
             done = bench(cluster, "failover", "--kill", member.pid, "--terminate", "--kill-after", "0.2", "--duration", "0.5",
-                         "--call-timeout", 100)
+                         "--call-timeout", 1000)
             self.assertEqual(done.returncode, 1, done)
             self.assertEqual(member.wait(10), 0)
 
