@@ -173,16 +173,16 @@ class Client(unittest.TestCase):
         def add(client):
             lock = client.lock("doot-machine", ttl=PATIENCE_SECONDS)
             eventually(lambda: lock.acquire(timeout=0), "the lock is held", PATIENCE_SECONDS)
-            held.append((lock.is_acquired(), [answer.TTL for answer in lock.refresh()]))
+            state = (lock.is_acquired(), [answer.TTL for answer in lock.refresh()])
             client.put("/number", str(int(client.get("/number")[0]) + 1))
-            held.append(lock.release())
+            held.append((*state, lock.release()))
         threads = [threading.Thread(target=add, args=(client,)) for client in [*self.clients] * 3 + [self.etcd]]
         for thread in threads:
             thread.start()
         for thread in threads:
             thread.join()
         self.assertEqual(self.etcd.get("/number")[0], b"10")
-        self.assertEqual(held, [(True, [PATIENCE_SECONDS]), True] * 10)
+        self.assertEqual(held, [(True, [PATIENCE_SECONDS], True)] * 10)
 
     def test_a_lock_that_is_held(self):
         other = self.second.lock("thing")
