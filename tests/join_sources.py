@@ -12,6 +12,7 @@ import re
 import sys
 
 INCLUDE = re.compile(r"^#include .*", re.M)
+CONDITIONAL = re.compile(r"^#if.*?^#endif", re.M | re.S)
 NAMESPACE = re.compile(r"^namespace (holdfast[\w:]*) \{", re.M)
 
 
@@ -32,7 +33,9 @@ def join(sources: dict[str, str]) -> str:
     """Returns the unit for the given paths and texts. All headers come first, outside the test files' namespaces."""
     if len(sources) == 1:
         return f'#include "{next(iter(sources))}"\n'
-    headers = dict.fromkeys(line for text in sources.values() for line in INCLUDE.findall(text))
+    # A header's conditional includes may name a library that is not installed.
+    texts = [CONDITIONAL.sub("", text) if name.endswith(".h") else text for name, text in sources.items()]
+    headers = dict.fromkeys(line for text in texts for line in INCLUDE.findall(text))
     bodies = [in_own_namespace(name, text) if name.endswith("_test.cc") else f'#include "{name}"' for name, text in sources.items()]
     return "\n".join([*headers, *bodies]) + "\n"
 
