@@ -136,10 +136,11 @@ test("past holders appear on a timeline and in a table, with how each hold ended
 
   const timeline = page.getByRole("img", { name: /Timeline/ });
   await expectText(timeline, /^db-1 db-2 db-3 /);
-  const lefts = [];
-  for (let token = first.token; token <= (await show("backup")).holders[0].token; token++) {
-    lefts.push((await timeline.getByTitle(`Token ${token}:`).boundingBox()).x);
-  }
+  // The axis grows every second, so all positions must come from one frame.
+  const bars = await timeline
+    .getByTitle(/^Token \d+:/)
+    .evaluateAll((all) => all.map((bar) => [parseInt(bar.title.slice(6)), bar.getBoundingClientRect().x]));
+  const lefts = bars.sort(([a], [b]) => a - b).map(([, left]) => left);
   assert.equal(lefts.length, 4);
   assert.deepEqual(
     lefts,

@@ -85,8 +85,11 @@ function spansOf({ lock, report }: Props, now: number): Span[] {
     return { token: String(holder.token), owner: holder.owner, queuedAt, grantedAt, endedAt, state };
   });
   const current = lock.holders.slice(0, MAX_CURRENT_HOLDERS).map(({ token, owner, heldMs }): Span => {
-    const grantedAt = report.readAt - Number(heldMs);
-    return { token: String(token), owner, queuedAt: grantedAt, grantedAt, endedAt: now, state: "current" };
+    // This estimate uses the browser's clock, and must not precede the grant of a lower token.
+    const earlier = past.filter((span) => BigInt(span.token) < BigInt(token)).map((span) => span.grantedAt);
+    const grantedAt = Math.max(report.readAt - Number(heldMs), ...earlier);
+    const endedAt = Math.max(now, grantedAt);
+    return { token: String(token), owner, queuedAt: grantedAt, grantedAt, endedAt, state: "current" };
   });
   return [...past.reverse(), ...current];
 }
