@@ -6,7 +6,7 @@ import { lockFixtures } from "./lock_fixtures.mjs";
 import { expectRows, expectText, rowsOf } from "./page_text.mjs";
 
 const cluster = await startCluster();
-const { grant, show, release, hold, enqueue, deadlock } = lockFixtures(cluster);
+const { grant, release, hold, enqueue, deadlock } = lockFixtures(cluster);
 
 test("the empty list explains how to start, and follows a lock from its grant to its release", async (t) => {
   const page = await openPage(t, cluster, "#/locks");
