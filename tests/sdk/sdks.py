@@ -30,6 +30,17 @@ def build_go(module):
     return program
 
 
+@functools.cache
+def build_js():
+    """Returns the application in which the packed SDK is installed. Under ctest, a fixture has built it."""
+    directory = os.environ.get("SDK_JS_BUILD")
+    if not directory:
+        directory = tempfile.mkdtemp(prefix="holdfast-sdk.")
+        atexit.register(shutil.rmtree, directory)
+        subprocess.run([ROOT / "tests/sdk/js/build.sh", directory], check=True)
+    return pathlib.Path(directory, "app")
+
+
 @dataclasses.dataclass(frozen=True)
 class Sdk:
     adapter: object  # Returns the command that starts the adapter.
@@ -43,6 +54,7 @@ SDKS = {
     "python": Sdk(lambda: [*PYTHON, ROOT / "tests/sdk/python/adapter.py", "sync"], cancel_reaches_held_lock=False),
     "asyncio": Sdk(lambda: [*PYTHON, ROOT / "tests/sdk/python/adapter.py", "asyncio"]),
     "go": Sdk(lambda: [build_go("tests/sdk/go")]),
+    "js": Sdk(lambda: ["node", build_js() / "adapter.mjs"]),
     "cpp": Sdk(lambda: [BIN / "sdk_adapter"], cancel_reaches_held_lock=False, close_releases_locks=True),
 }
 
@@ -50,6 +62,7 @@ SDKS = {
 ORDERS = {
     "python": lambda: [*PYTHON, ROOT / "examples/orders/orders.py"],
     "go": lambda: [build_go("examples/orders/go")],
+    "js": lambda: ["node", build_js() / "orders.mjs"],
     "cpp": lambda: [BIN / "orders"],
 }
 
