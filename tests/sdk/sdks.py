@@ -14,6 +14,7 @@ from cluster import BIN
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PYTHON_SDK = ROOT / "client/python"
 PYTHON = [sys.executable, "-B"]
+JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"]
 VARIABLES = {
     "PYTHONPATH": os.environ.get("SDK_PYTHONPATH", str(PYTHON_SDK)),
     "GORACE": "halt_on_error=1 atexit_sleep_ms=0",
@@ -41,6 +42,17 @@ def build_js():
     return pathlib.Path(directory, "app")
 
 
+@functools.cache
+def build_java():
+    """Returns the class path of the SDK and its programs. Under ctest, a fixture has built them."""
+    directory = os.environ.get("SDK_JAVA_BUILD")
+    if not directory:
+        directory = tempfile.mkdtemp(prefix="holdfast-sdk.")
+        atexit.register(shutil.rmtree, directory)
+        subprocess.run([ROOT / "tests/sdk/java/check.sh", "build"], check=True, env=os.environ | {"SDK_JAVA_BUILD": directory})
+    return f"{directory}/programs:{directory}/lib/*"
+
+
 @dataclasses.dataclass(frozen=True)
 class Sdk:
     adapter: object  # Returns the command that starts the adapter.
@@ -54,6 +66,7 @@ SDKS = {
     "python": Sdk(lambda: [*PYTHON, ROOT / "tests/sdk/python/adapter.py", "sync"], cancel_reaches_held_lock=False),
     "asyncio": Sdk(lambda: [*PYTHON, ROOT / "tests/sdk/python/adapter.py", "asyncio"]),
     "go": Sdk(lambda: [build_go("tests/sdk/go")]),
+    "java": Sdk(lambda: [*JAVA, "-cp", build_java(), "Adapter"], cancel_reaches_held_lock=False),
     "js": Sdk(lambda: ["node", build_js() / "adapter.mjs"]),
     "cpp": Sdk(lambda: [BIN / "sdk_adapter"], cancel_reaches_held_lock=False, close_releases_locks=True),
 }
@@ -62,6 +75,7 @@ SDKS = {
 ORDERS = {
     "python": lambda: [*PYTHON, ROOT / "examples/orders/orders.py"],
     "go": lambda: [build_go("examples/orders/go")],
+    "java": lambda: [*JAVA, "-cp", build_java(), "Orders"],
     "js": lambda: ["node", build_js() / "orders.mjs"],
     "cpp": lambda: [BIN / "orders"],
 }
