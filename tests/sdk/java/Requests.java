@@ -1,0 +1,99 @@
+import holdfast.ClientBuilder;
+import holdfast.Compare;
+import holdfast.HoldfastClient;
+import holdfast.Instance;
+import holdfast.LockOptions;
+import holdfast.RegisterOptions;
+import holdfast.Step;
+import holdfast.Transaction;
+import java.nio.file.Path;
+
+/** Converts the fields of a request into arguments for the SDK. */
+final class Requests {
+    private Requests() {}
+
+    static ClientBuilder clientBuilder(Message request) {
+        ClientBuilder builder = HoldfastClient.builder();
+        if (request.has("endpoints")) {
+            builder.endpoints(request.list("endpoints", String.class).toArray(String[]::new));
+        }
+        if (request.has("timeout_ms")) {
+            builder.timeout(request.millis("timeout_ms"));
+        }
+        if (request.has("discovery")) {
+            builder.discovery(request.flag("discovery"));
+        }
+        if (request.has("certs")) {
+            builder.certs(Path.of(request.text("certs")));
+        }
+        if (request.has("ca")) {
+            builder.ca(Path.of(request.text("ca")));
+        }
+        if (request.has("user")) {
+            builder.user(request.text("user"));
+        }
+        if (request.has("password_file")) {
+            builder.passwordFile(Path.of(request.text("password_file")));
+        }
+        return builder;
+    }
+
+    static Transaction transaction(Message request) {
+        var compares = request.list("compares", Message.class).stream().map(Requests::compare);
+        return Transaction.when(compares.toArray(Compare[]::new))
+                .then(steps(request, "then"))
+                .otherwise(steps(request, "otherwise"));
+    }
+
+    private static Compare compare(Message compare) {
+        return compare.has("value")
+                ? Compare.valueEquals(compare.text("key"), compare.bytes("value"))
+                : Compare.revisionEquals(compare.text("key"), compare.integer("revision"));
+    }
+
+    private static Step[] steps(Message request, String branch) {
+        return request.list(branch, Message.class).stream().map(Requests::step).toArray(Step[]::new);
+    }
+
+    private static Step step(Message step) {
+        String key = step.text("key");
+        return step.has("value") ? Step.put(key, step.bytes("value")) : Step.delete(key);
+    }
+
+    static LockOptions lockOptions(Message request) {
+        LockOptions options = LockOptions.defaults().ttl(request.millis("ttl_ms"));
+        if (request.has("wait_ms")) {
+            options = options.maxWait(request.millis("wait_ms"));
+        }
+        if (request.flag("shared")) {
+            options = options.shared();
+        }
+        if (request.has("permits")) {
+            options = options.permits(request.number("permits").intValue());
+        }
+        if (request.has("also")) {
+            options = options.also(request.list("also", String.class).toArray(String[]::new));
+        }
+        if (request.has("delay_ms")) {
+            options = options.lockDelay(request.millis("delay_ms"));
+        }
+        if (request.has("once")) {
+            options = options.once(request.text("once"));
+        }
+        if (request.has("at_least_ms")) {
+            options = options.atLeast(request.millis("at_least_ms"));
+        }
+        return options;
+    }
+
+    static Instance instance(Message request) {
+        int port = request.number("port").intValue();
+        Instance instance = Instance.of(request.text("instance"), request.text("address"), port);
+        return request.has("weight") ? instance.withWeight(request.number("weight").intValue()) : instance;
+    }
+
+    static RegisterOptions registerOptions(Message request) {
+        RegisterOptions options = RegisterOptions.defaults().ttl(request.millis("ttl_ms"));
+        return request.has("check_ms") ? options.ttlCheck(request.millis("check_ms")) : options;
+    }
+}

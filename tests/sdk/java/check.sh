@@ -1,0 +1,38 @@
+#!/bin/sh
+# Builds and checks the Java SDK without network access. Usage: check.sh build|test|checkstyle [MAVEN_OPTION...]
+# `build` writes into the directory $SDK_JAVA_BUILD, and `test` runs the JUnit tests that `build` has compiled.
+set -eu
+[ -z "${SDK_JAVA_BUILD-}" ] || SDK_JAVA_BUILD=$(realpath -m "$SDK_JAVA_BUILD")
+cd "$(dirname "$0")/../../.."
+build=${SDK_JAVA_BUILD:-$PWD/build/sdk/java}
+# These programs run for seconds, so the optimizing compiler and a parallel collector only cost CPU time.
+short_run='-XX:TieredStopAtLevel=1 -XX:+UseSerialGC'
+
+maven() {
+  MAVEN_OPTS=$short_run mvn --batch-mode --no-transfer-progress --offline -Daether.offline.protocols=file \
+    --file client/java/pom.xml --settings client/java/debian-settings.xml \
+    -Dmaven.repo.local="$build/repository" -Dholdfast.target="$build/target" "$@"
+}
+
+check=${1-}
+[ $# -eq 0 ] || shift
+case $check in
+  build)
+    rm -rf "$build/target" "$build/lib" "$build/programs"
+    maven --quiet -DskipTests package "$@"
+    mkdir "$build/lib"
+    cp "$build"/target/holdfast-client-*.jar /usr/share/java/jackson-core.jar "$build/lib"
+    javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -Xlint:all -Werror -encoding UTF-8 -cp "$build/lib/*" \
+      -d "$build/programs" tests/sdk/java/*.java examples/orders/*.java
+    ;;
+  test)
+    maven surefire:test "$@"
+    ;;
+  checkstyle)
+    JAVA_ARGS=$short_run checkstyle -c client/java/checkstyle.xml client/java/src tests/sdk/java examples/orders
+    ;;
+  *)
+    echo "usage: $0 build|test|checkstyle [MAVEN_OPTION...]" >&2
+    exit 2
+    ;;
+esac
