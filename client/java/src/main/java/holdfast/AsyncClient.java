@@ -1,0 +1,166 @@
+package holdfast;
+
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * The calls of {@link HoldfastClient} as methods that return futures. Each pending call occupies a thread of
+ * the client, never one of the common pool, so dependent stages may block. Concurrent calls have no order.
+ *
+ * <p>Cancelling a returned future, or letting it time out, ends the call and leaves no lock, registration or
+ * watch behind. A cancelled write may have taken effect. If {@code cancel} returns false, the caller must
+ * close the result. As with every {@code CompletableFuture}, cancelling a dependent stage does not cancel the
+ * call. All errors, including invalid arguments, are reported through the future.
+ */
+public final class AsyncClient {
+    private final HoldfastClient client;
+    private final Core core;
+    private final Tasks tasks;
+
+    AsyncClient(HoldfastClient client, Core core) {
+        this.client = client;
+        this.core = core;
+        tasks = core.tasks();
+    }
+
+    /** See {@link HoldfastClient#get}. */
+    public CompletableFuture<Optional<Entry>> get(String key) {
+        return tasks.submit(() -> client.get(key));
+    }
+
+    /** See {@link HoldfastClient#list}. */
+    public CompletableFuture<List<Entry>> list(String prefix) {
+        return tasks.submit(() -> client.list(prefix));
+    }
+
+    /** See {@link HoldfastClient#put(String, String)}. */
+    public CompletableFuture<Long> put(String key, String value) {
+        return tasks.submit(() -> client.put(key, value));
+    }
+
+    /** See {@link HoldfastClient#put(String, byte[])}. */
+    public CompletableFuture<Long> put(String key, byte[] value) {
+        byte[] copy = copy(value);
+        return tasks.submit(() -> client.put(key, copy));
+    }
+
+    /** See {@link HoldfastClient#compareAndSwap(String, String, long)}. */
+    public CompletableFuture<Long> compareAndSwap(String key, String value, long expectedRevision) {
+        return tasks.submit(() -> client.compareAndSwap(key, value, expectedRevision));
+    }
+
+    /** See {@link HoldfastClient#compareAndSwap(String, byte[], long)}. */
+    public CompletableFuture<Long> compareAndSwap(String key, byte[] value, long expectedRevision) {
+        byte[] copy = copy(value);
+        return tasks.submit(() -> client.compareAndSwap(key, copy, expectedRevision));
+    }
+
+    /** See {@link HoldfastClient#delete}. */
+    public CompletableFuture<Boolean> delete(String key) {
+        return tasks.submit(() -> client.delete(key));
+    }
+
+    /** See {@link HoldfastClient#compareAndDelete}. */
+    public CompletableFuture<Void> compareAndDelete(String key, long expectedRevision) {
+        return tasks.start(() -> client.compareAndDelete(key, expectedRevision));
+    }
+
+    /** See {@link HoldfastClient#transact}. */
+    public CompletableFuture<Transaction.Result> transact(Transaction transaction) {
+        return tasks.submit(() -> client.transact(transaction));
+    }
+
+    /** See {@link HoldfastClient#watch(String)}. */
+    public CompletableFuture<Watch<Revision>> watch(String prefix) {
+        return tasks.submit(() -> client.watch(prefix), Watch::close);
+    }
+
+    /** See {@link HoldfastClient#watch(String, long)}. */
+    public CompletableFuture<Watch<Revision>> watch(String prefix, long fromRevision) {
+        return tasks.submit(() -> client.watch(prefix, fromRevision), Watch::close);
+    }
+
+    /** See {@link HoldfastClient#follow}. */
+    public CompletableFuture<Settings> follow(String prefix) {
+        return tasks.submit(() -> client.follow(prefix), Settings::close);
+    }
+
+    /** See {@link HoldfastClient#lock(String)}. */
+    public CompletableFuture<Lock> lock(String name) {
+        return lock(name, LockOptions.defaults());
+    }
+
+    /** See {@link HoldfastClient#lock(String, LockOptions)}. */
+    public CompletableFuture<Lock> lock(String name, LockOptions options) {
+        return core.cancellable(() -> new Lock(new Acquisition(core, name, options, true).run()),
+                AsyncClient::abandon);
+    }
+
+    /** See {@link HoldfastClient#tryLock(String)}. */
+    public CompletableFuture<Optional<Lock>> tryLock(String name) {
+        return tryLock(name, LockOptions.defaults());
+    }
+
+    /** See {@link HoldfastClient#tryLock(String, LockOptions)}. */
+    public CompletableFuture<Optional<Lock>> tryLock(String name, LockOptions options) {
+        return core.cancellable(() -> {
+            try {
+                return Optional.of(new Lock(new Acquisition(core, name, options, false).run()));
+            } catch (RejectedException e) {
+                if (e.is("lock_held")) {
+                    return Optional.empty();
+                }
+                throw e;
+            }
+        }, lock -> lock.ifPresent(AsyncClient::abandon));
+    }
+
+    /** See {@link HoldfastClient#campaign(String, String)}. */
+    public CompletableFuture<Leadership> campaign(String name, String value) {
+        return campaign(name, value, LockOptions.defaults());
+    }
+
+    /** See {@link HoldfastClient#campaign(String, String, LockOptions)}. */
+    public CompletableFuture<Leadership> campaign(String name, String value, LockOptions options) {
+        return core.cancellable(
+                () -> new Leadership(new Acquisition(core, name, options.candidate(value), true).run()),
+                AsyncClient::abandon);
+    }
+
+    /** See {@link HoldfastClient#leader}. */
+    public CompletableFuture<Optional<Leader>> leader(String name) {
+        return tasks.submit(() -> client.leader(name));
+    }
+
+    /** See {@link HoldfastClient#observe}. */
+    public CompletableFuture<Watch<Optional<Leader>>> observe(String name) {
+        return tasks.submit(() -> client.observe(name), Watch::close);
+    }
+
+    /** See {@link HoldfastClient#register(String, Instance)}. */
+    public CompletableFuture<Registration> register(String service, Instance instance) {
+        return register(service, instance, RegisterOptions.defaults());
+    }
+
+    /** See {@link HoldfastClient#register(String, Instance, RegisterOptions)}. */
+    public CompletableFuture<Registration> register(String service, Instance instance,
+            RegisterOptions options) {
+        return core.cancellable(() -> new Registration(core, service, instance, options).open(),
+                Registration::close);
+    }
+
+    /** See {@link HoldfastClient#resolver}. */
+    public CompletableFuture<Resolver> resolver(String service) {
+        return tasks.submit(() -> client.resolver(service), Resolver::close);
+    }
+
+    private static void abandon(Lock lock) {
+        lock.hold().abandon();
+    }
+
+    /** Lets the caller reuse its array as soon as the method has returned. */
+    private static byte[] copy(byte[] value) {
+        return value == null ? null : value.clone();
+    }
+}

@@ -1,0 +1,82 @@
+package holdfast;
+
+import java.util.concurrent.CompletableFuture;
+
+/** Supplies the token for each attempt. Concurrent calls share one login, which runs on its own thread. */
+final class Authenticator {
+    private static final long WRONG_PASSWORD_MILLIS = 5000;
+    private static final long AUTH_OFF_MILLIS = 60_000;
+
+    /** The outcome of a login, which is reused until it expires. The failure is null after a success. */
+    private record Login(String password, String token, Failure failure, Deadline expiry) {
+    }
+
+    private final Core core;
+    private final String user;
+    private final Secret secret;
+    private CompletableFuture<Login> login; // guarded by this
+
+    Authenticator(Core core, Config config) {
+        this.core = core;
+        user = config.user();
+        secret = config.secret();
+    }
+
+    /** Returns an empty string if requests need no token. */
+    String token(Deadline deadline) throws Failure, InterruptedException {
+        if (user.isEmpty()) {
+            return secret.value();
+        }
+        CompletableFuture<Login> pending = currentLogin();
+        if (!Tasks.completes(pending, deadline)) {
+            throw Failure.temporary("no member has responded to the login");
+        }
+        Login outcome = Tasks.join(pending);
+        if (outcome.failure() != null) {
+            throw outcome.failure();
+        }
+        return outcome.token();
+    }
+
+    /** Returns whether an attempt that was sent with the token may succeed with fresh credentials. */
+    synchronized boolean recover(Failure failure, String token) {
+        if (!failure.is("invalid_token", "not_logged_in")
+                && !(failure.is("permission_denied") && token.isEmpty())) {
+            return false;
+        }
+        if (user.isEmpty()) {
+            return !secret.reload().equals(token);
+        }
+        if (login != null && login.isDone() && Tasks.join(login).token().equals(token)) {
+            login = null;
+        }
+        return true;
+    }
+
+    private synchronized CompletableFuture<Login> currentLogin() {
+        if (login == null || login.isDone() && isOutdated(Tasks.join(login))) {
+            login = core.tasks().submit(this::logIn);
+        }
+        return login;
+    }
+
+    private boolean isOutdated(Login last) {
+        return last.expiry().hasPassed()
+                || last.failure() != null && !secret.reload().equals(last.password());
+    }
+
+    private Login logIn() throws InterruptedException {
+        String password = secret.reload();
+        try {
+            Json request = Json.object().put("user", user).put("password", password);
+            String token = new Call(core, Call.Kind.LOGIN, "auth/logIn", request).run().text("token");
+            return new Login(password, token, null, Deadline.never());
+        } catch (RejectedException e) {
+            if (e.is("auth_off", "not_enabled")) {
+                return new Login(password, "", null, Deadline.in(AUTH_OFF_MILLIS));
+            }
+            long pause = e.is("wrong_password") ? WRONG_PASSWORD_MILLIS : 0;
+            return new Login(password, "", Failure.of(e), Deadline.in(pause));
+        }
+    }
+}

@@ -1,0 +1,127 @@
+package holdfast;
+
+/** One call and its retries. Once an attempt of a write was ambiguous, the call never reports a failure. */
+final class Call {
+    private static final long MIN_ATTEMPT_MILLIS = 500;
+    private static final long MIN_REMAINING_MILLIS = 50;
+    private static final int MAX_LOGINS = 2;
+
+    enum Kind {
+        /** Has no effect that matters if the response is lost. */
+        READ,
+        /** Like a read, but without a token. */
+        LOGIN,
+        /** A write that can be repeated. */
+        IDEMPOTENT,
+        /** A write that can be repeated only under a session. */
+        WRITE
+    }
+
+    private final Core core;
+    private final Kind kind;
+    private final String method;
+    private final Json body;
+
+    private Session.Slot slot;
+    private boolean lacksSession;
+    private boolean isAmbiguous;
+    private String token = "";
+    private int logins;
+
+    Call(Core core, Kind kind, String method, Json body) {
+        this.core = core;
+        this.kind = kind;
+        this.method = method;
+        this.body = body;
+    }
+
+    /** Returns whether an attempt may have taken effect without a response. */
+    boolean isAmbiguous() {
+        return isAmbiguous;
+    }
+
+    Json run() throws InterruptedException {
+        return run(core.timeoutMillis());
+    }
+
+    Json run(long timeoutMillis) throws InterruptedException {
+        core.prepare();
+        Deadline deadline = Deadline.in(timeoutMillis);
+        var backoff = new Backoff();
+        try {
+            while (true) {
+                try {
+                    return attempt(deadline);
+                } catch (Failure failure) {
+                    recover(failure);
+                    backoff.pause(deadline);
+                    if (deadline.remainingMillis() <= (isAmbiguous ? 0 : MIN_REMAINING_MILLIS)) {
+                        throw isAmbiguous ? unknown(failure) : new RejectedException("unavailable",
+                                "no member responded within " + timeoutMillis + " ms: "
+                                        + failure.getMessage());
+                    }
+                }
+            }
+        } finally {
+            closeSlot();
+        }
+    }
+
+    private Json attempt(Deadline deadline) throws Failure, InterruptedException {
+        if (kind == Kind.WRITE && slot == null && !lacksSession) {
+            slot = core.session().open(deadline).orElse(null);
+            lacksSession = slot == null;
+        }
+        token = kind == Kind.LOGIN ? "" : core.authenticator().token(deadline);
+        Json request = slot == null ? body : body.copy().put("call", slot.stamp());
+        Deadline limit = lacksSession || !core.members().hasSeveral() ? deadline
+                : deadline.atMost(Math.max(deadline.remainingMillis() / 2, MIN_ATTEMPT_MILLIS));
+        String address = core.members().current();
+        try {
+            return core.transport().post(address, method, request, token, limit);
+        } catch (Failure failure) {
+            core.members().report(address, failure);
+            throw failure;
+        }
+    }
+
+    /** Prepares the next attempt, or throws the outcome of the call. */
+    private void recover(Failure failure) {
+        if (failure.kind() == Failure.Kind.REJECTED) {
+            recoverFromRejection(failure);
+        } else if (failure.kind() == Failure.Kind.AMBIGUOUS) {
+            isAmbiguous = kind == Kind.IDEMPOTENT || kind == Kind.WRITE;
+            if (lacksSession) {
+                throw unknown(failure);
+            }
+        }
+    }
+
+    private void recoverFromRejection(Failure failure) {
+        if (slot != null && failure.isSessionExpired()) {
+            slot.expire();
+            closeSlot();
+            if (isAmbiguous) {
+                throw unknown(failure);
+            }
+        } else if (kind != Kind.LOGIN && logins < MAX_LOGINS
+                && core.authenticator().recover(failure, token)) {
+            logins++;
+        } else if (!isAmbiguous) {
+            throw failure.toRejection();
+        } else if (!failure.is("disk_full", "limit_exceeded")) { // Another member may have accepted it.
+            throw failure.settlesEarlierAttempts() ? failure.toRejection() : unknown(failure);
+        }
+    }
+
+    private void closeSlot() {
+        if (slot != null) {
+            slot.close();
+            slot = null;
+        }
+    }
+
+    private UnknownOutcomeException unknown(Failure last) {
+        return new UnknownOutcomeException(method + " may have taken effect: " + last.getMessage());
+    }
+}

@@ -1,0 +1,39 @@
+package holdfast;
+
+import java.util.concurrent.TimeUnit;
+
+/** A time limit on the monotonic clock. */
+record Deadline(long nanos) {
+    /** A century, which keeps differences of nanoseconds from overflowing. */
+    static final long MAX_MILLIS = TimeUnit.DAYS.toMillis(36_500);
+
+    static Deadline in(long millis) {
+        return new Deadline(System.nanoTime() + Math.min(millis, MAX_MILLIS) * 1_000_000);
+    }
+
+    static Deadline never() {
+        return in(MAX_MILLIS);
+    }
+
+    /** Returns the remaining time, rounded up, or 0. */
+    long remainingMillis() {
+        return Math.max(0, (nanos - System.nanoTime() + 999_999) / 1_000_000);
+    }
+
+    boolean hasPassed() {
+        return remainingMillis() == 0;
+    }
+
+    Deadline atMost(long millis) {
+        return remainingMillis() <= millis ? this : in(millis);
+    }
+
+    /** Waits on a monitor that the caller holds. Returns false if the deadline had already passed. */
+    boolean waitOn(Object monitor) throws InterruptedException {
+        long millis = remainingMillis();
+        if (millis > 0) {
+            monitor.wait(millis);
+        }
+        return millis > 0;
+    }
+}

@@ -1,0 +1,59 @@
+package holdfast;
+
+import java.lang.System.Logger.Level;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/** The lock of an election's leader. Closing it resigns. */
+public final class Leadership extends Lock {
+    private final CompletableFuture<Void> askedToResign = new CompletableFuture<>();
+    private final AtomicBoolean isWatching = new AtomicBoolean();
+
+    Leadership(Hold hold) {
+        super(hold);
+    }
+
+    /**
+     * Changes the value that observers see.
+     *
+     * @throws LockLostException if this client is not the leader
+     */
+    public void proclaim(String value) throws InterruptedException {
+        Json request = hold().identity().put("value", Arguments.text("the value", value));
+        try {
+            hold().use(new Call(hold().core(), Call.Kind.WRITE, "locks/proclaim", request)::run);
+        } catch (RejectedException e) {
+            throw e.is("not_holder") ? hold().lose() : e;
+        }
+    }
+
+    /** The asynchronous variant of {@link #proclaim}. */
+    public CompletableFuture<Void> proclaimAsync(String value) {
+        return hold().core().tasks().start(() -> proclaim(value));
+    }
+
+    /**
+     * Runs a callback on a thread of the client when an operator asks this leader to resign. The leader
+     * should then stop its work and call {@link #close}.
+     */
+    public void onAskedToResign(Runnable callback) {
+        Core core = hold().core();
+        core.callBack(askedToResign, callback);
+        if (isWatching.getAndSet(true)) {
+            return;
+        }
+        var subscription = new Subscription(core);
+        subscription.start(() -> Elections.watchHolders(subscription, name(), holders -> {
+            if (holders.stream().filter(holder -> holder.number("token") == token())
+                    .anyMatch(holder -> holder.flag("askedToResign"))) {
+                askedToResign.complete(null);
+            }
+        }));
+        subscription.ended().thenAccept(error -> {
+            if (!(error instanceof ClientClosedException)) {
+                Core.LOG.log(Level.WARNING, "cannot watch election " + name() + " for requests: " + error);
+            }
+        });
+        hold().released().thenRun(() -> subscription.close("watch"));
+    }
+}

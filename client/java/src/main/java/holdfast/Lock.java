@@ -1,0 +1,90 @@
+package holdfast;
+
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * A held distributed lock, which any thread can use and release. The lock is not reentrant.
+ *
+ * <p>A process can pause at any time, even directly after {@link #isSafe}. To prevent late writes, use
+ * {@link #transact}, or pass the {@link #token} to the protected resource.
+ */
+public class Lock implements AutoCloseable {
+    private final Hold hold;
+
+    Lock(Hold hold) {
+        this.hold = hold;
+    }
+
+    /** Returns the name of the lock. */
+    public final String name() {
+        return hold.name();
+    }
+
+    /** Returns the fencing token, which is higher than that of every earlier grant. */
+    public final long token() {
+        return hold.token();
+    }
+
+    /**
+     * Returns whether the lock's lease is certain not to have expired. The check reads the clock, so it is
+     * correct immediately after a pause or a suspend. Once the result is false, it stays false.
+     */
+    public final boolean isSafe() {
+        return hold.isSafe();
+    }
+
+    /**
+     * Runs a callback on a thread of the client when the work must stop, because the lock was lost or the
+     * client was closed. If that has already happened, the callback starts immediately. To interrupt the
+     * work, pass {@code Thread.currentThread()::interrupt}.
+     */
+    public final void onLost(Runnable callback) {
+        hold.core().callBack(hold.stopSignal(), callback);
+    }
+
+    /**
+     * Runs a transaction only if the lock is still held, which the cluster checks atomically.
+     *
+     * @throws LockLostException if the lock is not held, in which case nothing was written
+     */
+    public final Transaction.Result transact(Transaction transaction) throws InterruptedException {
+        Transaction fenced = Transaction.when(Compare.holds(name(), token())).then(Step.nested(transaction));
+        Json outcome = hold.use(() -> new Keys(hold.core()).transact(fenced));
+        if (!outcome.flag("succeeded")) {
+            throw hold.lose();
+        }
+        return Transaction.Result.from(outcome.list("steps").get(0).get("transaction"),
+                outcome.number("revision"));
+    }
+
+    /** The asynchronous variant of {@link #transact}. */
+    public final CompletableFuture<Transaction.Result> transactAsync(Transaction transaction) {
+        return hold.core().tasks().submit(() -> transact(transaction));
+    }
+
+    /**
+     * Releases the lock. Stop the work first. This method also works in an interrupted thread and after the
+     * client was closed. If no member is reachable, the method fails after the client's timeout, and the lock
+     * is free after its TTL at the latest. Further calls have no effect.
+     *
+     * @throws LockLostException if the lock was lost, so the work may have overlapped with another holder
+     */
+    @Override
+    public final void close() {
+        Tasks.join(closeAsync());
+    }
+
+    /** The asynchronous variant of {@link #close}. Cancelling the future does not stop the release. */
+    public final CompletableFuture<Void> closeAsync() {
+        return hold.release();
+    }
+
+    @Override
+    public final String toString() {
+        return getClass().getSimpleName() + "[name=" + name() + ", token=" + token() + "]";
+    }
+
+    final Hold hold() {
+        return hold;
+    }
+}

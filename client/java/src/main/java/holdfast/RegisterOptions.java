@@ -1,0 +1,56 @@
+package holdfast;
+
+import java.time.Duration;
+
+/** The immutable options of a registration. Each method returns a changed copy. See docs/SERVICES.md. */
+public final class RegisterOptions {
+    private static final RegisterOptions DEFAULTS =
+            new RegisterOptions(Leases.DEFAULT_TTL_MILLIS, Json.object()).health(Health.PASSING);
+
+    private final long ttlMillis;
+    private final Json fields;
+
+    private RegisterOptions(long ttlMillis, Json fields) {
+        this.ttlMillis = ttlMillis;
+        this.fields = fields;
+    }
+
+    /** Returns the options of a passing instance with a TTL of 10 s and no health check. */
+    public static RegisterOptions defaults() {
+        return DEFAULTS;
+    }
+
+    /** Sets how long the instance outlives a process that has crashed. The client renews the lease. */
+    public RegisterOptions ttl(Duration ttl) {
+        return new RegisterOptions(Arguments.millis("the TTL", ttl, Leases.MIN_TTL_MILLIS), fields);
+    }
+
+    /** Sets the initial health. */
+    public RegisterOptions health(Health health) {
+        return with("health", health.json());
+    }
+
+    /** Makes the instance critical whenever {@link Registration#setHealth} was not called for this long. */
+    public RegisterOptions ttlCheck(Duration interval) {
+        return with("check", Json.object().put("kind", "ttl")
+                .put("intervalMs", Arguments.millis("the check interval", interval, 1)));
+    }
+
+    /** Keeps traffic away from the instance while it is critical or lost, even if no other one is left. */
+    public RegisterOptions strictHealth() {
+        return with("strictHealth", true);
+    }
+
+    long ttlMillis() {
+        return ttlMillis;
+    }
+
+    /** Returns a copy of the options as fields of the instance. */
+    Json fields() {
+        return fields.copy();
+    }
+
+    private RegisterOptions with(String field, Object value) {
+        return new RegisterOptions(ttlMillis, fields().put(field, value));
+    }
+}

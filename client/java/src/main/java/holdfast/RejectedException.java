@@ -1,0 +1,30 @@
+package holdfast;
+
+import java.util.List;
+
+/** The call had no effect. */
+public final class RejectedException extends HoldfastException {
+    private static final long serialVersionUID = 1;
+
+    private final String code;
+    private final String detail;
+
+    RejectedException(String code, String detail) {
+        super(code + ": " + detail);
+        this.code = code;
+        this.detail = detail;
+    }
+
+    /** Returns a code from docs/ERRORS.md, such as {@code revision_mismatch} or {@code unavailable}. */
+    public String code() {
+        return code;
+    }
+
+    String detail() {
+        return detail;
+    }
+
+    boolean is(String... codes) {
+        return List.of(codes).contains(code);
+    }
+}

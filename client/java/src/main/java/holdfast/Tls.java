@@ -1,0 +1,80 @@
+package holdfast;
+
+import java.io.IOException;
+import java.lang.System.Logger.Level;
+import java.security.GeneralSecurityException;
+import java.util.List;
+import javax.net.ssl.KeyManager;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLHandshakeException;
+import javax.net.ssl.TrustManager;
+
+/** The TLS mode of a client, and a context that follows the renewals of its certificate files. */
+final class Tls {
+    enum Mode { OFF, OPTIONAL, REQUIRED }
+
+    private final Mode mode;
+    /** Null if the context never changes. */
+    private final TlsFiles files;
+
+    // Guarded by this.
+    private SSLContext context;
+    private List<Long> version;
+    private Deadline nextCheck = Deadline.in(0);
+
+    Tls(Mode mode, SSLContext context) {
+        this.mode = mode;
+        this.files = null;
+        this.context = context;
+    }
+
+    Tls(Mode mode, TlsFiles files) {
+        this.mode = mode;
+        this.files = files;
+        load();
+    }
+
+    /** Also serves plaintext clients, for which HttpClient would otherwise load all of the system's CAs. */
+    static Tls withoutVerification(Mode mode) {
+        try {
+            SSLContext context = SSLContext.getInstance("TLS");
+            context.init(new KeyManager[0], new TrustManager[] {MemberTrust.acceptingAny()}, null);
+            return new Tls(mode, context);
+        } catch (GeneralSecurityException e) {
+            throw new IllegalStateException("this Java runtime does not support TLS", e);
+        }
+    }
+
+    boolean isOn() {
+        return mode != Mode.OFF;
+    }
+
+    /** A member without TLS responds with a handshake_failure alert. A bad certificate has other alerts. */
+    boolean allowsPlaintextAfter(SSLHandshakeException error) {
+        return mode == Mode.OPTIONAL && String.valueOf(error.getMessage()).endsWith("handshake_failure");
+    }
+
+    /** Returns a new context after a file has changed, but keeps the old one while the files are unusable. */
+    synchronized SSLContext context() {
+        if (files != null && nextCheck.hasPassed()) {
+            nextCheck = Deadline.in(1000);
+            try {
+                if (!files.version().equals(version)) {
+                    load();
+                }
+            } catch (IllegalArgumentException e) {
+                Core.LOG.log(Level.WARNING, "keeping the previous TLS files: " + e.getMessage());
+            }
+        }
+        return context;
+    }
+
+    private void load() {
+        version = files.version();
+        try {
+            context = files.load();
+        } catch (GeneralSecurityException | IOException e) {
+            throw new IllegalArgumentException("cannot use the TLS files: " + e.getMessage(), e);
+        }
+    }
+}

@@ -1,0 +1,122 @@
+package holdfast;
+
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * A sequence of events that continues on another member after a failure, without gaps or duplicates. A slow
+ * consumer pauses the stream, so the watch uses a bounded amount of memory.
+ *
+ * <p>After the last event, every read throws the reason for the end. That is a {@link ClientClosedException},
+ * or a {@link RejectedException} such as {@code compacted} or {@code history_changed}.
+ *
+ * @param <T> the type of the events
+ */
+public final class Watch<T> implements AutoCloseable {
+    private static final int CAPACITY = 16;
+
+    private final Tasks tasks;
+    private final Subscription subscription;
+
+    // Guarded by this.
+    private final Deque<T> events = new ArrayDeque<>();
+    /** The future to which the first event was offered. Only a future that accepts it consumes it. */
+    private CompletableFuture<T> recipient;
+    private Throwable end;
+
+    Watch(Core core, Subscription subscription) {
+        tasks = core.tasks();
+        this.subscription = subscription;
+        subscription.ended().thenAccept(this::end);
+    }
+
+    /** Waits for the next event. */
+    public T take() throws InterruptedException {
+        return next(Deadline.never()).orElseThrow();
+    }
+
+    /** Waits for the next event. The result is empty if none arrives in time. */
+    public Optional<T> poll(Duration timeout) throws InterruptedException {
+        return next(Deadline.in(Arguments.millis("the timeout", timeout, 0)));
+    }
+
+    /** Returns the next event. A future that is cancelled or times out does not consume an event. */
+    public CompletableFuture<T> takeAsync() {
+        var result = new CompletableFuture<T>();
+        CompletableFuture<T> offer = tasks.submit(() -> offerTo(result));
+        result.whenComplete((event, error) -> {
+            offer.cancel(true);
+            wake();
+        });
+        // An event that is already queued must not complete the result on the caller's thread.
+        offer.whenCompleteAsync((event, error) -> {
+            if (error == null) {
+                result.complete(event);
+            } else {
+                result.completeExceptionally(error);
+            }
+        }, tasks);
+        return result;
+    }
+
+    /** Ends the watch, and discards the events that were not taken. */
+    @Override
+    public void close() {
+        subscription.close("watch");
+    }
+
+    synchronized void add(T event) throws InterruptedException {
+        while (events.size() >= CAPACITY) {
+            wait();
+        }
+        events.add(event);
+        notifyAll();
+    }
+
+    private synchronized Optional<T> next(Deadline deadline) throws InterruptedException {
+        if (!awaitEvent(deadline)) {
+            return Optional.empty();
+        }
+        notifyAll();
+        return Optional.of(events.remove());
+    }
+
+    private synchronized T offerTo(CompletableFuture<T> result) throws InterruptedException {
+        awaitEvent(Deadline.never());
+        recipient = result;
+        return events.element();
+    }
+
+    private boolean awaitEvent(Deadline deadline) throws InterruptedException {
+        if (Thread.interrupted()) {
+            throw new InterruptedException();
+        }
+        do {
+            if (recipient != null && recipient.isDone()) {
+                if (!recipient.isCompletedExceptionally() && recipient.join() == events.element()) {
+                    events.remove();
+                }
+                recipient = null;
+                notifyAll();
+            }
+            if (end instanceof ClientClosedException || end != null && events.isEmpty()) {
+                throw end instanceof RuntimeException error ? error : new IllegalStateException(end);
+            } else if (recipient == null && !events.isEmpty()) {
+                return true;
+            }
+        } while (deadline.waitOn(this));
+        return false;
+    }
+
+    private synchronized void end(Throwable cause) {
+        end = cause;
+        notifyAll();
+    }
+
+    private synchronized void wake() {
+        notifyAll();
+    }
+}

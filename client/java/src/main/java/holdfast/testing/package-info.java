@@ -1,0 +1,2 @@
+/** Runs a real Holdfast server for the tests of your own code. */
+package holdfast.testing;
