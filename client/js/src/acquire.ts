@@ -1,0 +1,152 @@
+// Ref: docs/CLIENT_PROTOCOL.md, "Acquiring a lock".
+import { hostname } from "node:os";
+
+import type { Core } from "./core.js";
+import { hasCode, invalid, RejectedError } from "./errors.js";
+import type { Lease } from "./leases.js";
+import { now } from "./time.js";
+import type { CallOptions } from "./types.js";
+import * as check from "./validate.js";
+import type { Limits } from "./waiting.js";
+import { wholeMs } from "./wire.js";
+
+export interface CampaignOptions extends CallOptions {
+  /** Cancels the wait. After the grant, it only aborts `lock.signal`, and the lock stays held. */
+  signal?: AbortSignal | undefined;
+  /** How long the lock outlives a holder that has crashed or is cut off. The default is 10 s. */
+  ttlMs?: number | undefined;
+  /**
+   * The longest wait, after which the call fails with `wait_timed_out`. With 0, a busy lock fails with
+   * `lock_held`. By default, the wait is unlimited and continues through outages.
+   */
+  waitMs?: number | undefined;
+  /** The lock delay: how long the lock stays unavailable after this holder has lost it. */
+  delayMs?: number | undefined;
+  /** A label for people. The default is HOST:PID. */
+  owner?: string | undefined;
+}
+
+export interface LockOptions extends CampaignOptions {
+  /** Acquires a read lock, which excludes only exclusive holders. */
+  shared?: boolean | undefined;
+  /** Acquires one permit of a semaphore with this many permits. */
+  permits?: number | undefined;
+  /** Further locks, which are granted together under one token. */
+  also?: readonly string[] | undefined;
+  /** The name of a run that is granted only once. Later requests fail with `lock_held`. */
+  once?: string | undefined;
+  /** The minimum hold time, counted from the grant. It outlasts the release. */
+  atLeastMs?: number | undefined;
+}
+
+/** @internal */
+export const campaignChecks = {
+  ttlMs: check.durationFrom(100),
+  waitMs: check.durationFrom(0),
+  delayMs: check.durationFrom(0),
+  owner: check.text,
+};
+
+/** @internal */
+export const lockChecks = {
+  ...campaignChecks,
+  shared: check.flag,
+  permits: check.integer(1, 2 ** 32 - 1),
+  also: check.arrayOf(check.nonEmptyText),
+  once: check.nonEmptyText,
+  atLeastMs: check.durationFrom(0),
+};
+
+/** @internal */
+export interface Grant {
+  readonly name: string;
+  readonly token: bigint;
+  readonly lease: Lease;
+}
+
+const DEFAULT_TTL_MS = 10_000;
+const HEARTBEAT_MS = 1000;
+/** The cluster's clock can lag during an election, so the wait also ends locally after this margin. */
+const WAIT_MARGIN_MS = 500;
+/** Each request has a new lease, so the attempt number never needs to increase. */
+const ATTEMPT = 1;
+
+/** @internal Waits for a lock, or for the leadership if `value` is given. A failure leaves no claim. */
+export async function acquire(core: Core, name: string, options: LockOptions, limits: Limits, value?: string):
+    Promise<Grant> {
+  check.nonEmptyText("the lock name", name);
+  const request = describeRequest(name, options, value);
+  const waitUntil = request.queue ? now() + (options.waitMs ?? Infinity) : Infinity;
+  const waiting = request.queue ? { signal: limits.signal, deadline: waitUntil + WAIT_MARGIN_MS } : limits;
+  const ttlMs = options.ttlMs ?? DEFAULT_TTL_MS;
+
+  let lease = await core.leases.grant(ttlMs, limits);
+  try {
+    for (;;) {
+      const token = await claim(core, request, lease, waitUntil, waiting);
+      if (token !== undefined) return { name, token, lease };
+      lease = await core.leases.grant(ttlMs, waiting);
+    }
+  } catch (error) {
+    if (!request.queue || !hasCode(error, "unavailable")) throw error;
+    throw new RejectedError("wait_timed_out",
+      `lock ${name} was not granted within ${String(options.waitMs)} ms`);
+  }
+}
+
+function describeRequest(lock: string, options: LockOptions, value: string | undefined):
+    { lock: string; queue: boolean } & Record<string, unknown> {
+  const { shared, permits, also, once } = options;
+  if (shared && permits !== undefined) throw invalid("pass either shared or permits, not both");
+  let mode = shared ? "shared" : "exclusive";
+  if (permits !== undefined) mode = "permit";
+  if (value !== undefined) mode = "candidate";
+  return {
+    lock, mode, permits, once, value,
+    also: also && [...also],
+    attempt: ATTEMPT,
+    queue: options.waitMs !== 0,
+    owner: options.owner ?? `${hostname()}:${String(process.pid)}`,
+    delayMs: wholeMs(options.delayMs),
+    atLeastMs: wholeMs(options.atLeastMs),
+  };
+}
+
+/** Returns the token, or undefined if the lease has ended. Removes the claim unless it returns a token. */
+async function claim(core: Core, request: { lock: string }, lease: Lease, waitUntil: number, limits: Limits):
+    Promise<bigint | undefined> {
+  const { rpc, leases } = core;
+  const send = async (): Promise<bigint | undefined> => {
+    const waitMs = waitUntil === Infinity ? undefined : wholeMs(Math.max(waitUntil - now(), 1));
+    const body = { acquire: { ...request, lease: lease.id, waitMs } };
+    let token;
+    // The stream is read to its end, so that its connection can be reused.
+    for await (const event of rpc.stream("streams/acquire", body, HEARTBEAT_MS, limits)) {
+      if (event.name === "granted") token = BigInt(event.data.token);
+    }
+    return token;
+  };
+  try {
+    const token = await rpc.retry(limits, send);
+    await confirm(core, lease, limits);
+    limits.signal.throwIfAborted();
+    if (!lease.ended.aborted) return token;
+  } catch (error) {
+    if (!hasCode(error, "lease_not_found")) {
+      const cancellation = { lock: request.lock, lease: lease.id, attempt: ATTEMPT };
+      leases.revoke(lease, (cleanup) => rpc.call("locks/cancel", cancellation, cleanup));
+      throw error;
+    }
+  }
+  lease.end();
+  return undefined;
+}
+
+/** A grant can arrive long after it was made. Waits until the lease is safe or has ended. */
+async function confirm({ rpc }: Core, lease: Lease, limits: Limits): Promise<void> {
+  for (let neededMs = lease.ttlMs / 3; !lease.ended.aborted && lease.safeMs() <= neededMs; neededMs = 0) {
+    if (await lease.changed.wait(limits)) continue;
+    limits.signal.throwIfAborted();
+    throw rpc.timedOut();
+  }
+}

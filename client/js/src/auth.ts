@@ -1,0 +1,73 @@
+// Ref: docs/CLIENT_PROTOCOL.md, "Authentication".
+import { hasCode, RejectedError } from "./errors.js";
+import { Failure } from "./failure.js";
+import type { Credentials } from "./options.js";
+import { now } from "./time.js";
+import { type Limits, settles } from "./waiting.js";
+
+const WRONG_PASSWORD_PAUSE_MS = 5000;
+const AUTH_OFF_PAUSE_MS = 60_000;
+
+type LogIn = (request: { user: string; password: string }) => Promise<{ token: string }>;
+
+/** Supplies the token for each attempt. Concurrent calls share one login. */
+export class Auth {
+  readonly #credentials: Credentials;
+  readonly #send: LogIn;
+  #loginToken: string | undefined;
+  #login: Promise<void> | undefined;
+  #anonymousUntil = 0;
+  #wrong: { password: string; message: string; until: number } | undefined;
+
+  constructor(credentials: Credentials, send: LogIn) {
+    this.#credentials = credentials;
+    this.#send = send;
+  }
+
+  /** Throws Failure if a login is needed and does not succeed within the limits. */
+  async token(limits: Limits): Promise<string | undefined> {
+    const { password, token } = this.#credentials;
+    if (!password) return token?.reveal();
+    if (this.#loginToken === undefined && now() >= this.#anonymousUntil) {
+      password.reload();
+      const login = this.#login ??= this.#logIn(password.reveal())
+        .finally(() => { this.#login = undefined; });
+      if (!await settles(login, limits)) throw new Failure("temporary", "the login did not finish");
+      await login;
+    }
+    return this.#loginToken;
+  }
+
+  /** Handles the failure of an attempt with `used`. Returns true if another token may succeed. */
+  recover(failure: Failure, used: string | undefined): boolean {
+    const needsLogin = failure.code === "permission_denied" && used === undefined;
+    if (!needsLogin && !failure.concernsCredentials) return false;
+    const { password, token } = this.#credentials;
+    if (token) {
+      token.reload();
+      return token.reveal() !== used;
+    }
+    if (this.#loginToken === used) this.#loginToken = undefined;
+    this.#anonymousUntil = 0;
+    return password !== undefined;
+  }
+
+  async #logIn(password: string): Promise<void> {
+    if (this.#wrong?.password === password && now() < this.#wrong.until) {
+      throw new Failure("rejected", this.#wrong.message, "wrong_password");
+    }
+    try {
+      this.#loginToken = (await this.#send({ user: this.#credentials.user, password })).token;
+    } catch (error) {
+      if (!(error instanceof RejectedError)) throw error;
+      if (hasCode(error, "auth_off", "not_enabled")) {
+        this.#anonymousUntil = now() + AUTH_OFF_PAUSE_MS;
+        return;
+      }
+      if (error.code === "wrong_password") {
+        this.#wrong = { password, message: error.message, until: now() + WRONG_PASSWORD_PAUSE_MS };
+      }
+      throw Failure.fromError({ code: error.code, message: error.message });
+    }
+  }
+}

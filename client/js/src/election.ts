@@ -1,0 +1,74 @@
+// Leader election, which is a lock with a value. Ref: docs/LOCKS.md.
+import { isDeepStrictEqual } from "node:util";
+
+import type { Grant } from "./acquire.js";
+import type { Core } from "./core.js";
+import { hasCode } from "./errors.js";
+import { Lock } from "./lock.js";
+import { Subscription } from "./subscription.js";
+import type { CallOptions } from "./types.js";
+import * as check from "./validate.js";
+import type { Holders } from "./wire.js";
+
+/** The leader of an election. */
+export interface Leader {
+  readonly value: string;
+  readonly owner: string;
+  readonly token: bigint;
+}
+
+/** The lock that the winner of an election holds. release() resigns. */
+export class Leadership extends Lock {
+  readonly #core: Core;
+  readonly #asked = new AbortController();
+  /** Aborts when an operator asks this leader to resign. The leader should finish its work and release. */
+  readonly askedToResign: AbortSignal = this.#asked.signal;
+
+  /** @internal */
+  constructor(core: Core, grant: Grant, signal: AbortSignal | undefined) {
+    super(core, grant, signal);
+    this.#core = core;
+    const subscription = new Subscription(core.rpc, this.signal);
+    core.supervise(`watching the election ${this.name}`, this.signal, async () => {
+      for await (const holders of holdersOf(subscription, this.name)) {
+        if (holders.some((one) => one.askedToResign && BigInt(one.token) === this.token)) this.#asked.abort();
+      }
+    });
+  }
+
+  /** Changes the value that observers receive, or rejects with LockLostError. */
+  proclaim(value: string, options: CallOptions = {}): Promise<void> {
+    return this.#core.run(options, {}, async (limits) => {
+      check.text("the value", value);
+      this.throwUnlessHeld();
+      const request = { lock: this.name, token: this.token, value };
+      try {
+        await this.#core.writer.write("locks/proclaim", request, limits);
+      } catch (error) {
+        throw hasCode(error, "not_holder") ? this.lose("the cluster has rejected its fencing token") : error;
+      }
+    });
+  }
+}
+
+async function* holdersOf(subscription: Subscription, lock: string): AsyncGenerator<Holders, void> {
+  for await (const event of subscription.events(() => ({ locks: { lock, holdersOnly: true } }))) {
+    if (event.name === "locks") yield event.data.locks[0]?.holders ?? [];
+  }
+}
+
+/** @internal */
+export function toLeader([holder]: Holders): Leader | undefined {
+  return holder && { value: holder.value, owner: holder.owner, token: BigInt(holder.token) };
+}
+
+/** @internal Yields the current leader, and then each change. */
+export async function* leaders(subscription: Subscription, name: string):
+    AsyncGenerator<[Leader | undefined], void> {
+  let last: Leader | undefined | null = null;
+  for await (const holders of holdersOf(subscription, name)) {
+    const leader = toLeader(holders);
+    if (!isDeepStrictEqual(leader, last)) yield [leader];
+    last = leader;
+  }
+}

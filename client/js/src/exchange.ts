@@ -1,0 +1,120 @@
+import type { ClientRequest, IncomingMessage } from "node:http";
+import { isIP, type Socket } from "node:net";
+import { TLSSocket } from "node:tls";
+
+import { messageOf } from "./errors.js";
+import { Failure } from "./failure.js";
+import type { Member } from "./members.js";
+import { afterInput } from "./time.js";
+import { ignore, onAbort } from "./waiting.js";
+
+const CONNECT_TIMEOUT_MS = 1000;
+
+/**
+ * One HTTP request and its response. The request is written only to an established connection, so that
+ * a failure before that moment is certain to have had no effect. The caller must call close().
+ */
+export class Exchange {
+  readonly #request: ClientRequest;
+  readonly #member: Member;
+  readonly #head: Promise<IncomingMessage>;
+  readonly #unlinkSignal: () => void;
+  #rejectHead: (error: Error) => void = ignore;
+  #cancelTimer = ignore;
+  #cancelConnectTimer = ignore;
+  #response: IncomingMessage | undefined;
+  #chunks: AsyncIterator<string, undefined> | undefined;
+  #error: Error | undefined;
+  #isSent = false;
+
+  constructor(request: ClientRequest, member: Member, body: string, signal: AbortSignal) {
+    this.#request = request;
+    this.#member = member;
+    this.#head = new Promise((resolve, reject) => {
+      this.#rejectHead = reject;
+      request.on("response", (response) => {
+        // setEncoding() holds back a character that is split between chunks.
+        resolve(this.#response = response.setEncoding("utf8").on("error", ignore));
+      });
+    });
+    request.on("error", (error) => { this.#fail(error); });
+    request.on("socket", (socket) => { this.#sendWhenConnected(socket, body); });
+    this.#unlinkSignal = onAbort(signal, () => { this.#fail(new Error("the request was cancelled")); });
+  }
+
+  /** The code of the system or TLS error that ended the exchange. */
+  get errorCode(): string | undefined {
+    return (this.#error as NodeJS.ErrnoException | undefined)?.code;
+  }
+
+  /** Fails the exchange after the given time, unless another call replaces the limit. */
+  limit(timeMs: number): void {
+    this.#cancelTimer();
+    this.#cancelTimer = afterInput(timeMs, () => { this.#fail(new Error("no response in time")); });
+  }
+
+  async status(): Promise<number> {
+    return (await this.#head).statusCode ?? 0;
+  }
+
+  /** Returns the next part of the body, or undefined at its end. Unread input stays in the socket. */
+  async read(): Promise<string | undefined> {
+    this.#chunks ??= (await this.#head)[Symbol.asyncIterator]();
+    return (await this.#chunks.next()).value;
+  }
+
+  /** Returns the whole body, or undefined if the body is not JSON. */
+  async readJson(): Promise<unknown> {
+    let text = "";
+    for (let chunk; (chunk = await this.read()) !== undefined;) text += chunk;
+    try {
+      return JSON.parse(text) as unknown;
+    } catch {
+      return undefined;
+    }
+  }
+
+  /** Classifies an error that one of the methods above has thrown. */
+  failure(error: unknown): Failure {
+    const message = `${this.#member.name}: ${messageOf(this.#error ?? error)}`;
+    return new Failure(this.#isSent ? "ambiguous" : "temporary", message);
+  }
+
+  /** A connection with an unread response is destroyed instead of reused. */
+  close(): void {
+    this.#unlinkSignal();
+    this.#cancelTimer();
+    this.#cancelConnectTimer();
+    if (!this.#response?.readableEnded) this.#request.destroy();
+  }
+
+  #sendWhenConnected(socket: Socket, body: string): void {
+    socket.unref();
+    const send = (): void => {
+      if (this.#error) return;
+      this.#isSent = true;
+      this.#request.end(body);
+    };
+    if (this.#request.reusedSocket) {
+      send();
+      return;
+    }
+    const startTimer = (): void => {
+      if (this.#error) return;
+      this.#cancelConnectTimer = afterInput(CONNECT_TIMEOUT_MS, () => {
+        this.#fail(new Error("no connection within 1 s"));
+      });
+    };
+    if (isIP(this.#member.address.host)) startTimer();
+    else socket.once("lookup", startTimer);
+    socket.once("connect", () => { this.#cancelConnectTimer(); });
+    socket.once(socket instanceof TLSSocket ? "secureConnect" : "connect", send);
+  }
+
+  #fail(error: Error): void {
+    this.#error ??= error;
+    this.#rejectHead(error);
+    // After a complete response, the connection may already serve another request.
+    if (!this.#response?.complete) this.#request.destroy();
+  }
+}

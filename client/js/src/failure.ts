@@ -1,0 +1,64 @@
+import { RejectedError } from "./errors.js";
+import { isObject } from "./validate.js";
+import type { ErrorBody } from "./wire.js";
+
+const BUSY = ["overloaded", "not_committed", "session_window_full"];
+const TEMPORARY = [...BUSY, "unavailable", "not_leader", "stopping"];
+const SERVER_FAULTS = ["corrupt", "storage", "state_differs", "wrong_cluster"];
+const CREDENTIALS = ["not_logged_in", "invalid_token", "wrong_password"];
+
+/** The failure of one attempt. Ref: docs/CLIENT_PROTOCOL.md, "The outcome of an attempt". */
+export class Failure extends Error {
+  /** Set if the credentials have changed since the attempt, or a new login can change them. */
+  hasNewCredentials = false;
+
+  constructor(
+    readonly kind: "temporary" | "ambiguous" | "rejected",
+    message: string,
+    readonly code = "unavailable",
+    readonly reason?: string,
+  ) {
+    super(message);
+  }
+
+  /** Classifies a member's error. An `ended` event has no HTTP status. */
+  static fromError({ code, message, reason }: ErrorBody, status = 0): Failure {
+    if (TEMPORARY.includes(code)) return new Failure("temporary", message, code);
+    const isKnown = code === "disk_full" || code === "invalid_argument" || SERVER_FAULTS.includes(code);
+    const kind = code === "unknown" || (status >= 500 && !isKnown) ? "ambiguous" : "rejected";
+    return new Failure(kind, message, code, reason === "" ? undefined : reason);
+  }
+
+  /** Classifies a response that is not a success. Without an error body, a proxy may have sent it. */
+  static fromResponse(source: string, status: number, body: unknown): Failure {
+    const error = isObject(body) ? body["error"] : undefined;
+    if (isObject(error) && typeof error["code"] === "string" && typeof error["message"] === "string") {
+      return Failure.fromError(error as unknown as ErrorBody, status);
+    }
+    const detail = typeof error === "string" ? error.slice(0, 200) : "the body is not a Holdfast response";
+    return new Failure("ambiguous", `${source} returned HTTP status ${String(status)}: ${detail}`);
+  }
+
+  get suggestsAnotherMember(): boolean {
+    return this.kind !== "rejected" && !BUSY.includes(this.code);
+  }
+
+  get concernsCredentials(): boolean {
+    return CREDENTIALS.includes(this.code);
+  }
+
+  /** True for a rejection by one member's limits. Another member may have accepted an earlier attempt. */
+  get concernsCapacity(): boolean {
+    return this.code === "disk_full" || this.code === "limit_exceeded";
+  }
+
+  /** True for a rejection that precedes the session's check for a repeated write. */
+  get hidesEarlierOutcome(): boolean {
+    return this.concernsCredentials || this.reason === "session_expired"
+      || ["permission_denied", "not_enabled", ...SERVER_FAULTS].includes(this.code);
+  }
+
+  toRejection(): RejectedError {
+    return new RejectedError(this.code, this.message, this.reason);
+  }
+}

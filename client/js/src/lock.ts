@@ -1,0 +1,156 @@
+// Ref: docs/CLIENT_PROTOCOL.md, "Holding and releasing a lock".
+import type { Grant } from "./acquire.js";
+import type { Core } from "./core.js";
+import { hasCode, LockLostError, messageOf } from "./errors.js";
+import { type Step, toTransactionResult, transactionRequest, type TransactionResult } from "./keys.js";
+import type { Lease } from "./leases.js";
+import { idempotent } from "./rpc.js";
+import { after, keepAlive } from "./time.js";
+import type { CallOptions } from "./types.js";
+import { callChecks, fields } from "./validate.js";
+import { ignore, onAbort, Scope, settles } from "./waiting.js";
+import { range } from "./wire.js";
+
+/** Timers stop during a suspend, so the lease is checked at least this often. */
+const CHECK_INTERVAL_MS = 1000;
+
+/** A held distributed lock. It is renewed until release(), or until it is lost. */
+export class Lock implements AsyncDisposable {
+  readonly name: string;
+  /** The fencing token. Pass it to the resources that the lock protects. */
+  readonly token: bigint;
+  /**
+   * Aborts when the work must stop: the lock is lost or released, the request's signal has aborted,
+   * or the client is closing. After a loss, the reason is a LockLostError.
+   */
+  readonly signal: AbortSignal;
+
+  readonly #core: Core;
+  readonly #lease: Lease;
+  readonly #work: Scope;
+  #loss: LockLostError | undefined;
+  #release: Promise<void> | undefined;
+  #cancelTimer = ignore;
+
+  /** @internal */
+  constructor(core: Core, { name, token, lease }: Grant, signal: AbortSignal | undefined) {
+    this.name = name;
+    this.token = token;
+    this.#core = core;
+    this.#lease = lease;
+    this.#work = new Scope(signal, core.lifetime.closing);
+    this.signal = this.#work.signal;
+    core.lifetime.lockAcquired();
+    lease.endsWhenUnsafe = true;
+    onAbort(lease.ended, () => {
+      this.#cancelTimer();
+      if (!this.#release) this.lose(String(lease.ended.reason));
+    });
+    this.#checkLease();
+  }
+
+  /**
+   * Returns whether the lock is certainly still held. It reads the clock, so it is correct immediately
+   * after a blocked event loop or a suspend. Once it has returned false, it never returns true.
+   */
+  isSafe(): boolean {
+    return !this.#release && this.#lease.safeMs() > 0;
+  }
+
+  /** Runs the steps atomically if the cluster finds the lock still held, or rejects with LockLostError. */
+  transact(steps: readonly Step[], options: CallOptions = {}): Promise<TransactionResult> {
+    return this.#core.run(options, {}, async (limits) => {
+      const fence = { range: range(this.name), relation: "equal", lockToken: this.token };
+      const request = transactionRequest({ then: steps }, fence);
+      this.throwUnlessHeld();
+      const response = await this.#core.writer.write("config/transact", request, limits);
+      if (!response.succeeded) throw this.lose("the cluster has rejected its fencing token");
+      return toTransactionResult(response);
+    });
+  }
+
+  /**
+   * Releases the lock, or rejects with LockLostError if the lock was lost. Further calls have the same
+   * result. The signal ends only the caller's wait, and the release continues.
+   */
+  async release(options: CallOptions = {}): Promise<void> {
+    fields("the options", options, callChecks);
+    const release = this.#release ??= this.#releaseOnce(options.timeoutMs);
+    if (!await settles(release, { signal: options.signal })) options.signal?.throwIfAborted();
+    await release;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release();
+  }
+
+  /** @internal Runs the work and then releases the lock. A loss takes precedence over the work's error. */
+  async runAndRelease<T>(work: () => T | Promise<T>): Promise<T> {
+    const [outcome] = await Promise.allSettled([(async () => work())()]);
+    try {
+      await this.release();
+    } catch (error) {
+      if (!(error instanceof LockLostError)) {
+        // The lock was held throughout the work, and an error would suggest that the work did not run.
+        this.#core.config.warn(`lock ${this.name} was not released and will expire: ${messageOf(error)}`);
+      } else if (outcome.status === "rejected" && outcome.reason !== error) {
+        throw new LockLostError(error.message, { cause: outcome.reason });
+      } else {
+        throw error;
+      }
+    }
+    if (outcome.status === "rejected") throw outcome.reason;
+    return outcome.value;
+  }
+
+  /** @internal Ends the lease in the cluster, as an expiry would. */
+  revokeLease(options: CallOptions): Promise<void> {
+    return this.#core.run(options, {}, async (limits) => {
+      try {
+        await this.#core.rpc.call("leases/revoke", { lease: this.#lease.id }, limits);
+      } catch (error) {
+        if (!hasCode(error, "lease_not_found")) throw error;
+      }
+      this.#lease.end();
+    });
+  }
+
+  /** @internal */
+  protected throwUnlessHeld(): void {
+    if (!this.isSafe()) throw this.#loss ?? new LockLostError(`lock ${this.name} has been released`);
+  }
+
+  /** @internal */
+  protected lose(reason: string): LockLostError {
+    const loss = this.#loss ??= new LockLostError(`lock ${this.name} was lost: ${reason}`);
+    if (!this.#release) this.#lease.end(reason);
+    this.#work.abort(loss);
+    return loss;
+  }
+
+  #checkLease(): void {
+    const safeMs = this.#lease.safeMs();
+    if (safeMs === 0) return;
+    this.#cancelTimer = after(Math.min(safeMs, CHECK_INTERVAL_MS), () => { this.#checkLease(); });
+  }
+
+  async #releaseOnce(timeoutMs: number | undefined): Promise<void> {
+    const { rpc, leases, lifetime } = this.#core;
+    // The application's abort listeners run below. If one calls release(), this promise must be stored.
+    await Promise.resolve();
+    const call = idempotent(this.#core.limits(lifetime.stopped, timeoutMs));
+    try {
+      if (this.#lease.safeMs() === 0) throw this.lose(String(this.#lease.ended.reason));
+      this.#work.abort(new LockLostError(`lock ${this.name} has been released`));
+      const request = { lock: this.name, token: this.token };
+      await keepAlive(lifetime.track(rpc.call("locks/release", request, call)));
+    } catch (error) {
+      if (!hasCode(error, "not_holder", "lock_not_found")) throw error;
+      // Under a safe lease, the earlier ambiguous attempt explains why the token is missing.
+      if (!call.isAmbiguous || this.#lease.safeMs() === 0) throw this.lose("another client has removed it");
+    } finally {
+      leases.revoke(this.#lease);
+      await lifetime.lockReleased();
+    }
+  }
+}

@@ -1,0 +1,130 @@
+// Typed access to a copy of keys.
+import type { Entry } from "./keys.js";
+import { BOOLEAN, DURATION, FLOAT, type Format, INTEGER } from "./parse.js";
+
+/** @internal Reports each mistake once. All snapshots of one follow() share a reporter. */
+export class Reporter {
+  readonly #prefix: string;
+  readonly #warn: (message: string) => void;
+  readonly #malformed = new WeakSet<Entry>();
+  #hasReportedPrefix = false;
+
+  constructor(prefix: string, warn: (message: string) => void) {
+    this.#prefix = prefix;
+    this.#warn = warn;
+  }
+
+  missing(key: string): void {
+    if (this.#hasReportedPrefix || key.startsWith(this.#prefix)) return;
+    this.#hasReportedPrefix = true;
+    this.#warn(`the key "${key}" is outside the followed prefix "${this.#prefix}": use the full key`);
+  }
+
+  /** The message omits the value, because the value may be a secret. */
+  malformed(entry: Entry, expected: string): void {
+    if (this.#malformed.has(entry)) return;
+    this.#malformed.add(entry);
+    this.#warn(`the value of ${JSON.stringify(entry.key)} is not ${expected}, so the default is used`);
+  }
+}
+
+/** @internal */
+export interface Copy {
+  readonly revision: bigint;
+  readonly entries: ReadonlyMap<string, Entry>;
+  readonly reporter: Reporter;
+}
+
+/**
+ * Maps full keys to values. A typed getter returns `fallback` if the key is missing or its value is
+ * malformed. A malformed value is also logged, once.
+ */
+export abstract class Values implements Iterable<[string, string]> {
+  /** @internal */
+  protected abstract copy(): Copy;
+
+  /** The revision of the last change to the copy. */
+  get revision(): bigint {
+    return this.copy().revision;
+  }
+
+  get size(): number {
+    return this.copy().entries.size;
+  }
+
+  has(key: string): boolean {
+    return this.#find(key) !== undefined;
+  }
+
+  keys(): IterableIterator<string> {
+    return this.copy().entries.keys();
+  }
+
+  *[Symbol.iterator](): IterableIterator<[string, string]> {
+    for (const [key, entry] of this.copy().entries) yield [key, entry.text];
+  }
+
+  get(key: string): string | undefined {
+    return this.#find(key)?.text;
+  }
+
+  getBytes(key: string): Uint8Array | undefined {
+    const entry = this.#find(key);
+    return entry && Buffer.from(entry.value);
+  }
+
+  getString<T>(key: string, fallback: T): string | T {
+    const entry = this.#find(key);
+    if (entry && Buffer.from(entry.text).equals(entry.value)) return entry.text;
+    if (entry) this.copy().reporter.malformed(entry, "UTF-8 text");
+    return fallback;
+  }
+
+  getInt<T>(key: string, fallback: T): number | T {
+    return this.#parsed(key, fallback, INTEGER);
+  }
+
+  getFloat<T>(key: string, fallback: T): number | T {
+    return this.#parsed(key, fallback, FLOAT);
+  }
+
+  /** Accepts true/false, yes/no, on/off and 1/0, in any case. */
+  getBool<T>(key: string, fallback: T): boolean | T {
+    return this.#parsed(key, fallback, BOOLEAN);
+  }
+
+  /** Returns milliseconds, from a value such as 500ms, 10s or 1m30s. */
+  getDurationMs<T>(key: string, fallback: T): number | T {
+    return this.#parsed(key, fallback, DURATION);
+  }
+
+  #find(key: string): Entry | undefined {
+    const { entries, reporter } = this.copy();
+    const entry = entries.get(key);
+    if (!entry) reporter.missing(key);
+    return entry;
+  }
+
+  #parsed<V, T>(key: string, fallback: T, format: Format<V>): V | T {
+    const entry = this.#find(key);
+    const value = entry && format.parse(entry.text);
+    if (entry && value === undefined) this.copy().reporter.malformed(entry, format.expected);
+    return value ?? fallback;
+  }
+}
+
+/** The keys under a prefix at one revision. A snapshot never changes. */
+export class Snapshot extends Values {
+  readonly #copy: Copy;
+
+  /** @internal */
+  constructor(copy: Copy) {
+    super();
+    this.#copy = copy;
+  }
+
+  /** @internal */
+  protected override copy(): Copy {
+    return this.#copy;
+  }
+}

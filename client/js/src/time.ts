@@ -1,0 +1,59 @@
+// Clocks and timers. No timer of the SDK keeps the process alive, except through keepAlive().
+import { performance } from "node:perf_hooks";
+
+/** Node runs a timer with a longer delay after 1 ms. */
+const MAX_TIMER_MS = 2 ** 31 - 1;
+
+/** The monotonic time in milliseconds. Deadlines use this clock. */
+export function now(): number {
+  return performance.now();
+}
+
+/** A point in time. Node's monotonic clock stops during a suspend, so the wall clock is read too. */
+export class Instant {
+  readonly monotonic = now();
+  readonly #wall = Date.now();
+
+  elapsedMs(): number {
+    return Math.max(now() - this.monotonic, Date.now() - this.#wall);
+  }
+}
+
+/** Runs `action` after a delay of any length, and returns a function that cancels the timer. */
+export function after(delayMs: number, action: () => void): () => void {
+  let timer: NodeJS.Timeout | undefined;
+  const start = (leftMs: number): void => {
+    const next = leftMs > MAX_TIMER_MS ? () => { start(leftMs - MAX_TIMER_MS); } : action;
+    timer = setTimeout(next, Math.min(Math.max(Math.ceil(leftMs), 0), MAX_TIMER_MS)).unref();
+  };
+  if (delayMs !== Infinity) start(delayMs);
+  return () => { clearTimeout(timer); };
+}
+
+/**
+ * Like after(), but processes pending input first. After a blocked event loop, Node runs timers
+ * before it reads the response that has arrived in time.
+ */
+export function afterInput(delayMs: number, action: () => void): () => void {
+  let immediate: NodeJS.Immediate | undefined;
+  const cancel = after(delayMs, () => { immediate = setImmediate(action); });
+  return () => {
+    cancel();
+    clearImmediate(immediate);
+  };
+}
+
+/** Keeps the process alive until the promise settles. */
+export async function keepAlive<T>(promise: Promise<T>): Promise<T> {
+  const timer = setInterval(() => undefined, MAX_TIMER_MS);
+  try {
+    return await promise;
+  } finally {
+    clearInterval(timer);
+  }
+}
+
+/** The pause after a number of consecutive failures: exponential, with a random factor from 0.5 to 1. */
+export function backoffMs(failures: number, firstMs = 20, maxMs = 500): number {
+  return Math.min(firstMs * 2 ** (failures - 1), maxMs) * (0.5 + Math.random() / 2);
+}

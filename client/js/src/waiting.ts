@@ -1,0 +1,125 @@
+// Waits that an AbortSignal can end, without leaving listeners on the signal.
+import { after, now } from "./time.js";
+
+/** What ends a wait: the signal, or the monotonic time `deadline`. */
+export interface Limits {
+  readonly signal: AbortSignal;
+  readonly deadline: number;
+}
+
+export const ignore = (): void => undefined;
+
+const actionsBySignal = new WeakMap<AbortSignal, Set<() => void>>();
+
+function runActions(this: AbortSignal): void {
+  for (const action of actionsBySignal.get(this) ?? []) action();
+}
+
+/**
+ * Runs `action` when the signal aborts, or immediately if it has aborted. Returns a function that undoes
+ * the registration. All actions of a signal share one listener, because Node warns about more than ten.
+ */
+export function onAbort(signal: AbortSignal | undefined, action: () => void): () => void {
+  if (signal?.aborted) action();
+  if (!signal || signal.aborted) return ignore;
+  const actions = actionsBySignal.get(signal) ?? new Set();
+  if (actions.size === 0) {
+    actionsBySignal.set(signal, actions);
+    signal.addEventListener("abort", runActions, { once: true });
+  }
+  actions.add(action);
+  return () => {
+    if (actions.delete(action) && actions.size === 0) signal.removeEventListener("abort", runActions);
+  };
+}
+
+/** An AbortController that also aborts with any of its parents. Node 18 lacks AbortSignal.any(). */
+export class Scope {
+  readonly #controller = new AbortController();
+  readonly #links: (() => void)[] = [];
+  readonly signal: AbortSignal = this.#controller.signal;
+
+  constructor(...parents: (AbortSignal | undefined)[]) {
+    for (const parent of parents) {
+      if (!this.signal.aborted) this.#links.push(onAbort(parent, () => { this.abort(parent?.reason); }));
+    }
+  }
+
+  abort(reason?: unknown): void {
+    this.detach();
+    this.#controller.abort(reason);
+  }
+
+  /** Removes the scope from its parents, which may live much longer. */
+  detach(): void {
+    for (const unlink of this.#links.splice(0)) unlink();
+  }
+}
+
+/** Waits until the promise settles or a limit is reached. Returns true in the first case. Never rejects. */
+export async function settles(promise: Promise<unknown>, limits: Partial<Limits>): Promise<boolean> {
+  const cleanups: (() => void)[] = [];
+  try {
+    return await new Promise((resolve) => {
+      const succeed = (): void => { resolve(true); };
+      const giveUp = (): void => { resolve(false); };
+      promise.then(succeed, succeed);
+      cleanups.push(onAbort(limits.signal, giveUp), after((limits.deadline ?? Infinity) - now(), giveUp));
+    });
+  } finally {
+    for (const cleanup of cleanups) cleanup();
+  }
+}
+
+/** Resolves after the delay, or earlier if the signal aborts. */
+export async function pause(delayMs: number, signal: AbortSignal): Promise<void> {
+  await settles(new Promise(ignore), { signal, deadline: now() + delayMs });
+}
+
+/** A queue of waiting tasks, like a condition variable. */
+export class Waiters {
+  readonly #queue = new Set<() => void>();
+
+  /** Returns true if the task was woken, and false if a limit was reached first. */
+  async wait(limits: Partial<Limits>): Promise<boolean> {
+    let wake = ignore;
+    await settles(new Promise<void>((resolve) => this.#queue.add(wake = resolve)), limits);
+    return !this.#queue.delete(wake);
+  }
+
+  /** Wakes the task that has waited longest. Returns false if no task is waiting. */
+  wakeOne(): boolean {
+    const [wake] = this.#queue;
+    wake?.();
+    return wake !== undefined && this.#queue.delete(wake);
+  }
+
+  wakeAll(): void {
+    while (this.wakeOne());
+  }
+}
+
+/** Admits a limited number of tasks at a time, in order of arrival. */
+export class Semaphore {
+  readonly #waiters = new Waiters();
+  #free: number;
+
+  constructor(permits: number) {
+    this.#free = permits;
+  }
+
+  /** Rejects with the signal's reason, or with `timedOut()`, if a limit is reached before the task starts. */
+  async run<T>(limits: Limits, timedOut: () => Error, task: () => Promise<T>): Promise<T> {
+    if (this.#free > 0) {
+      this.#free--;
+    } else if (!await this.#waiters.wait(limits)) {
+      limits.signal.throwIfAborted();
+      throw timedOut();
+    }
+    try {
+      return await task();
+    } finally {
+      if (!this.#waiters.wakeOne()) this.#free++;
+    }
+  }
+}

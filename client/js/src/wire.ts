@@ -1,0 +1,99 @@
+// The JSON of the /v1/ API, limited to the fields that the SDK reads.
+import type { Data } from "./types.js";
+
+/** A number below 2^53, and a decimal string otherwise. BigInt() accepts both. */
+export type Int64 = number | string;
+export type Bytes = string | { base64: string };
+
+export interface ErrorBody { code: string; message: string; reason?: string }
+
+export interface KeyValue {
+  key: Bytes;
+  value: Bytes;
+  createRevision: Int64;
+  modRevision: Int64;
+  version: Int64;
+}
+
+export interface Change { entry: KeyValue; deleted: boolean }
+
+export interface Transacted {
+  revision: Int64;
+  succeeded: boolean;
+  steps: { deleted?: Int64; range?: { entries: KeyValue[]; more: boolean } }[];
+}
+
+export type Holders = { token: Int64; owner: string; value: string; askedToResign: boolean }[];
+export interface LockState { holders: Holders }
+
+export interface Instance {
+  id: string;
+  address: string;
+  port: number;
+  weight: number;
+  health: "passing" | "warning" | "critical";
+  tags: string[];
+  metadata: { key: string; value: string }[];
+  ports: { name: string; port: number }[];
+  zone: string;
+  version: string;
+  strictHealth: boolean;
+}
+
+export interface InstanceChange { instance: Instance; removed: boolean; unroutable?: boolean }
+
+/** The response of each method. */
+export interface Responses {
+  "auth/logIn": { token: string };
+  "config/delete": { deleted: Int64 };
+  "config/get": { revision: Int64; epoch: Int64; entries: KeyValue[]; next?: { get: object } };
+  "config/put": { revision: Int64 };
+  "config/transact": Transacted;
+  "leases/grant": { lease: Int64; ttlMs: Int64 };
+  "leases/keepAlive": { ttlMs: Int64[]; instances?: number[] };
+  "leases/revoke": object;
+  "locks/cancel": object;
+  "locks/proclaim": object;
+  "locks/release": object;
+  "locks/show": { locks: LockState[] };
+  "registry/deregister": object;
+  "registry/mark": object;
+  "registry/register": { revision: Int64 };
+}
+
+export type Method = keyof Responses;
+
+/** An event of streams/watch or streams/acquire. Readers ignore the names that are missing here. */
+export type StreamEvent =
+  | { name: "started"; data: { clusterId: Int64 } }
+  | { name: "watching"; data: { startRevision: Int64; seen?: { clusterId: Int64; epoch: Int64 } } }
+  | { name: "keys"; data: { changes: Change[]; nextRevision: Int64; epoch: Int64; more: boolean } }
+  | { name: "service"; data: { changes: InstanceChange[]; complete: boolean; lost: string[] } }
+  | { name: "locks"; data: { locks: LockState[] } }
+  | { name: "cluster"; data: { endpoints: string[] } }
+  | { name: "granted"; data: { token: Int64 } }
+  | { name: "ended"; data: { error: ErrorBody } }
+  | { name: "heartbeat" | "leaderLost" | "leaderFound"; data: object };
+
+/** Omits undefined fields, and sends a bigint as a decimal string. */
+export function serialize(request: object): string {
+  return JSON.stringify(request, (_key, value: unknown) => typeof value === "bigint" ? String(value) : value);
+}
+
+export function encode(data: Data): Bytes {
+  if (typeof data === "string") return data;
+  return { base64: Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString("base64") };
+}
+
+export function decode(bytes: Bytes): Buffer {
+  return typeof bytes === "string" ? Buffer.from(bytes) : Buffer.from(bytes.base64, "base64");
+}
+
+export function range(key: Data, isPrefix = false): object {
+  return isPrefix ? { prefix: encode(key) } : { key: encode(key) };
+}
+
+/** The API accepts only whole milliseconds. */
+export function wholeMs(durationMs: number | undefined): number | undefined {
+  return durationMs === undefined ? undefined : Math.ceil(durationMs);
+}
