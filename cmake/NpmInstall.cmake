@@ -1,5 +1,5 @@
-# Installs the web console's npm packages outside the source tree. Include this file in a script, or run it to install
-# the test tools too and to fail if that is not possible:
+# Installs the npm packages of the web console or the TypeScript SDK outside the source tree. Include this file in a
+# script, or run it to install the test tools too and to fail if that is not possible:
 #   cmake -DSOURCE=console -DMODULES=dir -P NpmInstall.cmake
 cmake_minimum_required(VERSION 3.25)
 
@@ -27,7 +27,7 @@ function(holdfast_npm_install source modules seconds error)
     return()
   endif()
 
-  message(STATUS "Installing the web console's npm packages")
+  message(STATUS "Installing the npm packages of ${source}")
   file(REMOVE_RECURSE ${modules})
   file(COPY ${source}/package.json ${source}/package-lock.json DESTINATION ${modules})
   # By default, npm waits for minutes if the registry is unreachable. No package needs its install script.
@@ -35,7 +35,7 @@ function(holdfast_npm_install source modules seconds error)
                           --fetch-retries=1 --fetch-retry-mintimeout=500 --fetch-timeout=15000
                   WORKING_DIRECTORY ${modules} TIMEOUT ${seconds}
                   RESULT_VARIABLE status OUTPUT_VARIABLE output ERROR_VARIABLE output)
-  if(status EQUAL 0)
+  if(status EQUAL 0 AND EXISTS ${modules}/node_modules/esbuild)
     # esbuild's program is an optional dependency, so npm succeeds even if that download fails.
     execute_process(COMMAND ${NODE} -e "require('esbuild').transformSync('')" WORKING_DIRECTORY ${modules}
                     RESULT_VARIABLE status OUTPUT_VARIABLE output ERROR_VARIABLE output)

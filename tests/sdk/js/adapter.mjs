@@ -1,0 +1,206 @@
+// The conformance adapter of the TypeScript SDK. ../README.md specifies the protocol.
+import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Client, ClientClosedError, LockLostError, RejectedError, UnknownOutcomeError } from "holdfast";
+
+const CANCELLED = new Error("cancelled by the suite");
+const GETTERS = {
+  string: "getString",
+  int: "getInt",
+  float: "getFloat",
+  bool: "getBool",
+  duration: "getDurationMs",
+};
+
+let client;
+const handles = new Map();
+const cancellations = new Map();
+
+const bytes = (text) => Buffer.from(text, "hex");
+const hex = (value) => Buffer.from(value).toString("hex");
+const bigint = (number) => (number === undefined ? undefined : BigInt(number));
+
+function emit(message) {
+  // JSON.stringify rejects a bigint, so each one is written as a marked string and then unquoted.
+  const line = JSON.stringify(message, (_, value) => (typeof value === "bigint" ? `\0${value}` : value));
+  process.stdout.write(`${line.replace(/"\\u0000(\d+)"/g, "$1")}\n`);
+}
+
+function emitOnAbort(signal, message, isExpected = () => false) {
+  const report = () => isExpected() || emit(message);
+  if (signal.aborted) report();
+  else signal.addEventListener("abort", report);
+}
+
+function errorKind(error) {
+  if (error === CANCELLED || error instanceof ClientClosedError) return "cancelled";
+  if (error instanceof RejectedError) return "rejected";
+  if (error instanceof UnknownOutcomeError) return "unknown";
+  return error instanceof LockLostError ? "lost" : "other";
+}
+
+function errorJson(error) {
+  const kind = errorKind(error);
+  return { kind, code: error.code, message: kind === "other" ? error.stack : error.message };
+}
+
+function entryJson(entry) {
+  return { key: entry.key, value: hex(entry.value), revision: entry.modRevision };
+}
+
+function snapshotJson(snapshot) {
+  const values = [...snapshot.keys()].map((key) => [key, hex(snapshot.getBytes(key))]);
+  return { revision: snapshot.revision, values: Object.fromEntries(values) };
+}
+
+function toCompare({ key, value, revision }) {
+  return value === undefined ? { key, modRevision: BigInt(revision) } : { key, value: bytes(value) };
+}
+
+function toStep({ key, value }) {
+  return value === undefined ? { delete: key } : { put: key, value: bytes(value) };
+}
+
+/** Emits an event for each item of the watch, in the background. */
+function forward(handle, watch, toEvent) {
+  handles.set(handle, watch);
+  (async () => {
+    for await (const item of watch) emit({ handle, ...toEvent(item) });
+  })().catch((error) => emit({ handle, event: "ended", error: errorJson(error) }));
+}
+
+function lockOptions(request) {
+  const cancellation = new AbortController();
+  cancellations.set(request.id, cancellation);
+  return {
+    signal: cancellation.signal,
+    ttlMs: request.ttl_ms,
+    waitMs: request.try ? 0 : request.wait_ms,
+    delayMs: request.delay_ms,
+  };
+}
+
+function hold(handle, lock) {
+  handles.set(handle, lock);
+  // release() aborts the signal too, but the work has stopped by then.
+  emitOnAbort(lock.signal, { handle, event: "interrupted" }, () => !cancellations.has(handle));
+  return { token: lock.token };
+}
+
+const operations = {
+  connect({ endpoints, timeout_ms, discovery, certs, ca, user, password_file }) {
+    const files = { certs, ca, passwordFile: password_file };
+    client = new Client({ endpoints, timeoutMs: timeout_ms, discover: discovery, user, ...files });
+  },
+
+  close: () => client.close(),
+
+  async release({ handle }) {
+    const target = handles.get(handle);
+    cancellations.delete(handle);
+    await (target.release ?? target.deregister ?? target.close).call(target);
+  },
+
+  async get({ key }) {
+    const entry = await client.get(key);
+    return { entry: entry ? entryJson(entry) : null };
+  },
+
+  list: async ({ prefix }) => ({ entries: (await client.list(prefix)).entries.map(entryJson) }),
+
+  async put({ key, value, expected }) {
+    return { revision: await client.put(key, bytes(value), { expected: bigint(expected) }) };
+  },
+
+  async delete({ key }) {
+    await client.delete(key);
+  },
+
+  async transact({ handle, compares = [], then, otherwise = [] }) {
+    const steps = { then: then.map(toStep), otherwise: otherwise.map(toStep) };
+    const result = await (handle === undefined
+      ? client.transact({ compares: compares.map(toCompare), ...steps })
+      : handles.get(handle).transact(steps.then));
+    return { succeeded: result.succeeded };
+  },
+
+  async watch({ id, prefix, from }) {
+    const watch = await client.watch(prefix, { prefix: true, from: bigint(from) });
+    const changeJson = ({ entry, deleted }) => ({ key: entry.key, value: deleted ? null : hex(entry.value) });
+    forward(id, watch, ({ revision, changes }) => ({
+      event: "revision",
+      revision,
+      changes: changes.map(changeJson),
+    }));
+  },
+
+  async follow({ id, prefix, block_ms }) {
+    async function onChange(snapshot) {
+      emit({ handle: id, event: "changed", ...snapshotJson(snapshot) });
+      // The callback yields, because a blocked event loop may cost the lock. safety_test.mjs tests that case.
+      if (block_ms) await sleep(block_ms);
+    }
+    handles.set(id, await client.follow(prefix, { onChange }));
+  },
+
+  snapshot({ handle }) {
+    const settings = handles.get(handle);
+    return { age_ms: Math.round(settings.ageMs), ...snapshotJson(settings.snapshot()) };
+  },
+
+  setting({ handle, key, type, default: fallback }) {
+    return { value: handles.get(handle)[GETTERS[type]](key, fallback) };
+  },
+
+  async lock(request) {
+    const { id, name, shared, permits, also, once, at_least_ms } = request;
+    const options = { ...lockOptions(request), shared, permits, also, once, atLeastMs: at_least_ms };
+    return hold(id, await client.lock(name, options));
+  },
+
+  async campaign(request) {
+    const leadership = await client.campaign(request.name, request.value, lockOptions(request));
+    emitOnAbort(leadership.askedToResign, { handle: request.id, event: "asked_to_resign" });
+    return hold(request.id, leadership);
+  },
+
+  cancel: ({ handle }) => cancellations.get(handle)?.abort(CANCELLED),
+
+  is_safe: ({ handle }) => ({ safe: handles.get(handle).isSafe() }),
+
+  proclaim: ({ handle, value }) => handles.get(handle).proclaim(value),
+
+  leader: async ({ name }) => ({ value: (await client.leader(name))?.value ?? null }),
+
+  async observe({ id, name }) {
+    forward(id, await client.observe(name), (leader) => ({ event: "leader", value: leader?.value ?? null }));
+  },
+
+  async register({ id, service, instance, address, port, ttl_ms, weight, check_ms }) {
+    const options = { id: instance, address, port, ttlMs: ttl_ms, weight, checkIntervalMs: check_ms };
+    handles.set(id, await client.register(service, options));
+  },
+
+  set_health: ({ handle, health }) => handles.get(handle).setHealth(health),
+
+  async resolver({ id, service }) {
+    handles.set(id, await client.resolver(service));
+  },
+
+  pick({ handle }) {
+    const instance = handles.get(handle).pick();
+    return { instance: instance?.id ?? null, address: instance?.address, port: instance?.port };
+  },
+};
+
+async function serve(request) {
+  try {
+    emit({ id: request.id, ok: (await operations[request.op](request)) ?? {} });
+  } catch (error) {
+    emit({ id: request.id, error: errorJson(error) });
+  }
+}
+
+createInterface({ input: process.stdin })
+  .on("line", (line) => serve(JSON.parse(line)))
+  .on("close", () => process.exit(0));

@@ -1,0 +1,85 @@
+// ESLint, and the packed file as a project outside the checkout uses it.
+import assert from "node:assert/strict";
+import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { it } from "node:test";
+import { APP, describeWithMember, run, temporaryDirectory } from "./fixtures.mjs";
+
+const PACKAGE = join(APP, "../package");
+const TOOLS = join(APP, "../tools/node_modules");
+const README_OUTPUT = [/^\d+n true 4\n8081\n$/, /^deployed\n$/, /^jobs\/1 queued\n$/, /^false true\n$/];
+
+const COMMONJS_PROGRAM = `
+  const { Client, RejectedError } = require("holdfast");
+  const { startServer } = require("holdfast/testing");
+  import("holdfast").then(async (imported) => {
+    const client = new Client();
+    await client.put("loader", "require");
+    const { text } = await client.get("loader");
+    console.log(text, imported.RejectedError === RejectedError, typeof startServer);
+    await client.close();
+  });`;
+
+const TYPE_CHECKS = `
+  import { Client } from "holdfast";
+  export async function check(client: Client): Promise<bigint> {
+    // @ts-expect-error A revision is a bigint.
+    await client.put("key", "value", { expected: 1 });
+    // @ts-expect-error The key may be missing.
+    console.log((await client.get("key")).text);
+    return client.withLock("lock", async (lock) => lock.token);
+  }`;
+
+async function createProject(test) {
+  const project = temporaryDirectory(test);
+  const packed = join(PACKAGE, readdirSync(PACKAGE).find((name) => name.endsWith(".tgz")));
+  writeFileSync(join(project, "package.json"), "{}");
+  await run("npm", ["install", "--offline", "--no-audit", "--no-update-notifier", packed], { cwd: project });
+  return project;
+}
+
+describeWithMember("package", (member) => {
+  const runNode = async (cwd, file) => {
+    const env = { HOLDFAST_ENDPOINTS: member.endpoint, HOLDFAST_TIMEOUT: "60s" };
+    return (await run(process.execPath, [file], { cwd, env })).stdout;
+  };
+
+  it("ESLint accepts the SDK, the tests and the example", async (test) => {
+    const cwd = temporaryDirectory(test);
+    cpSync(PACKAGE, cwd, { recursive: true });
+    for (const file of readdirSync(APP).filter((name) => name.endsWith(".mjs"))) {
+      cpSync(join(APP, file), join(cwd, file));
+    }
+    await run(join(TOOLS, ".bin/eslint"), ["--max-warnings", "0", "."], { cwd });
+  });
+
+  it("has no dependencies, and require() and import load the same classes", async (test) => {
+    const project = await createProject(test);
+    const list = (path) => readdirSync(join(project, path)).filter((name) => !name.startsWith("."));
+    assert.deepEqual(list("node_modules"), ["holdfast"]);
+    assert.deepEqual(list("node_modules/holdfast").sort(), ["README.md", "dist", "package.json"]);
+    writeFileSync(join(project, "main.cjs"), COMMONJS_PROGRAM);
+    assert.equal(await runNode(project, "main.cjs"), "require true function\n");
+  });
+
+  it("the README's code passes tsc --strict and runs", async (test) => {
+    const project = await createProject(test);
+    mkdirSync(join(project, "node_modules/@types"));
+    symlinkSync(join(TOOLS, "@types/node"), join(project, "node_modules/@types/node"));
+    const readme = readFileSync(join(project, "node_modules/holdfast/README.md"), "utf8");
+    assert.ok(readme.includes(readdirSync(PACKAGE).find((name) => name.endsWith(".tgz"))), "the file name");
+    const blocks = [...readme.matchAll(/^```ts\n(.*?)^```/gms)].map(([, code]) => code);
+    assert.equal(blocks.length, README_OUTPUT.length);
+
+    const files = blocks.map((code, index) => {
+      writeFileSync(join(project, `readme${index}.mts`), code.replace("127.0.0.1:2379", member.endpoint));
+      return `readme${index}.mts`;
+    });
+    writeFileSync(join(project, "types.cts"), TYPE_CHECKS);
+    const options = ["--strict", "--module", "node16", "--target", "es2022", "--lib", "es2022"];
+    await run(join(TOOLS, ".bin/tsc"), [...options, ...files, "types.cts"], { cwd: project });
+    for (const [index, expected] of README_OUTPUT.entries()) {
+      assert.match(await runNode(project, `readme${index}.mjs`), expected);
+    }
+  });
+});

@@ -1,0 +1,133 @@
+// A blocked event loop, lost locks, 64-bit integers and secrets.
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { request as httpRequest } from "node:http";
+import { createInterface } from "node:readline";
+import { text } from "node:stream/consumers";
+import { it } from "node:test";
+import { inspect } from "node:util";
+import { LockLostError } from "holdfast";
+import { loseLock } from "holdfast/testing";
+import { connect, describeWithMember, LONG_TTL_MS, serve, until } from "./fixtures.mjs";
+
+const SHORT_TTL_MS = 3000;
+/** A double cannot represent the numbers that directly follow this one. */
+const OFFSET = 2n ** 60n;
+
+function blockEventLoop(milliseconds) {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, milliseconds);
+}
+
+/** Starts a proxy that adds OFFSET to the member's tokens and revisions, and subtracts it in requests. */
+function serveLargeIntegers(test, endpoint) {
+  const fields = /("(?:token|\w*[rR]evision)": ?)([1-9]\d*)/g;
+  const add = (line) => line.replace(fields, (_, key, n) => `${key}"${BigInt(n) + OFFSET}"`);
+  const subtract = (body) => body.replace(/"(11529215046068\d{5})"/g, (_, n) => `${BigInt(n) - OFFSET}`);
+  return serve(test, async (request, response) => {
+    const options = { method: "POST", headers: { "content-type": "application/json" }, agent: false };
+    const forwarded = httpRequest(`http://${endpoint}${request.url}`, options, (reply) => {
+      response.writeHead(reply.statusCode, { "content-type": reply.headers["content-type"] });
+      createInterface({ input: reply })
+        .on("line", (line) => response.write(`${add(line)}\n`))
+        .on("close", () => response.end())
+        .on("error", () => response.destroy());
+    });
+    forwarded.on("error", () => response.destroy());
+    response.on("close", () => forwarded.destroy());
+    forwarded.end(subtract(await text(request)));
+  });
+}
+
+describeWithMember("safety", (member) => {
+  it("a lock is unsafe after a blocked event loop, before any timer has fired", async (test) => {
+    const client = member.connect(test);
+    const lock = await client.lock("blocked", { ttlMs: SHORT_TTL_MS });
+    assert.equal(lock.isSafe(), true);
+    blockEventLoop(SHORT_TTL_MS * 0.9);
+    assert.equal(lock.isSafe(), false);
+    await assert.rejects(lock.transact([{ put: "blocked", value: "late" }]), LockLostError);
+    assert.ok(lock.signal.reason instanceof LockLostError);
+    await assert.rejects(lock.release(), LockLostError);
+    assert.equal(await client.get("blocked"), undefined);
+  });
+
+  it("withLock() reports a loss that synchronous work has not noticed", async (test) => {
+    const work = () => blockEventLoop(SHORT_TTL_MS * 0.9);
+    await assert.rejects(member.connect(test).withLock("busy", work, { ttlMs: SHORT_TTL_MS }), LockLostError);
+  });
+
+  it("a lock is unsafe after a suspend, and stays unsafe", async (test) => {
+    const lock = await member.connect(test).lock("suspended", { ttlMs: LONG_TTL_MS });
+    const afterSuspend = Date.now() + LONG_TTL_MS;
+    const now = test.mock.method(Date, "now", () => afterSuspend);
+    assert.equal(lock.isSafe(), false);
+    now.mock.restore();
+    assert.equal(lock.isSafe(), false);
+    await assert.rejects(lock.release(), LockLostError);
+  });
+
+  it("a wall clock that is set back does not extend a lock", async (test) => {
+    const lock = await member.connect(test).lock("set-back", { ttlMs: SHORT_TTL_MS });
+    const anHourAgo = Date.now() - 3_600_000;
+    test.mock.method(Date, "now", () => anHourAgo);
+    blockEventLoop(SHORT_TTL_MS * 0.9);
+    assert.equal(lock.isSafe(), false);
+    await assert.rejects(lock.release(), LockLostError);
+  });
+
+  it("withLock() reports the loss instead of the AbortError that stopped the work", async (test) => {
+    const work = (lock) => Promise.all([once(process, "never", { signal: lock.signal }), loseLock(lock)]);
+    await assert.rejects(member.connect(test).withLock("lost", work), LockLostError);
+  });
+
+  it("withLock() passes on the result or the error of the work, and releases the lock", async (test) => {
+    const client = member.connect(test);
+    const failure = new Error("the work failed");
+    const fail = () => Promise.reject(failure);
+    await assert.rejects(client.withLock("work", fail, { ttlMs: LONG_TTL_MS }), (error) => error === failure);
+    assert.equal(await client.withLock("work", () => 42, { waitMs: 0 }), 42);
+  });
+
+  it("tokens and revisions above 2^53 are exact in both directions", async (test) => {
+    const direct = member.connect(test);
+    const client = connect(test, await serveLargeIntegers(test, member.endpoint));
+    const first = await client.put("large", "1");
+    assert.equal(first, OFFSET + (await direct.get("large")).modRevision);
+    assert.equal((await client.get("large")).modRevision, first);
+    const second = await client.put("large", "2", { expected: first });
+    const watch = await client.watch("large", { from: second });
+    assert.equal((await watch.next()).value.revision, second);
+
+    const lock = await client.lock("large");
+    assert.equal(lock.token, OFFSET + BigInt((await member.lockState("large")).holders[0].token));
+    const { revision } = await lock.transact([{ put: "large", value: "3" }]);
+    assert.equal(revision, OFFSET + (await direct.get("large")).modRevision);
+    await lock.release();
+    await client.close();
+  });
+
+  it("secrets appear in no error, log message or inspected object", async (test) => {
+    const secret = "correct-horse-battery-staple";
+    const output = [];
+    const logger = { warn: (message) => output.push(message) };
+    const received = [];
+    const broken = await serve(test, async (request) => {
+      received.push(`${request.headers.authorization} ${await text(request)}`);
+      request.socket.destroy();
+    });
+    for (const credentials of [{ token: secret }, { user: "app", password: secret }]) {
+      const client = connect(test, broken, { logger, ...credentials });
+      const controller = new AbortController();
+      const call = client.get("key", { signal: controller.signal }).catch((error) => error);
+      await until(() => received.splice(0).join().includes(secret), "the secret is sent");
+      output.push(await client.get("key", { timeoutMs: 300 }).catch((error) => error), client);
+      controller.abort();
+      output.push(await call);
+    }
+    for (const options of [{ token: `${secret}\0` }, { endpoints: `http://app:${secret}@127.0.0.1:1` }]) {
+      const get = async () => connect(test, broken, options).get("key");
+      await assert.rejects(get, (error) => output.push(error) && error.code === "invalid_argument");
+    }
+    assert.doesNotMatch(inspect(output, { depth: Infinity, showHidden: true }), new RegExp(secret));
+  });
+});
