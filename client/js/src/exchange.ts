@@ -76,8 +76,9 @@ export class Exchange {
 
   /** Classifies an error that one of the methods above has thrown. */
   failure(error: unknown): Failure {
-    const message = `${this.#member.name}: ${messageOf(this.#error ?? error)}`;
-    return new Failure(this.#isSent ? "ambiguous" : "temporary", message);
+    // OpenSSL surrounds its reason with addresses and source locations.
+    const detail = messageOf(this.#error ?? error).replace(/^.*:SSL routines:[^:]*:([^:]*):.*$/s, "$1");
+    return new Failure(this.#isSent ? "ambiguous" : "temporary", `${this.#member.name}: ${detail}`);
   }
 
   /** A connection with an unread response is destroyed instead of reused. */

@@ -170,7 +170,12 @@ export class Registration implements AsyncDisposable {
 
   async #registerAgain(limits: Limits): Promise<void> {
     for (;;) {
-      if (this.#lease.ended.aborted) this.#lease = await this.#core.leases.grant(this.#lease.ttlMs, limits);
+      if (this.#lease.ended.aborted) {
+        this.#lease = await this.#core.leases.grant(this.#lease.ttlMs, limits);
+        // A removal that has stopped waiting for this task does not revoke the new lease.
+        if (this.signal.aborted) this.#core.leases.revoke(this.#lease);
+      }
+      this.signal.throwIfAborted();
       try {
         await this.#register(limits);
         return;

@@ -16,8 +16,8 @@ import { serialize, type StreamEvent } from "./wire.js";
 
 /** The client closes idle connections first, so that no request races with a close by the other side. */
 const IDLE_TIMEOUT_MS = 15_000;
-/** The errors of a TLS handshake with a server that does not use TLS. */
-const NO_TLS_CODES = ["EPROTO", "ERR_SSL_WRONG_VERSION_NUMBER", "ECONNRESET"];
+/** The errors of a TLS handshake with a server that has no TLS. An untrusted certificate has other codes. */
+const NO_TLS_CODE = /^(ERR_SSL_.*|EPROTO|ECONNRESET)$/;
 
 export interface Attempt extends Limits {
   readonly member: Member;
@@ -61,9 +61,10 @@ export class Transport {
       const status = await exchange.status();
       if (status !== 200) throw Failure.fromResponse(attempt.member.name, status, await exchange.readJson());
       const parser = new EventParser();
-      for (let chunk; (chunk = await exchange.read()) !== undefined; expectInput()) {
+      for (let chunk; (chunk = await exchange.read()) !== undefined;) {
         exchange.limit(Infinity);
         yield* parser.push(chunk);
+        expectInput();
       }
     } catch (error) {
       throw this.#classify(error, exchange, attempt);
@@ -100,9 +101,9 @@ export class Transport {
   #classify(error: unknown, exchange: Exchange, { member, signal }: Attempt): Failure {
     const failure = error instanceof Failure ? error : exchange.failure(error);
     if (signal.aborted || !failure.suggestsAnotherMember) return failure;
-    const lacksTls = failure.kind === "temporary" && NO_TLS_CODES.includes(exchange.errorCode ?? "");
+    const lacksTls = failure.kind === "temporary" && NO_TLS_CODE.test(exchange.errorCode ?? "");
     if (this.#tls?.isOptional) member.isPlaintext = lacksTls;
-    else if (this.#tls && lacksTls) failure.message += " (check that the member uses TLS)";
+    else if (this.#tls && lacksTls) failure.message += " (remove the TLS options if the member has no TLS)";
     if (!lacksTls) member.ipIndex++;
     this.#closeIdleConnections();
     return failure;
