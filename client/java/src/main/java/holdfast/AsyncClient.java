@@ -26,49 +26,49 @@ public final class AsyncClient {
 
     /** See {@link HoldfastClient#get}. */
     public CompletableFuture<Optional<Entry>> get(String key) {
-        return tasks.submit(() -> client.get(key));
+        return tasks.enqueue(() -> client.get(key));
     }
 
     /** See {@link HoldfastClient#list}. */
     public CompletableFuture<List<Entry>> list(String prefix) {
-        return tasks.submit(() -> client.list(prefix));
+        return tasks.enqueue(() -> client.list(prefix));
     }
 
     /** See {@link HoldfastClient#put(String, String)}. */
     public CompletableFuture<Long> put(String key, String value) {
-        return tasks.submit(() -> client.put(key, value));
+        return tasks.enqueue(() -> client.put(key, value));
     }
 
     /** See {@link HoldfastClient#put(String, byte[])}. */
     public CompletableFuture<Long> put(String key, byte[] value) {
         byte[] copy = copy(value);
-        return tasks.submit(() -> client.put(key, copy));
+        return tasks.enqueue(() -> client.put(key, copy));
     }
 
     /** See {@link HoldfastClient#compareAndSwap(String, String, long)}. */
     public CompletableFuture<Long> compareAndSwap(String key, String value, long expectedRevision) {
-        return tasks.submit(() -> client.compareAndSwap(key, value, expectedRevision));
+        return tasks.enqueue(() -> client.compareAndSwap(key, value, expectedRevision));
     }
 
     /** See {@link HoldfastClient#compareAndSwap(String, byte[], long)}. */
     public CompletableFuture<Long> compareAndSwap(String key, byte[] value, long expectedRevision) {
         byte[] copy = copy(value);
-        return tasks.submit(() -> client.compareAndSwap(key, copy, expectedRevision));
+        return tasks.enqueue(() -> client.compareAndSwap(key, copy, expectedRevision));
     }
 
     /** See {@link HoldfastClient#delete}. */
     public CompletableFuture<Boolean> delete(String key) {
-        return tasks.submit(() -> client.delete(key));
+        return tasks.enqueue(() -> client.delete(key));
     }
 
     /** See {@link HoldfastClient#compareAndDelete}. */
     public CompletableFuture<Void> compareAndDelete(String key, long expectedRevision) {
-        return tasks.start(() -> client.compareAndDelete(key, expectedRevision));
+        return tasks.enqueue((Tasks.Action) () -> client.compareAndDelete(key, expectedRevision));
     }
 
     /** See {@link HoldfastClient#transact}. */
     public CompletableFuture<Transaction.Result> transact(Transaction transaction) {
-        return tasks.submit(() -> client.transact(transaction));
+        return tasks.enqueue(() -> client.transact(transaction));
     }
 
     /** See {@link HoldfastClient#watch(String)}. */
@@ -130,7 +130,7 @@ public final class AsyncClient {
 
     /** See {@link HoldfastClient#leader}. */
     public CompletableFuture<Optional<Leader>> leader(String name) {
-        return tasks.submit(() -> client.leader(name));
+        return tasks.enqueue(() -> client.leader(name));
     }
 
     /** See {@link HoldfastClient#observe}. */

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.JsonToken;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -115,6 +116,8 @@ final class Json {
                 throw new IOException("not a JSON object");
             }
             return read(parser);
+        } catch (JsonProcessingException e) {
+            throw new IOException("malformed JSON"); // Jackson quotes the text, which can contain a secret.
         }
     }
 

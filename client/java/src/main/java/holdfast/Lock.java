@@ -35,8 +35,10 @@ public class Lock implements AutoCloseable {
 
     /**
      * Runs a callback on a thread of the client when the work must stop, because the lock was lost or the
-     * client was closed. If that has already happened, the callback starts immediately. To interrupt the
-     * work, pass {@code Thread.currentThread()::interrupt}.
+     * client was closed. If that has already happened, the callback starts immediately.
+     *
+     * <p>The callback is asynchronous, so it can run after {@link #close} has returned. Prefer cancelling the
+     * work's {@code Future} to interrupting a thread that may have moved on to other work.
      */
     public final void onLost(Runnable callback) {
         hold.core().callBack(hold.stopSignal(), callback);
@@ -59,7 +61,7 @@ public class Lock implements AutoCloseable {
 
     /** The asynchronous variant of {@link #transact}. */
     public final CompletableFuture<Transaction.Result> transactAsync(Transaction transaction) {
-        return hold.core().tasks().submit(() -> transact(transaction));
+        return hold.core().tasks().enqueue(() -> transact(transaction));
     }
 
     /**

@@ -81,9 +81,12 @@ final class Pem {
             case "EC" -> "SHA256withECDSA";
             default -> key.getAlgorithm();
         });
+        byte[] message = {0}; // Java 17 cannot verify an EdDSA signature without a message.
         signature.initSign(key);
+        signature.update(message);
         byte[] signed = signature.sign();
         signature.initVerify(publicKey);
+        signature.update(message);
         return signature.verify(signed);
     }
 

@@ -12,7 +12,8 @@ import java.util.function.Consumer;
 
 /**
  * A local copy of the keys under a prefix, which stays current in the background. The copy never shows a part
- * of a transaction, and keeps its values during an outage. Reads never block.
+ * of a transaction, and keeps its values during an outage. Reads never block. Each change copies the index
+ * of all keys, so use a {@link Watch} for a large prefix that changes often.
  */
 public final class Settings extends Values implements AutoCloseable {
     private final Core core;

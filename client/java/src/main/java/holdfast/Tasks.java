@@ -5,14 +5,16 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
-/** An unbounded pool of daemon threads, so a blocked task never delays another task. */
+/** Pools of daemon threads. A blocked task never delays another task, except in {@link #enqueue}. */
 final class Tasks implements Executor {
     /** Blocking code that ends soon after an interruption. */
     @FunctionalInterface
@@ -32,16 +34,23 @@ final class Tasks implements Executor {
         }
     }
 
+    private static final int MAX_QUEUED_THREADS = 128;
+
     private final ThreadPoolExecutor pool;
+    private final ThreadPoolExecutor queued;
 
     Tasks(String name) {
         var count = new AtomicInteger();
+        ThreadFactory threads = task -> {
+            var thread = new Thread(null, task, name + "-" + count.incrementAndGet(), 0, false);
+            thread.setDaemon(true);
+            return thread;
+        };
         pool = new ThreadPoolExecutor(0, Integer.MAX_VALUE, 30, TimeUnit.SECONDS, new SynchronousQueue<>(),
-                task -> {
-                    var thread = new Thread(null, task, name + "-" + count.incrementAndGet(), 0, false);
-                    thread.setDaemon(true);
-                    return thread;
-                });
+                threads);
+        queued = new ThreadPoolExecutor(MAX_QUEUED_THREADS, MAX_QUEUED_THREADS, 30, TimeUnit.SECONDS,
+                new LinkedBlockingQueue<>(), threads);
+        queued.allowCoreThreadTimeOut(true);
     }
 
     @Override
@@ -52,6 +61,7 @@ final class Tasks implements Executor {
     /** Lets each thread exit as soon as it is idle. Late tasks, such as callbacks, still run. */
     void retire() {
         pool.setKeepAliveTime(1, TimeUnit.NANOSECONDS);
+        queued.setKeepAliveTime(1, TimeUnit.NANOSECONDS);
     }
 
     CompletableFuture<Void> start(Action action) {
@@ -80,6 +90,25 @@ final class Tasks implements Executor {
                 }
             } catch (InterruptedException | RuntimeException | Error e) {
                 result.completeExceptionally(e);
+            }
+        });
+        return result;
+    }
+
+    /**
+     * Like {@link #submit(Job)}, but limits the number of running jobs, so that a burst of calls cannot use
+     * up the threads and descriptors that renewals need. The future's dependents run outside the limit.
+     */
+    <T> CompletableFuture<T> enqueue(Job<T> job) {
+        var result = new CompletableFuture<T>();
+        var worker = new Worker();
+        result.whenComplete((value, error) -> worker.interrupt());
+        queued.execute(() -> {
+            try {
+                T value = worker.run(job);
+                pool.execute(() -> result.complete(value));
+            } catch (InterruptedException | RuntimeException | Error e) {
+                pool.execute(() -> result.completeExceptionally(e));
             }
         });
         return result;
