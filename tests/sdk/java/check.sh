@@ -18,7 +18,7 @@ check=${1-}
 [ $# -eq 0 ] || shift
 case $check in
   build)
-    rm -rf "$build/target" "$build/lib" "$build/programs"
+    rm -rf "$build/target" "${build:?}/lib" "$build/programs"
     maven --quiet -DskipTests package "$@"
     mkdir "$build/lib"
     cp "$build"/target/holdfast-client-*.jar /usr/share/java/jackson-core.jar "$build/lib"

@@ -1,0 +1,86 @@
+package holdfast;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+
+/** The safety of a lock, and the behavior of its guard. */
+class LockTest extends ServerTestBase {
+    private static final long MINUTE_MILLIS = 60_000;
+
+    @Test
+    void aSuspendEndsTheSafetyOfALease() {
+        var sent = new Timestamp(System.nanoTime(), System.currentTimeMillis() - 9 * MINUTE_MILLIS);
+        assertFalse(new Lease(1, 10 * MINUTE_MILLIS, sent).isSafe());
+        assertTrue(new Lease(1, 20 * MINUTE_MILLIS, sent).isSafe());
+    }
+
+    @Test
+    void settingTheWallClockBackDoesNotExtendALease() {
+        var sent = new Timestamp(System.nanoTime() - TimeUnit.MINUTES.toNanos(9),
+                System.currentTimeMillis() + 60 * MINUTE_MILLIS);
+        assertFalse(new Lease(1, 10 * MINUTE_MILLIS, sent).isSafe());
+    }
+
+    @Test
+    void aLostLockFencesWritesAndFailsOnlyItsFirstClose() throws Exception {
+        Lock lock = client.lock(name, LONG_TTL);
+        server.loseLock(name);
+        assertThrows(LockLostException.class, () -> lock.transact(Transaction.of(Step.put(name, "late"))));
+        assertFalse(lock.isSafe());
+        assertEquals(Optional.empty(), client.get(name));
+        assertThrows(LockLostException.class, lock::close);
+        lock.close();
+    }
+
+    @Test
+    void closeReportsALossThatNoRenewalHasNoticed() throws Exception {
+        Lock lock = client.lock(name, LONG_TTL);
+        server.loseLock(name);
+        assertThrows(LockLostException.class, lock::close);
+    }
+
+    @Test
+    void aLateCallbackRunsAndCanCloseTheLockAndTheClient() throws Exception {
+        Lock lock = client.lock(name, SHORT_TTL);
+        server.loseLock(name);
+        eventually("the loss is noticed", () -> !lock.isSafe());
+        var callback = new FutureTask<>(() -> {
+            assertThrows(LockLostException.class, lock::close);
+            client.close();
+            return Thread.currentThread().getName();
+        });
+        lock.onLost(callback);
+        assertFalse(await(callback).contains("renewal"), "the callback ran on a renewal thread");
+    }
+
+    @Test
+    void aClosedClientFinishesTheWorkUnderItsLock() throws Exception {
+        var signal = new CompletableFuture<Void>();
+        try (var lock = client.lock(name, LONG_TTL)) {
+            lock.onLost(() -> signal.complete(null));
+            client.close();
+            await(signal);
+            assertThrows(ClientClosedException.class, () -> client.put(name, "unfenced"));
+            assertTrue(lock.transact(Transaction.of(Step.put(name, "fenced"))).succeeded());
+        }
+        assertLockIsFree();
+    }
+
+    @Test
+    void aFailedComparisonOfTheApplicationIsNotALoss() throws Exception {
+        try (var lock = client.lock(name, LONG_TTL)) {
+            Transaction create = Transaction.when(Compare.exists(name)).otherwise(Step.put(name, "created"));
+            assertFalse(lock.transact(create).succeeded());
+            assertEquals("created", client.get(name).orElseThrow().text());
+            assertTrue(lock.isSafe());
+        }
+    }
+}

@@ -1,0 +1,135 @@
+package holdfast;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import holdfast.testing.TestServer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** PEM files in the formats that people have, against a member that requires client certificates. */
+class TlsTest extends ServerTestBase {
+    @TempDir
+    static Path certs;
+    private static TestServer secured;
+
+    @TempDir
+    Path directory;
+
+    @BeforeAll
+    static void startSecuredServer() throws Exception {
+        openssl(certs, "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=ca"
+                + " -keyout ca-key.pem -out ca.pem");
+        issue(certs, "ec -pkeyopt ec_paramgen_curve:P-256");
+        secured = TestServer.start("--require-client-cert", "--client-ca", certs + "/ca.pem",
+                "--cert", certs + "/cert.pem", "--key", certs + "/key.pem");
+    }
+
+    @AfterAll
+    static void stopSecuredServer() {
+        secured.close();
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "rsa:2048, RSA",
+        "ec -pkeyopt ec_paramgen_curve:P-256, EC",
+        "ec -pkeyopt ec_paramgen_curve:P-384, EC",
+    })
+    void keysCanBePkcs8OrInTheFormatOfTheirAlgorithm(String algorithm, String label) throws Exception {
+        issue(directory, algorithm);
+        assertConnects(withKey("key.pem"));
+        openssl(directory, "pkey -in key.pem -traditional -out traditional.pem");
+        assertContains(Files.readString(directory.resolve("traditional.pem")), "BEGIN " + label + " PRIVATE");
+        assertConnects(withKey("traditional.pem"));
+    }
+
+    @Test
+    void oneFileCanContainEverythingAndComeFromWindows() throws Exception {
+        issue(directory, "ed25519");
+        String text = Files.readString(directory.resolve("key.pem")) + "a comment\n"
+                + Files.readString(directory.resolve("cert.pem"));
+        Path file = Files.writeString(directory.resolve("cert.pem"), "\uFEFF" + text.replace("\n", "\r\n"));
+        assertConnects(withKey(file.toString()));
+    }
+
+    @Test
+    void unusableFilesAreExplained() throws Exception {
+        assertInvalid("holdfast cert", builder(secured.endpoint()).certs(directory)::build);
+        issue(directory, "ec -pkeyopt ec_paramgen_curve:P-256");
+        assertInvalid("contains no private key", withKey("cert.pem")::build);
+        assertInvalid("does not contain the key of", withKey(certs + "/key.pem")::build);
+        for (String format : List.of("", " -traditional")) {
+            openssl(directory, "pkey -in key.pem -aes128 -passout pass:secret -out encrypted.pem" + format);
+            assertInvalid("is encrypted", withKey("encrypted.pem")::build);
+        }
+        openssl(directory, "pkey -in key.pem -outform DER -out key.der");
+        assertInvalid("key.der", withKey("key.der")::build);
+    }
+
+    @Test
+    void optionalTlsReachesMembersWithAndWithoutTls() throws Exception {
+        var variables = Map.of("HOLDFAST_TLS", "optional", "HOLDFAST_CERTS", certs.toString());
+        assertConnects(builder(secured.endpoint()).environment(variables));
+        assertConnects(builder(server.endpoint()).environment(variables));
+    }
+
+    @Test
+    void aRenewedCertificateIsUsedWithoutARestart() throws Exception {
+        openssl(directory, "req -x509 -newkey ed25519 -nodes -subj /CN=test -keyout key.pem -out cert.pem");
+        try (var renewing = withKey("key.pem").build()) {
+            issue(directory, "ed25519");
+            assertEquals(Optional.empty(), renewing.get(name));
+        }
+    }
+
+    @Test
+    void aRevokedMemberIsRejected() throws Exception {
+        String holdfast = Path.of(System.getenv().getOrDefault("HOLDFAST_BIN", ""), "holdfast").toString();
+        Programs.run(directory, holdfast, "cert", "member", "n1", "127.0.0.1");
+        Programs.run(directory, holdfast, "cert", "client", "web");
+        try (var member = TestServer.start("--certs", directory + "/holdfast-certs/n1")) {
+            ClientBuilder builder = builder(member.endpoint()).certs(directory.resolve("holdfast-certs/web"));
+            assertConnects(builder);
+            Programs.run(directory, holdfast, "cert", "revoke", "n1");
+            try (var wary = builder.timeout(Duration.ofSeconds(1)).build()) {
+                eventually("the revocation is reported", () -> assertThrows(RejectedException.class,
+                        () -> wary.get(name)).getMessage().contains("has been revoked"));
+            }
+        }
+    }
+
+    private ClientBuilder withKey(String file) {
+        return builder(secured.endpoint()).ca(certs.resolve("ca.pem"))
+                .clientCertificate(directory.resolve("cert.pem"), directory.resolve(file));
+    }
+
+    private void assertConnects(ClientBuilder builder) throws InterruptedException {
+        try (var connected = builder.build()) {
+            assertEquals(Optional.empty(), connected.get(name));
+        }
+    }
+
+    /** Writes key.pem and cert.pem, which suit both a member and a client. */
+    private static void issue(Path target, String algorithm) throws Exception {
+        Files.copy(certs.resolve("ca.pem"), target.resolve("issuer.pem"));
+        Files.copy(certs.resolve("ca-key.pem"), target.resolve("issuer-key.pem"));
+        openssl(target, "req -x509 -newkey " + algorithm + " -nodes -subj /CN=test -CA issuer.pem"
+                + " -CAkey issuer-key.pem -addext subjectAltName=IP:127.0.0.1"
+                + " -addext basicConstraints=CA:FALSE -keyout key.pem -out cert.pem");
+    }
+
+    private static void openssl(Path target, String arguments) throws Exception {
+        Programs.run(target, ("openssl " + arguments).split(" "));
+    }
+}
