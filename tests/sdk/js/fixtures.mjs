@@ -71,7 +71,10 @@ export function describeWithMember(name, defineTests) {
 export async function serve(test, handleRequest) {
   const server = createServer(handleRequest).listen(0, "127.0.0.1");
   await once(server, "listening");
-  test.after(() => server.close().closeAllConnections());
+  test.after(() => {
+    server.close();
+    server.closeAllConnections();
+  });
   return `127.0.0.1:${server.address().port}`;
 }
 
