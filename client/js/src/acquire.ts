@@ -17,7 +17,7 @@ export interface CampaignOptions extends CallOptions {
   ttlMs?: number | undefined;
   /**
    * The longest wait, after which the call fails with `wait_timed_out`. With 0, a busy lock fails with
-   * `lock_held`. By default, the wait is unlimited and continues through outages.
+   * `lock_held`. By default, the wait is unlimited and continues through outages once it has begun.
    */
   waitMs?: number | undefined;
   /** The lock delay: how long the lock stays unavailable after this holder has lost it. */
@@ -80,17 +80,31 @@ export async function acquire(core: Core, name: string, options: LockOptions, li
   const waiting = request.queue ? { signal: limits.signal, deadline: waitUntil + WAIT_MARGIN_MS } : limits;
   const ttlMs = options.ttlMs ?? DEFAULT_TTL_MS;
 
-  let lease = await core.leases.grant(ttlMs, limits);
+  // A lock request fails quickly at a wrong address, but a candidate waits for the cluster.
+  let lease = value === undefined ? await core.leases.grant(ttlMs, limits) : undefined;
   try {
     for (;;) {
+      lease ??= await grantLease(core, ttlMs, waiting);
       const token = await claim(core, request, lease, waitUntil, waiting);
       if (token !== undefined) return { name, token, lease };
-      lease = await core.leases.grant(ttlMs, waiting);
+      lease = undefined;
     }
   } catch (error) {
     if (!request.queue || !hasCode(error, "unavailable")) throw error;
     throw new RejectedError("wait_timed_out",
       `lock ${name} was not granted within ${String(options.waitMs)} ms`);
+  }
+}
+
+/** Repeats the grant through an outage. Each call has the client's timeout, in case a member hangs. */
+async function grantLease(core: Core, ttlMs: number, { signal, deadline }: Limits): Promise<Lease> {
+  for (;;) {
+    const callDeadline = Math.min(now() + core.config.timeoutMs, deadline);
+    try {
+      return await core.leases.grant(ttlMs, { signal, deadline: callDeadline });
+    } catch (error) {
+      if (callDeadline === deadline || !hasCode(error, "unavailable")) throw error;
+    }
   }
 }
 

@@ -31,6 +31,7 @@ export class Lock implements AsyncDisposable {
   #loss: LockLostError | undefined;
   #release: Promise<void> | undefined;
   #cancelTimer = ignore;
+  #keepsClientOpen = true;
 
   /** @internal */
   constructor(core: Core, { name, token, lease }: Grant, signal: AbortSignal | undefined) {
@@ -44,7 +45,9 @@ export class Lock implements AsyncDisposable {
     lease.endsWhenUnsafe = true;
     onAbort(lease.ended, () => {
       this.#cancelTimer();
-      if (!this.#release) this.lose(String(lease.ended.reason));
+      if (this.#release) return;
+      this.lose(String(lease.ended.reason));
+      void this.#letClientStop();
     });
     this.#checkLease();
   }
@@ -150,7 +153,14 @@ export class Lock implements AsyncDisposable {
       if (!call.isAmbiguous || this.#lease.safeMs() === 0) throw this.lose("another client has removed it");
     } finally {
       leases.revoke(this.#lease);
-      await lifetime.lockReleased();
+      await this.#letClientStop();
     }
+  }
+
+  /** A closed client keeps its connections until each of its locks is released or lost. */
+  async #letClientStop(): Promise<void> {
+    if (!this.#keepsClientOpen) return;
+    this.#keepsClientOpen = false;
+    await this.#core.lifetime.lockReleased();
   }
 }

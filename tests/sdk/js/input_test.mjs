@@ -1,4 +1,4 @@
-// Bad arguments, and secret and certificate files as people save them.
+// Bad arguments, TLS modes, and secret and certificate files as people save them.
 import assert from "node:assert/strict";
 import { createPrivateKey } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -54,6 +54,20 @@ describeWithMember("input", (member) => {
     await assert.rejects(connect(test, endpoints, { tokenFile }).get("key"), { message: "Bearer abc.def" });
     writeFileSync(tokenFile, asSavedOnWindows("abc.def\n"), "utf16le");
     assert.throws(() => new Client({ tokenFile }), invalid(/not UTF-8/));
+  });
+
+  it("optional TLS reaches a plaintext member, and required TLS does not", async (test) => {
+    assert.equal(await member.connect(test, { tls: "optional" }).get("missing"), undefined);
+    const get = member.connect(test, { tls: "required" }).get("missing", { timeoutMs: 500 });
+    await assert.rejects(get, { code: "unavailable" });
+  });
+
+  it("a self-signed certificate is accepted only with autoTls", async (test) => {
+    const server = await startServer({ args: ["--auto-tls"] });
+    test.after(() => server.close());
+    assert.equal(await connect(test, server.endpoints, { autoTls: true }).get("missing"), undefined);
+    const get = connect(test, server.endpoints, { tls: "required" }).get("missing", { timeoutMs: 500 });
+    await assert.rejects(get, { code: "unavailable" });
   });
 
   it("PEM files may have a byte order mark and CRLF, and an encrypted key is reported", async (test) => {

@@ -39,8 +39,8 @@ describeWithMember("lifetime", (member) => {
     assert.equal(await child, "delivered\n");
   });
 
-  it("close() releases every descriptor, also after the last lock is released later", async () => {
-    await runChild(async ({ Client, sleep }) => {
+  it("close() releases every descriptor, also with a held lock or a lost lock", async () => {
+    await runChild(async ({ Client, loseLock, sleep }) => {
       const { readdirSync } = await import("node:fs");
       const descriptors = () => readdirSync("/proc/self/fd").length;
       async function useClient() {
@@ -48,6 +48,7 @@ describeWithMember("lifetime", (member) => {
         await Promise.all([client.put("used", ""), client.follow("used"), client.watch("used")]);
         await client.register("used", { id: "one", address: "127.0.0.1", port: 8081 });
         await client.resolver("used");
+        await loseLock(await client.lock("lost"));
         await client.withLock("used", () => client.close()).catch(() => {});
       }
       await new Client().close();

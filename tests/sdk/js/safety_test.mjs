@@ -8,7 +8,7 @@ import { it } from "node:test";
 import { inspect } from "node:util";
 import { LockLostError } from "holdfast";
 import { loseLock } from "holdfast/testing";
-import { connect, describeWithMember, LONG_TTL_MS, serve, until } from "./fixtures.mjs";
+import { connect, describeWithMember, LIMIT_MS, LONG_TTL_MS, serve, until } from "./fixtures.mjs";
 
 const SHORT_TTL_MS = 3000;
 /** A double cannot represent the numbers that directly follow this one. */
@@ -104,6 +104,13 @@ describeWithMember("safety", (member) => {
     assert.equal(revision, OFFSET + (await direct.get("large")).modRevision);
     await lock.release();
     await client.close();
+  });
+
+  it("a candidate outlasts a member that hangs before the request has a lease", async (test) => {
+    const client = connect(test, [await serve(test, () => {}), member.endpoint], { timeoutMs: 500 });
+    const leadership = await client.campaign("outage", "me", { signal: AbortSignal.timeout(LIMIT_MS) });
+    assert.equal(leadership.isSafe(), true);
+    await leadership.release({ timeoutMs: LIMIT_MS });
   });
 
   it("secrets appear in no error, log message or inspected object", async (test) => {
