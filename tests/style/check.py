@@ -203,12 +203,22 @@ def banned_words(root):
                     yield f"{relative}:{number}: {line.strip()[:80]}: {why}"
 
 
+def names_below(folder):
+    """The files and folders below a folder, and the types that its Java and TypeScript files declare."""
+    paths = [path for path in folder.rglob("*") if "node_modules" not in path.relative_to(folder).parts]
+    code = (line for path in paths if path.suffix in (".java", ".ts") for line in without_comments(path.read_text()))
+    types = {name for line in code for name in re.findall(r"\b(?:class|enum|interface|record|type) ([A-Z]\w*)", line)}
+    return {path.name.split(".")[0] for path in paths} | types
+
+
 def folder_readmes(root):
     for module in MODULES:
         if (root / module).is_dir() and not (root / module / "README.md").exists():
             yield f"{module}/README.md is missing: purpose, place in a request's path, includes, invariants, tests"
         for readme in (root / module).rglob("README.md"):
-            there = {path.name.split(".")[0] for path in readme.parent.rglob("*")}
+            if "node_modules" in readme.relative_to(root).parts:
+                continue
+            there = names_below(readme.parent)
             for row in re.findall(r"^\| (.*?) \|", readme.read_text(), re.M):
                 for name in re.findall(r"`([\w/]+)`", row):
                     if module not in ("tests", "bench", "examples") and name.strip("/").split("/")[-1] not in there:

@@ -68,6 +68,18 @@ class Rules(unittest.TestCase):
         self.assertTrue(self.breaches(check.headers, {"raft/a.h": "int x;\n"}))
         self.assertTrue(self.breaches(check.headers, {"raft/a.h": "#pragma once\n", "raft/a.cc": '#include "base/ids.h"\n'}))
 
+    def test_a_readme_may_list_the_types_of_java_and_typescript_files(self):
+        readme = {"client/README.md": "| `Lost` | An error |\n"}
+        for name, text in [("client/errors.ts", "export class Lost extends Error {}\n"), ("client/Lock.java", "  record Lost() {}\n")]:
+            self.assertEqual(self.breaches(check.folder_readmes, readme | {name: text}), [], name)
+        for name, text in [("client/errors.ts", "// class Lost\nthrow new Lost();\n"), ("client/Lock.java", "class LostLock {}\n"),
+                           ("client/node_modules/errors.ts", "class Lost {}\n")]:
+            self.assertEqual(self.breaches(check.folder_readmes, readme | {name: text}), ["client/README.md: there is no Lost"], name)
+
+    def test_the_readmes_of_npm_packages_are_ignored(self):
+        files = {"client/README.md": "", "client/js/node_modules/a/README.md": "| `option` | A setting |\n"}
+        self.assertEqual(self.breaches(check.folder_readmes, files), [])
+
     def test_a_name_that_sources_of_a_folder_share_is_seen(self):
         source = "namespace {\n%s\n}  // namespace\n"
         for one, other in [("constexpr int kA = 1;", "constexpr long kA = 2;"), ("struct A {\n};", "class A {\n};"),
