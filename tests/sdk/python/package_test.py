@@ -65,8 +65,9 @@ class Package(SdkCase):
         self.assertEqual(outputs, ["1 True 4\n8081\n", "deployed\n", "the loss was reported\n"])
 
     def test_the_top_level_readme_shows_code_that_tests_run(self):
-        blocks = dict(re.findall(r"```(python|go)\n(.*?)```", (ROOT / "README.md").read_text(), re.S))
+        blocks = dict(re.findall(r"```(python|go|java|ts)\n(.*?)```", (ROOT / "README.md").read_text(), re.S))
         self.assertEqual(blocks["python"], EXAMPLES[0])
-        tested = [line.strip() for line in (ROOT / "client/go/README.md").read_text().splitlines()]
-        for line in blocks["go"].splitlines():
-            self.assertIn(line.strip(), tested)
+        for language, folder in [("go", "go"), ("java", "java"), ("ts", "js")]:
+            tested = [line.strip() for line in (ROOT / "client" / folder / "README.md").read_text().splitlines()]
+            for line in blocks[language].splitlines():
+                self.assertIn(line.strip(), tested)
