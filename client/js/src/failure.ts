@@ -6,11 +6,14 @@ const BUSY = ["overloaded", "not_committed", "session_window_full"];
 const TEMPORARY = [...BUSY, "unavailable", "not_leader", "stopping"];
 const SERVER_FAULTS = ["corrupt", "storage", "state_differs", "wrong_cluster"];
 const CREDENTIALS = ["not_logged_in", "invalid_token", "wrong_password"];
+const PROXY_LIMIT = "the request exceeds a proxy's size limit, such as nginx's client_max_body_size";
 
 /** The failure of one attempt. Ref: docs/CLIENT_PROTOCOL.md, "The outcome of an attempt". */
 export class Failure extends Error {
   /** Set if the credentials have changed since the attempt, or a new login can change them. */
   hasNewCredentials = false;
+  /** Set if a proxy has returned status 413, which a repeated request would receive again. */
+  exceedsProxyLimit = false;
 
   constructor(
     readonly kind: "temporary" | "ambiguous" | "rejected",
@@ -35,8 +38,11 @@ export class Failure extends Error {
     if (isObject(error) && typeof error["code"] === "string" && typeof error["message"] === "string") {
       return Failure.fromError(error as unknown as ErrorBody, status);
     }
-    const detail = typeof error === "string" ? error.slice(0, 200) : "the body is not a Holdfast response";
-    return new Failure("ambiguous", `${source} returned HTTP status ${String(status)}: ${detail}`);
+    const fallback = status === 413 ? PROXY_LIMIT : "the body is not a Holdfast response";
+    const detail = typeof error === "string" ? error.slice(0, 200) : fallback;
+    const failure = new Failure("ambiguous", `${source} returned HTTP status ${String(status)}: ${detail}`);
+    failure.exceedsProxyLimit = status === 413;
+    return failure;
   }
 
   get suggestsAnotherMember(): boolean {

@@ -1,6 +1,6 @@
 // Ref: docs/CLIENT_PROTOCOL.md, "Registering an instance".
 import type { Core } from "./core.js";
-import { hasCode, messageOf, RejectedError } from "./errors.js";
+import { hasCode, invalid, messageOf, RejectedError } from "./errors.js";
 import type { Lease } from "./leases.js";
 import { idempotent } from "./rpc.js";
 import { keepAlive, now } from "./time.js";
@@ -14,7 +14,7 @@ export type Health = "passing" | "warning" | "critical";
 export interface RegisterOptions extends CallOptions {
   /** Identifies the instance within its service. */
   id: string;
-  /** The host name or IP address, without a port. */
+  /** The host name or IP address that other machines connect to, without a port. */
   address: string;
   port: number;
   /** How long the instance outlives a process that has crashed or is cut off. The default is 10 s. */
@@ -49,7 +49,13 @@ const checkPort = check.integer(1, 65535);
 /** @internal */
 export const registerChecks = {
   id: check.nonEmptyText,
-  address: check.nonEmptyText,
+  address: (name: string, value: unknown): void => {
+    check.nonEmptyText(name, value);
+    // server.address() returns such an address if listen() was called without a host.
+    if (["0.0.0.0", "::", "[::]"].includes(value as string)) {
+      throw invalid(`${name} is a wildcard address: pass the address that other machines connect to`);
+    }
+  },
   port: checkPort,
   ttlMs: check.durationFrom(100),
   weight: check.integer(0, 2 ** 32 - 1),

@@ -61,7 +61,7 @@ export class Rpc {
 
   call<M extends Method>(method: M, request: object, call: Call): Promise<Responses[M]> {
     const run = (): Promise<object> => this.retry(call, () => this.#post(method, request, call));
-    return (call.isUrgent ? run() : this.#slots.run(call, this.timedOut, run)) as Promise<Responses[M]>;
+    return (call.isUrgent ? run() : this.#slots.run(call, this.queueTimedOut, run)) as Promise<Responses[M]>;
   }
 
   /** Repeats an attempt that throws Failure, and throws only the SDK's errors or the signal's reason. */
@@ -117,6 +117,11 @@ export class Rpc {
   readonly timedOut = (): RejectedError => new RejectedError("unavailable",
     `the cluster did not complete the call in time${this.#lastProblem ? `: ${this.#lastProblem}` : ""}`);
 
+  /** An outage also fills the queue, and is then the more useful cause to report. */
+  readonly queueTimedOut = (): RejectedError => this.#lastProblem ? this.timedOut() : new RejectedError(
+    "unavailable", "the call timed out in the client's queue, because the client sends at most "
+      + `${String(MAX_CONCURRENT_CALLS)} calls at a time: start fewer calls at once, or raise timeoutMs`);
+
   async #post(method: Method, request: object, call: Call): Promise<object> {
     const token = method === "auth/logIn" ? undefined : await this.#auth.token(call);
     const member = this.members.current;
@@ -155,7 +160,7 @@ export class Rpc {
 function throwUnlessRepeatable(call: Call, failure: Failure): void {
   if (failure.kind === "ambiguous" && call.write) {
     call.isAmbiguous = true;
-    if (call.write === "single") throw unknownOutcome(failure.message);
+    if (call.write === "single" || failure.exceedsProxyLimit) throw unknownOutcome(failure.message);
   }
   if (failure.kind !== "rejected" || (call.isAmbiguous && failure.concernsCapacity)) return;
   const rejection = failure.toRejection();

@@ -72,7 +72,7 @@ export class Writer {
           if (!hasCode(error, "unavailable")) throw error;
         }
       } else if (session.isFull) {
-        await session.waiters.wait(limits);
+        if (!await session.waiters.wait(limits) && !limits.signal.aborted) throw this.#rpc.queueTimedOut();
       } else {
         try {
           return await this.#send(session, method, request, limits);

@@ -1,6 +1,7 @@
 import { setImmediate } from "node:timers/promises";
 
 import type { Core } from "./core.js";
+import { Entries } from "./entries.js";
 import { hasCode, messageOf } from "./errors.js";
 import { readRange } from "./keys.js";
 import { type Copy, Reporter, Snapshot, Values } from "./snapshot.js";
@@ -39,7 +40,8 @@ export class Settings extends Values implements Disposable {
     this.#onChange = onChange;
     this.#scope = new Scope(core.lifetime.closing);
     this.#subscription = new Subscription(core.rpc, this.#scope.signal);
-    this.#copy = { revision: 0n, entries: new Map(), reporter: new Reporter(prefix, core.config.warn) };
+    const reporter = new Reporter(prefix, core.config.warn);
+    this.#copy = { revision: 0n, entries: Entries.from([]), reporter };
   }
 
   /** @internal */
@@ -82,7 +84,7 @@ export class Settings extends Values implements Disposable {
 
   async #read(limits: Limits): Promise<Position> {
     const { revision, epoch, entries } = await readRange(this.#core.rpc, this.#range, limits);
-    this.#publish(revision, new Map(entries.map((entry) => [entry.key, entry])));
+    this.#publish(revision, Entries.from(entries));
     return this.#position = { startRevision: revision + 1n, epoch };
   }
 
@@ -99,16 +101,10 @@ export class Settings extends Values implements Disposable {
 
   #apply(changes: Change[]): void {
     const last = changes.at(-1);
-    if (!last) return;
-    const entries = new Map(this.#copy.entries);
-    for (const { entry, deleted } of changes) {
-      if (deleted) entries.delete(entry.key);
-      else entries.set(entry.key, entry);
-    }
-    this.#publish(last.entry.modRevision, entries);
+    if (last) this.#publish(last.entry.modRevision, this.#copy.entries.with(changes));
   }
 
-  #publish(revision: bigint, entries: Copy["entries"]): void {
+  #publish(revision: bigint, entries: Entries): void {
     if (this.#scope.signal.aborted) return;
     this.#copy = { ...this.#copy, revision, entries };
     if (this.#onChange && !this.#isNotifying) void this.#notify(this.#onChange);

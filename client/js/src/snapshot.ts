@@ -1,4 +1,5 @@
 // Typed access to a copy of keys.
+import type { Entries } from "./entries.js";
 import type { Entry } from "./keys.js";
 import { BOOLEAN, DURATION, FLOAT, type Format, INTEGER } from "./parse.js";
 
@@ -31,7 +32,7 @@ export class Reporter {
 /** @internal */
 export interface Copy {
   readonly revision: bigint;
-  readonly entries: ReadonlyMap<string, Entry>;
+  readonly entries: Entries;
   readonly reporter: Reporter;
 }
 
@@ -61,7 +62,7 @@ export abstract class Values implements Iterable<[string, string]> {
   }
 
   *[Symbol.iterator](): IterableIterator<[string, string]> {
-    for (const [key, entry] of this.copy().entries) yield [key, entry.text];
+    for (const { key, text } of this.copy().entries.values()) yield [key, text];
   }
 
   get(key: string): string | undefined {

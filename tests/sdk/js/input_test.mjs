@@ -25,6 +25,8 @@ describeWithMember("input", (member) => {
       [() => client.withLock("lock", { ttlMs: 1000 }, () => {}), /must be a function/],
       [() => client.transact({ then: [{ key: "key", value: "value" }] }), /then\[0\] must be \{ put/],
       [() => client.register("web", { id: "one", address: "::1", port: "80" }), /port must be an integer/],
+      [() => client.register("web", { id: "one", address: "::", port: 80 }), /wildcard address/],
+      [() => client.register("web", { id: "one", address: "0.0.0.0", port: 80 }), /wildcard address/],
       [() => startServer({ binary: "/missing/holdfastd" }), /\/missing\/holdfastd was not found/],
     ];
     for (const [call, message] of cases) await assert.rejects(call, invalid(message));
@@ -60,6 +62,18 @@ describeWithMember("input", (member) => {
     assert.equal(await member.connect(test, { tls: "optional" }).get("missing"), undefined);
     const get = member.connect(test, { tls: "required" }).get("missing", { timeoutMs: 500 });
     await assert.rejects(get, { code: "unavailable" });
+  });
+
+  it("optional TLS uses a member's TLS, and an untrusted certificate causes no fallback", async (test) => {
+    const start = async (mode) => {
+      const server = await startServer({ args: ["--auto-tls", "--tls", mode] });
+      test.after(() => server.close());
+      return server.endpoints;
+    };
+    const trusting = connect(test, await start("required"), { tls: "optional", autoTls: true });
+    assert.equal(await trusting.get("missing"), undefined);
+    const verifying = connect(test, await start("optional"), { tls: "optional" });
+    await assert.rejects(verifying.get("missing", { timeoutMs: 1000 }), { code: "unavailable" });
   });
 
   it("a self-signed certificate is accepted only with autoTls", async (test) => {

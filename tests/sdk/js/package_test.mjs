@@ -62,6 +62,19 @@ describeWithMember("package", (member) => {
     assert.equal(await runNode(project, "main.cjs"), "require true function\n");
   });
 
+  it("bundlers receive ES modules, which need no require()", async (test) => {
+    const cwd = await createProject(test);
+    const source = `
+      import * as sdk from "holdfast";
+      import * as testing from "holdfast/testing";
+      const client = new sdk.Client({ endpoints: "${member.endpoint}", timeoutMs: 60_000 });
+      await testing.loseLock(await client.lock("bundled"));
+      await client.close();
+      console.log("default" in sdk, "default" in testing); // Only CommonJS modules have this export.`;
+    const args = ["--conditions=module", "--input-type=module", "--eval", source];
+    assert.equal((await run(process.execPath, args, { cwd })).stdout, "false false\n");
+  });
+
   it("the README's code passes tsc --strict and runs", async (test) => {
     const project = await createProject(test);
     mkdirSync(join(project, "node_modules/@types"));
