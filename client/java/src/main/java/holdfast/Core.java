@@ -31,9 +31,12 @@ final class Core {
     // Guarded by this.
     private final Set<Runnable> closeActions = new HashSet<>();
     private final Set<CompletableFuture<?>> jobs = new HashSet<>();
+    /** The results of the cancellable calls whose threads are still running. */
+    private final Set<CompletableFuture<?>> requests = new HashSet<>();
     private CompletableFuture<Void> discovery;
     private int runningCalls;
-    private int heldLocks;
+    /** Counts the held locks, plus one until {@link #close} has waited for the calls. */
+    private int users = 1;
     private boolean isClosing;
 
     Core(Config config) {
@@ -98,21 +101,25 @@ final class Core {
         return leaveAfter(job);
     }
 
-    /** Runs a call that may wait indefinitely, so closing the client ends it. */
-    <T> CompletableFuture<T> cancellable(Tasks.Job<T> job, Consumer<? super T> discard) {
-        CompletableFuture<T> result;
-        Runnable cancel;
-        synchronized (this) {
-            if (isClosing) {
-                return CompletableFuture.failedFuture(new ClientClosedException("client"));
-            }
-            runningCalls++;
-            result = tasks.submit(() -> leaveAfter(job), discard);
-            cancel = () -> tasks.execute(
-                    () -> result.completeExceptionally(new ClientClosedException("client")));
-            closeActions.add(cancel);
+    /**
+     * Runs a call that may wait indefinitely, so closing the client ends it. Closing also waits until a
+     * result that the application never received is discarded.
+     */
+    synchronized <T> CompletableFuture<T> cancellable(Tasks.Job<T> job, Consumer<? super T> discard) {
+        if (isClosing) {
+            return CompletableFuture.failedFuture(new ClientClosedException("client"));
         }
-        result.whenComplete((value, error) -> forget(cancel));
+        var result = new CompletableFuture<T>();
+        Runnable cancel = () -> tasks.execute(() -> {
+            result.completeExceptionally(new ClientClosedException("client"));
+            wake(); // The call may have succeeded instead, and a dependent stage may block its thread.
+        });
+        requests.add(result);
+        closeActions.add(cancel);
+        tasks.submit(result, job, discard, () -> {
+            forget(cancel);
+            finished(requests, result);
+        });
         return result;
     }
 
@@ -120,7 +127,7 @@ final class Core {
     synchronized <T> CompletableFuture<T> background(Tasks.Job<T> job) {
         CompletableFuture<T> result = tasks.submit(job);
         jobs.add(result);
-        result.whenComplete((value, error) -> finished(result));
+        result.whenComplete((value, error) -> finished(jobs, result));
         return result;
     }
 
@@ -150,42 +157,42 @@ final class Core {
 
     synchronized void addLock(Runnable signal) {
         onClose(signal);
-        heldLocks++;
+        users++;
     }
 
     void removeLock(Runnable signal) {
-        synchronized (this) {
-            forget(signal);
-            if (--heldLocks > 0 || !isClosing) {
-                return;
-            }
+        forget(signal);
+        if (removeUser()) {
+            Tasks.join(tasks.start(() -> shutDown(Deadline.in(timeoutMillis()))));
         }
-        Tasks.join(tasks.start(() -> drain(true)));
     }
 
     void close() {
         List<Runnable> actions;
-        boolean isLastUser;
         synchronized (this) {
             if (isClosing) {
                 return;
             }
             isClosing = true;
-            isLastUser = heldLocks == 0;
             actions = List.copyOf(closeActions);
-            runningCalls++; // keeps the release of the last lock from overtaking the actions
         }
         actions.forEach(Runnable::run);
-        leave();
-        Tasks.join(tasks.start(() -> drain(isLastUser)));
+        Tasks.join(tasks.start(() -> {
+            Deadline deadline = Deadline.in(timeoutMillis());
+            awaitIdle(deadline);
+            if (removeUser()) {
+                shutDown(deadline);
+            }
+        }));
     }
 
-    private void drain(boolean shutsDown) throws InterruptedException {
-        Deadline deadline = Deadline.in(timeoutMillis());
+    /** Returns whether the caller was the last user, which must shut the client down. */
+    private synchronized boolean removeUser() {
+        return --users == 0;
+    }
+
+    private void shutDown(Deadline deadline) throws InterruptedException {
         awaitIdle(deadline);
-        if (!shutsDown) {
-            return;
-        }
         session.close();
         awaitIdle(Deadline.in(Math.max(deadline.remainingMillis(), MIN_CLEANUP_MILLIS)));
         List<CompletableFuture<?>> unfinished;
@@ -200,9 +207,15 @@ final class Core {
     }
 
     private synchronized void awaitIdle(Deadline deadline) throws InterruptedException {
-        while ((runningCalls > 0 || !jobs.isEmpty()) && !deadline.hasPassed()) {
+        while (!isIdle() && !deadline.hasPassed()) {
             deadline.waitOn(this);
         }
+    }
+
+    /** The thread of a successful request runs only dependent stages, which may close the client. */
+    private boolean isIdle() {
+        return runningCalls == 0 && jobs.isEmpty()
+                && requests.stream().allMatch(call -> call.isDone() && !call.isCompletedExceptionally());
     }
 
     private void requireOpen() {
@@ -228,8 +241,12 @@ final class Core {
         notifyAll();
     }
 
-    private synchronized void finished(CompletableFuture<?> job) {
-        jobs.remove(job);
+    private synchronized void finished(Set<CompletableFuture<?>> running, CompletableFuture<?> result) {
+        running.remove(result);
+        notifyAll();
+    }
+
+    private synchronized void wake() {
         notifyAll();
     }
 }

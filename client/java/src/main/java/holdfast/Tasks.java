@@ -80,6 +80,16 @@ final class Tasks implements Executor {
      */
     <T> CompletableFuture<T> submit(Job<T> job, Consumer<? super T> discard) {
         var result = new CompletableFuture<T>();
+        submit(result, job, discard, () -> { });
+        return result;
+    }
+
+    /**
+     * Like {@link #submit(Job, Consumer)}, but completes the given future.
+     *
+     * @param onEnd runs after the value was accepted or discarded, or before a failure is reported
+     */
+    <T> void submit(CompletableFuture<T> result, Job<T> job, Consumer<? super T> discard, Runnable onEnd) {
         var worker = new Worker();
         result.whenComplete((value, error) -> worker.interrupt());
         pool.execute(() -> {
@@ -88,11 +98,12 @@ final class Tasks implements Executor {
                 if (!result.complete(value)) {
                     discard.accept(value);
                 }
+                onEnd.run();
             } catch (InterruptedException | RuntimeException | Error e) {
+                onEnd.run();
                 result.completeExceptionally(e);
             }
         });
-        return result;
     }
 
     /**
