@@ -146,6 +146,9 @@ final class Transport {
         }
         if (error.has("code")) {
             return Failure.of(error, status);
+        } else if (status == 413) {
+            return Failure.ambiguous(address + " returned HTTP status 413 (the request is too large for a "
+                    + "proxy; raise its body limit, such as client_max_body_size in nginx)");
         }
         // A TLS port responds to plaintext with a string in place of the error object.
         return Failure.ambiguous((address + " returned HTTP status " + status + " " + error.text()).strip());

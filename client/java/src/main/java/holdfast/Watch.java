@@ -23,6 +23,8 @@ public final class Watch<T> implements AutoCloseable {
 
     // Guarded by this.
     private final Deque<T> events = new ArrayDeque<>();
+    /** The incomplete results of {@link #takeAsync}, in the order of the calls. */
+    private final Deque<CompletableFuture<T>> takers = new ArrayDeque<>();
     /** The future to which the first event was offered. Only a future that accepts it consumes it. */
     private CompletableFuture<T> recipient;
     private Throwable end;
@@ -43,16 +45,21 @@ public final class Watch<T> implements AutoCloseable {
         return next(Deadline.in(Arguments.millis("the timeout", timeout, 0)));
     }
 
-    /** Returns the next event. A future that is cancelled or times out does not consume an event. */
+    /**
+     * Returns the next event. Pending futures receive events in the order of the calls. A future that is
+     * cancelled or times out does not consume an event.
+     */
     public CompletableFuture<T> takeAsync() {
         var result = new CompletableFuture<T>();
+        synchronized (this) {
+            takers.add(result);
+        }
         CompletableFuture<T> offer = tasks.submit(() -> offerTo(result));
-        result.whenComplete((event, error) -> {
-            offer.cancel(true);
-            wake();
-        });
+        result.whenComplete((event, error) -> offer.cancel(true));
         // An event that is already queued must not complete the result on the caller's thread.
         offer.whenCompleteAsync((event, error) -> {
+            // The newest stage runs first, so a blocked stage of the caller cannot delay the next taker.
+            result.whenComplete((taken, failure) -> remove(result));
             if (error == null) {
                 result.complete(event);
             } else {
@@ -85,6 +92,9 @@ public final class Watch<T> implements AutoCloseable {
     }
 
     private synchronized T offerTo(CompletableFuture<T> result) throws InterruptedException {
+        while (takers.stream().takeWhile(taker -> taker != result).anyMatch(taker -> !taker.isDone())) {
+            wait();
+        }
         awaitEvent(Deadline.never());
         recipient = result;
         return events.element();
@@ -116,7 +126,8 @@ public final class Watch<T> implements AutoCloseable {
         notifyAll();
     }
 
-    private synchronized void wake() {
+    private synchronized void remove(CompletableFuture<T> taker) {
+        takers.remove(taker);
         notifyAll();
     }
 }

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -126,6 +127,34 @@ class FuturesTest extends ServerTestBase {
                 assertEquals(revision, await(take.cancel(true) ? watch.takeAsync() : take).number());
             }
             assertEquals(Optional.empty(), watch.poll(Duration.ZERO));
+        }
+    }
+
+    @Test
+    void pendingTakesReceiveEventsInTheOrderOfTheCalls() throws Exception {
+        try (var watch = client.watch(name)) {
+            var takes = IntStream.range(0, 20).mapToObj(i -> watch.takeAsync()).toList();
+            assertTrue(takes.get(0).cancel(true));
+            assertTrue(takes.get(7).cancel(true));
+            var pending = takes.stream().filter(take -> !take.isCancelled()).toList();
+            List<Long> revisions = new ArrayList<>();
+            while (revisions.size() < pending.size()) {
+                revisions.add(client.put(name, "v"));
+            }
+            assertEquals(revisions, pending.stream().map(take -> take.join().number()).toList());
+        }
+    }
+
+    @Test
+    void aStageOfATakeCanWaitForTheNextTake() throws Exception {
+        long from = client.put(name, "1");
+        long last = client.put(name, "2");
+        for (int i = 0; i < 20; i++) {
+            try (var watch = client.watch(name, from)) {
+                var first = watch.takeAsync();
+                var second = watch.takeAsync();
+                assertEquals(last, await(first.thenApply(event -> second.join())).number());
+            }
         }
     }
 
