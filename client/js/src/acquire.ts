@@ -2,7 +2,7 @@
 import { hostname } from "node:os";
 
 import type { Core } from "./core.js";
-import { hasCode, invalid, RejectedError } from "./errors.js";
+import { hasCode, invalid, messageOf, RejectedError, UnknownOutcomeError } from "./errors.js";
 import type { Lease } from "./leases.js";
 import { now } from "./time.js";
 import type { CallOptions } from "./types.js";
@@ -33,7 +33,10 @@ export interface LockOptions extends CampaignOptions {
   permits?: number | undefined;
   /** Further locks, which are granted together under one token. */
   also?: readonly string[] | undefined;
-  /** The name of a run that is granted only once. Later requests fail with `lock_held`. */
+  /**
+   * The name of a run that is granted only once. Later requests fail with `lock_held`. A request that ends
+   * undecided, for example because it is aborted, fails with an UnknownOutcomeError.
+   */
   once?: string | undefined;
   /** The minimum hold time, counted from the grant. It outlasts the release. */
   atLeastMs?: number | undefined;
@@ -63,6 +66,8 @@ export interface Grant {
   readonly token: bigint;
   readonly lease: Lease;
 }
+
+type Request = { lock: string; queue: boolean; once: string | undefined } & Record<string, unknown>;
 
 const DEFAULT_TTL_MS = 10_000;
 const HEARTBEAT_MS = 1000;
@@ -108,8 +113,7 @@ async function grantLease(core: Core, ttlMs: number, { signal, deadline }: Limit
   }
 }
 
-function describeRequest(lock: string, options: LockOptions, value: string | undefined):
-    { lock: string; queue: boolean } & Record<string, unknown> {
+function describeRequest(lock: string, options: LockOptions, value: string | undefined): Request {
   const { shared, permits, also, once } = options;
   if (shared && permits !== undefined) throw invalid("pass either shared or permits, not both");
   let mode = shared ? "shared" : "exclusive";
@@ -127,10 +131,12 @@ function describeRequest(lock: string, options: LockOptions, value: string | und
 }
 
 /** Returns the token, or undefined if the lease has ended. Removes the claim unless it returns a token. */
-async function claim(core: Core, request: { lock: string }, lease: Lease, waitUntil: number, limits: Limits):
+async function claim(core: Core, request: Request, lease: Lease, waitUntil: number, limits: Limits):
     Promise<bigint | undefined> {
   const { rpc, leases } = core;
+  let attempts = 0;
   const send = async (): Promise<bigint | undefined> => {
+    attempts++;
     const waitMs = waitUntil === Infinity ? undefined : wholeMs(Math.max(waitUntil - now(), 1));
     const body = { acquire: { ...request, lease: lease.id, waitMs } };
     let token;
@@ -149,11 +155,19 @@ async function claim(core: Core, request: { lock: string }, lease: Lease, waitUn
     if (!hasCode(error, "lease_not_found")) {
       const cancellation = { lock: request.lock, lease: lease.id, attempt: ATTEMPT };
       leases.revoke(lease, (cleanup) => rpc.call("locks/cancel", cancellation, cleanup));
-      throw error;
+      if (request.once === undefined || !mayHaveBeenGranted(error, attempts)) throw error;
+      throw new UnknownOutcomeError(
+        `the run may have been used up, although its lock is not held: ${messageOf(error)}`, { cause: error });
     }
   }
   lease.end();
   return undefined;
+}
+
+/** Only a member's rejection rules out a grant. After a retry, the rejection must be about the claim itself. */
+function mayHaveBeenGranted(error: unknown, attempts: number): boolean {
+  if (attempts === 0 || hasCode(error, "lock_held", "wait_timed_out")) return false;
+  return attempts > 1 || !(error instanceof RejectedError) || error.code === "unavailable";
 }
 
 /** A grant can arrive long after it was made. Waits until the lease is safe or has ended. */

@@ -1,6 +1,7 @@
 // Every call accepts an AbortSignal, and leaves no listener on it.
 import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
+import { text } from "node:stream/consumers";
 import { it } from "node:test";
 import { UnknownOutcomeError } from "holdfast";
 import { connect, describeWithMember, LONG_TTL_MS, serve, until } from "./fixtures.mjs";
@@ -36,6 +37,21 @@ describeWithMember("AbortSignal", (member) => {
       await assert.rejects(call(client, { signal: controller.signal }), isReason);
     });
   }
+
+  it("reports an unknown outcome for a once run whose grant was lost", async (test) => {
+    const controller = new AbortController();
+    const proxy = await serve(test, async (request, response) => {
+      const options = { method: "POST", headers: { "content-type": "application/json" } };
+      const reply = await fetch(`http://${member.endpoint}${request.url}`,
+        { ...options, body: await text(request) });
+      const body = await reply.text();
+      if (request.url.endsWith("streams/acquire")) controller.abort(REASON);
+      else response.writeHead(reply.status, options.headers).end(body);
+    });
+    await assert.rejects(connect(test, proxy).lock("report", { once: "monday", signal: controller.signal }),
+      (error) => error instanceof UnknownOutcomeError && error.cause === REASON);
+    await assert.rejects(member.connect(test).lock("report", { once: "monday" }), { code: "lock_held" });
+  });
 
   it("keeps a call from being sent if it is already aborted", async (test) => {
     let requests = 0;
