@@ -72,6 +72,10 @@ func TestBadLockOptionsAreRejectedWithoutARequest(t *testing.T) {
 	options := holdfast.RegisterOptions{CheckInterval: 5}
 	_, err := client.Register(background, "s", holdfast.Instance{}, options)
 	wantMessage(t, err, holdfast.ErrInvalidArgument, "CheckInterval is 5ns")
+	for _, address := range []string{"0.0.0.0", "::", "[::]"} {
+		_, err = client.Register(background, "s", holdfast.Instance{Address: address}, holdfast.RegisterOptions{})
+		wantMessage(t, err, holdfast.ErrInvalidArgument, "wildcard address")
+	}
 }
 
 func TestTLSToAPlaintextMemberNamesTheEndpointAndTheCause(t *testing.T) {

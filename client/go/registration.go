@@ -3,6 +3,8 @@ package holdfast
 import (
 	"context"
 	"errors"
+	"net"
+	"strings"
 	"sync"
 	"time"
 )
@@ -57,6 +59,10 @@ func (c *Client) Register(ctx context.Context, service string, instance Instance
 	}
 	if r.health == "" {
 		r.health = Passing
+	}
+	if net.ParseIP(strings.Trim(instance.Address, "[]")).IsUnspecified() {
+		return nil, reject(ErrInvalidArgument,
+			"%s is a wildcard address; use the address that other machines connect to", instance.Address)
 	}
 	if err := checkTTL(r.ttl); err != nil {
 		return nil, err
