@@ -2,6 +2,7 @@
 if(NOT TARGET holdfast_client)
   return()
 endif()
+add_compile_options($<$<CONFIG:Release>:-Og>) # CLI11 takes twice as long to compile with -O2
 foreach(example log_agent worker_queue microservice http_caller)
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${example}/*.cc)
   add_executable(${example} ${sources})

@@ -11,7 +11,7 @@ target_include_directories(holdfast_catch PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(holdfast_catch PRIVATE holdfast_warnings)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # The tests' own code need not be fast, it needs to be quick to build; what they test is built as it ships.
-  target_compile_options(holdfast_catch PUBLIC -fpch-preprocess $<$<CONFIG:Release>:-Og>)
+  target_compile_options(holdfast_catch PUBLIC -fpch-preprocess "$<$<CONFIG:Release>:-Og;-g0>")
 else()
   target_compile_options(holdfast_catch PUBLIC "SHELL:-Xclang -fno-pch-timestamp")
 endif()

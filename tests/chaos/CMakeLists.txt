@@ -11,6 +11,7 @@ target_link_libraries(holdfast_chaos PUBLIC holdfast_base holdfast_client nlohma
                                              holdfast_schema holdfast_warnings)
 add_executable(holdfast-chaos main.cc)
 target_link_libraries(holdfast-chaos PRIVATE holdfast_chaos CLI11::CLI11 holdfast_warnings)
+target_compile_options(holdfast-chaos PRIVATE $<$<CONFIG:Release>:-Og>) # main.cc only parses options
 add_subdirectory(cases)
 
 # One run of a fixed seed; more is a command, see docs/TESTING.md.

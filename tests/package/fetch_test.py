@@ -18,7 +18,9 @@ class Fetch(unittest.TestCase):
             for words in (["init", "-qb", "main"], ["add", "."], ["commit", "-qm", "The tree as it is"]):
                 subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@example.org", *words], cwd=source, check=True)
             before = os.times()
-            subprocess.run(["cmake", "-G", "Ninja", "-S", HERE / "user", "-B", build, f"-DURL=file://{source}", "-DCMAKE_BUILD_TYPE=Release"], check=True)
+            # The main build covers GCC and optimization. clang without optimization is much faster.
+            subprocess.run(["cmake", "-G", "Ninja", "-S", HERE / "user", "-B", build, f"-DURL=file://{source}"],
+                           env={"CXX": "clang++"} | os.environ, check=True)
             subprocess.run(["cmake", "--build", build, "-j1"], check=True)
             print(f"processor time: {sum(os.times()[2:4]) - sum(before[2:4]):.0f} s")
             self.assertNotRegex((build / "CMakeCache.txt").read_text(), "(?i)sqlite|spdlog|protobuf|nghttp2|cli11|catch2|mimalloc|nlohmann|toml|holdfast_console")

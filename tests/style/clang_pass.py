@@ -32,7 +32,7 @@ DEFINED = {
 }
 LEFT_OUT = re.compile(r"/package/")
 OWN_INCLUDE = re.compile(r'^#include (?:"|<(?=holdfast/))([^>"]+)', re.M)
-BATCH_BYTES = 210_000
+BATCH_BYTES = 400_000
 CHECKED_ALONE = 25  # how many of the most recently changed sources
 
 
