@@ -37,7 +37,7 @@ final class Acquisition {
         var backoff = new Backoff();
         while (true) {
             try {
-                return claim(core.leases().grant(options.ttlMillis()));
+                return claim(core.leases().inTurn(waitLimit, () -> core.leases().grant(options.ttlMillis())));
             } catch (RejectedException e) {
                 if (!e.is("lease_not_found") && !(outlastsOutages && e.is("unavailable"))) {
                     throw e;

@@ -121,7 +121,7 @@ final class Hold {
             if (!wasSafe) {
                 throw lose();
             }
-            call.run();
+            core.leases().inTurn(Deadline.in(lease.ttlMillis()), call::run);
             isSettled = true;
         } catch (RejectedException e) {
             isSettled = e.is("not_holder", "lease_not_found");

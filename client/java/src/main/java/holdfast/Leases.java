@@ -5,6 +5,8 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Grants, renews and revokes leases. Renewals have their own threads and connections, on which application
@@ -17,10 +19,12 @@ final class Leases {
     /** Timers stop during a suspend, so the scheduler reads the clocks at least this often. */
     private static final long MAX_SLEEP_MILLIS = 500;
     private static final long MIN_ATTEMPT_MILLIS = 100;
+    private static final int MAX_CONCURRENT_CALLS = 32;
 
     private final Core core;
     private final Tasks tasks = new Tasks("holdfast-renewal");
     private final Transport transport;
+    private final Semaphore turns = new Semaphore(MAX_CONCURRENT_CALLS, true);
 
     // Guarded by this.
     /** The earliest time of each lease's next attempt, which is never while an attempt is running. */
@@ -43,6 +47,21 @@ final class Leases {
         return lease;
     }
 
+    /**
+     * Paces a burst of grants, releases and revocations, which would otherwise delay each other past their
+     * timeouts. A call that reaches its wait limit runs without a turn.
+     */
+    <T> T inTurn(Deadline waitLimit, Tasks.Job<T> call) throws InterruptedException {
+        boolean hasTurn = turns.tryAcquire(waitLimit.remainingMillis(), TimeUnit.MILLISECONDS);
+        try {
+            return call.run();
+        } finally {
+            if (hasTurn) {
+                turns.release();
+            }
+        }
+    }
+
     /** Stops the renewals, and revokes the lease in the background after the given requests. */
     void dispose(Lease lease, Call... before) {
         lease.end("it was released");
@@ -61,7 +80,7 @@ final class Leases {
     private void runUntil(Deadline expiry, Call call) throws InterruptedException {
         do {
             try {
-                call.run(Math.max(core.timeoutMillis(), 1000));
+                inTurn(expiry, () -> call.run(Math.max(core.timeoutMillis(), 1000)));
                 return;
             } catch (RejectedException | UnknownOutcomeException e) {
                 Core.LOG.log(Level.DEBUG, "cleanup of a lease: " + e.getMessage());

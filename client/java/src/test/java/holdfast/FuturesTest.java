@@ -87,6 +87,25 @@ class FuturesTest extends ServerTestBase {
     }
 
     @Test
+    void aBurstOfLockRequestsIsPaced() throws Exception {
+        var gate = new Semaphore(0);
+        try (var member = new FakeMember(exchange -> {
+            gate.acquireUninterruptibly();
+            FakeMember.respond(exchange, 403, "{\"error\": {\"code\": \"permission_denied\"}}");
+        }); var busy = builder(member.endpoint()).build()) {
+            var requests = IntStream.range(0, 50).mapToObj(i -> busy.async().lock(name + i)).toList();
+            try {
+                eventually("the limit is reached", () -> member.requests() >= 32);
+                Thread.sleep(300);
+                assertEquals(32, member.requests());
+            } finally {
+                gate.release(Short.MAX_VALUE);
+            }
+            requests.forEach(request -> assertFails(RejectedException.class, request));
+        }
+    }
+
+    @Test
     void aWaiterLeavesTheQueueAfterACancellationOrATimeout() throws Exception {
         try (var holder = client.lock(name, LONG_TTL)) {
             Set<Long> before = leases();
