@@ -157,14 +157,14 @@ async function claim(core: Core, request: Request, lease: Lease, waitUntil: numb
       leases.revoke(lease, (cleanup) => rpc.call("locks/cancel", cancellation, cleanup));
       if (request.once === undefined || !mayHaveBeenGranted(error, attempts)) throw error;
       throw new UnknownOutcomeError(
-        `the run may have been used up, although its lock is not held: ${messageOf(error)}`, { cause: error });
+        `the lock is not held, but the run may have been used up: ${messageOf(error)}`, { cause: error });
     }
   }
   lease.end();
   return undefined;
 }
 
-/** Only a member's rejection rules out a grant. After a retry, the rejection must be about the claim itself. */
+/** Only a member's rejection rules out a grant. After a retry, it must be about the claim itself. */
 function mayHaveBeenGranted(error: unknown, attempts: number): boolean {
   if (attempts === 0 || hasCode(error, "lock_held", "wait_timed_out")) return false;
   return attempts > 1 || !(error instanceof RejectedError) || error.code === "unavailable";
