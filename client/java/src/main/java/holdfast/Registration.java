@@ -2,6 +2,7 @@ package holdfast;
 
 import java.lang.System.Logger.Level;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.ReentrantLock;
 
@@ -11,6 +12,8 @@ import java.util.concurrent.locks.ReentrantLock;
  */
 public final class Registration implements AutoCloseable {
     private static final long RETRY_MILLIS = 200;
+    /** A server socket that listens on all interfaces reports one of these addresses. */
+    private static final Set<String> WILDCARDS = Set.of("0.0.0.0", "::", "[::]", "0:0:0:0:0:0:0:0");
 
     private final Core core;
     private final String service;
@@ -34,6 +37,9 @@ public final class Registration implements AutoCloseable {
     Registration(Core core, String service, Instance instance, RegisterOptions options) {
         this.core = core;
         this.service = Arguments.name("the service name", service);
+        Arguments.require(!WILDCARDS.contains(instance.address()),
+                "%s is a wildcard address; use the address that other machines connect to",
+                instance.address());
         this.instance = instance.addTo(options.fields());
         id = instance.id();
         ttlMillis = options.ttlMillis();

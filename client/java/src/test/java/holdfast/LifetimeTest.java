@@ -96,7 +96,8 @@ class LifetimeTest extends ServerTestBase {
             assertThrows(IllegalStateException.class, () -> second.loseLock(name));
         }
         assertThrows(ClientClosedException.class, () -> other.get(name));
-        assertEquals(before, ProcessHandle.current().children().toList());
+        assertEquals(List.of(), ProcessHandle.current().children().filter(child -> !before.contains(child))
+                .map(child -> child.pid() + " " + child.info()).toList());
     }
 
     @Test

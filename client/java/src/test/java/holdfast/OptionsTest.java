@@ -30,6 +30,11 @@ class OptionsTest extends ServerTestBase {
     }
 
     @Test
+    void aWildcardAddressIsNotRegistered() {
+        assertInvalid("wildcard address", () -> client.register(name, Instance.of("i", "0.0.0.0", 80)));
+    }
+
+    @Test
     void conflictingOptionsAreExplained() {
         String endpoint = server.endpoint();
         assertInvalid("needs a user", () -> builder(endpoint).password("p").build());
