@@ -81,7 +81,7 @@ class Build(unittest.TestCase):
         self.assertIn("must include the web console", self.package(succeeds=False))
         self.set_npm("echo no network; exit 1")
         self.assertRegex(self.build(), "built without the web console.*no network")
-        self.set_npm("mkdir node_modules")
+        self.set_npm("mkdir -p node_modules/esbuild")  # the package without its program
         self.assertRegex(self.build(), "built without the web console.*esbuild")
 
         self.set_npm(WORKING_NPM)
