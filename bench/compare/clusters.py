@@ -181,9 +181,14 @@ class Etcd(Cluster):
     name = "etcd"
     loader = "holdfast-load-etcd"
 
+    def __init__(self, bin_dir: pathlib.Path, scratch: pathlib.Path, nodes: int = 3, program: str = "etcd") -> None:
+        """`program` is the absolute path of the server, or a name to look up in PATH."""
+        super().__init__(bin_dir, scratch, nodes)
+        self.program = program
+
     def command(self, node: int) -> list[str]:
         client, peer = f"http://{self.clients[node]}", f"http://{self.peers[node]}"
-        return ["etcd", "--name", f"n{node}", "--data-dir", str(self.path / f"n{node}"), "--listen-client-urls", client,
+        return [self.program, "--name", f"n{node}", "--data-dir", str(self.path / f"n{node}"), "--listen-client-urls", client,
                 "--advertise-client-urls", client, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
                 "--initial-cluster", ",".join(f"n{other}=http://{address}" for other, address in enumerate(self.peers)),
                 "--logger", "zap", "--log-level", "warn"]

@@ -1,12 +1,17 @@
 #!/usr/bin/env python3
 """Measures Holdfast and etcd in turn with the same loads, and prints a table: see README.md."""
 import argparse
+import functools
 import json
+import os
 import pathlib
+import shutil
 import statistics
+import subprocess
 import sys
+from typing import Callable
 
-from clusters import KINDS, Cluster, Failed, exit_on_sigterm
+from clusters import KINDS, Cluster, Etcd, Failed, exit_on_sigterm
 
 TREE = pathlib.Path(__file__).resolve().parents[2]
 # What it is, and the load generator's options. Reads come first: etcd reads more slowly after many writes, until it is restarted.
@@ -54,6 +59,18 @@ def table(measured: Measured) -> str:
     return "\n".join(lines)
 
 
+def find_etcd(program: str) -> tuple[str, str]:
+    """Returns the absolute path and the version of the etcd server. Raises Failed if `program` is not an etcd server."""
+    found = shutil.which(program)
+    if found is None:
+        raise Failed(f"{program} is not an executable file: install etcd with scripts/deps --peers, or pass its path to --etcd")
+    words = subprocess.run([found, "--version"], stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace",
+                           check=False).stdout.split()
+    if len(words) < 3 or words[:2] != ["etcd", "Version:"]:
+        raise Failed(f"{found} --version did not print an etcd version: pass the path of the etcd server to --etcd")
+    return os.path.abspath(found), words[2]
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--services", default="holdfast,etcd", help=f"comma-separated list of {', '.join(KINDS)} (default: %(default)s)")
@@ -61,6 +78,8 @@ def main() -> int:
     parser.add_argument("--seconds", type=float, default=5.0, help="duration of each load in seconds (default: %(default)s)")
     parser.add_argument("--bin", type=pathlib.Path, default=TREE / "build/release/bin",
                         help="directory of Holdfast's programs (default: %(default)s)")
+    parser.add_argument("--etcd", default="etcd", metavar="PROGRAM",
+                        help="path of the etcd server, or a name to look up in PATH (default: %(default)s)")
     parser.add_argument("--scratch", type=pathlib.Path, default=pathlib.Path("/var/tmp"),
                         help="directory for the servers' data, on a real disk (default: %(default)s)")
     parser.add_argument("--json", action="store_true", help="print the values of all rounds instead of a table")
@@ -70,10 +89,15 @@ def main() -> int:
         parser.error(f"unknown service {', '.join(sorted(unknown))}: use {', '.join(KINDS)}")
     exit_on_sigterm()
     measured: Measured = {service: {name: {figure: [] for figure in FIGURES} for name in LOADS} for service in services}
+    kinds: dict[str, Callable[[pathlib.Path, pathlib.Path], Cluster]] = dict(KINDS)
     try:
+        if Etcd.name in services:
+            program, version = find_etcd(options.etcd)
+            print(f"etcd {version}: {program}", file=sys.stderr, flush=True)
+            kinds[Etcd.name] = functools.partial(Etcd, program=program)
         for _ in range(options.rounds):
             for service in services:
-                with KINDS[service](options.bin.resolve(), options.scratch) as cluster:
+                with kinds[service](options.bin.resolve(), options.scratch) as cluster:
                     measure(cluster, options.seconds, measured)
     except (Failed, OSError) as error:
         print(f"compare.py: {error}", file=sys.stderr)

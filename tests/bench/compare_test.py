@@ -25,11 +25,11 @@ class SmallRequests(clusters.Etcd):
         return [*super().command(node), "--max-request-bytes", "1000"]
 
 
-def run(program, *words):
+def run(program, *words, cwd=None):
     """Returns: what it printed, as an object. The servers' data must be gone afterwards."""
     with tempfile.TemporaryDirectory() as scratch:
         command = [sys.executable, "-B", str(COMPARE / program), "--bin", str(BIN), "--scratch", scratch, "--json", *words]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=170, check=False)
+        done = subprocess.run(command, cwd=cwd, capture_output=True, text=True, timeout=170, check=False)
         assert done.returncode == 0, done
         assert not list(pathlib.Path(scratch).iterdir())
     return json.loads(done.stdout)
@@ -50,8 +50,8 @@ class Tables(unittest.TestCase):
 
 
 class Runs(unittest.TestCase):
-    def check(self, service):
-        measured = run("compare.py", "--services", service, "--rounds", "1", "--seconds", "0.2")
+    def check(self, service, *options, cwd=None):
+        measured = run("compare.py", "--services", service, "--rounds", "1", "--seconds", "0.2", *options, cwd=cwd)
         self.assertEqual(list(measured[service]), list(compare.LOADS))
         for name, figures in measured[service].items():
             self.assertGreater(figures["rate"][0], 0, name)
@@ -65,6 +65,24 @@ class Runs(unittest.TestCase):
     @needs_etcd
     def test_a_comparison_measures_every_load_of_etcd(self):
         self.check("etcd")
+
+    @needs_etcd
+    def test_the_etcd_option_selects_the_server_by_a_relative_path(self):
+        with tempfile.TemporaryDirectory() as directory:
+            wrapper, calls = pathlib.Path(directory, "other-etcd"), pathlib.Path(directory, "calls")
+            wrapper.write_text(f'#!/bin/sh\necho "$1 $2" >> "{calls}"\nexec etcd "$@"\n')
+            wrapper.chmod(0o755)
+            self.check("etcd", "--etcd", "./other-etcd", cwd=directory)
+            self.assertLessEqual({"--name n0", "--name n1", "--name n2"}, set(calls.read_text().splitlines()))
+
+    def test_a_wrong_etcd_program_is_rejected_before_the_first_round(self):
+        for program, message in [(COMPARE / "missing", "is not an executable file"), (COMPARE, "is not an executable file"),
+                                 (BIN / "holdfastd", "--version did not print an etcd version")]:
+            with self.subTest(program):
+                done = subprocess.run([sys.executable, "-B", COMPARE / "compare.py", "--bin", BIN, "--etcd", program],
+                                      capture_output=True, text=True, timeout=60, check=False)
+                self.assertEqual(done.returncode, 1)
+                self.assertTrue(done.stderr.startswith(f"compare.py: {program} {message}: "), done.stderr)
 
     @needs_etcd
     def test_calls_that_etcd_refuses_are_errors(self):
