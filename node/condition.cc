@@ -28,9 +28,11 @@ Condition waits_for_founders(const Facts& facts) {
   std::string names;
   for (const std::string& name : facts.awaited_founders) names += (names.empty() ? "" : ", ") + name;
   return {"waits_for_founders",
-          "a new cluster starts only after every member in --cluster has confirmed that it is new; still "
+          "a new cluster starts only after every initial member has confirmed that it is new; still "
           "waiting for: " +
-              names + "; start these members, or restart all members with a --cluster list that omits them"};
+              names +
+              "; start these members. If you use --cluster, you can also restart all members with a list "
+              "that omits them"};
 }
 
 }  // namespace

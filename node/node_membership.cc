@@ -67,8 +67,9 @@ void Node::Impl::tell_why_it_waits() {
         LogLevel::kWarn, "waiting_for_founders",
         {{"names", founders},
          {"explanation",
-          "a new cluster starts only after every member in --cluster has confirmed that it is new; start the "
-          "missing members, or restart all members with a --cluster list that omits them"}});
+          "a new cluster starts only after every initial member has confirmed that it is new; start the "
+          "missing members. If you use --cluster, you can also restart all members with a list that omits "
+          "them"}});
   }
   const bool rolled_back = driver_.status().rolled_back;
   if (rolled_back == std::exchange(told_rolled_back_, rolled_back)) return;

@@ -10,6 +10,7 @@
 #include "rpc/auth/warn_list.h"
 #include "rpc/propose.h"
 #include "rpc/reads/blocking_read.h"
+#include "rpc/reads/own_writes.h"
 #include "rpc/request_level.h"
 
 namespace holdfast::rpc {
@@ -224,7 +225,12 @@ void Call::start() {
       login_ = context_.gate.hold(*options_.caller);
   }
   if (order_) place_ = order_->enter();
-  attempt();
+  if (options_.at_once || !must_await_own_writes(context_, request_)) return attempt();
+  // Half of the timeout remains for the read itself.
+  context_.read_fence.hold(remaining() / 2, guard([this] {
+                             user_ = {};  // it was found in an older state
+                             attempt();
+                           }));
 }
 
 Duration Call::remaining() const { return std::max<Duration>(deadline_ - context_.loop.now(), Duration(0)); }
@@ -364,8 +370,11 @@ bool Call::is_its_turn(MemberId leader, Term term) {
 
 void Call::returned(PassedOn outcome) {
   const auto waiting = std::move(waiting_);
-  if (outcome.answer) return finish(std::move(outcome.answer));
   const IfLost lost_means = if_lost(request_);
+  if (outcome.answer) {
+    if (lost_means != IfLost::kAskAgain) record_acknowledgement(context_, request_, *outcome.answer);
+    return finish(std::move(outcome.answer));
+  }
   switch (outcome.fate) {
     case PassedOn::Fate::kAnswered:
       return settle(std::move(outcome.answer.error()));

@@ -27,7 +27,9 @@
 #include "rpc/events/event_cache.h"
 #include "rpc/loop.h"
 #include "rpc/other_members.h"
+#include "rpc/reads/newest_changes.h"
 #include "rpc/reads/parked_calls.h"
+#include "rpc/reads/read_fence.h"
 #include "rpc/slow_calls.h"
 #include "rpc/write_order.h"
 
@@ -139,6 +141,8 @@ struct ServiceContext {
   node::FairTaskQueue answers;  ///< that could be made now: reads, and what watchers are told
   WriteAdmission writes;
   ParkedCalls parked;
+  ReadFence read_fence{loop, node};
+  NewestChanges newest_changes{node};
   /// The open watches of a connection, if it has any.
   struct Watches {
     std::size_t count = 0;

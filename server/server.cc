@@ -5,10 +5,12 @@
 #include <random>
 #include <utility>
 
+#include "base/text.h"
 #include "net/kj_time.h"
 #include "net/resolve.h"
 #include "rpc/auth/warn_list.h"
 #include "server/descriptors.h"
+#include "server/discovery/discovery.h"
 #include "server/loop.h"
 #include "server/start/forced_founding.h"
 #include "server/start/identity.h"
@@ -35,8 +37,8 @@ constexpr milliseconds kWaitForLeader{60'000};
 constexpr milliseconds kLeastAlive{250};
 constexpr milliseconds kMostAlive{1000};
 
-// A message less to each follower, and one less from it, for every write of who waits for each. Watchers at
-// followers wait for it, for less than people can tell.
+// When commits are closer together than this, the commit index waits this long for entries that can carry it.
+// That saves a message to each follower and its reply, but delays the watchers on followers.
 constexpr milliseconds kCommitNewsDelay{5};
 
 // Before the only voter of a cluster leads where others can reach it, or with a copied data directory: if the
@@ -44,6 +46,10 @@ constexpr milliseconds kCommitNewsDelay{5};
 constexpr milliseconds kListenFirst{2000};
 
 constexpr milliseconds kTakenInWithin{2000};
+
+// When a joining member logs the voters that it is waiting for.
+constexpr milliseconds kFirstJoinReport{2000};
+constexpr milliseconds kJoinReportInterval{10'000};
 
 // Probes and scrapers: at the address of their own, at a time.
 constexpr std::size_t kPageReaders = 64;
@@ -71,7 +77,10 @@ Result<std::unique_ptr<Server>> Server::open(const Options& options, const PortE
   std::unique_ptr<Server> server(new Server(options, encryption, loop, logging, std::move(ended)));
   storage::limit_page_caches(page_cache_bytes(server->memory_));
   const AskCluster ask = [&](Duration within) {
-    return ask_cluster(loop, options.join, within, encryption.clients, newcomer(options));
+    return ask_cluster(loop, options.join, within, encryption.clients, newcomer(options), logging);
+  };
+  const DiscoverMembers discover = [&](storage::DataDirectory& directory) {
+    return discover_members(options, directory, loop, logging);
   };
   if (options.rejoin) {
     auto aside = set_old_data_aside(options, ask, logging);
@@ -85,7 +94,7 @@ Result<std::unique_ptr<Server>> Server::open(const Options& options, const PortE
   if (!settled) return fail(settled.error());
   auto disk = open_disk(
       *settled, ask, server->poster(), server->fatal_handler(),
-      [&loop] { return std::make_unique<LogRunner>(loop); }, logging);
+      [&loop] { return std::make_unique<LogRunner>(loop); }, logging, discover);
   if (!disk) return fail(disk.error());
   server->disk_ = *std::move(disk);
   if (auto taken = server->take_ports(); !taken) return fail(taken.error());
@@ -295,6 +304,7 @@ void Server::start() {
   node_->start();
   transport_->start(peer_events(), info_, node_->announced_level());
   tell_when_ready();
+  if (!options_.join.empty()) log_missing_voters(kFirstJoinReport);
   promotion_ = std::make_unique<Promotion>(api_server_->context());
   promotion_->start();
   if (dns_) dns_->start(api_server_->context(), random_seed());
@@ -307,10 +317,14 @@ peer::Events Server::peer_events() {
   events.connected = [this](MemberId member, std::string client_endpoint, raft::PeerInfo info,
                             std::uint16_t feature_level) {
     refusals_.erase(member);
+    connected_.insert(member);
     node_->peer_connected(member, std::move(client_endpoint), std::move(info), feature_level);
   };
   events.greeted = [this](raft::PeerInfo info) { node_->peer_greeted(std::move(info)); };
-  events.lost = [this](MemberId member) { node_->peer_lost(member); };
+  events.lost = [this](MemberId member) {
+    connected_.erase(member);
+    node_->peer_lost(member);
+  };
   events.refused = [this](MemberId member, std::string reason) { peer_refused(member, reason); };
   events.displaced = [this](const std::string& peer, const std::string& data_id) {
     displaced(peer, data_id);
@@ -361,9 +375,27 @@ void Server::tell_when_ready() {
       logging_.write(LogLevel::kWarn, "no_leader", {{"name", name()}, {"error", leader.error().message}});
       return loop_.post([this] { tell_when_ready(); });
     }
+    ready_ = true;
     logging_.write(LogLevel::kInfo, "ready",
                    {{"name", name()}, {"endpoint", client_endpoint_}, {"leader", leader->name}});
   });
+}
+
+void Server::log_missing_voters(milliseconds delay) {
+  tasks_.add(loop_.timer().afterDelay(net::to_kj(delay)).then([this] {
+    if (ready_ || stopping_) return;
+    std::vector<std::string> missing;
+    for (const raft::Member& voter : node_->membership().voters) {
+      if (voter.id != disk_.identity.member && !connected_.contains(voter.id))
+        missing.push_back(voter.name + "=" + voter.peer_address);
+    }
+    if (!missing.empty()) {
+      logging_.write(LogLevel::kWarn, "join_waiting",
+                     {{"missing", joined(missing, ",")},
+                      {"error", "no leader is known, and these voters are not connected"}});
+    }
+    log_missing_voters(kJoinReportInterval);
+  }));
 }
 
 void Server::peer_refused(MemberId member, const std::string& reason) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "base/callback.h"
@@ -87,6 +88,8 @@ class Server final : private kj::TaskSet::ErrorHandler {
   void accept(net::Socket socket);
   void accept_page_reader(net::Socket socket);
   void tell_when_ready();
+  /// Until a joining member is ready, periodically logs the voters that it has no connection to.
+  void log_missing_voters(milliseconds delay);
   /// Ends the process at once: readers here would get wrong answers.
   [[noreturn]] void give_up_state(const Error& error);
   void peer_refused(MemberId member, const std::string& reason);
@@ -108,6 +111,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   // The loop's. In the order in which they lean on each other: destroyed from the last.
   Callback<void(int)> ended_;
   bool started_ = false;
+  bool ready_ = false;
   bool stopping_ = false;
   bool displaced_ = false;  // as far as one member knows; see displaced()
   bool refused_ = false;    // by a majority, as far as this member knows who votes; see peer_refused()
@@ -115,6 +119,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   bool cut_short_ = false;
   std::string client_endpoint_;
   Refusals refusals_;
+  std::set<MemberId> connected_;
   NodeLoop node_loop_;
   Disk disk_;
   raft::PeerInfo info_;  // from make_node() on

@@ -116,9 +116,20 @@ class RangeCall final : public Work {
           responder_.when_room(lifetime_.guard([this] { answer(); }));
         }) {}
 
-  void start() { whole_.start(); }
+  void start() {
+    if (!is_future() || !context_.read_fence.is_closed()) return read();
+    context_.read_fence.hold(ReadFence::kMaxHold, lifetime_.guard([this] { read(); }));
+  }
 
  private:
+  /// A serializable read does not ask other members for a revision that this member lacks.
+  bool is_future() const { return query_.get.serializable && query_.get.revision > context_.revision(); }
+
+  void read() {
+    if (is_future()) return responder_.end(refusals::kFutureRevision.status());
+    whole_.start();
+  }
+
   void answer() {
     arrange(query_, page_);
     pb::RangeResponse out;
@@ -154,10 +165,6 @@ class RangeCall final : public Work {
 std::unique_ptr<Work> begin_range(const Invocation& invocation, Responder& responder,
                                   const pb::RangeRequest& asked) {
   Outcome<RangeQuery> query = read_range_query(asked);
-  // To this member's state there is no such revision, and it is not to ask others.
-  const bool is_future =
-      query && query->get.serializable && query->get.revision > invocation.context.revision();
-  if (is_future) query = refuse(refusals::kFutureRevision);
   if (!query) {
     responder.end(query.error());
     return nullptr;

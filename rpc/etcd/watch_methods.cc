@@ -37,6 +37,7 @@ class WatchStream final : public Work {
 
   void serve();
   void confirm();
+  void await_own_writes();
   void create(const pb::WatchCreateRequest& asked);
   void open(std::int64_t id, const pb::WatchCreateRequest& asked, config::KeyRange range);
   Duration progress_interval(std::int64_t id) const;
@@ -71,6 +72,8 @@ class WatchStream final : public Work {
   std::size_t confirmed_ = 0;
   Revision confirmed_at_;
   bool is_confirming_ = false;
+  std::size_t past_fence_ = 0;  // the number of requests that have already waited at the ReadFence
+  bool is_at_fence_ = false;
 
   std::map<std::int64_t, std::unique_ptr<Watched>> watches_;
   std::int64_t next_id_ = 0;
@@ -179,15 +182,19 @@ void WatchStream::requests_ended() {
 }
 
 void WatchStream::serve() {
-  while (!is_over_ && !requests_.empty()) {
+  while (!is_over_ && !is_at_fence_ && !requests_.empty()) {
     if (!responder_.has_room()) return wait_for_room();
     // The caller's login or right may be newer than what this member has.
     const bool needs_right = requests_.front().has_create_request() && context_.has_users();
     if (confirmed_ == 0 && (needs_right || begins_now(requests_.front()))) return confirm();
+    const bool has_waited = confirmed_ > 0 || past_fence_ > 0;
+    if (!has_waited && requests_.front().has_create_request() && context_.read_fence.is_closed())
+      return await_own_writes();
     const pb::WatchRequest request = std::move(requests_.front());
     requests_.pop_front();
     request_bytes_ -= cost_of(request);
     if (confirmed_ > 0) --confirmed_;
+    if (past_fence_ > 0) --past_fence_;
     if (request.has_create_request()) {
       create(request.create_request());
     } else if (request.has_cancel_request()) {
@@ -210,6 +217,15 @@ void WatchStream::confirm() {
     if (newest) confirmed_at_ = std::max(confirmed_at_, std::get<Position>(*newest).revision);
     serve();
   });
+}
+
+void WatchStream::await_own_writes() {
+  is_at_fence_ = true;
+  context_.read_fence.hold(ReadFence::kMaxHold, lifetime_.guard([this, covered = requests_.size()] {
+    is_at_fence_ = false;
+    past_fence_ = covered;
+    serve();
+  }));
 }
 
 void WatchStream::create(const pb::WatchCreateRequest& asked) {
@@ -247,11 +263,18 @@ void WatchStream::open(std::int64_t id, const pb::WatchCreateRequest& asked, con
     wanted.no_deletes |= filter == pb::WatchCreateRequest::NODELETE;
   }
   if (asked.progress_notify()) wanted.progress = progress_interval(id);
+  // etcd never compacts its newest revision, so a watch from that revision must open.
+  std::vector<config::Change> recovered;
+  if (wanted.from == newest() && wanted.from < context_.first_watchable()) {
+    recovered = context_.newest_changes.find(wanted);
+    wanted.from = wanted.from.next();
+  }
   // Answered at once: there is nothing to compare.
   calls_.ask(std::move(request), options(), [&, this](Result<Answer> opened) {
     if (!opened) return refuse_watch(why_not_opened(opened.error()));
     responder_.send(created);
     watches_[id] = std::make_unique<Watched>(*this, id, asked, std::get<OpenedWatch>(*opened).watch);
+    if (!recovered.empty()) send_changes(*watches_[id], context_.key_events.share({std::move(recovered)}));
   });
 }
 

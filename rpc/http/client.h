@@ -17,6 +17,8 @@
 /// HTTP on the clients' port.
 namespace holdfast::rpc::http {
 
+class IoStream;
+
 /// A kj::ForkedPromise and its fulfiller, which take 1 KiB and are therefore created only when needed.
 class LazySignal {
  public:
@@ -66,6 +68,7 @@ struct Client {
   LazySignal gone = {};               ///< fires when the client disconnects or this member stops
   bool is_stopping = false;           ///< this member
   bool is_polling = false;  ///< the request only waits for a change, so it is cancelled early on disconnect
+  IoStream* http1_stream = nullptr;  ///< for the upgrade to a WebSocket; null in HTTP/2
 
   /// The options of calls that are made for this client.
   CallOptions options() const {

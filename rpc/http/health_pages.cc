@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "rpc/capnp/api_call.h"
 #include "rpc/etcd/header.h"
 #include "rpc/http/answer.h"
@@ -23,7 +24,8 @@ struct Alarm {
   std::string_view condition;
   std::string_view name;
 };
-constexpr Alarm kAlarms[] = {{"short_of_space", "NOSPACE"}, {"state_disputed", "CORRUPT"}};
+constexpr std::string_view kCorruption = "state_disputed";
+constexpr Alarm kAlarms[] = {{"short_of_space", "NOSPACE"}, {kCorruption, "CORRUPT"}};
 
 /// Whether the query contains the parameter. Without `value`, any value matches.
 bool has_parameter(const HttpRequest& request, std::string_view name,
@@ -65,18 +67,77 @@ kj::Promise<void> send_health(Client& client, Response& response, std::string_vi
   return send_answer(response, client.headers, reason.empty() ? 200 : 503, "application/json", text + "}");
 }
 
+std::string line_of(const Check& check) {
+  if (check.failure.empty()) return "[+]" + check.name + " ok\n";
+  return "[-]" + check.name + " failed: " + check.failure + "\n";
+}
+
 kj::Promise<void> send_checks(Client& client, const HttpRequest& request, Response& response,
                               const std::vector<Check>& checks) {
   std::string text;
   bool passed = true;
   for (const Check& check : checks) {
     passed = passed && check.failure.empty();
-    text += check.failure.empty() ? "[+]" + check.name + " ok\n"
-                                  : "[-]" + check.name + " failed: " + check.failure + "\n";
+    text += line_of(check);
   }
   text += std::string(request.path) + (passed ? " check passed\n" : " check failed\n");
   return send_answer(response, client.headers, passed ? 200 : 503, "text/plain; charset=utf-8",
                      passed && !has_parameter(request, "verbose") ? "ok" : text);
+}
+
+/// NAME in /livez/NAME or /readyz/NAME.
+std::optional<std::string_view> check_name(const HttpRequest& request) {
+  const std::size_t slash = request.path.find('/', 1);
+  if (slash == std::string_view::npos) return std::nullopt;
+  return request.path.substr(slash + 1);
+}
+
+/// The status and the body are those of etcd 3.5.
+kj::Promise<void> send_one_check(Client& client, const HttpRequest& request, Response& response,
+                                 const Check& check) {
+  const bool passed = check.failure.empty();
+  std::string text = !passed || has_parameter(request, "verbose") ? line_of(check) : "";
+  text += passed ? "ok\n" : "\n";
+  return send_answer(response, client.headers, passed ? 200 : 503, "text/plain; charset=utf-8", text);
+}
+
+kj::Promise<void> reject_check(Client& client, std::string_view name, std::string_view available,
+                               Response& response) {
+  return send_rejection(response, client.headers, ErrorFormat::kText, 404,
+                        "unknown check \"" + abbreviated(name) + "\"; available: " + std::string(available));
+}
+
+/// Empty if this member is not a learner.
+kj::Promise<std::string> why_learner(Client& client) {
+  CallOptions options = client.options();
+  options.caller = {};  // probes have no login, and the check reveals only this member's role
+  const MemberId self = client.context.identity.member;
+  return ask(client.context, ListMembers{.serializable = true}, options).then([self](Result<Answer> answer) {
+    if (!answer) return answer.error().message;
+    const auto is_this_learner = [self](const MemberEntry& entry) {
+      return entry.member.id == self && entry.role == MemberRole::kLearner;
+    };
+    const bool is_learner = std::ranges::any_of(std::get<MemberList>(*answer).members, is_this_learner);
+    return std::string(is_learner ? "this member is a learner" : "");
+  });
+}
+
+kj::Promise<void> serve_readiness_check(Client& client, const HttpRequest& request, Response& response,
+                                        std::string_view name) {
+  const auto send = [&client, &request, &response, name](std::string failure) {
+    return send_one_check(client, request, response, {std::string(name), std::move(failure)});
+  };
+  if (name == "serializable_read") return send("");
+  if (name == "linearizable_read") return why_no_read(client).then(kj::cp(send));
+  if (name == "non_learner") return why_learner(client).then(kj::cp(send));
+  if (name == "data_corruption") {
+    return current_health(client).then([send](const Health& health) {
+      const auto found = std::ranges::find(health.conditions, kCorruption, &node::Condition::name);
+      return send(found == health.conditions.end() ? "" : "alarm activated: CORRUPT");
+    });
+  }
+  return reject_check(client, name, "data_corruption, linearizable_read, non_learner, serializable_read",
+                      response);
 }
 
 }  // namespace
@@ -106,11 +167,16 @@ kj::Promise<void> serve_health(Client& client, const HttpRequest& request, Respo
 
 /// Does not fail for problems that a restart cannot fix.
 kj::Promise<void> serve_livez(Client& client, const HttpRequest& request, Response& response) {
-  return send_checks(client, request, response, {{"serializable_read", ""}});
+  const Check check{"serializable_read", ""};
+  const auto name = check_name(request);
+  if (!name) return send_checks(client, request, response, {check});
+  if (*name != check.name) return reject_check(client, *name, check.name, response);
+  return send_one_check(client, request, response, check);
 }
 
 /// Fails for every condition that `holdfast health` reports.
 kj::Promise<void> serve_readyz(Client& client, const HttpRequest& request, Response& response) {
+  if (const auto name = check_name(request)) return serve_readiness_check(client, request, response, *name);
   return current_health(client).then([&client, &request, &response](const Health& health) {
     std::vector<Check> checks{{"serializable_read", ""}};
     for (const node::Condition& condition : health.conditions) {

@@ -58,6 +58,7 @@ class Http1Requests::UnderWay final : public kj::AsyncInputStream, public kj::Ht
     return response_.send(status, text, headers, length);
   }
   kj::Own<kj::WebSocket> acceptWebSocket(const kj::HttpHeaders& headers) override {
+    requests_.is_closing_ = true;
     return response_.acceptWebSocket(headers);
   }
 
@@ -150,6 +151,7 @@ class HttpConnection::Impl final : private kj::HttpServerErrorHandler,
                 stream_.accounts()},
         requests_(client_, stream_, [this] { abort(); }),
         server_(loop.timer(), Routes::headers(), requests_, settings()) {
+    client_.http1_stream = &stream_;
     serving_->add(server_.listenHttpCleanDrain(stream_).then([this](bool) { finish(); },
                                                              [this](kj::Exception&&) { finish(); }));
   }

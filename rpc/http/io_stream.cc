@@ -2,6 +2,7 @@
 
 #include <kj/debug.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "base/limits.h"
@@ -13,6 +14,8 @@ constexpr std::size_t kReadAhead = 64 * limits::kKiB;
 // Less than one piece of a watch event, so that a stalled watcher has only one piece in each buffer.
 constexpr std::size_t kIoWriteAhead = 16 * limits::kKiB;
 constexpr std::size_t kMaxBytesAfterClose = 64 * limits::kKiB;
+// KJ's WebSocket recurses once for each fragment in the bytes of one read.
+constexpr std::size_t kWebSocketReadBytes = 512;
 constexpr std::string_view kVersion = "HTTP/1.x\r";
 
 }  // namespace
@@ -46,7 +49,16 @@ void IoStream::release_request() {
   update_request_charge();
 }
 
+void IoStream::update_request_charge() {
+  request_charge_.set(request_bytes_ + incoming_.size() + (websocket_ ? websocket_->missing_bytes() : 0));
+}
+
+void IoStream::upgrade_to_websocket(std::size_t max_message_bytes) {
+  websocket_ = std::make_unique<WebSocketFraming>(max_message_bytes);
+}
+
 kj::Promise<std::size_t> IoStream::tryRead(void* buffer, std::size_t least, std::size_t most) {
+  if (websocket_) most = std::max(least, std::min(most, kWebSocketReadBytes));
   return incoming_.read(buffer, least, most);
 }
 
@@ -76,11 +88,13 @@ void IoStream::received(std::string_view bytes) {
   ++reads_;
   if (incoming_.has_ended()) return;
   std::string framed;
-  framing_.pass(bytes, framed);
+  websocket_ ? websocket_->pass(bytes, framed) : framing_.pass(bytes, framed);
   if (!has_first_line_) note_first_line(framed);
   incoming_.add(framed);
   update_request_charge();
   if (incoming_.size() >= kReadAhead) stream_.set_reading(false);
+  if (websocket_ && websocket_->has_pong()) stream_.write_soon();
+  if (websocket_ && websocket_->violation()) end_reading();
 }
 
 void IoStream::note_first_line(std::string_view bytes) {
@@ -94,6 +108,7 @@ void IoStream::note_first_line(std::string_view bytes) {
 }
 
 void IoStream::fill(std::string& out) {
+  if (websocket_ && !finished_) outgoing_ += websocket_->take_pong();
   out.swap(outgoing_);
   if (outgoing_.capacity() >= net::BufferCharge::kUnitBytes) outgoing_.shrink_to_fit();
   outgoing_charge_.set(0);

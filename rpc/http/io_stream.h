@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -12,6 +13,7 @@
 #include "net/byte_stream.h"
 #include "rpc/http/arrived_bytes.h"
 #include "rpc/http/request_framing.h"
+#include "rpc/http/websocket_framing.h"
 
 namespace holdfast::rpc::http {
 
@@ -40,6 +42,14 @@ class IoStream final : public kj::AsyncIoStream, private net::ByteStream::Handle
   std::string_view oldest_target() const { return framing_.oldest_target(); }
   void finish_request() { framing_.finish_request(); }
 
+  /// False if the client has sent anything after the current request.
+  bool can_upgrade() const { return framing_.is_after_only_request(); }
+  /// Treats all further input as WebSocket frames. Each later write must consist of complete frames, because
+  /// pongs are inserted between writes.
+  void upgrade_to_websocket(std::size_t max_message_bytes);
+  /// The invalid frame that ended the input, if any. Requires: upgrade_to_websocket() was called.
+  const std::optional<WebSocketClose>& websocket_violation() const { return websocket_->violation(); }
+
   const net::BufferAccounts& accounts() const { return stream_.accounts(); }
   bool was_refused() const { return stream_.was_refused(); }
   const Endpoint& remote() const { return stream_.remote(); }
@@ -61,11 +71,12 @@ class IoStream final : public kj::AsyncIoStream, private net::ByteStream::Handle
   void ended(const std::optional<Error>& why) override;
 
   void note_first_line(std::string_view bytes);
-  void update_request_charge() { request_charge_.set(request_bytes_ + incoming_.size()); }
+  void update_request_charge();
   kj::Promise<void> when_room();
 
   Callback<void(const std::optional<Error>&)> ended_;
   RequestFraming framing_;
+  std::unique_ptr<WebSocketFraming> websocket_;  // replaces framing_ after an upgrade
   ArrivedBytes incoming_;
   std::size_t request_bytes_ = 0;  // read since release_request()
   net::BufferCharge request_charge_;

@@ -15,7 +15,17 @@ constexpr kj::Duration kTimeAfterDisconnect = 1 * kj::SECONDS;
 
 }  // namespace
 
+std::optional<std::string_view> subprotocol_token(const kj::HttpHeaders& headers) {
+  constexpr std::string_view kScheme = "Bearer,";
+  if (!headers.isWebSocket()) return std::nullopt;
+  const std::string_view offered = find_header(headers, "Sec-WebSocket-Protocol").value_or("");
+  if (!offered.starts_with(kScheme)) return std::nullopt;
+  return trimmed(offered.substr(kScheme.size()));
+}
+
 Authorization read_authorization(const kj::HttpHeaders& headers, const LoginPolicy& policy) {
+  const auto token = subprotocol_token(headers);
+  if (token && policy.accepts_token) return {.text = std::string(*token)};
   const std::string_view header = find_header(headers, "Authorization").value_or("");
   const std::string_view value = trimmed(header);
   const std::string text(value.substr(value.rfind(' ') + 1));

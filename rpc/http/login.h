@@ -3,7 +3,9 @@
 #include <kj/async.h>
 #include <kj/compat/http.h>
 
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "base/result.h"
 #include "rpc/http/client.h"
@@ -23,7 +25,11 @@ struct Authorization {
   std::string text = {};  ///< "USER:PASSWORD" for Basic, and otherwise a token
 };
 
-/// Credentials that the policy does not accept are ignored.
+/// The token in "Sec-WebSocket-Protocol: Bearer, TOKEN". A browser cannot set any other header of a WebSocket
+/// handshake.
+std::optional<std::string_view> subprotocol_token(const kj::HttpHeaders& headers);
+
+/// Credentials that the policy does not accept are ignored. subprotocol_token() takes precedence.
 Authorization read_authorization(const kj::HttpHeaders& headers, const LoginPolicy& policy);
 
 /// The token for the request's calls. Logs in if the credentials are a password. Empty: no token.

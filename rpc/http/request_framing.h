@@ -19,6 +19,8 @@ class RequestFraming {
   /// request. Empty if no such request has arrived.
   std::string_view oldest_target() const;
   void finish_request();
+  /// Exactly one request is unfinished, it has arrived completely, and nothing has arrived after it.
+  bool is_after_only_request() const { return at_ == At::kStart && request_lines_.size() == 1; }
 
  private:
   enum class At { kStart, kHead, kBody, kChunkSize, kChunkExtension, kChunk, kChunkEnd, kTrailers, kUnknown };

@@ -12,6 +12,7 @@ namespace {
 
 constexpr RoutePaths exactly(std::string_view path) { return {path, nullptr}; }
 
+bool is_any_path(std::string_view) { return true; }
 bool is_etcd_method(std::string_view path) { return !grpc_path(path).empty(); }
 bool is_no_etcd_method(std::string_view path) { return !is_etcd_method(path); }
 bool is_no_native_method(std::string_view path) { return !is_native_method(path); }
@@ -60,16 +61,16 @@ constexpr Route kRoutes[] = {
   {{"/v1/", is_no_native_method}, kAnyVerb,
        kSameOrigin, kNoLogin,      kClientPort, kNativeErrors, reject_native_method},
 
-  {exactly("/v3/auth/authenticate"), kCorsPost,
+  {exactly("/v3/auth/authenticate"), kCorsPost | kWebSocketVerb,
        kEtcdOrigin, kEtcdPassword, kClientPort, kEtcdErrors,   serve_etcd_method},
-  {{"/v3/", is_etcd_method}, kCorsPost,
+  {{"/v3/", is_etcd_method}, kCorsPost | kWebSocketVerb,
        kEtcdOrigin, kEtcdToken,    kClientPort, kEtcdErrors,   serve_etcd_method,
        "... (etcd's JSON gateway)"},
   {{"/v3/", is_no_etcd_method}, kAnyVerb,
        kEtcdOrigin, kNoLogin,      kClientPort, kEtcdErrors,   reject_etcd_method},
-  {exactly("/v3beta/auth/authenticate"), kCorsPost,
+  {exactly("/v3beta/auth/authenticate"), kCorsPost | kWebSocketVerb,
        kEtcdOrigin, kEtcdPassword, kClientPort, kEtcdErrors,   serve_etcd_method},
-  {{"/v3beta/", is_etcd_method}, kCorsPost,
+  {{"/v3beta/", is_etcd_method}, kCorsPost | kWebSocketVerb,
        kEtcdOrigin, kEtcdToken,    kClientPort, kEtcdErrors,   serve_etcd_method},
   {{"/v3beta/", is_no_etcd_method}, kAnyVerb,
        kEtcdOrigin, kNoLogin,      kClientPort, kEtcdErrors,   reject_etcd_method},
@@ -80,6 +81,10 @@ constexpr Route kRoutes[] = {
        kAnyOrigin,  kNoLogin,      kBothPorts,  kTextErrors,   serve_livez, ""},
   {exactly("/readyz"), kGetOrHead,
        kAnyOrigin,  kNoLogin,      kBothPorts,  kTextErrors,   serve_readyz, ""},
+  {{"/livez/", is_any_path}, kGetOrHead,
+       kAnyOrigin,  kNoLogin,      kBothPorts,  kTextErrors,   serve_livez},
+  {{"/readyz/", is_any_path}, kGetOrHead,
+       kAnyOrigin,  kNoLogin,      kBothPorts,  kTextErrors,   serve_readyz},
   {exactly("/metrics"), kGetOrHead,
        kAnyOrigin,  kNoLogin,      kBothPorts,  kTextErrors,   serve_metrics, ""},
   {exactly("/version"), kGetOrHead,

@@ -21,6 +21,8 @@ struct RoutePaths {
 
 /// A set of HTTP methods, with one bit for each kj::HttpMethod.
 using Verbs = std::uint64_t;
+/// A GET that is a WebSocket handshake.
+constexpr Verbs kWebSocketVerb = Verbs{1} << 63U;
 
 enum class Ports { kClient, kClientAndMetrics };
 
@@ -43,6 +45,7 @@ struct Route {
         help(help_in) {}
 
   bool allows(kj::HttpMethod verb) const { return (verbs >> static_cast<unsigned>(verb) & 1U) != 0; }
+  bool allows_websocket() const { return (verbs & kWebSocketVerb) != 0; }
   /// The value of the Allow header: "GET, HEAD".
   std::string allowed_verbs() const;
 

@@ -14,6 +14,7 @@
 #include "rpc/http/origin.h"
 #include "rpc/http/route_table.h"
 #include "rpc/http/url.h"
+#include "rpc/http/websocket.h"
 
 namespace holdfast::rpc::http {
 namespace {
@@ -112,7 +113,8 @@ kj::Promise<void> check_and_serve(Client& client, const Route& route, const Http
                          find_header(request.headers, "Sec-Fetch-Site")};
   const std::string refusal = refusal_of_page(route.origin, page, client.access);
   if (!refusal.empty()) return reject(403, refusal);
-  if (!route.allows(request.verb)) return reject_verb(client, route, request.path, response);
+  const bool is_upgrade = route.allows_websocket() && is_websocket_handshake(client, request);
+  if (!route.allows(request.verb) && !is_upgrade) return reject_verb(client, route, request.path, response);
   auto served = route.handler(client, request, response);
   return route.login.has_password_in_body ? served.exclusiveJoin(when_abandoned(client)) : kj::mv(served);
 }

@@ -11,6 +11,7 @@
 #include "base/read_file.h"
 #include "base/text.h"
 #include "server/listening.h"
+#include "server/options/discovery_options.h"
 #include "server/options/dns_options.h"
 #include "server/options/tls_options.h"
 
@@ -400,11 +401,11 @@ std::vector<OptionValue> options_of_logging() {
 
 const std::vector<OptionGroup>& option_groups() {
   static const std::vector<OptionGroup> groups = {
-      {"Member", options_of_member()},     {"Cluster", options_of_cluster()},
-      {"TLS", options_of_tls()},           {"Security", options_of_security()},
-      {"DNS", options_of_dns()},           {"Storage", options_of_data()},
-      {"Recovery", options_of_recovery()}, {"Clients", options_of_clients()},
-      {"Logging", options_of_logging()},
+      {"Member", options_of_member()},       {"Cluster", options_of_cluster()},
+      {"Discovery", options_of_discovery()}, {"TLS", options_of_tls()},
+      {"Security", options_of_security()},   {"DNS", options_of_dns()},
+      {"Storage", options_of_data()},        {"Recovery", options_of_recovery()},
+      {"Clients", options_of_clients()},     {"Logging", options_of_logging()},
   };
   return groups;
 }
@@ -510,6 +511,7 @@ Result<void> check_together(const Options& options) {
                 "--force-new-cluster cannot be combined with --rejoin; use --force-new-cluster to keep this "
                 "member's data, or --rejoin to move it aside");
   }
+  if (auto good = check_discovery(options); !good) return good;
   if (auto good = check_addresses(options); !good) return good;
   return check_tls(options);
 }

@@ -50,6 +50,23 @@ struct DnsOptions {
   bool no_host_lookup = false;
 };
 
+/// docs/DISCOVERY.md
+struct DiscoveryOptions {
+  std::size_t size = 0;  ///< the number of initial members
+
+  std::vector<Endpoint> endpoints = {};  ///< of the discovery service
+  std::string token = {};
+  bool tls = false;  ///< `tls_files` also enable TLS
+  tls::Files tls_files = {};
+  std::string user = {};
+  std::string password_file = {};
+
+  std::string srv_domain = {};
+  std::optional<Endpoint> dns_server = {};  ///< not given: the servers in /etc/resolv.conf
+
+  bool is_enabled() const { return !endpoints.empty() || !srv_domain.empty(); }
+};
+
 struct Options {
   std::optional<std::string> name;  ///< not given: the data directory's, at the first boot "n1"
   std::filesystem::path data_dir = "holdfast-data";
@@ -63,6 +80,7 @@ struct Options {
   std::vector<ClusterMember> cluster;      ///< founds it; later where members may be that have moved
   std::vector<std::string> allow_host;     ///< names by which web pages may call this member
   std::optional<std::string> cluster_token;
+  DiscoveryOptions discovery = {};
   std::vector<Endpoint> join;  ///< client endpoints of a running cluster to come into; at the first boot only
   bool rejoin = false;         ///< as a new member, leaving the data of the removed one aside
   bool accept_older_copy = false;   ///< trust the data directory though others know it to be an older copy

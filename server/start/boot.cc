@@ -6,6 +6,7 @@
 #include <random>
 #include <system_error>
 
+#include "server/discovery/discovery.h"
 #include "server/start/identity.h"
 #include "state/rows.h"
 #include "storage/file_names.h"
@@ -42,6 +43,18 @@ Result<void> found(Disk& disk) {
   return disk.directory->remove_file(storage::kNewClusterFile);  // if that was the backup
 }
 
+Result<NewMember> discovered_member(Options options, const DiscoverMembers& discover,
+                                    storage::DataDirectory& directory) {
+  // An unreadable backup must be reported before this member registers and waits for the others.
+  if (!options.restore.empty()) {
+    if (auto backup = storage::read_backup(options.restore); !backup) return fail(backup.error());
+  }
+  auto members = discover(directory);
+  if (!members) return fail(members.error());
+  options.cluster = *std::move(members);
+  return new_member(options, {});
+}
+
 /// Who is it: the member of before, or a new one, which may be `awaited` already.
 Result<void> identify(Disk& disk, const Options& options, const AskCluster& ask,
                       std::optional<NewMember> awaited, LogSink& logging) {
@@ -68,12 +81,15 @@ Result<void> identify(Disk& disk, const Options& options, const AskCluster& ask,
 }  // namespace
 
 Result<Disk> open_disk(const Options& options, const AskCluster& ask, storage::Poster post,
-                       storage::FatalHandler fatal, storage::RunnerFactory log_runner, LogSink& logging) {
+                       storage::FatalHandler fatal, storage::RunnerFactory log_runner, LogSink& logging,
+                       const DiscoverMembers& discover) {
   Disk disk;
   // Before there is a directory: one that is refused leaves nothing behind.
   std::optional<NewMember> awaited;
   std::error_code ignored;
-  if (!std::filesystem::exists(options.data_dir / storage::kLogFile, ignored)) {
+  // Discovery comes later, because it stores its registration ID in the directory.
+  if (!options.discovery.is_enabled() &&
+      !std::filesystem::exists(options.data_dir / storage::kLogFile, ignored)) {
     auto member = new_member(options, ask);
     if (!member) return fail(member.error());
     awaited = *std::move(member);
@@ -116,6 +132,13 @@ Result<Disk> open_disk(const Options& options, const AskCluster& ask, storage::P
   }
   disk.log = *std::move(log);
 
+  if (options.discovery.is_enabled() && !disk.log->identity()) {
+    auto member = discovered_member(options, discover, *disk.directory);
+    if (!member) return fail(member.error());
+    awaited = *std::move(member);
+  } else if (options.join.empty() && !disk.log->identity()) {
+    if (auto unused = check_not_registered(*disk.directory); !unused) return fail(unused.error());
+  }
   if (auto known = identify(disk, options, ask, std::move(awaited), logging); !known) {
     return fail(known.error());
   }
@@ -127,6 +150,7 @@ Result<InitialState> begin(Disk& disk, const storage::MemberAddresses& where, st
   if (disk.first_boot) {
     if (auto founded = found(disk); !founded) return fail(founded.error());
   }
+  if (auto removed = remove_registration_id(*disk.directory); !removed) return fail(removed.error());
   auto runs = disk.log->add_run(where);
   if (!runs) return fail(runs.error());
   storage::LogContents log = disk.log->take_contents();

@@ -41,11 +41,16 @@ struct InitialState {
   std::vector<raft::RunId> runs;  ///< see raft::PeerInfo
 };
 
+/// Supplies the initial members at the first start. See server/discovery/discovery.h.
+using DiscoverMembers = std::function<Result<std::vector<ClusterMember>>(storage::DataDirectory& directory)>;
+
 /// Opens the data directory and finds out who this member is; nothing is written about that yet, so that a
 /// first boot that fails for another reason can be tried again with other options.
-/// Errors: as server/start/new_member.h; kStorage, kCorrupt, kStateDiffers.
+/// Requires: `discover` is set if the options enable discovery.
+/// Errors: as server/start/new_member.h and `discover`; kStorage, kCorrupt, kStateDiffers.
 Result<Disk> open_disk(const Options& options, const AskCluster& ask, storage::Poster post,
-                       storage::FatalHandler fatal, storage::RunnerFactory log_runner, LogSink& logging);
+                       storage::FatalHandler fatal, storage::RunnerFactory log_runner, LogSink& logging,
+                       const DiscoverMembers& discover = {});
 
 /// Makes the directory this member's, if it is new, and reads the state. Errors: kStorage, kCorrupt.
 Result<InitialState> begin(Disk& disk, const storage::MemberAddresses& where, storage::Poster post,

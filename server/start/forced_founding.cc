@@ -46,6 +46,7 @@ Options founding_options(Options options, const Founder& founder) {
   options.name = founder.name;
   options.cluster.clear();
   options.join.clear();
+  options.discovery = {};
   options.restore = options.data_dir / storage::kNewClusterFile;
   if (auto address = parse_endpoint(founder.peer_address)) options.peer_advertise = *address;
   return options;

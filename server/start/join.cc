@@ -8,7 +8,9 @@
 #include "net/connect.h"
 #include "rpc/membership.h"
 #include "schema/api.capnp.h"
+#include "server/listening.h"
 #include "server/start/identity.h"
+#include "server/start/wait_reminder.h"
 
 namespace holdfast::server {
 
@@ -97,8 +99,10 @@ Result<ClusterView> ask_one(net::EventLoop& loop, const Endpoint& endpoint, cons
 }  // namespace
 
 Result<ClusterView> ask_cluster(net::EventLoop& loop, const std::vector<Endpoint>& endpoints, Duration within,
-                                const net::Encryption& encryption, const raft::Member& self) {
+                                const net::Encryption& encryption, const raft::Member& self,
+                                LogSink& logging) {
   const Instant deadline = loop.now() + within;
+  WaitReminder reminder;
   while (true) {
     Error last;
     for (const Endpoint& endpoint : endpoints) {
@@ -110,6 +114,9 @@ Result<ClusterView> ask_cluster(net::EventLoop& loop, const std::vector<Endpoint
               {}};
     }
     if (loop.now() >= deadline) return fail(std::move(last));
+    if (reminder.is_due(loop.now(), last.message))
+      logging.write(LogLevel::kWarn, "join_waiting",
+                    {{"missing", to_text(endpoints)}, {"error", last.message}});
     loop.run_until(loop.timer().afterDelay(kBetweenRounds.count() * kj::MILLISECONDS));
   }
 }

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/endpoint.h"
+#include "base/logging.h"
 #include "base/result.h"
 #include "net/encryption.h"
 #include "net/event_loop.h"
@@ -27,8 +28,11 @@ struct ClusterView {
 ///
 /// `self`: name and peer address of the member that asks. One that was added at that address without a name,
 /// as etcd's clients do, gets this one.
+///
+/// Logs the endpoints that it is waiting for.
 Result<ClusterView> ask_cluster(net::EventLoop& loop, const std::vector<Endpoint>& endpoints, Duration within,
-                                const net::Encryption& encryption = {}, const raft::Member& self = {});
+                                const net::Encryption& encryption, const raft::Member& self,
+                                LogSink& logging);
 
 /// For ask_cluster(). Without an address if the options give none that others can use.
 raft::Member newcomer(const Options& options);

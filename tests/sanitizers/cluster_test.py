@@ -7,8 +7,11 @@ import unittest
 import urllib.request
 
 from cluster import PATIENCE, Cluster, eventually
+from discovering import Discovering, SrvServer
 from http2_client import Http2
 from stalled_clients import MIB, PARTIAL_REQUESTS, connect, http1_request, over_budget, stalled, unread_http2
+from websocket_frames import (CLOSE, CONTINUATION, PING, PONG, TEXT, WATCH_LARGE, close_code, client_frame, partial_websocket, read_message,
+                              unread_websocket, upgrade)
 
 
 def http(cluster, member, path, body=None):
@@ -66,6 +69,63 @@ class Sanitized(unittest.TestCase):
             _, streams = start_all()
             client.call("config/put", {"put": {"key": "a", "value": "1"}})
             self.assertEqual(client.json(streams[0])["count"], 1)
+            self.assertEqual(cluster.kill("n1", signal.SIGTERM), 0)
+            self.assert_no_report(cluster, "n1")
+
+    def test_websockets_are_closed_rejected_evicted_and_stopped(self):
+        with Cluster(members=1, options=("--max-memory", "256MiB")) as cluster:
+            def websocket(path, *frames):
+                link = upgrade(self.enterContext(connect(cluster)), path)
+                link.sendall(b"".join(frames))
+                return link
+
+            watch = websocket("/v3/watch", client_frame(TEXT, WATCH_LARGE[:9], final=False), client_frame(PING, b"ping"))
+            self.assertEqual(read_message(watch), (PONG, b"ping"))
+            watch.sendall(client_frame(CONTINUATION, WATCH_LARGE[9:]))
+            self.assertIn(b'"created":true', read_message(watch)[1])
+            http(cluster, "n1", "/v1/config/put", {"put": {"key": "large", "value": "x" * MIB}})
+            self.assertGreater(len(read_message(watch)[1]), MIB)
+
+            request = client_frame(TEXT, b'{"key":"bGFyZ2U="}')
+            self.assertEqual(close_code(websocket("/v3/kv/range", request, request)), 1000)
+            self.assertEqual(close_code(websocket("/v3/watch", client_frame(TEXT, WATCH_LARGE), client_frame(CLOSE))), 1000)
+            self.assertEqual(close_code(websocket("/v3/watch", client_frame(CONTINUATION))), 1002)
+            fragments = client_frame(TEXT, final=False) + client_frame(CONTINUATION, final=False) * 5000
+            self.assertEqual(close_code(websocket("/v3/watch", fragments)), 1009)
+            websocket("/v3/kv/range", request).close()
+            websocket("/v3/watch", request[:-1]).close()
+            with over_budget(cluster, "requests", partial_websocket, 6):
+                pass
+
+            silent = websocket("/v3/kv/put")
+            with stalled(cluster, unread_websocket, 1), stalled(cluster, partial_websocket, 1):
+                self.assertEqual(cluster.kill("n1", signal.SIGTERM), 0)
+            self.assertEqual([close_code(watch), close_code(silent)], [1001, 1001])
+            self.assert_no_report(cluster, "n1")
+
+    def test_discovery_waits_stops_completes_and_rejects_a_late_member(self):
+        with Cluster(members=1) as service, Discovering("--discovery-endpoints", service.endpoints, "--discovery-token", "shop",
+                                                        "--discovery-size", 2) as cluster:
+            cluster.start("n1")
+            cluster.await_log("n1", "event=discovery_waiting")
+            self.assertEqual(cluster.kill("n1", signal.SIGTERM), 0)
+            self.assert_no_report(cluster, "n1")
+            cluster.bootstrap("n1", "n2")
+            self.assertIn("already belongs to the cluster", cluster.failure("n3")[1])
+            for member in ("n1", "n2"):
+                cluster.ok("put", "key", member, endpoints=cluster.endpoint(member))
+                cluster.ok("get", "key", "--serializable", endpoints=cluster.endpoint(member))
+            for member in ("n1", "n2"):
+                self.assertEqual(cluster.kill(member, signal.SIGTERM), 0)
+            for member in ("n1", "n2", "n3"):
+                self.assert_no_report(cluster, member)
+
+    def test_srv_discovery(self):
+        with SrvServer() as dns, Discovering(*dns.options, "--discovery-size", 1, "--name", "127.0.0.1") as cluster:
+            cluster.start("n1")
+            cluster.await_log("n1", "event=discovery_waiting")
+            dns.records = [("127.0.0.1", cluster.peer_ports["n1"])]
+            cluster.await_ready("n1")
             self.assertEqual(cluster.kill("n1", signal.SIGTERM), 0)
             self.assert_no_report(cluster, "n1")
 

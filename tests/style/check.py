@@ -61,7 +61,7 @@ THIRD_PARTY = {
     "nghttp2/": {"net/http2", "bench"},
     "google/": {"rpc/etcd", "rpc/http"},
     "prometheus/": {"rpc/http"},
-    "ldns/": {"rpc/dns"},
+    "ldns/": {"rpc/dns", "server"},
     "openssl/": {"tls"},
 }
 IN_STRING = r'(?:[^"\\]|\\.)*'

@@ -7,6 +7,7 @@
 #include "rpc/http/gateway/etcd_exchange.h"
 #include "rpc/http/gateway/etcd_paths.h"
 #include "rpc/http/handlers.h"
+#include "rpc/http/websocket.h"
 
 namespace holdfast::rpc::http {
 namespace {
@@ -26,13 +27,19 @@ kj::Promise<void> serve_etcd_method(Client& client, const HttpRequest& request, 
     return send_answer(response, gateway_headers(client.headers), 501,
                        error_text(etcd::unknown_method(grpc)));
   }
-  // Here each renewal of a lease is a request of its own, so it is the connection that outlasts the token.
-  // Patroni would lose its leader's key otherwise: it does not log in again when a renewal is refused.
-  const bool lasts = method->outlasts_token() && method->name != "LeaseKeepAlive";
+  const bool is_websocket = is_websocket_handshake(client, request);
+  // With POST each renewal of a lease is a request of its own, so it is the connection that outlasts the
+  // token. Patroni would lose its leader's key otherwise: it does not log in again when a renewal is refused.
+  const bool lasts = method->outlasts_token() && (is_websocket || method->name != "LeaseKeepAlive");
   auto caller = client.context.gate.with_token(client.caller, request.credentials.text, lasts);
-  auto exchange = kj::heap<EtcdExchange>(client, std::move(caller), *method, response);
-  auto done = exchange->run(request.body);
-  return done.attach(kj::mv(exchange));
+  auto call = [&client, caller = std::move(caller), method](kj::AsyncInputStream& body, Response& out) {
+    auto exchange = kj::heap<EtcdExchange>(client, caller, *method, out);
+    auto done = exchange->run(body);
+    return done.attach(kj::mv(exchange));
+  };
+  if (!is_websocket) return call(request.body, response);
+  const auto body = method->streams_requests ? WebSocketBody::kAllMessages : WebSocketBody::kFirstMessage;
+  return serve_websocket(client, request, response, body, std::move(call));
 }
 
 kj::Promise<void> reject_etcd_method(Client& client, const HttpRequest& request, Response& response) {

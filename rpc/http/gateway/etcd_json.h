@@ -28,7 +28,7 @@ class JsonObjects {
  public:
   void add(std::string_view piece);
   /// Returns: whether there is a further whole one, then in `object`. What is no object is handed over up to
-  /// its end or the next object's beginning, for read_json() to refuse.
+  /// the end of its line or of the next object, for read_json() to refuse.
   bool next(std::string& object);
   /// Of what is not whole.
   std::size_t pending() const { return text_.size() - taken_; }

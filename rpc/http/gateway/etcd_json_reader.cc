@@ -199,7 +199,8 @@ bool JsonObjects::next(std::string& object) {
     }
     if (c == '"') in_string_ = true;
     if (c == '{' || c == '[') ++depth_;
-    if ((c != '}' && c != ']') || --depth_ > 0) continue;
+    const bool ends_other_text = c == '\n' && depth_ == 0 && seen_ > taken_ && text_[seen_ - 1] > ' ';
+    if (!ends_other_text && ((c != '}' && c != ']') || --depth_ > 0)) continue;
     depth_ = 0;
     ++seen_;
     object.assign(text_, taken_, seen_ - taken_);

@@ -1,0 +1,32 @@
+#pragma once
+
+#include <vector>
+
+#include "base/logging.h"
+#include "base/result.h"
+#include "net/event_loop.h"
+#include "server/options/options.h"
+#include "storage/data_directory.h"
+
+/// Finds the initial members of a new cluster. The result replaces --cluster at the first start, and the
+/// usual bootstrap rule applies to it. Ref: docs/DISCOVERY.md
+namespace holdfast::server {
+
+/// Runs the loop until all initial members are known. Unreachable servers are retried without a time limit.
+/// Requires: discovery is enabled, and `directory` has no member identity.
+/// Returns: exactly --discovery-size members, including this one.
+/// Errors: as server/discovery/record.h, service_client.h and srv_records.h; kStorage; kUnavailable if a
+/// port cannot be bound.
+Result<std::vector<ClusterMember>> discover_members(const Options& options, storage::DataDirectory& directory,
+                                                    net::EventLoop& loop, LogSink& logging);
+
+/// Call before a directory without a member identity bootstraps a cluster without discovery.
+/// Errors: kInvalidArgument if the directory has started a discovery, whose other members may be waiting for
+/// it; kStorage.
+Result<void> check_not_registered(storage::DataDirectory& directory);
+
+/// Call when the directory has a member identity. If the log is lost afterwards, the directory must not be
+/// able to claim the registration again. Errors: kStorage.
+Result<void> remove_registration_id(storage::DataDirectory& directory);
+
+}  // namespace holdfast::server
