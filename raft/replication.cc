@@ -1,6 +1,7 @@
 #include "raft/replication.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 #include "base/seeded_bug.h"
@@ -73,7 +74,9 @@ void send_heartbeat(Replica& replica, MemberId to, Progress& progress) {
 
 void send_what_is_due(Replica& replica) {
   Leader& leader = *replica.leading();
-  const Instant news_due = leader.commit_news_due.value_or(replica.now + replica.options.commit_news_delay);
+  // After a pause, further entries that could carry the commit index are unlikely to follow soon.
+  const Duration delay = leader.commits_often ? replica.options.commit_news_delay : Duration(0);
+  const Instant news_due = leader.commit_news_due.value_or(replica.now + delay);
   bool owed = false;
   for (auto& [id, progress] : leader.followers) {
     if (shows_other_data(replica, id)) continue;
@@ -136,9 +139,12 @@ bool own_term_committed(const Replica& replica) { return replica.commit >= repli
 void commit_up_to(Replica& replica, Index index) {
   INVARIANT(index <= replica.log.last_index(), "an entry was committed that is not in the log");
   if (index <= replica.commit) return;
-  if (Leader* leader = replica.leading())
+  if (Leader* leader = replica.leading()) {
     for (Index each = replica.commit.next(); each <= index; each = each.next())
       leader->uncommitted_bytes -= size_of(replica.log.at(each));
+    const std::optional<Instant> previous = std::exchange(leader->last_commit, replica.now);
+    leader->commits_often = previous && replica.now - *previous < replica.options.commit_news_delay;
+  }
   replica.commit = index;
 }
 

@@ -240,6 +240,26 @@ TEST_CASE("a follower hears of a commit at once when nothing else is on its way 
   CHECK(news[0].second.entries.empty());
 }
 
+TEST_CASE("the first commit after a pause is sent to each follower immediately") {
+  Options options = options_for(1);
+  options.commit_news_delay = milliseconds(10);
+  Single single(restored_with(3, {}), options);
+  single.become_leader();
+  for (const std::uint64_t follower : {2, 3}) single.receive(follower, 1, accepted(1));
+  single.pass(milliseconds(10));
+  single.step(Propose{commands({"a"})});
+  single.persist();
+  for (const std::uint64_t follower : {2, 3}) {
+    single.pass(milliseconds(1));
+    single.sent.clear();
+    single.receive(follower, 1, accepted(2));
+    const auto news = of_kind<AppendEntries>(single.sent);
+    REQUIRE(news.size() == 1);
+    CHECK(news[0].first == follower);
+    CHECK(news[0].second.commit == Index(2));
+  }
+}
+
 TEST_CASE("news of a commit waits for its delay, and then reaches who has heard of it by nothing else") {
   Options options = options_for(1);
   options.commit_news_delay = milliseconds(10);
