@@ -1,7 +1,9 @@
 #pragma once
 
+#include <cstdint>
 #include <vector>
 
+#include "base/time.h"
 #include "tests/chaos/audit.h"
 
 namespace holdfast::chaos {
@@ -17,6 +19,12 @@ constexpr const char* kMultiLock = "multi_lock";
 constexpr const char* kOvertaking = "overtaking";     ///< nested, and ahead of a multi-lock claim
 constexpr const char* kMinimumHold = "minimum_hold";  ///< `until` includes the minimum hold time
 }  // namespace hold_kind
+
+/// The `until` of a kClaim record whose lock reported `safe_for` at or after `now`. A lock with no time left
+/// proves nothing: a paused client may have lost it long before `now`.
+inline std::int64_t certainly_held_until(std::int64_t now, Duration safe_for) {
+  return safe_for > Duration(0) ? now + safe_for.count() : 0;
+}
 
 /// Checks the kClaim records. Tokens order the grants of a lock, so a hold was in place at a grant if its
 /// token is lower and it was safe until after that grant's response.

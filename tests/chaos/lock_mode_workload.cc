@@ -174,7 +174,7 @@ class ModeLocker {
   /// The clock is read first, so the lock is safe for at least as long as the record states.
   static void note_granted(Held& held) {
     held.record.end = clock_now();
-    held.record.until = held.record.end + Duration(held.lock.safe_for()).count();
+    held.record.until = certainly_held_until(held.record.end, held.lock.safe_for());
     held.record.token = held.lock.token();
   }
 

@@ -280,6 +280,13 @@ TEST_CASE("more permits than the smallest number of any holder are found") {
   CHECK(has_breach(holders(3, 2), "modes:"));
 }
 
+TEST_CASE("a lock that expired while its client was paused does not count as held") {
+  using hold_kind::kExclusive;
+  const Record next = claim(kExclusive, 2, 40, 60);
+  CHECK(judge({claim(kExclusive, 1, 90, certainly_held_until(90, Duration(0))), next}).good());
+  CHECK(has_breach({claim(kExclusive, 1, 90, certainly_held_until(90, Duration(1))), next}, "modes:"));
+}
+
 TEST_CASE("a downgrade that keeps its token or lets a writer in is found") {
   const auto downgraded_to = [](std::uint64_t token) {
     Record reader = claim(hold_kind::kDowngraded, token, 60, 90);
