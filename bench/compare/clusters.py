@@ -208,4 +208,5 @@ class Etcd(Cluster):
         return found
 
 
-KINDS: dict[str, type[Cluster]] = {kind.name: kind for kind in (Holdfast, HoldfastTls, HoldfastAsEtcd, Etcd)}
+ALL_KINDS: list[type[Cluster]] = [Holdfast, HoldfastTls, HoldfastAsEtcd, Etcd]
+KINDS = {kind.name: kind for kind in ALL_KINDS}

@@ -70,7 +70,8 @@ def main() -> int:
     try:
         with tempfile.TemporaryDirectory() as directory:
             programs = build_programs(pathlib.Path(directory))
-            for kind in [Holdfast, Etcd] * options.rounds:
+            kinds: list[type[Cluster]] = [Holdfast, Etcd]
+            for kind in kinds * options.rounds:
                 with kind(options.bin.resolve(), options.scratch) as cluster:
                     for load in LOADS:
                         rates[load, kind.name].append(measure(programs[load.language], cluster, load, options.seconds))
