@@ -99,7 +99,7 @@ Result<bool> DiscoveryRecord::add(const DiscoveryRegistration& self, std::size_t
                 "cannot register " + member_list_text({self.member}) + " under " + token_label(*this) +
                     ", because " + member_list_text({other.member}) +
                     " is already registered; give each member its own --name and peer address. If that "
-                    "member no longer exists, start all members with a new --discovery-token");
+                    "member is gone, start all members with a new --discovery-token");
   }
   std::erase_if(registrations, is_replaced);
   registrations.push_back(self);
