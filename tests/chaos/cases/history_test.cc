@@ -283,8 +283,11 @@ TEST_CASE("more permits than the smallest number of any holder are found") {
 TEST_CASE("a lock that expired while its client was paused does not count as held") {
   using hold_kind::kExclusive;
   const Record next = claim(kExclusive, 2, 40, 60);
-  CHECK(judge({claim(kExclusive, 1, 90, certainly_held_until(90, Duration(0))), next}).good());
-  CHECK(has_breach({claim(kExclusive, 1, 90, certainly_held_until(90, Duration(1))), next}, "modes:"));
+  Record paused = claim(kExclusive, 1, 90, certainly_held_until(90, Duration(0)));
+  paused.call = 5;
+  CHECK(judge({paused, next}).good());
+  paused.until = certainly_held_until(90, Duration(1));
+  CHECK(has_breach({paused, next}, "modes:"));
 }
 
 TEST_CASE("a downgrade that keeps its token or lets a writer in is found") {
