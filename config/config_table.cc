@@ -48,6 +48,18 @@ Result<std::size_t> ConfigTable::put(const Put& put, const Moment& now, std::vec
   const bool ignored = HOLDFAST_SEEDED_BUG(compare_and_swap_without_comparing);
   if (put.expected && *put.expected != present && !ignored) return mismatch(put.key, *put.expected, present);
 
+  write(row, put, exists ? row->second.now.extras() : KeyValue::Extras{}, now, changes);
+  return std::size_t{1};
+}
+
+void ConfigTable::put(const Put& put, const KeyValue::Extras& extras, const Moment& now,
+                      std::vector<Change>& changes) {
+  write(row_of(put.key), put, extras, now, changes);
+}
+
+void ConfigTable::write(Table::iterator row, const Put& put, const KeyValue::Extras& extras,
+                        const Moment& now, std::vector<Change>& changes) {
+  const bool exists = row != rows_.end();
   const LeaseId lease_before = exists ? row->second.now.lease() : LeaseId();
   if (lease_before != put.lease) {
     detach(lease_before, put.key);
@@ -59,7 +71,7 @@ Result<std::size_t> ConfigTable::put(const Put& put, const Moment& now, std::vec
     numbers.version = row->second.now.version() + 1;
   }
   stale_rows_.changed(put.key.size() + put.value.size());
-  KeyValue next = KeyValue::put(put.key, put.value.view(), numbers, now.user);
+  KeyValue next = KeyValue::put(put.key, put.value.view(), numbers, now.user, extras);
   if (exists) {
     remember(row->second, next);
     changes.emplace_back(next, replace(row->second, next));
@@ -67,7 +79,6 @@ Result<std::size_t> ConfigTable::put(const Put& put, const Moment& now, std::vec
     insert(next);
     changes.emplace_back(std::move(next));
   }
-  return std::size_t{1};
 }
 
 Result<std::size_t> ConfigTable::remove(const Delete& remove, const Moment& now,
@@ -172,6 +183,7 @@ void ConfigTable::redo(const Change& change) {
     }
     attach(change.lease(), change.key());
   } else if (exists) {
+    if (row->second.now.has_extras()) index_holder(row->second.now, false);
     stale_rows_.erased(row->second.now);
     key_bytes_ -= memory_bytes(row->second.now);
     history_bytes_ -= memory_bytes(row->second.history);
@@ -184,11 +196,14 @@ void ConfigTable::redo(const Change& change) {
 KeyValue ConfigTable::replace(Row& row, const KeyValue& next) {
   key_bytes_ += memory_bytes(next);
   key_bytes_ -= memory_bytes(row.now);
+  if (row.now.has_extras()) index_holder(row.now, false);
+  if (next.has_extras()) index_holder(next, true);
   return std::exchange(row.now, next);
 }
 
 void ConfigTable::insert(KeyValue row) {
   key_bytes_ += memory_bytes(row);
+  if (row.has_extras()) index_holder(row, true);
   // What is loaded comes in the order of its keys.
   Table::iterator at;
   if (auto deleted = deleted_.empty() ? Table::node_type() : deleted_.extract(std::string(row.key()))) {
@@ -211,6 +226,7 @@ ConfigTable::Table::const_iterator ConfigTable::erase(Table::const_iterator row,
   key_bytes_ -= memory_bytes(row->second.now);
   history_bytes_ += memory_bytes(deletion);
   detach(row->second.now.lease(), row->first);
+  if (row->second.now.has_extras()) index_holder(row->second.now, false);
   counts_.erasing(row);
   index_.erasing(row);
   const auto next = std::next(row);
@@ -219,6 +235,23 @@ ConfigTable::Table::const_iterator ConfigTable::erase(Table::const_iterator row,
   changes.emplace_back(deletion, std::exchange(deleted.mapped().now, deletion));
   deleted_.insert(std::move(deleted));
   return next;
+}
+
+const std::set<std::string, std::less<>>* ConfigTable::held_by(LeaseId session) const {
+  const auto found = by_holder_.find(session);
+  return found == by_holder_.end() ? nullptr : &found->second;
+}
+
+void ConfigTable::index_holder(const KeyValue& key, bool is_added) {
+  const LeaseId holder = key.extras().holder;
+  if (!holder) return;
+  auto& keys = by_holder_[holder];
+  if (is_added) {
+    keys.emplace(key.key());
+  } else {
+    keys.erase(std::string(key.key()));
+  }
+  if (keys.empty()) by_holder_.erase(holder);
 }
 
 void ConfigTable::attach(LeaseId lease, std::string_view key) {

@@ -78,6 +78,8 @@ class ConfigTable {
   /// range of keys with an expected revision; then nothing changed.
   Result<std::size_t> put(const Put& put, const Moment& now, std::vector<Change>& changes);
   Result<std::size_t> remove(const Delete& remove, const Moment& now, std::vector<Change>& changes);
+  /// An unconditional put that also replaces the key's extras, which the other put keeps.
+  void put(const Put& put, const KeyValue::Extras& extras, const Moment& now, std::vector<Change>& changes);
   /// Removes at most `most` keys attached to the lease. Returns: how many it removed.
   std::size_t end_lease(LeaseId lease, std::size_t most, const Moment& now, std::vector<Change>& changes);
 
@@ -91,6 +93,8 @@ class ConfigTable {
   const std::set<std::string, std::less<>>* attached_to(LeaseId lease) const;
   const std::map<LeaseId, std::set<std::string, std::less<>>>& by_lease() const { return by_lease_; }
 
+  /// The same for the keys that a session holds: KeyValue::Extras::holder.
+  const std::set<std::string, std::less<>>* held_by(LeaseId session) const;
   /// The estimated memory of the live keys.
   std::size_t key_memory_bytes() const { return key_bytes_; }
   /// The estimated memory that compaction can free: the rows of deleted keys and the index of past changes.
@@ -136,6 +140,10 @@ class ConfigTable {
   Table::const_iterator row_of(std::string_view key) const;
   Table::const_iterator erase(Table::const_iterator row, const Moment& now, std::vector<Change>& changes);
   void redo(const Change& change);
+  void write(Table::iterator row, const Put& put, const KeyValue::Extras& extras, const Moment& now,
+             std::vector<Change>& changes);
+  /// Adds the key to by_holder_, or removes it. Requires: key.has_extras().
+  void index_holder(const KeyValue& key, bool is_added);
   /// Requires: there is no such key.
   void insert(KeyValue row);
   /// Changes the value of a live key. Returns: the previous value.
@@ -154,6 +162,7 @@ class ConfigTable {
   std::optional<std::string> trim_next_;
   std::optional<std::string> trim_next_deleted_;
   std::map<LeaseId, std::set<std::string, std::less<>>> by_lease_;
+  std::map<LeaseId, std::set<std::string, std::less<>>> by_holder_;
   StaleRowTracker stale_rows_;
   std::size_t redone_ = 0;  // changes, when it was loaded
   std::size_t key_bytes_ = 0;

@@ -10,6 +10,7 @@ namespace holdfast::config {
 
 // They are compared as the bytes that they are.
 static_assert(std::has_unique_object_representations_v<KeyValue::Numbers>);
+static_assert(std::has_unique_object_representations_v<KeyValue::Extras>);
 
 namespace {
 
@@ -24,24 +25,33 @@ std::string_view truncated(std::string_view user) {
 }  // namespace
 
 KeyValue::KeyValue(std::uint32_t type, std::string_view key, std::string_view user, std::string_view value,
-                   const Numbers& numbers)
-    : bytes_(Blob::written(kKeyAt + key.size() + user.size() + value.size(), [&](char* to) {
-        INVARIANT(key.size() < (1U << kKeySizeBits), "a key's size is a 23-bit number");
-        new (to) Numbers(numbers);
-        const auto head = static_cast<std::uint32_t>(key.size() | user.size() << kKeySizeBits) | type;
-        std::memcpy(to + kHeadAt, &head, sizeof head);
-        key.copy(to + kKeyAt, key.size());
-        user.copy(to + kKeyAt + key.size(), user.size());
-        value.copy(to + kKeyAt + key.size() + user.size(), value.size());
-      })) {}
+                   const Numbers& numbers, const Extras* extras)
+    : bytes_(Blob::written(
+          kKeyAt + key.size() + user.size() + (extras != nullptr ? sizeof(Extras) : 0) + value.size(),
+          [&](char* to) {
+            INVARIANT(key.size() < kHasExtras, "a key's size is a 22-bit number");
+            new (to) Numbers(numbers);
+            const auto head = static_cast<std::uint32_t>(key.size() | user.size() << kUserSizeShift) | type;
+            std::memcpy(to + kHeadAt, &head, sizeof head);
+            key.copy(to + kKeyAt, key.size());
+            user.copy(to + kKeyAt + key.size(), user.size());
+            char* rest = to + kKeyAt + key.size() + user.size();
+            if (extras != nullptr) {
+              std::memcpy(rest, extras, sizeof(Extras));
+              rest += sizeof(Extras);
+            }
+            value.copy(rest, value.size());
+          })) {}
 
 KeyValue KeyValue::put(std::string_view key, std::string_view value, const Numbers& numbers,
-                       std::string_view user) {
-  return KeyValue(0, key, truncated(user), value, numbers);
+                       std::string_view user, const Extras& extras) {
+  const bool has_extras = extras != Extras{};
+  return KeyValue(has_extras ? kHasExtras : 0, key, truncated(user), value, numbers,
+                  has_extras ? &extras : nullptr);
 }
 
 KeyValue KeyValue::deletion(std::string_view key, Revision at, WallTime time, std::string_view user) {
-  return KeyValue(kDeletion, key, truncated(user), {}, {{}, at, 0, {}, time});
+  return KeyValue(kDeletion, key, truncated(user), {}, {{}, at, 0, {}, time}, nullptr);
 }
 
 }  // namespace holdfast::config

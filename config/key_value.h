@@ -26,21 +26,31 @@ class KeyValue {
     friend bool operator==(const Numbers&, const Numbers&) = default;
   };
 
+  /// The fields of Consul's API. They take memory only in a key that has any.
+  struct Extras {
+    std::uint64_t flags;
+    std::uint64_t lock_index;  ///< how often the key was acquired
+    LeaseId holder;            ///< the session that holds the key; independent of the key's lease
+    friend bool operator==(const Extras&, const Extras&) = default;
+  };
+
   /// None: false in a condition, and nothing else can be asked of it.
   KeyValue() = default;
   /// A longer user name is truncated, because one command can copy the name to a million deleted keys.
   static constexpr std::size_t kMaxUserBytes = 128;
 
-  /// Both copy the bytes. Requires: a key of less than 8 MiB.
+  /// Both copy the bytes. Requires: a key of less than 4 MiB.
   static KeyValue put(std::string_view key, std::string_view value, const Numbers& numbers,
-                      std::string_view user = {});
+                      std::string_view user = {}, const Extras& extras = {});
   /// It has no value, and of the numbers only mod_revision and time.
   static KeyValue deletion(std::string_view key, Revision at, WallTime time = {}, std::string_view user = {});
 
   explicit operator bool() const { return !bytes_.empty(); }
   bool is_put() const { return (head() & kDeletion) == 0; }
   std::string_view key() const { return bytes_.view().substr(kKeyAt, key_bytes()); }
-  std::string_view value() const { return bytes_.view().substr(kKeyAt + key_bytes() + user_bytes()); }
+  std::string_view value() const {
+    return bytes_.view().substr(extras_at() + (has_extras() ? sizeof(Extras) : 0));
+  }
   /// The user who made the put or deletion; empty: none, or not known.
   std::string_view user() const { return {text() + kKeyAt + key_bytes(), user_bytes()}; }
   /// Of key, user and value. None: 0.
@@ -54,27 +64,36 @@ class KeyValue {
   std::uint64_t version() const { return numbers().version; }
   LeaseId lease() const { return numbers().lease; }
   WallTime time() const { return numbers().time; }
+  bool has_extras() const { return (head() & kHasExtras) != 0; }
+  Extras extras() const {
+    Extras extras{};
+    if (has_extras()) std::memcpy(static_cast<void*>(&extras), text() + extras_at(), sizeof extras);
+    return extras;
+  }
 
   friend bool operator==(const KeyValue&, const KeyValue&) = default;
 
  private:
-  // numbers | head | key | user | value
-  // From its highest bit down, the head contains kDeletion, the user's size (8 bits) and the key's size.
+  // numbers | head | key | user | extras, if any | value
+  // From its highest bit down, the head contains kDeletion, the user's size (8 bits), kHasExtras and
+  // the key's size.
   static constexpr std::uint32_t kDeletion = 1U << 31;
-  static constexpr unsigned kKeySizeBits = 23;
+  static constexpr unsigned kUserSizeShift = 23;
+  static constexpr std::uint32_t kHasExtras = 1U << 22;
   static constexpr std::size_t kHeadAt = sizeof(Numbers);
   static constexpr std::size_t kKeyAt = kHeadAt + sizeof(std::uint32_t);
 
   KeyValue(std::uint32_t type, std::string_view key, std::string_view user, std::string_view value,
-           const Numbers& numbers);
+           const Numbers& numbers, const Extras* extras);
   const char* text() const { return bytes_.view().data(); }
   std::uint32_t head() const {
     std::uint32_t head = 0;
     std::memcpy(&head, text() + kHeadAt, sizeof head);
     return head;
   }
-  std::size_t key_bytes() const { return head() & ((1U << kKeySizeBits) - 1); }
-  std::size_t user_bytes() const { return (head() & ~kDeletion) >> kKeySizeBits; }
+  std::size_t key_bytes() const { return head() & (kHasExtras - 1); }
+  std::size_t user_bytes() const { return (head() & ~kDeletion) >> kUserSizeShift; }
+  std::size_t extras_at() const { return kKeyAt + key_bytes() + user_bytes(); }
 
   Blob bytes_;
 };

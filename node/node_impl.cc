@@ -59,7 +59,8 @@ void count(const state::Event& event, Counters& counters) {
     return (key->is_put() ? counters.puts : counters.deletes).add();
   }
   const auto* const change = std::get_if<lock::Change>(&event);
-  if (!change) return counters.service_changes.add();
+  if (std::holds_alternative<registry::Change>(event)) counters.service_changes.add();
+  if (!change) return;
   if (change->type == lock::ChangeType::kGranted) {
     counters.locks_granted.add();
     counters.lock_waits.add(change->lasted);
@@ -313,6 +314,13 @@ void Node::Impl::publish(const std::vector<state::Event>& events) {
   if (events.size() >= kManyEvents) static_cast<void>(now());
   for (const state::Event& event : events) {
     count(event, counters_);
+    if (const auto* const edit = std::get_if<catalog::Change>(&event);
+        edit != nullptr && edit->ended_session && lease_clock_.counting() &&
+        !HOLDFAST_SEEDED_BUG(invalidated_session_is_renewed)) {
+      // No proposal announced this end.
+      lease_clock_.end_proposed(edit->ended_session);
+      lease_clock_.end_decided(edit->ended_session, machine_->leases());
+    }
     const auto* const change = std::get_if<lock::Change>(&event);
     if (!change) continue;
     if (change->type == lock::ChangeType::kUnlocked && is_serving_leader_) {

@@ -43,6 +43,13 @@ DiskSpace space_for(const state::Operation& operation, const state::Machine& mac
     const bool replaces = machine.registry().find(wish->service, wish->instance.id) != nullptr;
     return replaces ? DiskSpace::kLow : DiskSpace::kEnough;
   }
+  if (const auto* edit = std::get_if<state::EditKeys>(&operation)) {
+    const auto stores = [](const state::KeyEdit& one) { return one.verb < state::KeyEdit::Verb::kUnlock; };
+    return std::ranges::any_of(edit->edits, stores) ? DiskSpace::kEnough : DiskSpace::kReserve;
+  }
+  if (const auto* change = std::get_if<state::ChangeCatalog>(&operation)) {
+    return std::holds_alternative<catalog::Register>(change->edit) ? DiskSpace::kEnough : DiskSpace::kReserve;
+  }
   if (const auto* wish = std::get_if<lock::Acquire>(&operation)) {
     // Who has a claim asks for it again, after a failover say.
     const auto* claims = machine.locks().attached_to(wish->lease);

@@ -82,6 +82,7 @@ void RegistryTable::put(std::string_view service, Instance instance, const Momen
     return replace(present, std::move(renewed), at, changes);
   }
 
+  last_listed_ = at.revision;
   changes_.touch(key, is_new ? nullptr : &present->second);
   if (!is_new) unindex(*present);
   const auto row = is_new ? instances_.try_emplace(key).first : present;
@@ -122,6 +123,20 @@ Result<void> RegistryTable::remove(std::string_view service, std::string_view id
   if (!found) return was_flagged ? Result<void>() : fail(found.error());
   erase(*found, by_operator ? Ending::kByOperator : Ending::kByOwner, at, changes);
   return {};
+}
+
+void RegistryTable::remove_as_owner(const InstanceKey& key, const Moment& at, std::vector<Change>& changes) {
+  if (const auto row = instances_.find(key); row != instances_.end())
+    erase(row, Ending::kByOwner, at, changes);
+}
+
+void RegistryTable::set_removed(const InstanceKey& key, bool is_removed, const Moment& at,
+                                std::vector<Change>& changes) {
+  const auto row = instances_.find(key);
+  if (row == instances_.end() || row->second.removed == is_removed) return;
+  Instance next = row->second;
+  next.removed = is_removed;
+  replace(row, std::move(next), at, changes);
 }
 
 Result<void> RegistryTable::set_maintenance(std::string_view service, std::string_view id, bool maintenance,
@@ -268,6 +283,7 @@ void RegistryTable::replace(Table::iterator row, Instance next, const Moment& at
                        next.maintenance != present.maintenance || next.removed != present.removed;
   if (!is_news && next.marked == present.marked) return;
   changes_.touch(row->first, &present);
+  if (present.removed && !next.removed) last_listed_ = at.revision;
   if (is_news) {
     next.mod_revision = at.revision;
     invalidate_snapshot(row->first);

@@ -25,7 +25,8 @@ struct Change {
   bool removed = false;
   std::string service;
   Instance instance;
-  bool kept_out = false;  ///< registered, and in maintenance by an operator's flag
+  bool kept_out = false;       ///< registered, and in maintenance by an operator's flag
+  bool is_of_catalog = false;  ///< it mirrors a change in the catalog
   friend bool operator==(const Change&, const Change&) = default;
 };
 
@@ -86,6 +87,11 @@ class RegistryTable {
   /// Makes instances critical that were not marked in time, then removes those that were critical for too
   /// long: `most` in all.
   void expire_checks(std::size_t most, const Moment& at, std::vector<Change>& changes);
+  // For instances that mirror the catalog. Both do nothing if there is no such instance.
+  void remove_as_owner(const InstanceKey& key, const Moment& at, std::vector<Change>& changes);
+  void set_removed(const InstanceKey& key, bool is_removed, const Moment& at, std::vector<Change>& changes);
+  /// The last revision at which this process saw an instance register, or be listed again.
+  Revision last_listed() const { return last_listed_; }
   /// When expire_checks() has something to do.
   std::optional<ClusterTime> next_deadline(bool has_routing) const {
     return index_.next_deadline(has_routing);
@@ -144,6 +150,7 @@ class RegistryTable {
   ChangedRows<InstanceKey, Instance> changes_;
   OperatorMarks marks_;
   std::size_t instance_bytes_ = 0;
+  Revision last_listed_;
 };
 
 }  // namespace holdfast::registry

@@ -4,6 +4,7 @@
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("holdfast::schema");
+using Catalog = import "catalog.capnp";
 
 struct Command {
   formatVersion @0 :UInt16;        # the feature level that a member needs to understand this command
@@ -53,6 +54,9 @@ struct Command {
     downgrade @43 :Downgrade;
     revokeToken @44 :RevokeToken;
     replacePassword @45 :ReplacePassword;
+    changeCatalog @46 :Catalog.Edit;
+    createSession @47 :Catalog.CreateSession;
+    editKeys @48 :List(Catalog.KeyEdit);
   }
   wallTimeMs @23 :UInt64;          # Unix time by the leader's clock, from feature level 5 on: for people only
   byClient @31 :Bool;              # from feature level 7 on: rights are checked. Not set in the members' own commands
@@ -181,6 +185,7 @@ struct StoredReply {
     error :group { code @8 :UInt16; message @9 :Text; errorRevision @10 :UInt64; }
     transacted @12 :Transacted;
     nestedLock :group { nestedRevision @13 :UInt64; outerToken @14 :UInt64; outerLease @15 :UInt64; }  # from feature level 10 on
+    keysEdited @16 :Catalog.KeysEdited;  # from feature level 10 on
   }
 }
 struct Transacted {

@@ -38,5 +38,15 @@ interface Internal {
   # All leases that the caller may read, in the order in which they expire. For etcd's LeaseLeases.
   leaseIds @0 (call :Api.Call) -> (outcome :Api.Outcome(LeaseIds));
 
+  # Writes of Consul's API. `command` is a Command of command.capnp with that operation, and `reply` a StoredReply.
+  changeCatalog @1 (call :Api.Call, command :Data) -> (outcome :Api.Outcome(Applied));
+  createSession @2 (call :Api.Call, command :Data) -> (outcome :Api.Outcome(Applied));
+  editKeys @3 (call :Api.Call, command :Data) -> (outcome :Api.Outcome(Applied));
+  struct Applied { reply @0 :Data; }
+
+  # Runs a check of the catalog once, on the member that is called.
+  runProbe @4 (call :Api.Call, node :Text, checkId :Text) -> (outcome :Api.Outcome(ProbeOutcome));
+  struct ProbeOutcome { status @0 :UInt8; output @1 :Text; isUnreachable @2 :Bool; }
+
   struct LeaseIds { leases @0 :List(UInt64); }
 }

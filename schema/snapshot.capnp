@@ -11,7 +11,11 @@ struct HistoryPack {
   # its own user, and the user of its field `replaced`. Each is a position in users, counted from 1; 0: no user.
   users @1 :List(Text);
   changedBy @2 :List(UInt32);
+  extras @3 :List(KeyExtras);      # from feature level 10 on, only for the keys that have any
 }
+
+# `slot` is a position as in changedBy: twice the change's index, plus 1 for its field `replaced`.
+struct KeyExtras { slot @0 :UInt32; flags @1 :UInt64; lockIndex @2 :UInt64; holder @3 :UInt64; }
 struct HistoryChange {
   deleted @0 :Bool;
   key @1 :Data;

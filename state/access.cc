@@ -41,7 +41,7 @@ bool is_reserved_for_owner(const Tables& tables, const lease::Lease& lease) {
   const auto is_empty = [](const auto* attached) { return attached == nullptr || attached->empty(); };
   return lease.owner && tables.feature_level >= level::kTokenRotation &&
          is_empty(tables.config.attached_to(lease.id)) && is_empty(tables.registry.attached_to(lease.id)) &&
-         is_empty(tables.locks.attached_to(lease.id));
+         is_empty(tables.locks.attached_to(lease.id)) && is_empty(tables.config.held_by(lease.id));
 }
 
 bool may_use_lease(const Tables& tables, UserId id, const auth::User& user, const Use& use) {
@@ -53,6 +53,8 @@ bool may_use_lease(const Tables& tables, UserId id, const auth::User& user, cons
   const auto itself = [](const auto& key) { return std::string_view(key); };
   const auto first = [](const auto& pair) { return std::string_view(pair.first); };
   return allows_all(tables.auth, user, Right::Kind::kKeys, use.how, tables.config.attached_to(use.lease),
+                    itself) &&
+         allows_all(tables.auth, user, Right::Kind::kKeys, use.how, tables.config.held_by(use.lease),
                     itself) &&
          allows_all(tables.auth, user, Right::Kind::kServices, use.how,
                     tables.registry.attached_to(use.lease), first) &&
@@ -197,6 +199,21 @@ void Uses::add(const lock::Acquire& acquire) {
 void Uses::add(const RegisterInstance& wish) {
   names(How::kWrite, What::kServices, wish.service);
   attach(wish.instance.lease);
+}
+
+void Uses::add(const ChangeCatalog& change) {
+  if (std::holds_alternative<catalog::ReportProbes>(change.edit)) return cluster(How::kAdminister);
+  const auto* const registration = std::get_if<catalog::Register>(&change.edit);
+  if (registration == nullptr || registration->service.empty()) return login();
+  names(How::kWrite, What::kServices, registration->service.front().name);
+}
+
+void Uses::add(const EditKeys& edit) {
+  for (const KeyEdit& one : edit.edits) {
+    keys(one.is_write() ? How::kWrite : How::kRead, one.range());
+    if (one.is_write() && one.session) found.push_back({How::kWrite, What::kSession, {}, one.session});
+  }
+  if (edit.edits.empty()) login();
 }
 
 void Uses::add(const auth::Change& change) {

@@ -64,6 +64,10 @@ class Uses {
   void add(const DeregisterInstance& wish) { names(How::kWrite, What::kServices, wish.service); }
   void add(const SetMaintenance& wish) { names(How::kWrite, What::kServices, wish.service); }
   void add(const MarkInstance& mark) { names(How::kWrite, What::kServices, mark.service); }
+  /// Only the service that a registration names. The operation checks the others when it is applied.
+  void add(const ChangeCatalog& change);
+  void add(const CreateSession&) { login(); }
+  void add(const EditKeys& edit);
   void add(const auth::Change& change);
   void add(const AddToken& token);
   void add(const EndToken&) { login(); }

@@ -13,11 +13,13 @@
 #include "state/operations/begin_restored.h"
 #include "state/operations/cancel_acquire.h"
 #include "state/operations/change_auth.h"
+#include "state/operations/change_catalog.h"
 #include "state/operations/compact_history.h"
 #include "state/operations/compare_states.h"
 #include "state/operations/delete.h"
 #include "state/operations/deregister_instance.h"
 #include "state/operations/downgrade.h"
+#include "state/operations/edit_keys.h"
 #include "state/operations/elections.h"
 #include "state/operations/end_leases.h"
 #include "state/operations/grant_lease.h"
@@ -46,7 +48,8 @@ using Operation =
                  DeregisterInstance, lock::Acquire, CancelAcquire, ReleaseLock, TimeOutWaiters,
                  AnnounceMember, RaiseFeatureLevel, CompareStates, BeginEpoch, CompactHistory, BeginRestored,
                  SetMaintenance, Transaction, auth::Change, AddToken, EndToken, Proclaim, AskToResign,
-                 lock::Unlock, MarkInstance, ExpireChecks, lock::Downgrade, RevokeToken, ReplacePassword>;
+                 lock::Unlock, MarkInstance, ExpireChecks, lock::Downgrade, RevokeToken, ReplacePassword,
+                 ChangeCatalog, CreateSession, EditKeys>;
 
 /// The client who asks for a command, from level::kUsers on. Its rights are checked when the command is
 /// applied.

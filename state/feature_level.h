@@ -30,6 +30,7 @@ constexpr std::uint16_t kLockNesting = kRouting;
 /// Revoking one token, changing one's own password, the rule for empty leases.
 constexpr std::uint16_t kTokenRotation = kRouting;
 constexpr std::uint16_t kChangedBy = kRouting;  ///< keys record the user who changed them
+constexpr std::uint16_t kCatalog = kRouting;    ///< the catalog, sessions, and the extras of keys
 }  // namespace level
 
 /// The highest level that this version understands.

@@ -13,6 +13,7 @@
 #include "base/result.h"
 #include "config/config_table.h"
 #include "lock/lock_table.h"
+#include "registry/catalog/records.h"
 #include "registry/registry_table.h"
 
 /// Every change of the configuration, in order of revision. The newest part is in memory, at least down to
@@ -21,7 +22,7 @@
 namespace holdfast::state {
 
 /// A change that somebody may be watching.
-using Event = std::variant<config::Change, registry::Change, lock::Change>;
+using Event = std::variant<config::Change, registry::Change, lock::Change, catalog::Change>;
 
 /// A few hundred changes in one durable row. A revision's changes are never split over two packs.
 struct HistoryPack {

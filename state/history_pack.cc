@@ -22,12 +22,15 @@ void write(const config::KeyValue& from, schema::HistoryChange::Builder to) {
   to.setTimeMs(count_of(from.time()));
 }
 
-/// Collects the users of a pack's changes, so that each name is stored once.
-class UserListWriter {
+/// Collects what few changes have, and what is therefore stored beside them: users and extras. Each user's
+/// name is stored once.
+class SlotWriter {
  public:
-  explicit UserListWriter(std::size_t changes) : slots_(2 * changes) {}
+  explicit SlotWriter(std::size_t changes) : slots_(2 * changes) {}
 
-  void set(std::size_t slot, std::string_view user) {
+  void set(unsigned slot, const config::KeyValue& key) {
+    if (key.has_extras()) extras_.emplace_back(slot, key.extras());
+    const std::string_view user = key.user();
     if (user.empty()) return;
     if (numbers_.empty()) numbers_.resize(slots_);
     numbers_[slot] = users_.try_emplace(user, static_cast<std::uint32_t>(users_.size() + 1)).first->second;
@@ -35,9 +38,19 @@ class UserListWriter {
   std::size_t words() const {
     std::size_t words = numbers_.size() / 2;
     for (const auto& [user, number] : users_) words += 1 + (user.size() / sizeof(capnp::word) + 1);
-    return words;
+    return words + (extras_.empty() ? 0 : 1 + extras_.size() * schema::words_of<schema::KeyExtras>());
   }
   void write(schema::HistoryPack::Builder pack) const {
+    if (!extras_.empty()) {
+      auto list = pack.initExtras(static_cast<unsigned>(extras_.size()));
+      for (unsigned i = 0; i < list.size(); ++i) {
+        const auto& [slot, extras] = extras_[i];
+        list[i].setSlot(slot);
+        list[i].setFlags(extras.flags);
+        list[i].setLockIndex(extras.lock_index);
+        list[i].setHolder(extras.holder.value());
+      }
+    }
     if (users_.empty()) return;
     auto users = pack.initUsers(static_cast<unsigned>(users_.size()));
     for (const auto& [user, number] : users_) users.set(number - 1, as_text(std::string(user)));
@@ -48,6 +61,7 @@ class UserListWriter {
   std::size_t slots_;
   std::map<std::string_view, std::uint32_t> users_;
   std::vector<std::uint32_t> numbers_;
+  std::vector<std::pair<unsigned, config::KeyValue::Extras>> extras_;
 };
 
 /// The positions in HistoryPack.changedBy that belong to the change at `place`.
@@ -55,16 +69,23 @@ constexpr unsigned own_slot(std::size_t place) { return static_cast<unsigned>(2 
 constexpr unsigned replaced_slot(std::size_t place) { return own_slot(place) + 1; }
 
 /// Looks the names up once, because every access to a message counts against its traversal limit.
-class UserListReader {
+class SlotReader {
  public:
-  explicit UserListReader(schema::HistoryPack::Reader pack) : numbers_(pack.getChangedBy()) {
+  explicit SlotReader(schema::HistoryPack::Reader pack) : numbers_(pack.getChangedBy()) {
     const auto users = pack.getUsers();
     // A list of empty structs takes no space in a message.
     const unsigned count = std::min(users.size(), numbers_.size());
     for (unsigned i = 0; i < count; ++i) users_.push_back(view_of(users[i]));
+    for (const auto in : pack.getExtras())
+      extras_[in.getSlot()] = {in.getFlags(), in.getLockIndex(), LeaseId(in.getHolder())};
   }
 
-  std::string_view at(unsigned slot) const {
+  config::KeyValue::Extras extras(unsigned slot) const {
+    const auto found = extras_.find(slot);
+    return found == extras_.end() ? config::KeyValue::Extras{} : found->second;
+  }
+
+  std::string_view user(unsigned slot) const {
     const std::uint32_t number = slot < numbers_.size() ? numbers_[slot] : 0;
     return number > 0 && number <= users_.size() ? users_[number - 1] : std::string_view();
   }
@@ -72,15 +93,18 @@ class UserListReader {
  private:
   capnp::List<std::uint32_t>::Reader numbers_;
   std::vector<std::string_view> users_;
+  std::map<unsigned, config::KeyValue::Extras> extras_;
 };
 
-config::KeyValue read(schema::HistoryChange::Reader from, std::string_view key, std::string_view user) {
+config::KeyValue read(schema::HistoryChange::Reader from, std::string_view key, const SlotReader& slots,
+                      unsigned slot) {
+  const std::string_view user = slots.user(slot);
   const WallTime time = time_of(from.getTimeMs());
   if (from.getDeleted()) return config::KeyValue::deletion(key, Revision(from.getModRevision()), time, user);
   return config::KeyValue::put(key, view_of(from.getValue()),
                                {Revision(from.getCreateRevision()), Revision(from.getModRevision()),
                                 from.getVersion(), LeaseId(from.getLease()), time},
-                               user);
+                               user, slots.extras(slot));
 }
 
 /// Returns: the change that made what the one at `place` replaced; null if it is not among them.
@@ -96,14 +120,14 @@ const config::Change* find_before(const std::vector<config::Change>& changes, st
 
 using HistoryChanges = capnp::List<schema::HistoryChange>::Reader;
 
-config::Change read_change(HistoryChanges changes, const UserListReader& users, unsigned place) {
+config::Change read_change(HistoryChanges changes, const SlotReader& slots, unsigned place) {
   const auto in = changes[place];
   const std::string_view key = view_of(in.getKey());
-  config::Change change = read(in, key, users.at(own_slot(place)));
+  config::Change change = read(in, key, slots, own_slot(place));
   if (const unsigned at = in.getReplacedAt(); at > 0) {
-    change.before = read(changes[at - 1], key, users.at(own_slot(at - 1)));
+    change.before = read(changes[at - 1], key, slots, own_slot(at - 1));
   } else if (in.hasReplaced()) {
-    change.before = read(in.getReplaced(), key, users.at(replaced_slot(place)));
+    change.before = read(in.getReplaced(), key, slots, replaced_slot(place));
   }
   return change;
 }
@@ -146,20 +170,20 @@ constexpr std::size_t kReadsToPick = 256;
 Blob encode_history(const std::vector<config::Change>& changes) {
   constexpr std::size_t kChangeWords = schema::words_of<schema::HistoryChange>();
   std::vector<const config::Change*> replaced(changes.size());
-  UserListWriter users(changes.size());
+  SlotWriter slots(changes.size());
   std::size_t words = 1;  // the list's tag
   for (std::size_t i = 0; i < changes.size(); ++i) {
     const config::Change& change = changes[i];
     words += kChangeWords + schema::words_of_bytes(change.key()) + schema::words_of_bytes(change.value());
-    users.set(own_slot(i), change.user());
+    slots.set(own_slot(i), change);
     if (!change.before) continue;
     replaced[i] = find_before(changes, i);
     if (replaced[i]) continue;
     words += kChangeWords + schema::words_of_bytes(change.before.value());
-    users.set(replaced_slot(i), change.before.user());
+    slots.set(replaced_slot(i), change.before);
   }
-  return written_message<schema::HistoryPack>(words + users.words(), [&](schema::HistoryPack::Builder pack) {
-    users.write(pack);
+  return written_message<schema::HistoryPack>(words + slots.words(), [&](schema::HistoryPack::Builder pack) {
+    slots.write(pack);
     auto to = pack.initChanges(static_cast<unsigned>(changes.size()));
     for (std::uint32_t i = 0; i < to.size(); ++i) {
       const config::Change& change = changes[i];
@@ -179,17 +203,16 @@ Result<std::vector<config::Change>> decode_history(const Blob& pack) {
   return read_message<schema::HistoryPack>(pack, [](schema::HistoryPack::Reader from) -> Result<Changes> {
     Changes changes;
     changes.reserve(from.getChanges().size());
-    const UserListReader users(from);
+    const SlotReader slots(from);
     for (const auto in : from.getChanges()) {
       const std::size_t place = changes.size();
-      config::Change& change =
-          changes.emplace_back(read(in, view_of(in.getKey()), users.at(own_slot(place))));
+      config::Change& change = changes.emplace_back(read(in, view_of(in.getKey()), slots, own_slot(place)));
       if (const std::uint32_t at = in.getReplacedAt(); at >= changes.size()) {
         return fail(Errc::kCorrupt, "a change in the history replaced one that comes after it");
       } else if (at > 0) {
         change.before = changes[at - 1];
       } else if (in.hasReplaced()) {
-        change.before = read(in.getReplaced(), change.key(), users.at(replaced_slot(place)));
+        change.before = read(in.getReplaced(), change.key(), slots, replaced_slot(place));
       }
     }
     return changes;
@@ -201,9 +224,9 @@ Result<std::vector<config::Change>> decode_new_values(const Blob& pack) {
   return read_message<schema::HistoryPack>(pack, [](schema::HistoryPack::Reader from) -> Result<Changes> {
     Changes changes;
     changes.reserve(from.getChanges().size());
-    const UserListReader users(from);
+    const SlotReader slots(from);
     for (const auto in : from.getChanges())
-      changes.emplace_back(read(in, view_of(in.getKey()), users.at(own_slot(changes.size()))));
+      changes.emplace_back(read(in, view_of(in.getKey()), slots, own_slot(changes.size())));
     return changes;
   });
 }
@@ -215,7 +238,7 @@ Result<std::vector<config::Change>> pick_history(const Blob& pack,
       pack,
       [wanted](schema::HistoryPack::Reader from) -> Result<Changes> {
         const HistoryChanges all = from.getChanges();
-        const UserListReader users(from);
+        const SlotReader slots(from);
         Changes picked(wanted.size());
         for (std::size_t i = 0; i < wanted.size(); ++i) {
           const unsigned place = place_of(all, wanted[i]);
@@ -223,7 +246,7 @@ Result<std::vector<config::Change>> pick_history(const Blob& pack,
           if (all[place].getReplacedAt() > place) {
             return fail(Errc::kCorrupt, "a change in the history replaced one that comes after it");
           }
-          picked[i] = read_change(all, users, place);
+          picked[i] = read_change(all, slots, place);
         }
         return picked;
       },

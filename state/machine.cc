@@ -17,6 +17,7 @@ Reply Machine::Impl::run(Command& command) {
   Reply reply =
       std::visit([this]<typename T>(T& operation) { return OperationTraits<T>::apply(operation, *this); },
                  command.operation);
+  if (!catalog.rows().indexes.all().empty()) settle_catalog();
   // The command may have ended its own session.
   if (stamp.session && leases.is_live(stamp.session)) sessions.remember(stamp, reply);
   return reply;
@@ -134,7 +135,9 @@ std::vector<Event> Machine::Impl::publish() {
   for (lock::Change& change : lock_changes) events.emplace_back(std::move(change));
   config_changes.clear();
   registry_changes.clear();
+  for (catalog::Change& change : catalog_changes) events.emplace_back(std::move(change));
   lock_changes.clear();
+  catalog_changes.clear();
   return events;
 }
 

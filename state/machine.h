@@ -13,6 +13,7 @@
 #include "config/config_table.h"
 #include "lease/lease_table.h"
 #include "lock/lock_table.h"
+#include "registry/catalog/catalog_table.h"
 #include "registry/registry_table.h"
 #include "state/command.h"
 #include "state/epochs.h"
@@ -87,6 +88,7 @@ class Machine {
   const lease::LeaseTable& leases() const;
   const config::ConfigTable& config() const;
   const registry::RegistryTable& registry() const;
+  const catalog::CatalogTable& catalog() const;
   const lock::LockTable& locks() const;
   const auth::AuthTable& auth() const;
   /// For state/access.h, which looks at several.

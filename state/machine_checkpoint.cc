@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/seeded_bug.h"
+#include "state/catalog_codec.h"
 #include "state/machine_impl.h"
 #include "state/row_codec.h"
 #include "state/rows.h"
@@ -93,6 +94,32 @@ void load_locks(lock::LockTable& locks, std::size_t table, RowReader& read) {
   locks.load_waiter(lock, read_waiter(read, number));
 }
 
+void load_catalog(Tables& tables, std::size_t table, RowReader& read) {
+  catalog::CatalogTable::Rows& rows = tables.catalog.rows();
+  if (table == kCatalogSessionsTable) {
+    const LeaseId id(read.number());
+    return rows.sessions.load(id, read_catalog_session(read));
+  }
+  const std::string name = read.text();
+  if (table == kCatalogNodesTable) return rows.nodes.load(name, read_catalog_node(read));
+  if (table == kCatalogIndexesTable) return rows.indexes.load(name, Revision(read.number()));
+  if (table == kLockDelaysTable) return tables.lock_delays.load(name, read.time());
+  const catalog::Key key(name, read.text());
+  if (table == kCatalogServicesTable) return rows.services.load(key, read_catalog_service(read));
+  rows.checks.load(key, read_catalog_check(read));
+}
+
+/// Calls `visit` with the position and the rows of each table that Consul's API needs.
+void for_each_catalog_table(Tables& tables, const auto& visit) {
+  catalog::CatalogTable::Rows& rows = tables.catalog.rows();
+  visit(kCatalogNodesTable, rows.nodes);
+  visit(kCatalogServicesTable, rows.services);
+  visit(kCatalogChecksTable, rows.checks);
+  visit(kCatalogSessionsTable, rows.sessions);
+  visit(kCatalogIndexesTable, rows.indexes);
+  visit(kLockDelaysTable, tables.lock_delays.rows());
+}
+
 void load_outcome(Sessions& sessions, RowReader& read) {
   const LeaseId session(read.number());
   const std::uint64_t sequence = read.number();
@@ -177,6 +204,7 @@ Index Machine::Impl::freeze() {
   member_level_changes.freeze();
   epochs.changes().freeze();
   history_marks.changes().freeze();
+  for_each_catalog_table(*this, [](std::size_t, auto& table) { table.freeze(); });
   history.freeze();
   history_needed = std::min(first_watchable, config.stale_rows().through().next());
   return applied;
@@ -205,6 +233,7 @@ std::vector<RowChange> Machine::Impl::take_rows(std::size_t most) {
   append(rows, kTokensTable, auth.changes().tokens.take(auth.tokens(), left()));
   append(rows, kLockRunsTable, locks.runs().changes().take(locks.runs().all(), left()));
   append(rows, kPastHoldersTable, locks.past().take(left()));
+  for_each_catalog_table(*this, [&](std::size_t id, auto& table) { append(rows, id, table.take(left())); });
   return rows;
 }
 
@@ -272,7 +301,9 @@ Result<void> Machine::Impl::load(std::size_t table, const Row& row) {
       break;
     }
     default:
-      return fail(Errc::kCorrupt, "the checkpoint has a table that this version does not know");
+      if (table > kLockDelaysTable)
+        return fail(Errc::kCorrupt, "the checkpoint has a table that this version does not know");
+      load_catalog(*this, table, read);
   }
   return read.complete(table);
 }
@@ -352,6 +383,9 @@ Result<void> Machine::Impl::finish_loading() {
   locks.load_last_token(Token(loaded_meta_["last_token"]));
   history.start_at(revision.next());
   loaded_meta_.clear();
+  if (!catalog.rebuild()) return fail(Errc::kCorrupt, "the checkpoint's catalog refers to a missing row");
+  catalog_editor().finish_loading();
+  registry_changes.clear();
   return {};
 }
 

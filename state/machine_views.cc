@@ -27,6 +27,7 @@ WallTime Machine::wall_time() const { return impl_->wall_time; }
 const lease::LeaseTable& Machine::leases() const { return impl_->leases; }
 const config::ConfigTable& Machine::config() const { return impl_->config; }
 const registry::RegistryTable& Machine::registry() const { return impl_->registry; }
+const catalog::CatalogTable& Machine::catalog() const { return impl_->catalog; }
 const lock::LockTable& Machine::locks() const { return impl_->locks; }
 const History& Machine::history() const { return impl_->history; }
 const Epochs& Machine::epochs() const { return impl_->epochs; }
@@ -60,7 +61,7 @@ std::size_t Machine::rows_pending() const {
   return impl_->leases.pending() + impl_->config.stale_rows().lag() + impl_->registry.pending() +
          impl_->locks.pending() + impl_->sessions.pending() + impl_->member_changes.pending() +
          impl_->member_level_changes.pending() + impl_->epochs.pending() + impl_->history_marks.pending() +
-         impl_->auth.pending();
+         impl_->auth.pending() + impl_->catalog.pending() + impl_->lock_delays.rows().pending();
 }
 
 Result<void> Machine::load(std::size_t table, const Row& row) { return impl_->load(table, row); }

@@ -5,7 +5,7 @@ namespace holdfast::state {
 MemoryUse memory_use(const Tables& tables) {
   return {.keys = tables.config.key_memory_bytes(),
           .history = tables.config.history_memory_bytes(),
-          .services = tables.registry.memory_bytes(),
+          .services = tables.registry.memory_bytes() + tables.catalog.memory_bytes(),
           .locks = tables.locks.memory_bytes(),
           .lock_records = tables.locks.runs().memory_bytes() + tables.locks.past().memory_bytes(),
           .leases = tables.leases.all().size() * lease::kLeaseMemoryBytes,

@@ -33,6 +33,11 @@ struct Counter {
     }
     return count;
   }
+  std::size_t operator()(const EditKeys& edit) const {
+    std::size_t count = 0;
+    for (const KeyEdit& one : edit.edits) count += one.is_tree() ? keys(one.range()) : 0;
+    return std::min(count, EditKeys::kMaxTreeKeys);
+  }
   std::size_t operator()(const auto&) const { return 0; }
 
   std::size_t keys(const config::KeyRange& range) const {
@@ -41,13 +46,14 @@ struct Counter {
   std::size_t attached(LeaseId lease) const {
     const auto size = [](const auto* things) { return things ? things->size() : 0; };
     return size(machine.config().attached_to(lease)) + size(machine.registry().attached_to(lease)) +
-           size(machine.locks().attached_to(lease));
+           size(machine.locks().attached_to(lease)) + size(machine.config().held_by(lease));
   }
 };
 
 bool may_remove_many(const Blob& command) {
   const auto found = read_message<schema::Command>(command, [](schema::Command::Reader from) -> Result<bool> {
-    return from.isDelete() || from.isRevokeLease() || from.isEndLeases() || from.isTransaction();
+    return from.isDelete() || from.isRevokeLease() || from.isEndLeases() || from.isTransaction() ||
+           from.isEditKeys();
   });
   return found && *found;
 }

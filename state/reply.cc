@@ -1,6 +1,7 @@
 #include "state/reply.h"
 
 #include "command.capnp.h"
+#include "state/catalog_codec.h"
 #include "state/message.h"
 
 namespace holdfast::state {
@@ -58,6 +59,7 @@ struct BodyWriter {
     out.setPosition(from.acquired.position);
   }
   void operator()(const Transacted& from) { write(from, to.initTransacted()); }
+  void operator()(const KeysEdited& from) { write_keys_edited(from, to.initKeysEdited()); }
 };
 
 Result<Reply> read_reply(schema::StoredReply::Reader from) {
@@ -90,6 +92,8 @@ Result<Reply> read_reply(schema::StoredReply::Reader from) {
     }
     case schema::StoredReply::TRANSACTED:
       return Reply(read(from.getTransacted()));
+    case schema::StoredReply::KEYS_EDITED:
+      return Reply(read_keys_edited(from.getKeysEdited()));
   }
   return fail(Errc::kCorrupt, "a stored outcome is of a kind that this version does not know");
 }

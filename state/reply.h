@@ -7,6 +7,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "config/key_value.h"
 #include "lock/lock_table.h"
 
 namespace holdfast::state {
@@ -52,7 +53,32 @@ inline bool operator==(const Transacted& a, const Transacted& b) {
          a.steps == b.steps;
 }
 
-using ReplyBody = std::variant<Done, LeaseGranted, Deleted, LockAnswer, Transacted>;
+/// The outcome of EditKeys. If any edit failed, nothing changed and there are no results.
+struct KeysEdited {
+  /// Stored: DO NOT CHANGE THE NUMBERS.
+  enum class Cause : std::uint8_t {
+    kStaleIndex = 0,
+    kHeld = 1,
+    kLockDelay = 2,
+    kInvalidSession = 3,
+    kNotHolder = 4,
+    kMissing = 5,
+    kExists = 6,
+  };
+  struct Failure {
+    std::uint32_t edit = 0;  ///< its position in the request
+    Cause cause = Cause::kStaleIndex;
+    friend bool operator==(const Failure&, const Failure&) = default;
+  };
+
+  Revision revision;
+  /// Each key that was set, checked or read. Only reads return the value.
+  std::vector<config::KeyValue> results = {};
+  std::vector<Failure> failures = {};
+  friend bool operator==(const KeysEdited&, const KeysEdited&) = default;
+};
+
+using ReplyBody = std::variant<Done, LeaseGranted, Deleted, LockAnswer, Transacted, KeysEdited>;
 using Reply = Result<ReplyBody>;
 
 /// As kept in a session's window: schema/command.capnp, StoredReply.

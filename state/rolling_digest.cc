@@ -11,9 +11,10 @@ enum class ReplyKind : std::uint64_t {
   kLeaseGranted = 1,
   kDeleted = 2,
   kLockAnswer = 3,
-  kTransacted = 4
+  kTransacted = 4,
+  kKeysEdited = 5
 };
-enum class EventKind : std::uint64_t { kConfig = 0, kRegistry = 1, kLock = 2 };
+enum class EventKind : std::uint64_t { kConfig = 0, kRegistry = 1, kLock = 2, kCatalog = 3 };
 
 // What a command, its reply and its events carry in common is already in the command's bytes: here is only
 // what the machine decided.
@@ -53,6 +54,20 @@ struct Adder {
       for (const Transacted& nested : step.transaction) (*this)(nested);
     }
   }
+  void operator()(const KeysEdited& reply) {
+    add(ReplyKind::kKeysEdited);
+    digest.add(reply.revision.value());
+    digest.add(reply.results.size());
+    for (const KeysEdited::Failure& failure : reply.failures) {
+      digest.add(failure.edit);
+      digest.add(static_cast<std::uint64_t>(failure.cause));
+    }
+  }
+  void operator()(const catalog::Change& change) {
+    add(EventKind::kCatalog);
+    digest.add(change.topic);
+    digest.add(change.ended_session.value());
+  }
   void operator()(const config::Change& change) {
     add(EventKind::kConfig);
     digest.add(change.is_put() ? 0 : 1);
@@ -60,6 +75,10 @@ struct Adder {
     digest.add(change.create_revision().value());
     digest.add(change.mod_revision().value());
     digest.add(change.version());
+    if (!change.has_extras()) return;
+    const config::KeyValue::Extras extras = change.extras();
+    for (const std::uint64_t number : {extras.flags, extras.lock_index, extras.holder.value()})
+      digest.add(number);
   }
   void operator()(const registry::Change& change) {
     add(EventKind::kRegistry);

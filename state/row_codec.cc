@@ -190,7 +190,8 @@ std::vector<TableDescription> first_tables() {
         {"version", kInteger},
         {"lease", kInteger},
         {"time_ms", kInteger, level::kSecondRelease},
-        {"changed_by", kText, level::kChangedBy}},
+        {"changed_by", kText, level::kChangedBy},
+        {"extras", kBytes, level::kCatalog}},
        1},
       {"instances",
        {{"service", kText},
@@ -272,12 +273,44 @@ std::vector<TableDescription> tables_of_later_levels() {
   };
 }
 
+std::vector<TableDescription> catalog_tables() {
+  using enum ColumnType;
+  using level::kCatalog;
+  return {
+      {"catalog_nodes", {{"name", kText}, {"record", kBytes}}, 1, kCatalog},
+      {"catalog_services", {{"node", kText}, {"id", kText}, {"record", kBytes}}, 2, kCatalog},
+      {"catalog_checks", {{"node", kText}, {"id", kText}, {"record", kBytes}}, 2, kCatalog},
+      {"catalog_sessions", {{"lease", kInteger}, {"record", kBytes}}, 1, kCatalog},
+      {"catalog_indexes", {{"topic", kText}, {"revision", kInteger}}, 1, kCatalog},
+      {"lock_delays", {{"key", kText}, {"end_ms", kInteger}}, 1, kCatalog},
+  };
+}
+
+/// Three numbers of eight bytes, or empty if the key has no extras.
+Blob extras_blob(const config::KeyValue& key) {
+  if (!key.has_extras()) return {};
+  const config::KeyValue::Extras extras = key.extras();
+  return Blob::written(sizeof extras, [&extras](char* to) { std::memcpy(to, &extras, sizeof extras); });
+}
+
+config::KeyValue::Extras read_extras(RowReader& row) {
+  config::KeyValue::Extras extras{};
+  const std::string_view bytes = row.view();
+  if (bytes.size() == sizeof extras) {
+    std::memcpy(static_cast<void*>(&extras), bytes.data(), sizeof extras);
+  } else if (!bytes.empty()) {
+    row.fail_with("its extras have the wrong size");
+  }
+  return extras;
+}
+
 }  // namespace
 
 const std::vector<TableDescription>& table_descriptions() {
   static const std::vector<TableDescription> descriptions = [] {
     std::vector<TableDescription> all = first_tables();
     for (TableDescription& later : tables_of_later_levels()) all.push_back(std::move(later));
+    for (TableDescription& later : catalog_tables()) all.push_back(std::move(later));
     return all;
   }();
   return descriptions;
@@ -297,6 +330,9 @@ void add_key(Row& row, std::uint64_t number) { add(row, cell(number)); }
 
 void add_cells(Row& row, std::uint64_t meta) { add(row, cell(meta)); }
 
+void add_cells(Row& row, Revision index) { add(row, cell(index.value())); }
+void add_cells(Row& row, ClusterTime end) { add(row, cell(end)); }
+
 void add_cells(Row& row, const lease::Lease& lease) {
   add(row, cell(lease.ttl), cell(std::uint64_t{lease.ending}), cell(std::uint64_t{lease.chosen}),
       cell(lease.owner.value()), cell(std::uint64_t{lease.is_unlocked}));
@@ -304,7 +340,8 @@ void add_cells(Row& row, const lease::Lease& lease) {
 
 void add_cells(Row& row, const config::KeyValue& put) {
   add(row, put.shared_value(), cell(put.create_revision().value()), cell(put.mod_revision().value()),
-      cell(put.version()), cell(put.lease().value()), cell(put.time()), std::string(put.user()));
+      cell(put.version()), cell(put.lease().value()), cell(put.time()), std::string(put.user()),
+      extras_blob(put));
 }
 
 void add_cells(Row& row, const registry::Instance& instance) {
@@ -425,7 +462,8 @@ config::KeyValue read_put(RowReader& row, std::string_view key) {
   numbers.version = row.number();
   numbers.lease = LeaseId(row.number());
   numbers.time = row.time();
-  return config::KeyValue::put(key, value, numbers, row.view());
+  const std::string_view user = row.view();
+  return config::KeyValue::put(key, value, numbers, user, read_extras(row));
 }
 
 registry::Instance read_instance(RowReader& row, std::string id) {

@@ -39,6 +39,12 @@ enum TableId : std::size_t {
   kTokensTable,
   kLockRunsTable,
   kPastHoldersTable,
+  kCatalogNodesTable,
+  kCatalogServicesTable,
+  kCatalogChecksTable,
+  kCatalogSessionsTable,
+  kCatalogIndexesTable,
+  kLockDelaysTable,
 };
 
 // Appends the cells of the key: what a removal carries.
@@ -54,6 +60,8 @@ void add_key(Row& row, std::uint64_t number);
 
 // Appends the other cells of the row.
 void add_cells(Row& row, std::uint64_t meta);
+void add_cells(Row& row, Revision index);
+void add_cells(Row& row, ClusterTime end);
 void add_cells(Row& row, const lease::Lease& lease);
 void add_cells(Row& row, const config::KeyValue& put);
 void add_cells(Row& row, const registry::Instance& instance);

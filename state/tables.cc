@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "base/seeded_bug.h"
 #include "base/text.h"
+#include "state/held_keys.h"
 #include "state/removal_room.h"
 
 namespace holdfast::state {
@@ -40,13 +41,16 @@ void detach_whole(Tables& tables, LeaseId lease, RemovalRoom& room, std::size_t&
 
 bool has_attachments(const Tables& tables, LeaseId lease) {
   return tables.sessions.all().contains(lease) || tables.config.attached_to(lease) ||
-         tables.registry.attached_to(lease) || tables.locks.attached_to(lease);
+         tables.registry.attached_to(lease) || tables.locks.attached_to(lease) ||
+         tables.catalog.session(lease);
 }
 
 }  // namespace
 
 Revision Tables::left_at() const {
-  return config_changes.empty() && registry_changes.empty() && lock_changes.empty() ? revision : at();
+  return config_changes.empty() && registry_changes.empty() && lock_changes.empty() && catalog_changes.empty()
+             ? revision
+             : at();
 }
 
 Revision Tables::first_readable() const {
@@ -76,6 +80,29 @@ void Tables::end_leases(const std::vector<LeaseId>& ending) {
     if (!HOLDFAST_SEEDED_BUG(lease_ends_without_its_attachments)) detach_from(lease);
     if (!has_attachments(*this, lease)) leases.remove(lease);
   }
+  if (catalog.rows().sessions.all().empty()) return;
+  // Last, so that a key that was deleted with its lease is not also released in the same revision.
+  end_catalog_sessions(*this, ending);
+  for (const LeaseId lease : ending) {
+    if (leases.find(lease) && !has_attachments(*this, lease)) leases.remove(lease);
+  }
+}
+
+void Tables::settle_catalog() {
+  std::set<LeaseId> invalid;
+  for (const catalog::Change& change : catalog_changes) {
+    if (leases.is_live(change.ended_session)) invalid.insert(change.ended_session);
+  }
+  if (!invalid.empty()) end_leases({invalid.begin(), invalid.end()});
+  if (!registry_changes.empty()) catalog_editor().follow_registry();
+}
+
+Result<void> check_not_in_catalog(const Tables& tables, const std::string& service, const std::string& id) {
+  if (!tables.catalog.service_of(service, id)) return {};
+  return fail(Errc::kInvalidArgument,
+              "instance \"" + id + "\" of service \"" + service +
+                  "\" was registered through Consul's API, and its checks determine its "
+                  "health; use holdfast maintenance or holdfast deregister");
 }
 
 tl::unexpected<Error> no_lease(LeaseId lease) {

@@ -12,8 +12,10 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "config/config_table.h"
+#include "config/lock_delays.h"
 #include "lease/lease_table.h"
 #include "lock/lock_table.h"
+#include "registry/catalog/catalog_editor.h"
 #include "registry/registry_table.h"
 #include "state/epochs.h"
 #include "state/feature_level.h"
@@ -62,6 +64,12 @@ struct Tables {
     const auth::User* const user = author && feature_level >= level::kChangedBy ? auth.find(author) : nullptr;
     return {at(), wall_time, user != nullptr ? std::string_view(user->name) : std::string_view()};
   }
+  catalog::CatalogEditor catalog_editor() {
+    return {catalog, registry, registry_moment(), catalog_changes, registry_changes};
+  }
+  /// Ends the sessions that the running command has invalidated, and updates the catalog's indexes.
+  void settle_catalog();
+
   /// The lowest revision as of which the configuration can be read.
   Revision first_readable() const;
 
@@ -80,6 +88,8 @@ struct Tables {
   lease::LeaseTable leases;
   config::ConfigTable config;
   registry::RegistryTable registry;
+  catalog::CatalogTable catalog;
+  config::LockDelays lock_delays;
   lock::LockTable locks;
   auth::AuthTable auth;
   Sessions sessions;
@@ -104,9 +114,13 @@ struct Tables {
   std::vector<config::Change> config_changes;
   std::vector<registry::Change> registry_changes;
   std::vector<lock::Change> lock_changes;
+  std::vector<catalog::Change> catalog_changes;
 
   const lock::LockTable::IsLive is_live = [this](LeaseId lease) { return leases.is_live(lease); };
 };
+
+/// Errors: kInvalidArgument if the instance mirrors a service of the catalog, which alone may change it.
+Result<void> check_not_in_catalog(const Tables& tables, const std::string& service, const std::string& id);
 
 /// The refusal of what needs a live lease.
 tl::unexpected<Error> no_lease(LeaseId lease);

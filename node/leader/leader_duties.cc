@@ -13,7 +13,11 @@ namespace holdfast::node {
 namespace {
 
 std::optional<ClusterTime> next_check_deadline(const state::Machine& machine) {
-  return machine.registry().next_deadline(machine.feature_level() >= state::level::kRouting);
+  const auto of_registry =
+      machine.registry().next_deadline(machine.feature_level() >= state::level::kRouting);
+  const catalog::CatalogTable::Deadline* const of_catalog = machine.catalog().next_deadline();
+  if (of_catalog == nullptr) return of_registry;
+  return std::min(std::get<ClusterTime>(*of_catalog), of_registry.value_or(ClusterTime::max()));
 }
 
 constexpr std::size_t kWaitersPerCommand = 256;

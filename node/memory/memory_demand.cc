@@ -49,6 +49,31 @@ class DemandEstimator {
     return growth(MemoryPriority::kClaim, registry::memory_bytes(request.service, *old), bytes);
   }
 
+  MemoryDemand operator()(const state::EditKeys& edit) const {
+    MemoryDemand sum;
+    for (const state::KeyEdit& one : edit.edits) {
+      if (!one.is_put()) continue;
+      const MemoryDemand put =
+          put_demand(tables_.config.find(one.key), one.key.size(), one.value.size(), false);
+      sum = {std::min(sum.priority, put.priority), sum.bytes + put.bytes};
+    }
+    return sum;
+  }
+
+  MemoryDemand operator()(const state::ChangeCatalog& change) const {
+    if (const auto* const maintenance = std::get_if<catalog::Maintain>(&change.edit))
+      return growth(MemoryPriority::kUpkeep, 0, maintenance->is_enabled ? maintenance->reason.size() + 1 : 0);
+    const auto* const request = std::get_if<catalog::Register>(&change.edit);
+    if (request == nullptr) return {};
+    const bool replaces = !request->service.empty() &&
+                          tables_.catalog.service({request->node.name, request->service.front().id});
+    return {replaces ? MemoryPriority::kClaim : MemoryPriority::kData, state::memory_bytes(*request)};
+  }
+
+  MemoryDemand operator()(const state::CreateSession& create) const {
+    return {MemoryPriority::kClaim, lease::kLeaseMemoryBytes + catalog::memory_bytes(create.session)};
+  }
+
   MemoryDemand operator()(const state::MarkInstance& mark) const {
     if (mark.note.empty()) return {};
     const registry::Instance* const instance = tables_.registry.find(mark.service, mark.id);

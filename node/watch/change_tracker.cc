@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 #include <variant>
+#include "base/letter_case.h"
 
 namespace holdfast::node {
 
@@ -81,6 +82,12 @@ Revision ChangeTracker::last_change(const config::KeyRange& range) const {
   return std::min(latest, in_folder);
 }
 
+Revision ChangeTracker::last_forgotten_deletion(const config::KeyRange& range) const {
+  // Deleted keys keep their rows until the history is compacted. After a start, these rows are loaded slowly.
+  const Revision horizon = std::max(start_, machine_.first_known_change().previous());
+  return std::min(horizon, recorded(Space::kDeletedInFolder, enclosing_folder(range)));
+}
+
 ChangeTracker::Id ChangeTracker::subscribe(const Subject& subject, Revision after, Callback<void()> changed) {
   const Id id = ++last_id_;
   Subscription& added =
@@ -92,6 +99,7 @@ ChangeTracker::Id ChangeTracker::subscribe(const Subject& subject, Revision afte
     by_key_.add(added.keys, id);
   } else {
     by_name_.emplace(added.kind, added.name, id);
+    if (added.kind == Subject::Kind::kCatalog) ++catalog_subscriptions_;
   }
   return id;
 }
@@ -104,6 +112,7 @@ void ChangeTracker::unsubscribe(Id id) {
     by_key_.remove(subscription.keys, id);
   } else {
     by_name_.erase({subscription.kind, subscription.name, id});
+    if (subscription.kind == Subject::Kind::kCatalog) --catalog_subscriptions_;
   }
 }
 
@@ -139,12 +148,32 @@ void ChangeTracker::record(const config::Change& change, Revision revision) {
 void ChangeTracker::record(Subject::Kind kind, std::string_view name, Revision revision) {
   for (const std::string_view subject : {name, std::string_view()}) {
     slots_[slot(space_of(kind), name_hash(subject))] = revision;
-    auto next = by_name_.lower_bound({kind, subject, 0});
-    while (next != by_name_.end() && std::get<0>(*next) == kind && std::get<1>(*next) == subject) {
-      const Id id = std::get<Id>(*next++);
-      if (subscriptions_.at(id).after < revision) make_due(id);
-    }
+    wake(kind, subject, revision);
   }
+}
+
+void ChangeTracker::wake(Subject::Kind kind, std::string_view name, Revision revision) {
+  auto next = by_name_.lower_bound({kind, name, 0});
+  while (next != by_name_.end() && std::get<0>(*next) == kind && std::get<1>(*next) == name) {
+    const Id id = std::get<Id>(*next++);
+    if (subscriptions_.at(id).after < revision) make_due(id);
+  }
+}
+
+void ChangeTracker::wake_catalog(const registry::Change& change, Revision revision) {
+  using catalog::Topic;
+  constexpr Subject::Kind kKind = Subject::Kind::kCatalog;
+  wake(kKind, catalog::topic_key(Topic::kService, lower_case(change.service)), revision);
+  const catalog::CatalogTable& table = machine_.catalog();
+  for (const Topic topic : {Topic::kServiceNames, Topic::kChecks, Topic::kNodes}) {
+    if (!table.index(Topic::kStart) || table.index(topic) == revision)
+      wake(kKind, catalog::topic_key(topic), revision);
+  }
+  // A removal does not name the instance's address, so any node can be affected.
+  const std::string any_node = catalog::topic_key(Topic::kNode);
+  auto next = by_name_.lower_bound({kKind, any_node, 0});
+  while (next != by_name_.end() && std::get<0>(*next) == kKind && std::get<1>(*next).starts_with(any_node))
+    make_due(std::get<Id>(*next++));
 }
 
 void ChangeTracker::on_events(const std::vector<state::Event>& events) {
@@ -154,6 +183,9 @@ void ChangeTracker::on_events(const std::vector<state::Event>& events) {
       record(*key, revision);
     } else if (const auto* const instance = std::get_if<registry::Change>(&event)) {
       record(Subject::Kind::kServices, instance->service, revision);
+      if (catalog_subscriptions_ > 0 && !instance->is_of_catalog) wake_catalog(*instance, revision);
+    } else if (const auto* const edit = std::get_if<catalog::Change>(&event)) {
+      wake(Subject::Kind::kCatalog, edit->topic, revision);
     } else {
       const auto& claim = std::get<lock::Change>(event);
       record(Subject::Kind::kLocks, claim.lock, revision);

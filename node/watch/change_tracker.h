@@ -18,11 +18,12 @@ namespace holdfast::node {
 
 /// The part of the state on which the result of a read depends.
 struct Subject {
-  enum class Kind : std::uint8_t { kKeys, kServices, kLocks, kLockHolders };
+  enum class Kind : std::uint8_t { kKeys, kServices, kLocks, kLockHolders, kCatalog };
 
   Kind kind = Kind::kKeys;
   const config::KeyRange* keys = nullptr;  ///< for kKeys
-  std::string_view name = {};              ///< for the other kinds; empty: all services or all locks
+  std::string_view name =
+      {};  ///< for the other kinds; empty: all services or all locks. For kCatalog, a topic_key()
 };
 
 /// Supports blocking reads: reports when a subject last changed, and notifies subscribers of its next change.
@@ -37,9 +38,13 @@ class ChangeTracker {
 
   explicit ChangeTracker(const state::Machine& machine);
 
-  /// The revision of the subject's last change, or a later revision up to the machine's.
+  /// The revision of the subject's last change, or a later revision up to the machine's. The catalog
+  /// stores its own indexes, so this does not support kCatalog.
   Revision last_change(const Subject& subject) const;
 
+  /// The latest revision at which a key of the range can have been deleted without leaving a row in the key
+  /// table.
+  Revision last_forgotten_deletion(const config::KeyRange& range) const;
   /// Runs `changed` once, at the subject's first change above revision `after`. The callback runs while a
   /// command is being applied, so it should only schedule work.
   Id subscribe(const Subject& subject, Revision after, Callback<void()> changed);
@@ -69,6 +74,9 @@ class ChangeTracker {
   Revision last_change(const config::KeyRange& range) const;
   void record(const config::Change& change, Revision revision);
   void record(Subject::Kind kind, std::string_view name, Revision revision);
+  void wake(Subject::Kind kind, std::string_view name, Revision revision);
+  /// Wakes the queries of the catalog that may show this instance. They compare their indexes themselves.
+  void wake_catalog(const registry::Change& change, Revision revision);
   /// Ends the subscription, and moves its callback to due_.
   void make_due(Id id);
   void notify_due();
@@ -81,6 +89,7 @@ class ChangeTracker {
   RangeIndex by_key_;
   std::set<std::tuple<Subject::Kind, std::string_view, Id>> by_name_;  // the names are in subscriptions_
   std::vector<Callback<void()>> due_;
+  std::size_t catalog_subscriptions_ = 0;
   Id last_id_ = 0;
 };
 

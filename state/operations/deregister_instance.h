@@ -36,6 +36,10 @@ struct OperationTraits<DeregisterInstance> {
     auto done = tables.registry.remove(wish.service, wish.id, wish.lease, tables.registry_moment(),
                                        tables.registry_changes);
     if (!done) return fail(std::move(done).error());
+    if (tables.catalog.service_of(wish.service, wish.id)) {
+      const auto [node, id] = catalog::service_key(wish.id);
+      static_cast<void>(tables.catalog_editor().apply(catalog::Deregister{node, id}));
+    }
     return Done{tables.left_at()};
   }
 };

@@ -47,6 +47,7 @@ struct OperationTraits<MarkInstance> {
   }
 
   static Reply apply(const MarkInstance& mark, Tables& tables) {
+    if (auto own = check_not_in_catalog(tables, mark.service, mark.id); !own) return fail(own.error());
     auto done = tables.registry.mark({mark.service, mark.id}, mark.health, mark.note, mark.lease,
                                      tables.registry_moment(), tables.registry_changes);
     if (!done) return fail(std::move(done).error());
@@ -67,6 +68,7 @@ struct OperationTraits<ExpireChecks> {
   static Result<ExpireChecks> decode(auto, const Blob&) { return ExpireChecks{}; }
   static Reply apply(const ExpireChecks&, Tables& tables) {
     tables.registry.expire_checks(limits::kExpiryBatch, tables.registry_moment(), tables.registry_changes);
+    tables.catalog_editor().expire(limits::kExpiryBatch);
     return Done{tables.left_at()};
   }
 };

@@ -89,6 +89,10 @@ struct OperationTraits<RegisterInstance> {
     if (!wish.is_without_lease && !tables.leases.is_live(wish.instance.lease))
       return no_lease(wish.instance.lease);
     if (auto allowed = check_return(wish, tables); !allowed) return fail(std::move(allowed).error());
+    if (auto own = check_not_in_catalog(tables, wish.service, wish.instance.id); !own)
+      return fail(own.error());
+    if (!tables.catalog.all_failing().empty())
+      tables.catalog_editor().take_address(wish.instance.address, wish.instance.port);
     tables.registry.put(wish.service, std::move(wish.instance), tables.registry_moment(),
                         tables.registry_changes, bool(wish.registered_at));
     return Done{tables.left_at()};

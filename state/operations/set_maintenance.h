@@ -39,6 +39,8 @@ struct OperationTraits<SetMaintenance> {
     auto done = tables.registry.set_maintenance(wish.service, wish.id, wish.maintenance,
                                                 tables.registry_moment(), tables.registry_changes);
     if (!done) return fail(std::move(done).error());
+    if (!wish.maintenance && tables.catalog.service_of(wish.service, wish.id))
+      tables.catalog_editor().clear_maintenance(catalog::service_key(wish.id));
     return Done{tables.left_at()};
   }
 };

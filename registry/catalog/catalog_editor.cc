@@ -1,0 +1,378 @@
+#include "registry/catalog/catalog_editor.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "base/seeded_bug.h"
+
+namespace holdfast::catalog {
+
+namespace {
+
+tl::unexpected<Error> unknown_service(const std::string& id) {
+  return fail(Errc::kInstanceNotFound, "Unknown service ID \"" + id + "\"");
+}
+
+bool mentions(const Register& registration, const std::string& check_id) {
+  return std::any_of(registration.checks.begin(), registration.checks.end(),
+                     [&](const Check& check) { return check.id == check_id; });
+}
+
+}  // namespace
+
+Node merged_node(const Node& given, const Node* present) {
+  if (present == nullptr) return given;
+  // An agent knows only its address, and does not override a direct registration.
+  Node next = given.has_agent && present->is_permanent ? *present : given;
+  next.has_agent = given.has_agent || present->has_agent;
+  next.revisions = present->revisions;
+  return next;
+}
+
+std::vector<std::string> services_changed_by(const Edit& edit, const CatalogTable& table) {
+  std::set<std::string> names;
+  const auto add = [&](const std::string& node, const std::string& service_id) {
+    if (service_id.empty()) {
+      for (const Shared<Service>& service : table.services_on(node)) names.insert(service->name);
+    } else if (const Shared<Service> service = table.service({node, service_id})) {
+      names.insert(service->name);
+    }
+  };
+  const auto add_owner = [&](const Key& key) {
+    if (const Shared<Check> check = table.check(key)) add(key.first, check->service_id);
+  };
+  if (const auto* const registration = std::get_if<Register>(&edit)) {
+    const std::string& node = registration->node.name;
+    const Shared<Node> present = table.node(node);
+    if (present && merged_node(registration->node, present.get()) != *present) add(node, "");
+    for (const Service& service : registration->service) add(node, service.id);
+    for (const Check& check : registration->checks) {
+      add(node, check.service_id);
+      add_owner({node, check.id});
+    }
+  } else if (const auto* const removal = std::get_if<Deregister>(&edit)) {
+    if (!removal->check_id.empty()) add_owner({removal->node, removal->check_id});
+    if (removal->check_id.empty() || !removal->service_id.empty()) add(removal->node, removal->service_id);
+  } else if (const auto* const report = std::get_if<ReportTtl>(&edit)) {
+    add_owner(report->check);
+  } else if (const auto* const maintenance = std::get_if<Maintain>(&edit)) {
+    add(maintenance->node.name, maintenance->service_id);
+  }
+  return {names.begin(), names.end()};
+}
+
+// --- Registration
+
+Result<void> CatalogEditor::check_registration(const Register& registration) const {
+  const std::string& node = registration.node.name;
+  const Service* const service = registration.service.empty() ? nullptr : &registration.service.front();
+  const Shared<Service> old = service != nullptr ? table_.service({node, service->id}) : nullptr;
+  if (old && registration.node.has_agent) {
+    const registry::Instance* const instance = registry_.find(old->name, instance_id({node, old->id}));
+    const std::string& address = service->address.empty() ? registration.node.address : service->address;
+    const bool moves =
+        instance != nullptr && old->address != service->address && instance->address != address;
+    if (moves && instance->health == Health::kPassing) {
+      return fail(Errc::kNotHolder,
+                  "service ID \"" + old->id + "\" on node " + node + " is passing at " + instance->address +
+                      ", so it was not replaced by " + address +
+                      ". Deregister it first, or use unique IDs. If clients connect through "
+                      "a proxy, start holdfastd with --trusted-proxies");
+    }
+  }
+  std::map<std::string, std::size_t> counts;  // by service ID
+  for (const Check& check : registration.checks) {
+    const bool is_of_new = service != nullptr && check.service_id == service->id;
+    if (!is_of_new && !check.service_id.empty() && !table_.service({node, check.service_id}))
+      return unknown_service(check.service_id);
+    const auto [count, is_first] = counts.try_emplace(check.service_id, 0);
+    if (is_first && !(is_of_new && registration.replaces_checks)) {
+      for (const Shared<Check>& kept : table_.checks_of({node, check.service_id})) {
+        if (kept->kind != Check::Kind::kMaintenance && !mentions(registration, kept->id)) ++count->second;
+      }
+    }
+    if (++count->second > kMaxChecks) {
+      return fail(Errc::kLimitExceeded, "a service or a node can have at most " + std::to_string(kMaxChecks) +
+                                            " checks; deregister some of them");
+    }
+  }
+  return {};
+}
+
+Result<void> CatalogEditor::apply(const Register& registration) {
+  if (Result<void> valid = check_registration(registration); !valid) return valid;
+  const std::string& node = registration.node.name;
+  put_node(registration.node);
+
+  std::set<std::string> changed;  // service IDs
+  std::string relisted;
+  for (const Service& service : registration.service) {
+    const Key key(node, service.id);
+    const Shared<Service> old = table_.service(key);
+    if (old && old->unlisted_since) relisted = service.id;
+    if (put_service(key, service)) changed.insert(service.id);
+    for (const Shared<Check>& check : table_.checks_of(key)) {
+      if (mentions(registration, check->id)) continue;
+      if (registration.replaces_checks) {
+        write_check({node, check->id}, std::nullopt);
+        changed.insert(service.id);
+      } else if (!relisted.empty()) {
+        put_check(node, *check, true);
+      }
+    }
+  }
+  for (const Check& check : registration.checks) {
+    const Shared<Check> old = table_.check({node, check.id});
+    if (!put_check(node, check, !relisted.empty() && check.service_id == relisted)) continue;
+    changed.insert(check.service_id);
+    if (old) changed.insert(old->service_id);
+  }
+  for (const std::string& id : changed) refresh({node, id});
+  for (const Service& service : registration.service) {
+    if (changed.contains(service.id))
+      take_address(service.address.empty() ? table_.node(node)->address : service.address, service.port);
+  }
+  remove_node_if_empty(node);
+  return {};
+}
+
+void CatalogEditor::put_node(const Node& given) {
+  const Shared<Node> present = table_.node(given.name);
+  Node next = merged_node(given, present.get());
+  if (present && next == *present) return;
+  next.revisions = {present ? present->revisions.created : at_.revision, at_.revision};
+  table_.set_node(given.name, std::make_shared<const Node>(std::move(next)));
+  touch(Topic::kNodes);
+  touch(Topic::kChecks);
+  refresh({given.name, ""});
+}
+
+bool CatalogEditor::put_service(const Key& key, Service next) {
+  const Shared<Service> old = table_.service(key);
+  next.unlisted_since.reset();
+  next.revisions = old ? old->revisions : Revisions{at_.revision, at_.revision};
+  if (old && next == *old) return false;
+  if (old && old->name != next.name) remove_mirror(key, *old);
+  next.revisions.modified = at_.revision;
+  table_.set_service(key, std::make_shared<const Service>(std::move(next)));
+  if (old && table_.failing(old->name) != nullptr) settle(old->name);
+  touch(Topic::kServiceNames);
+  touch(Topic::kChecks);  // a check is shown with its service's name and tags
+  return true;
+}
+
+/// `starts_over`: the service was unlisted, so the times that lead to unlisting start again.
+bool CatalogEditor::put_check(const std::string& node, Check next, bool starts_over) {
+  const Key key(node, next.id);
+  const Shared<Check> old = table_.check(key);
+  const bool is_same_check = old && old->kind == next.kind && old->service_id == next.service_id;
+  if (is_same_check && next.kind != Check::Kind::kManual) {
+    next.status = old->status;
+    next.output = old->output;
+  }
+  const bool continues = is_same_check && !starts_over && old->status == next.status;
+  next.reported = next.kind == Check::Kind::kTtl ? at_.time : ClusterTime(0);
+  next.critical_since = continues ? old->critical_since : at_.time;
+  next.unreachable_at = continues && old->probe == next.probe ? old->unreachable_at : std::nullopt;
+  if (continues) {
+    next.revisions = old->revisions;
+    Check renewed = *old;
+    renewed.reported = next.reported;
+    if (next == renewed) {
+      if (next != *old) table_.set_check(key, std::make_shared<const Check>(std::move(next)));
+      return false;
+    }
+  }
+  write_check(key, std::move(next));
+  return true;
+}
+
+// --- Checks
+
+void CatalogEditor::write_check(const Key& key, std::optional<Check> next) {
+  const bool ends_sessions = !next || next->status == Health::kCritical;
+  if (ends_sessions && !HOLDFAST_SEEDED_BUG(session_outlives_its_check)) end_sessions_of(key);
+  touch(Topic::kChecks);
+  if (!next) return table_.set_check(key, nullptr);
+  const Shared<Check> old = table_.check(key);
+  next->revisions = {old ? old->revisions.created : at_.revision, at_.revision};
+  table_.set_check(key, std::make_shared<const Check>(*std::move(next)));
+}
+
+void CatalogEditor::set_status(const Key& key, Check next, Health status) {
+  if (next.status != status) next.critical_since = at_.time;
+  next.status = status;
+  const Key service(key.first, next.service_id);
+  write_check(key, std::move(next));
+  refresh(service);
+}
+
+Result<void> CatalogEditor::apply(const ReportTtl& report) {
+  const Shared<Check> check = table_.check(report.check);
+  if (!check) return fail(Errc::kInstanceNotFound, "Unknown check ID \"" + report.check.second + "\"");
+  if (check->kind != Check::Kind::kTtl)
+    return fail(Errc::kNotHolder, "CheckID \"" + check->id + "\" does not have associated TTL");
+  Check next = *check;
+  next.reported = at_.time;
+  next.output = report.output;
+  if (report.status == check->status) {
+    // A heartbeat takes no revision, so that it wakes no query.
+    table_.set_check(report.check, std::make_shared<const Check>(std::move(next)));
+  } else {
+    set_status(report.check, std::move(next), report.status);
+  }
+  return {};
+}
+
+Result<void> CatalogEditor::apply(const ReportProbes& report) {
+  for (const ProbeResult& result : report.results) {
+    const Shared<Check> check = table_.check(result.check);
+    if (!check || !check->is_probe() || check->revisions.modified != result.modified) continue;
+    Check next = *check;
+    next.output = result.output;
+    if (result.status != Health::kCritical || result.unlist_after <= milliseconds(0)) {
+      next.unreachable_at.reset();
+    } else if (!next.unreachable_at) {
+      next.unreachable_at = time_after(at_.time, result.unlist_after);
+    }
+    if (next != *check || result.status != check->status)
+      set_status(result.check, std::move(next), result.status);
+  }
+  return {};
+}
+
+Result<void> CatalogEditor::apply(const Maintain& maintenance) {
+  const std::string& node = maintenance.node.name;
+  const std::string& service_id = maintenance.service_id;
+  const bool is_of_node = service_id.empty();
+  if (!is_of_node && !table_.service({node, service_id})) return unknown_service(service_id);
+  Check check{.id = is_of_node ? std::string(kNodeMaintenanceId)
+                               : std::string(kServiceMaintenancePrefix) + service_id,
+              .name = is_of_node ? "Node Maintenance Mode" : "Service Maintenance Mode",
+              .service_id = service_id,
+              .kind = Check::Kind::kMaintenance,
+              .notes = maintenance.reason};
+  const Shared<Check> old = table_.check({node, check.id});
+  if (old && (!maintenance.is_enabled || old->service_id != service_id)) remove_check({node, check.id});
+  if (maintenance.is_enabled) {
+    if (!table_.node(node)) put_node(maintenance.node);
+    if (put_check(node, std::move(check), false)) refresh({node, service_id});
+  }
+  remove_node_if_empty(node);
+  return {};
+}
+
+void CatalogEditor::clear_maintenance(const Key& service) {
+  // The registry has cleared its flag, unless the instance was not in maintenance.
+  if (instance_changes_.empty()) return;
+  remove_check({service.first, std::string(kServiceMaintenancePrefix) + service.second});
+  refresh(service);
+}
+
+void CatalogEditor::expire(std::size_t most) {
+  for (; most > 0 && table_.next_deadline() != nullptr; --most) {
+    const auto [time, due, key] = *table_.next_deadline();
+    if (time > at_.time) return;
+    if (due == CatalogTable::Due::kDeletion) {
+      remove_service(key);
+      remove_node_if_empty(key.first);
+      continue;
+    }
+    Check check = *table_.check(key);
+    if (due == CatalogTable::Due::kTtlExpiry) {
+      check.output = "TTL expired";
+      set_status(key, std::move(check), Health::kCritical);
+    } else {
+      set_unlisted({key.first, check.service_id}, true);
+      refresh({key.first, check.service_id});
+    }
+  }
+}
+
+// --- Removal
+
+Result<void> CatalogEditor::apply(const Deregister& removal) {
+  if (!removal.check_id.empty()) remove_check({removal.node, removal.check_id});
+  if (!removal.service_id.empty()) remove_service({removal.node, removal.service_id});
+  if (removal.check_id.empty() && removal.service_id.empty()) remove_node(removal.node);
+  remove_node_if_empty(removal.node);
+  return {};
+}
+
+void CatalogEditor::remove_check(const Key& key) {
+  const Shared<Check> check = table_.check(key);
+  if (!check) return;
+  write_check(key, std::nullopt);
+  refresh({key.first, check->service_id});
+}
+
+void CatalogEditor::remove_service(const Key& key) {
+  const Shared<Service> service = table_.service(key);
+  if (!service) return;
+  for (const Shared<Check>& check : table_.checks_of(key)) write_check({key.first, check->id}, std::nullopt);
+  table_.set_service(key, nullptr);
+  remove_mirror(key, *service);
+  touch(Topic::kServiceNames);
+  touch(Topic::kNode, key.first);
+}
+
+void CatalogEditor::remove_node(const std::string& name) {
+  if (!table_.node(name)) return;
+  for (const Shared<Service>& service : table_.services_on(name)) remove_service({name, service->id});
+  for (const Shared<Check>& check : table_.checks_of({name, ""}))
+    write_check({name, check->id}, std::nullopt);
+  end_sessions_of({name, ""});
+  table_.set_node(name, nullptr);
+  for (const Topic topic : {Topic::kNodes, Topic::kChecks, Topic::kDepartures}) touch(topic);
+  touch(Topic::kNode, name);
+  table_.rows().indexes.erase(topic_key(Topic::kNode, name));
+}
+
+void CatalogEditor::remove_node_if_empty(const std::string& name) {
+  const Shared<Node> node = table_.node(name);
+  if (node && !node->is_permanent && table_.is_empty_node(name)) remove_node(name);
+}
+
+void CatalogEditor::take_address(const std::string& address, std::uint16_t port) {
+  for (const Key& key : table_.unlisted_at(address, port)) {
+    remove_service(key);
+    remove_node_if_empty(key.first);
+  }
+}
+
+// --- Sessions
+
+Result<void> CatalogEditor::add_session(LeaseId id, Session session, const std::string& agent_address) {
+  const Shared<Node> node = table_.node(session.node);
+  if (!node && agent_address.empty()) return fail(Errc::kInstanceNotFound, "Missing node registration");
+  const bool has_agent = !agent_address.empty() || node->has_agent;
+  for (const auto* const checks : {&session.node_checks, &session.service_checks}) {
+    for (const std::string& check_id : *checks) {
+      const Shared<Check> check = table_.check({session.node, check_id});
+      if (!check && !(has_agent && check_id == kAgentCheckId))
+        return fail(Errc::kInstanceNotFound, "Missing check '" + check_id + "' registration");
+      if (check && check->status == Health::kCritical)
+        return fail(Errc::kInstanceNotFound, "Check '" + check_id + "' is in critical state");
+    }
+  }
+  if (!node) put_node({.name = session.node, .address = agent_address, .has_agent = true});
+  session.created = at_.revision;
+  table_.set_session(id, std::make_shared<const Session>(std::move(session)));
+  touch(Topic::kSessions);
+  return {};
+}
+
+void CatalogEditor::end_session(LeaseId id, bool is_released) {
+  touch(Topic::kSessions);
+  if (!is_released) return;
+  const std::string node = table_.session(id)->node;
+  table_.set_session(id, nullptr);
+  remove_node_if_empty(node);
+}
+
+void CatalogEditor::end_sessions_of(const Key& check) {
+  for (const LeaseId id : table_.sessions_of(check)) changes_.push_back({topic_key(Topic::kSessions), id});
+}
+
+}  // namespace holdfast::catalog
