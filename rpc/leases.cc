@@ -27,7 +27,15 @@ void add_attachments(const state::Machine& machine, Pager& pager, LeaseDetails& 
       pager.stop_at(cursor());
     }
   };
-  if (const auto* const keys = machine.config().attached_to(details.lease); keys && start.section == kKeys) {
+  // A session of Consul's API holds keys that are not attached to its lease.
+  const auto* keys = machine.config().attached_to(details.lease);
+  std::set<std::string, std::less<>> with_held;
+  if (const auto* const held = machine.config().held_by(details.lease)) {
+    with_held = *held;
+    if (keys != nullptr) with_held.insert(keys->begin(), keys->end());
+    keys = &with_held;
+  }
+  if (keys != nullptr && start.section == kKeys) {
     for (auto key = keys->lower_bound(start.name); key != keys->end() && !pager.has_more(); ++key)
       add("key:" + *key, [&] { return Cursor{kKeys, 0, *key}; });
   }

@@ -4,8 +4,10 @@
 #include <map>
 #include <utility>
 
+#include "base/text.h"
 #include "base/version.h"
 #include "raft/quorum.h"
+#include "registry/catalog/catalog_table.h"
 #include "rpc/service_context.h"
 #include "state/feature_level.h"
 
@@ -16,6 +18,21 @@ namespace {
 bool has_older_copy(const MemberStatus& member) {
   return std::any_of(member.conditions.begin(), member.conditions.end(),
                      [](const node::Condition& condition) { return condition.name == node::kOlderCopy; });
+}
+
+std::optional<node::Condition> checks_not_allowed(const catalog::CatalogTable& table) {
+  std::size_t count = 0;
+  std::string example;
+  for (const auto& [key, check] : table.rows().checks.all()) {
+    if (!check->is_probe() || !check->output.starts_with(kCheckNotAllowed)) continue;
+    if (count++ == 0)
+      example = "\"" + abbreviated(key.second) + "\" on node " + key.first + ": " + check->output;
+  }
+  if (count == 0) return std::nullopt;
+  const char* const state = count == 1
+                                ? " check is critical because members may not run it: "
+                                : " checks are critical because members may not run them, for example ";
+  return node::Condition{"checks_not_allowed", std::to_string(count) + state + example};
 }
 
 }  // namespace
@@ -78,6 +95,10 @@ MemberStatus own_status(const ServiceContext& context) {
   const node::MemoryStatus memory = context.node.memory();
   status.memory = {memory.limit_bytes, memory.quota_bytes, memory.use.total()};
   if (memory.warning) status.warnings.push_back(*memory.warning);
+  if (context.node.is_leader()) {
+    if (auto warning = checks_not_allowed(context.node.machine().catalog()))
+      status.warnings.push_back(*std::move(warning));
+  }
   for (const raft::FollowerStatus& follower : context.node.followers()) {
     for (MemberStatus::Other& other : status.others) {
       if (other.id == follower.id) other.match = follower.match;

@@ -4,6 +4,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "auth/auth_table.h"
@@ -16,6 +17,9 @@
 namespace holdfast::rpc {
 
 struct ServiceContext;
+
+/// The start of the output of a check whose target the members may not call. The leader's status counts them.
+constexpr std::string_view kCheckNotAllowed = "Not allowed to call ";
 
 /// How well a member's peer port is protected.
 struct PeerAuthentication {

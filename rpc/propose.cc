@@ -53,6 +53,8 @@ std::size_t size_in_log(const state::Operation& operation) {
     bytes += put->key.size() + put->value.size();
   } else if (const auto* const transaction = std::get_if<state::Transaction>(&operation)) {
     bytes += state::content_bytes(*transaction);
+  } else if (const auto* const edit = std::get_if<state::EditKeys>(&operation)) {
+    bytes += state::content_bytes(*edit);
   }
   return bytes;
 }

@@ -13,6 +13,7 @@
 
 #include "base/counters.h"
 #include "base/ids.h"
+#include "base/ip_network.h"
 #include "base/limits.h"
 #include "base/time.h"
 #include "node/fair_task_queue.h"
@@ -22,6 +23,8 @@
 #include "node/ports/transport.h"
 #include "rpc/auth/gate.h"
 #include "rpc/call_options.h"
+#include "rpc/catalog/probe_request.h"
+#include "rpc/catalog/view_cache.h"
 #include "rpc/cluster.h"
 #include "rpc/events/cluster_monitor.h"
 #include "rpc/events/event_cache.h"
@@ -114,6 +117,12 @@ struct RequestLimits {
   }
 };
 
+/// The options of Consul's API.
+struct ConsulSettings {
+  std::string user = {};                        ///< requests without credentials have this user's permissions
+  std::vector<IpNetwork> trusted_proxies = {};  ///< their X-Forwarded-For header names the client
+};
+
 /// What all calls on one member share. It outlives them.
 struct ServiceContext {
   ServiceContext(Loop& loop_in, node::Node& node_in, Identity identity_in, DataDirectory data_directory_in,
@@ -158,6 +167,9 @@ struct ServiceContext {
   std::function<std::vector<BufferUse>()> buffer_use;       ///< empty: there are no budgets
   std::function<PeerAuthentication()> peer_authentication;  ///< empty: peers are not authenticated
   AuditLog* audit = nullptr;                                ///< null: there is no audit log
+  ConsulSettings consul;
+  ViewCache views{loop};
+  Prober prober;  ///< empty: this member runs no checks
   Gate gate;
 
   /// Charges the running task of `answers` for the bytes that it has encoded or copied.

@@ -56,6 +56,15 @@ class RequestUses : public state::Uses {
   }
   void add(const WatchService& watch) { names(How::kRead, What::kServices, watch.service); }
 
+  // --- Consul's API
+  /// A read of one service or of a range is rejected, so that a missing permission is not an empty list.
+  void add(const QueryCatalog& query) {
+    if (query.reads_keys()) return keys(How::kRead, query.key_range());
+    if (query.kind == QueryCatalog::Kind::kService) return names(How::kRead, What::kServices, query.name);
+    login();
+  }
+  void add(const RunProbe&) { cluster(How::kAdminister); }
+
   // --- Users and roles
   void add(const LogIn&) {}
   void add(const LogOut&) { login(); }

@@ -46,7 +46,8 @@ Category category_of(const Request& request, std::span<const Use> uses) {
   };
   if (has(Use::How::kAdminister)) return Category::kAdmin;
   if (has(Use::How::kWrite)) return Category::kWrite;
-  if (std::holds_alternative<Transact>(request)) return Category::kRead;
+  if (std::holds_alternative<Transact>(request) || std::holds_alternative<state::EditKeys>(request))
+    return Category::kRead;
   const IfLost if_lost =
       std::visit([]<typename Asked>(const Asked&) { return RowOf<Asked>::kIfLost; }, request);
   return if_lost == IfLost::kAskAgain ? Category::kRead : Category::kWrite;
@@ -94,6 +95,8 @@ std::string target_of(const Asked& asked, std::string_view user, const Answer* a
   } else if constexpr (kIsOneOf<Asked, AddMember, PromoteMember, RemoveMember, ReplaceMember,
                                 TransferLeadership>) {
     return "member:" + asked.name;
+  } else if constexpr (kIsOneOf<Asked, state::CreateSession>) {
+    return answer != nullptr ? "lease:" + lease_text(std::get<state::LeaseGranted>(*answer).lease) : "";
   } else if constexpr (kIsOneOf<Asked, state::GrantLease>) {
     const LeaseId lease = answer != nullptr ? std::get<state::LeaseGranted>(*answer).lease : asked.id;
     return lease ? "lease:" + lease_text(lease) : "";
@@ -140,6 +143,23 @@ void add_auth_change(AuditLine& line, const auth::Change& change) {
   line.list("permissions", change.rights, right_text);
 }
 
+void add_catalog_edit(AuditLine& line, const catalog::Edit& edit) {
+  const auto add = [&line](std::string_view action, const std::string& node, const std::string& id) {
+    line.text("action", action);
+    line.text("instance", catalog::instance_id({node, id}));
+  };
+  if (const auto* const added = std::get_if<catalog::Register>(&edit)) {
+    const std::string check = added->checks.empty() ? "" : added->checks.front().id;
+    add("register", added->node.name, added->service.empty() ? check : added->service.front().id);
+  } else if (const auto* const removed = std::get_if<catalog::Deregister>(&edit)) {
+    add("deregister", removed->node, removed->service_id.empty() ? removed->check_id : removed->service_id);
+  } else if (const auto* const report = std::get_if<catalog::ReportTtl>(&edit)) {
+    add("report", report->check.first, report->check.second);
+  } else if (const auto* const maintenance = std::get_if<catalog::Maintain>(&edit)) {
+    add("maintenance", maintenance->node.name, maintenance->service_id);
+  }
+}
+
 template <typename Asked>
 void add_request_details(AuditLine& line, const Asked& asked, bool succeeded) {
   if constexpr (kIsOneOf<Asked, config::Put, state::CancelAcquire>) {
@@ -154,6 +174,8 @@ void add_request_details(AuditLine& line, const Asked& asked, bool succeeded) {
   } else if constexpr (kIsOneOf<Asked, state::DeregisterInstance, state::SetMaintenance,
                                 state::MarkInstance>) {
     line.text("instance", asked.id);
+  } else if constexpr (kIsOneOf<Asked, state::ChangeCatalog>) {
+    add_catalog_edit(line, asked.edit);
   } else if constexpr (kIsOneOf<Asked, ChangeAuth>) {
     add_auth_change(line, asked.change);
   } else if constexpr (kIsOneOf<Asked, state::RevokeToken>) {
@@ -167,10 +189,12 @@ void add_request_details(AuditLine& line, const Asked& asked, bool succeeded) {
 
 template <typename Answered>
 void add_answer_details(AuditLine& line, const Answered& answer) {
-  if constexpr (kIsOneOf<Answered, state::Done, state::Deleted, TransactionAnswer, node::Grant>)
+  if constexpr (kIsOneOf<Answered, state::Done, state::Deleted, TransactionAnswer, node::Grant,
+                         state::KeysEdited>)
     line.number("revision", answer.revision.value());
   if constexpr (kIsOneOf<Answered, state::Deleted>) line.number("deleted", answer.count);
   if constexpr (kIsOneOf<Answered, TransactionAnswer>) line.boolean("succeeded", answer.succeeded);
+  if constexpr (kIsOneOf<Answered, state::KeysEdited>) line.boolean("succeeded", answer.failures.empty());
   if constexpr (kIsOneOf<Answered, node::Grant>) line.number("fencing_token", answer.token.value());
   if constexpr (kIsOneOf<Answered, IssuedToken>) line.text("token_id", answer.id);
 }

@@ -59,6 +59,13 @@ class HiddenItem {
   }
   Found in(const ServiceList& list) const { return service_in(list.services); }
   Found in(const ListedInstances& list) const { return service_in(list.services); }
+  Found in(const CatalogAnswer& answer) const {
+    const auth::NameRanges names = readable(Right::Kind::kServices);
+    for (const InstanceView& instance : answer.view->instances) {
+      if (!names.contains(instance.service->name)) return "service:" + instance.service->name;
+    }
+    return service_in(answer.view->service_tags);
+  }
   Found in(const LockList& list) const { return lock_in(list.locks); }
   Found in(const LockReport& report) const {
     Found found = lock_in(report.locks);

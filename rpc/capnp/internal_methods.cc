@@ -23,10 +23,72 @@ struct LeaseIdsMethod {
   }
 };
 
+/// Carries an operation and its reply in the encodings of the log.
+template <typename Operation, typename ParamsType, typename ResultsType>
+struct OperationMethod {
+  using Params = ParamsType;
+  using Results = ResultsType;
+  using Request = Operation;
+  using Reply = typename RowOf<Operation>::Answer;
+
+  static Result<Operation> read(typename Params::Reader params) {
+    Result<state::Command> command = state::decode(Blob(view_of(params.getCommand())));
+    Operation* const operation = command ? std::get_if<Operation>(&command->operation) : nullptr;
+    if (operation == nullptr) return fail(Errc::kInvalidArgument, "the forwarded operation cannot be read");
+    return std::move(*operation);
+  }
+  /// Encoding cannot fail, because a request is validated before it is forwarded.
+  static void write(const Operation& operation, typename Params::Builder params) {
+    if (const Result<Blob> command = state::encode(state::Command{{}, {}, operation}))
+      params.setCommand(as_data(command->view()));
+  }
+  static void fill(const Reply& reply, schema::Internal::Applied::Builder ok) {
+    ok.setReply(as_data(state::encode(state::Reply(reply)).view()));
+  }
+  static Reply parse(schema::Internal::Applied::Reader ok) {
+    Result<state::Reply> reply = state::decode_reply(Blob(view_of(ok.getReply())));
+    Reply* const found = reply && *reply ? std::get_if<Reply>(&**reply) : nullptr;
+    KJ_REQUIRE(found != nullptr, "the reply to a forwarded operation cannot be read");
+    return std::move(*found);
+  }
+};
+
+struct RunProbeMethod {
+  using Params = schema::Internal::RunProbeParams;
+  using Results = schema::Internal::RunProbeResults;
+  using Request = RunProbe;
+
+  static RunProbe read(Params::Reader params) {
+    return {{string_of(params.getNode()), string_of(params.getCheckId())}};
+  }
+  static void write(const RunProbe& run, Params::Builder params) {
+    params.setNode(as_text(run.check.first));
+    params.setCheckId(as_text(run.check.second));
+  }
+  static void fill(const ProbeOutcome& outcome, schema::Internal::ProbeOutcome::Builder ok) {
+    ok.setStatus(static_cast<std::uint8_t>(outcome.status));
+    ok.setOutput(as_text(outcome.output));
+    ok.setIsUnreachable(outcome.is_unreachable);
+  }
+  static ProbeOutcome parse(schema::Internal::ProbeOutcome::Reader ok) {
+    return {std::min(enum_of<catalog::Health>(ok.getStatus()), catalog::Health::kCritical),
+            string_of(ok.getOutput()), ok.getIsUnreachable()};
+  }
+};
+
 }  // namespace
 
 std::vector<ApiMethod> internal_methods() {
-  return {api_method<schema::Internal, LeaseIdsMethod>("leaseIds")};
+  using schema::Internal;
+  using ChangeCatalog =
+      OperationMethod<state::ChangeCatalog, Internal::ChangeCatalogParams, Internal::ChangeCatalogResults>;
+  using CreateSession =
+      OperationMethod<state::CreateSession, Internal::CreateSessionParams, Internal::CreateSessionResults>;
+  using EditKeys = OperationMethod<state::EditKeys, Internal::EditKeysParams, Internal::EditKeysResults>;
+  return {api_method<Internal, LeaseIdsMethod>("leaseIds"),
+          api_method<Internal, ChangeCatalog>("changeCatalog"),
+          api_method<Internal, CreateSession>("createSession"), api_method<Internal, EditKeys>("editKeys"),
+          api_method<Internal, RunProbeMethod>("runProbe")};
 }
 
 }  // namespace holdfast::rpc

@@ -49,6 +49,14 @@ kj::StringPtr reason_phrase(unsigned status) {
   }
 }
 
+kj::HttpHeaders inert_headers(const kj::HttpHeaderTable& table, kj::StringPtr content_type) {
+  kj::HttpHeaders headers(table);
+  headers.set(kj::HttpHeaderId::CONTENT_TYPE, content_type);
+  headers.add("X-Content-Type-Options", "nosniff");
+  headers.add("Content-Security-Policy", "sandbox");
+  return headers;
+}
+
 kj::Promise<void> send_answer(kj::HttpService::Response& response, const kj::HttpHeaders& headers,
                               unsigned status, std::string body) {
   auto text = kj::heap<std::string>(std::move(body));

@@ -11,6 +11,11 @@ namespace holdfast::rpc::http {
 /// What stands beside a status: "Not Found".
 kj::StringPtr reason_phrase(unsigned status);
 
+constexpr const char* kPlainTextType = "text/plain; charset=utf-8";
+
+/// Headers that keep a browser from running a response that contains users' data as a page or a script.
+kj::HttpHeaders inert_headers(const kj::HttpHeaderTable& table, kj::StringPtr content_type);
+
 /// Sends a whole answer. `headers`: beside its length.
 kj::Promise<void> send_answer(kj::HttpService::Response& response, const kj::HttpHeaders& headers,
                               unsigned status, std::string body);

@@ -35,6 +35,7 @@ std::string coded_body(const Error& error) {
 }  // namespace
 
 std::string rejection_body(ErrorFormat format, unsigned status, std::string_view message) {
+  if (format == ErrorFormat::kPlain) return std::string(message);
   if (format == ErrorFormat::kCoded) return coded_body({code_of_rejection(status), std::string(message)});
   if (format == ErrorFormat::kEtcd) {
     return error_text({status == 404 ? etcd::Code::kNotFound : etcd::Code::kUnimplemented,
@@ -47,6 +48,8 @@ std::string rejection_body(ErrorFormat format, unsigned status, std::string_view
 
 kj::Promise<void> send_rejection(Response& response, const kj::HttpHeaderTable& table, ErrorFormat format,
                                  unsigned status, std::string_view message) {
+  if (format == ErrorFormat::kPlain)
+    return send_answer(response, inert_headers(table, kPlainTextType), status, std::string(message));
   return send_answer(response, table, status, "application/json", rejection_body(format, status, message));
 }
 

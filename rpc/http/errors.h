@@ -17,6 +17,7 @@ enum class ErrorFormat {
   kText,   ///< {"error":MESSAGE}
   kCoded,  ///< {"error":{"code":..,"message":..}}
   kEtcd,   ///< {"error":MESSAGE,"message":..,"code":NUMBER,"details":[]}
+  kPlain,  ///< MESSAGE, as plain text
 };
 
 /// The body for a request that the HTTP layer rejects with `status`. The code is derived from the status.

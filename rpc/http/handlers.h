@@ -35,6 +35,9 @@ bool is_native_document(std::string_view path);
 // gateway/etcd_gateway.cc
 Handler serve_etcd_method, reject_etcd_method;
 
+// rpc/consul/endpoints.cc
+Handler serve_consul;
+bool is_consul_path(std::string_view path);
 // console.cc
 Handler serve_console;
 bool is_console_path(std::string_view path);

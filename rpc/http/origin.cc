@@ -59,12 +59,17 @@ std::string refusal_of_page(OriginPolicy policy, const PageHeaders& page, const 
     return "cross-origin requests from browsers are not allowed; if a reverse proxy serves both the page and "
            "this API, add the proxy's host name to --allow-host";
   }
+  return refusal_of_host(site, access);
+}
+
+std::string refusal_of_host(std::string_view host, const Access& access) {
+  const std::string_view name = without_port(host);
   // DNS rebinding: a site can point its own name at the loopback address.
   if (!access.is_on_loopback || is_address(name) || is_same_name(name, "localhost") ||
       is_listed(name, access.host_names) || is_listed(name, access.proxy_names)) {
     return "";
   }
-  return "on a loopback address, browsers must use the host name localhost, not " + std::string(name) +
+  return "on a loopback address, requests must use the host name localhost, not " + std::string(name) +
          "; to allow that name, start the member with --allow-host " + std::string(name);
 }
 

@@ -41,4 +41,8 @@ struct PageHeaders {
 /// Returns: why the request is rejected, or an empty string if it is allowed.
 std::string refusal_of_page(OriginPolicy policy, const PageHeaders& page, const Access& access);
 
+/// The same for a request's Host header. A browser sends no Origin with a GET, so this is what protects reads
+/// on a loopback address from DNS rebinding.
+std::string refusal_of_host(std::string_view host, const Access& access);
+
 }  // namespace holdfast::rpc::http

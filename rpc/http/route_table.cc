@@ -22,6 +22,7 @@ constexpr Verbs kGet = verb_bit(kj::HttpMethod::GET);
 constexpr Verbs kGetOrHead = kGet | verb_bit(kj::HttpMethod::HEAD);
 constexpr Verbs kPost = verb_bit(kj::HttpMethod::POST);
 constexpr Verbs kCorsPost = kPost | verb_bit(kj::HttpMethod::OPTIONS);
+constexpr Verbs kConsulVerbs = kGet | verb_bit(kj::HttpMethod::PUT) | verb_bit(kj::HttpMethod::DELETE);
 constexpr Verbs kAnyVerb = ~Verbs{0};
 
 constexpr OriginPolicy kSameOrigin = OriginPolicy::kSameOrigin;
@@ -33,6 +34,7 @@ constexpr LoginPolicy kTokenOrBasic{.accepts_token = true, .accepts_basic = true
 constexpr LoginPolicy kPassword{.accepts_token = true, .accepts_basic = true, .has_password_in_body = true};
 // For etcd's clients, Basic credentials are meant for a proxy or are left over from etcd's API v2.
 constexpr LoginPolicy kEtcdToken{.accepts_token = true};
+constexpr LoginPolicy kConsulToken{.accepts_token = true};
 constexpr LoginPolicy kEtcdPassword{.accepts_token = true, .has_password_in_body = true};
 
 constexpr Ports kClientPort = Ports::kClient;
@@ -41,6 +43,7 @@ constexpr Ports kBothPorts = Ports::kClientAndMetrics;
 constexpr RouteErrors kNativeErrors{ErrorFormat::kCoded, ErrorFormat::kCoded};
 constexpr RouteErrors kEtcdErrors{ErrorFormat::kEtcd, ErrorFormat::kText};
 constexpr RouteErrors kTargetErrors{ErrorFormat::kCoded, ErrorFormat::kText};
+constexpr RouteErrors kConsulErrors{ErrorFormat::kPlain, ErrorFormat::kPlain};
 constexpr RouteErrors kTextErrors{ErrorFormat::kText, ErrorFormat::kText};
 
 Handler serve_index, reject_unknown_path;
@@ -58,6 +61,8 @@ constexpr Route kRoutes[] = {
        "SERVICE/METHOD (Holdfast's API; GET /v1/ lists it)"},
   {{"/v1/", is_native_document}, kGetOrHead,
        kSameOrigin, kNoLogin,      kClientPort, kNativeErrors, serve_native_document},
+  {{"/v1/", is_consul_path}, kConsulVerbs,
+       kSameOrigin, kConsulToken,  kClientPort, kConsulErrors, serve_consul},
   {{"/v1/", is_no_native_method}, kAnyVerb,
        kSameOrigin, kNoLogin,      kClientPort, kNativeErrors, reject_native_method},
 

@@ -12,33 +12,36 @@ namespace {
 
 using SubjectKind = node::Subject::Kind;
 
-// `storage` holds a range that the request does not contain.
-
-node::Subject subject_of(const GetRange& get, config::KeyRange& /*storage*/) {
+node::Subject subject_of(const GetRange& get, SubjectStorage& /*storage*/) {
   return {SubjectKind::kKeys, &get.range};
 }
-node::Subject subject_of(const BrowseKeys& browse, config::KeyRange& storage) {
-  return {SubjectKind::kKeys, &(storage = config::KeyRange::prefix(browse.prefix))};
+node::Subject subject_of(const BrowseKeys& browse, SubjectStorage& storage) {
+  return {SubjectKind::kKeys, &(storage.range = config::KeyRange::prefix(browse.prefix))};
 }
-node::Subject subject_of(const SearchKeys& search, config::KeyRange& storage) {
-  return {SubjectKind::kKeys, &(storage = config::KeyRange::prefix(search.prefix))};
+node::Subject subject_of(const SearchKeys& search, SubjectStorage& storage) {
+  return {SubjectKind::kKeys, &(storage.range = config::KeyRange::prefix(search.prefix))};
 }
-node::Subject subject_of(const ListServices&, config::KeyRange& /*storage*/) {
+node::Subject subject_of(const ListServices&, SubjectStorage& /*storage*/) {
   return {SubjectKind::kServices};
 }
-node::Subject subject_of(const ResolveService& resolve, config::KeyRange& /*storage*/) {
+node::Subject subject_of(const ResolveService& resolve, SubjectStorage& /*storage*/) {
   return {SubjectKind::kServices, nullptr, resolve.service};
 }
-node::Subject subject_of(const ShowLocks& show, config::KeyRange& /*storage*/) {
+node::Subject subject_of(const ShowLocks& show, SubjectStorage& /*storage*/) {
   return {SubjectKind::kLocks, nullptr, show.lock};
 }
-node::Subject subject_of(const InspectLocks& inspect, config::KeyRange& /*storage*/) {
+node::Subject subject_of(const InspectLocks& inspect, SubjectStorage& /*storage*/) {
   if (inspect.cycles) return {SubjectKind::kLocks};  // a cycle can run through any lock
   return {inspect.holders_only ? SubjectKind::kLockHolders : SubjectKind::kLocks, nullptr, inspect.lock};
 }
 
+node::Subject subject_of(const QueryCatalog& query, SubjectStorage& storage) {
+  if (query.reads_keys()) return {SubjectKind::kKeys, &(storage.range = query.key_range())};
+  return {SubjectKind::kCatalog, nullptr, storage.name = query.topic()};
+}
+
 template <typename Read>
-constexpr bool kHasSubject = requires(const Read& read, config::KeyRange& storage) {
+constexpr bool kHasSubject = requires(const Read& read, SubjectStorage& storage) {
   subject_of(read, storage);
 };
 
@@ -50,7 +53,9 @@ bool allows_stale_result(const Read& read) {
 
 template <typename Read>
 Revision last_change_of(const ServiceContext& context, const Read& read) {
-  config::KeyRange storage;
+  // This member has just computed the exact index of such a query.
+  if constexpr (std::is_same_v<Read, QueryCatalog>) return {};
+  SubjectStorage storage;
   return context.node.changes().last_change(subject_of(read, storage));
 }
 
@@ -107,7 +112,7 @@ ReadSubject::ReadSubject(const Request& request) {
   std::visit(
       [this]<typename Read>(const Read& read) {
         INVARIANT(kHasSubject<Read>, "only a read with a subject waits for a change");
-        if constexpr (kHasSubject<Read>) subject_ = subject_of(read, prefix_);
+        if constexpr (kHasSubject<Read>) subject_ = subject_of(read, storage_);
       },
       request);
 }

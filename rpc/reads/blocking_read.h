@@ -34,7 +34,13 @@ enum class AfterRead {
 AfterRead after_read(const ServiceContext& context, const Request& request, const Answer& answer,
                      Revision after);
 
-/// The state on which a read depends. Refers to the request, and owns the range that a prefix stands for.
+/// The parts of a subject that its request does not contain.
+struct SubjectStorage {
+  config::KeyRange range;
+  std::string name;
+};
+
+/// The state on which a read depends. Refers to the request.
 class ReadSubject {
  public:
   /// Requires: check_can_wait() succeeds.
@@ -45,7 +51,7 @@ class ReadSubject {
   const node::Subject& get() const { return subject_; }
 
  private:
-  config::KeyRange prefix_;
+  SubjectStorage storage_;
   node::Subject subject_;
 };
 

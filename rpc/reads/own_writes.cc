@@ -37,7 +37,8 @@ void record_acknowledgement(ServiceContext& context, const Request& write, const
   }
   std::visit(
       [&context]<typename Answered>(const Answered& answered) {
-        if constexpr (kIsAmong<Answered, state::Done, state::Deleted, TransactionAnswer, node::Grant>) {
+        if constexpr (kIsAmong<Answered, state::Done, state::Deleted, TransactionAnswer, node::Grant,
+                               state::KeysEdited>) {
           context.read_fence.acknowledge_write(answered.revision);
         }
       },

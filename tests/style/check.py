@@ -29,6 +29,7 @@ EDGES = {
     "rpc/etcd": {"base", "net", "node", "state", "raft", "tls/sha256.h"} | DOMAINS,
     "rpc/http": {"base", "schema", "net", "node", "state", "raft"} | DOMAINS,
     "rpc/dns": {"base", "registry"},
+    "rpc/consul": {"base", "net", "state", "config", "registry"},
     "client/session": {"base"},
     "client": {"base", "schema", "tls", "net", "holdfast"},
     "client/include": {"holdfast"},
@@ -43,7 +44,7 @@ EDGES = {
 # What a folder may name of its own module, if not all of it.
 OWN_MODULE = {
     "client/session": r"client/session/",  # knows no network
-    "rpc": r"rpc/((reads|events|auth)/)?[^/]+$",  # knows no protocol
+    "rpc": r"rpc/((reads|events|auth|catalog)/)?[^/]+$",  # knows no protocol
     "rpc/etcd": r"rpc/((etcd|reads|events|auth)/)?[^/]+$|rpc/etcd/api/",
     "rpc/dns": r"rpc/(dns/)?[^/]+$",
 }
@@ -51,17 +52,18 @@ OWN_MODULE = {
 THIRD_PARTY = {
     "sqlite3.h": {"storage"},
     "asio": {"net", "peer", "client", "server"},
-    "kj/": {"schema", "net", "peer", "rpc/capnp", "rpc/http", "client", "server", "state", "bench"},
+    "kj/": {"schema", "net", "peer", "rpc/capnp", "rpc/http", "rpc/consul", "client", "server", "state", "bench"},
     "capnp/": {"schema", "net", "peer", "rpc/capnp", "rpc/http", "client", "server", "state", "storage"},
     "argon2.h": {"server"},
     "spdlog/": {"server"},
     "toml++/": {"server", "cli"},
     "CLI/": {"server", "cli", "examples", "bench"},
-    "nlohmann/": {"rpc/http", "cli", "examples", "bench"},
+    "nlohmann/": {"rpc/http", "rpc/consul", "cli", "examples", "bench"},
     "nghttp2/": {"net/http2", "bench"},
     "google/": {"rpc/etcd", "rpc/http"},
     "prometheus/": {"rpc/http"},
     "ldns/": {"rpc/dns", "server"},
+    "curl/": {"server/probes"},
     "openssl/": {"tls"},
 }
 IN_STRING = r'(?:[^"\\]|\\.)*'
@@ -149,7 +151,7 @@ def one_way_in(root):
     """What a protocol wants to know of the node is a request of rpc/methods.h. Metrics read the counters, once they are admitted."""
     for path in sources(root):
         relative = path.relative_to(root)
-        if relative.parts[:2] not in (("rpc", "capnp"), ("rpc", "etcd"), ("rpc", "http"), ("rpc", "dns")) or "metrics" in relative.parts:
+        if relative.parts[:2] not in (("rpc", "capnp"), ("rpc", "etcd"), ("rpc", "http"), ("rpc", "dns"), ("rpc", "consul")) or "metrics" in relative.parts:
             continue
         for number, line in enumerate(without_comments(path.read_text()), 1):
             if re.search(r"\bcontext_?\.node\b", line):

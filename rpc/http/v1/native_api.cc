@@ -14,6 +14,7 @@
 #include "rpc/http/fair_encoding.h"
 #include "rpc/http/handlers.h"
 #include "rpc/http/login.h"
+#include "rpc/http/request_body.h"
 #include "rpc/http/static_files.h"
 #include "rpc/http/streams/stream_methods.h"
 #include "rpc/http/v1/local_call.h"
@@ -31,25 +32,8 @@ using capnp::DynamicStruct;
 using Results = capnp::Response<DynamicStruct>;
 
 constexpr std::string_view kNativeRoot = "/v1/";
-constexpr std::size_t kPieceBytes = std::size_t{16} << 10U;
 // A response up to this size is encoded immediately, without waiting for a turn in the fair queue.
 constexpr std::size_t kSmallResponseBytes = std::size_t{4} << 10U;
-
-/// Returns: false if there is more than `most`.
-kj::Promise<bool> read_all(kj::AsyncInputStream& in, std::string& out, std::size_t most) {
-  const std::size_t before = out.size();
-  // A watch keeps its request's buffer, so the buffer is no larger than needed.
-  const std::size_t piece =
-      std::min<std::uint64_t>(in.tryGetLength().orDefault(kPieceBytes), kPieceBytes - 1) + 1;
-  out.resize(std::min(before + piece, most + 1));
-  return in.tryRead(out.data() + before, 1, out.size() - before)
-      .then([&in, &out, most, before](std::size_t read) -> kj::Promise<bool> {
-        out.resize(before + read);
-        if (read == 0) return true;
-        if (out.size() > most) return false;
-        return read_all(in, out, most);
-      });
-}
 
 kj::Promise<void> copy(schema::Cluster::File::Client file, std::uint64_t from, std::uint64_t size,
                        kj::AsyncOutputStream& out) {
@@ -288,7 +272,7 @@ bool is_native_document(std::string_view path) { return native_documents().conta
 
 kj::Promise<void> serve_native_method(Client& client, const HttpRequest& request, Response& response) {
   auto body = kj::heap<std::string>();
-  auto read = read_all(request.body, *body, max_body_bytes(client));
+  auto read = read_body(request.body, *body, max_body_bytes(client));
   return read
       .then([&client, &request, &response, &text = *body](bool is_complete) {
         if (!is_complete) {
@@ -297,7 +281,7 @@ kj::Promise<void> serve_native_method(Client& client, const HttpRequest& request
                                                        std::to_string(max_body_bytes(client)) + " bytes"});
         }
         // A waiting request keeps its body, and the buffer of a chunked body is much larger than the body.
-        if (text.size() < kPieceBytes) text.shrink_to_fit();
+        if (text.size() < kBodyPieceBytes) text.shrink_to_fit();
         return token_of(client, request.credentials)
             .then([&client, &request, &response, &text](Result<std::string> token) {
               if (!token) return send_error(response, client.headers, token.error());

@@ -1,0 +1,309 @@
+#include "rpc/consul/exchange.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "base/endpoint.h"
+#include "base/letter_case.h"
+#include "base/text.h"
+#include "rpc/capnp/api_call.h"
+#include "rpc/http/answer.h"
+#include "rpc/http/fair_encoding.h"
+#include "rpc/http/json_text.h"
+
+namespace holdfast::rpc::consul {
+
+namespace {
+
+constexpr milliseconds kDefaultWait = std::chrono::minutes(5);
+// A member notices the loss of its leader after about a second, and then repeats its blocking queries. They
+// fail after this time, which is how a lock's holder learns that it may have lost the lock.
+constexpr milliseconds kBlockingReadTimeout{4000};
+constexpr std::size_t kMaxEncodingsPerView = 16;
+constexpr std::size_t kItemsPerTurn = 2048;
+constexpr std::size_t kBytesPerWrite = 64 << 10;
+
+std::string_view without_port(std::string_view address) {
+  const bool has_port = address.starts_with('[') || std::count(address.begin(), address.end(), ':') == 1;
+  return has_port && !address.ends_with(']') ? address.substr(0, address.rfind(':')) : address;
+}
+
+}  // namespace
+
+Exchange::Exchange(http::Client& client, const http::HttpRequest& request, http::Response& response)
+    : client_(client), request_(request), response_(response), parameters_(http::parse_query(request.query)) {
+  read_common_parameters();
+  find_origin();
+}
+
+// --- The request
+
+void Exchange::read_common_parameters() {
+  if (!text("filter").empty())
+    reject(
+        "filter expressions are not supported; use the parameters tag, passing and node-meta, or filter in "
+        "the client");
+  for (const auto& [parameter, header] :
+       {std::pair("ns", "X-Consul-Namespace"), std::pair("partition", "X-Consul-Partition")}) {
+    const std::string name = has(parameter)
+                                 ? text(parameter)
+                                 : std::string(http::find_header(request_.headers, header).value_or(""));
+    if (!name.empty() && name != "default")
+      reject("namespaces and partitions are not supported; remove " + std::string(parameter));
+  }
+  if (!text("peer").empty()) reject("cluster peering is not supported; remove peer");
+  if (has("stale") && has("consistent"))
+    reject("Cannot specify ?stale with ?consistent, conflicting semantics.");
+}
+
+void Exchange::find_origin() {
+  origin_ = IpAddress::parse(without_port(client_.caller->address)).value_or(IpAddress());
+  const std::vector<IpNetwork>& proxies = client_.context.consul.trusted_proxies;
+  if (!contains(proxies, origin_)) return;
+  std::vector<std::string> hops;
+  request_.headers.forEach([&hops](kj::StringPtr name, kj::StringPtr value) {
+    if (lower_case(name.cStr()) != "x-forwarded-for") return;
+    for (std::string& hop : split_list(value.cStr())) hops.push_back(std::move(hop));
+  });
+  // Each proxy appends an address. The client can forge everything to the left of its own.
+  for (; !hops.empty() && contains(proxies, origin_); hops.pop_back()) {
+    const std::optional<IpAddress> hop = IpAddress::parse(without_port(hops.back()));
+    if (!hop)
+      return reject("X-Forwarded-For contains \"" + abbreviated(hops.back()) +
+                    "\", which is not an IP address");
+    origin_ = *hop;
+  }
+}
+
+catalog::Node Exchange::agent_node() const {
+  if (!origin_.is_localhost()) {
+    const std::string address = origin_.to_string();
+    return {.name = node_name_of(address), .address = address, .has_agent = true};
+  }
+  const Identity& member = client_.context.identity;
+  const Result<Endpoint> endpoint = parse_endpoint(member.client_endpoint);
+  return {.name = member.name, .address = endpoint ? endpoint->host : origin_.to_string(), .has_agent = true};
+}
+
+bool Exchange::has(std::string_view parameter) const {
+  return std::ranges::any_of(parameters_, [parameter](const auto& one) { return one.name == parameter; });
+}
+
+std::vector<std::string> Exchange::texts(std::string_view parameter) const {
+  std::vector<std::string> values;
+  for (const http::QueryParameter& one : parameters_) {
+    if (one.name == parameter) values.push_back(one.value);
+  }
+  return values;
+}
+
+std::string Exchange::text(std::string_view parameter) const {
+  std::vector<std::string> values = texts(parameter);
+  return values.empty() ? std::string() : std::move(values.front());
+}
+
+std::optional<std::uint64_t> Exchange::number(std::string_view parameter) {
+  if (!has(parameter)) return std::nullopt;
+  const std::string value = text(parameter);
+  std::uint64_t number = 0;
+  const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), number);
+  if (error != std::errc() || end != value.data() + value.size())
+    reject("Invalid " + std::string(parameter) + ": \"" + abbreviated(value) +
+           "\" is not a whole number from 0 to 2^64-1");
+  return number;
+}
+
+bool Exchange::boolean(std::string_view parameter) {
+  const std::string value = lower_case(text(parameter));
+  if (!has(parameter) || value == "false" || value == "f" || value == "0") return false;
+  if (!value.empty() && value != "true" && value != "t" && value != "1")
+    reject("Invalid value for ?" + std::string(parameter) + "; use true or false");
+  return true;
+}
+
+const Json& Exchange::json() {
+  if (trimmed(body_).empty()) return json_;
+  Result<Json> parsed = http::parse_json(std::exchange(body_, {}));
+  if (parsed) {
+    json_ = *std::move(parsed);
+  } else {
+    reject("Request decode failed: " + parsed.error().message);
+  }
+  return json_;
+}
+
+void Exchange::reject(std::string problem) {
+  if (problem_.empty()) problem_ = std::move(problem);
+}
+
+// --- Calls
+
+CallOptions Exchange::call_options() const {
+  std::string token = text("token");
+  if (token.empty()) token = trimmed(http::find_header(request_.headers, "X-Consul-Token").value_or(""));
+  if (token.empty()) token = request_.credentials.text;
+  CallOptions options = client_.options();
+  const Caller& caller = *options.caller;
+  const std::string& default_user = client_.context.consul.user;
+  if (!token.empty()) {
+    options.caller = client_.context.gate.with_token(options.caller, token);
+  } else if (!default_user.empty() && caller.user.empty() && caller.names.empty()) {
+    options.caller =
+        std::make_shared<const Caller>(Caller{caller.address, default_user, {}, caller.connection});
+  }
+  return options;
+}
+
+Sent Exchange::try_call(Request request, std::function<Sent(const Result<Answer>&)> then) {
+  if (!problem_.empty()) return send_text(400, problem_);
+  return ask(client_.context, std::move(request), call_options())
+      .then([then = std::move(then)](const Result<Answer>& answer) { return then(answer); });
+}
+
+Sent Exchange::call(Request request, Then then) {
+  return try_call(std::move(request), [this, then = std::move(then)](const Result<Answer>& answer) {
+    return answer ? then(*answer) : send_error(answer.error());
+  });
+}
+
+Sent Exchange::change_catalog(catalog::Edit edit, bool returns_true) {
+  return call(state::ChangeCatalog{std::move(edit)}, [this, returns_true](const Answer&) {
+    return returns_true ? send_json("true") : send_text(200, "");
+  });
+}
+
+std::optional<Wait> Exchange::read_wait() {
+  Wait wait{Revision(text("index").empty() ? 0 : number("index").value_or(0)), kDefaultWait};
+  if (const std::string limit = text("wait"); !limit.empty()) {
+    const auto parsed = parse_go_duration(limit);
+    if (!parsed) reject("Invalid wait time \"" + abbreviated(limit) + "\"; use a duration such as 30s or 5m");
+    if (parsed && parsed->count() > 0)
+      wait.limit = std::min(std::chrono::ceil<milliseconds>(*parsed), limits::kMaxCallTimeout);
+  }
+  if (!wait.after) return std::nullopt;
+  // Up to a sixteenth more, so that the queries of different clients do not keep ending together.
+  constexpr std::uint64_t kSteps = 1021;
+  const auto step = static_cast<std::int64_t>(client_.caller->connection * 631 % kSteps);
+  wait.limit += wait.limit * step / static_cast<std::int64_t>(16 * kSteps);
+  return wait;
+}
+
+Sent Exchange::query(QueryCatalog query, std::function<Sent(const CatalogView&)> then) {
+  CallOptions options = call_options();
+  options.wait = read_wait();
+  if (!problem_.empty()) return send_text(400, problem_);
+  query.serializable = query.serializable || has("stale");
+  query.is_blocking = options.wait.has_value();
+  if (options.wait) {
+    if (const Result<void> allowed = client_.check_wait_limit(); !allowed) return send_error(allowed.error());
+    options.timeout = kBlockingReadTimeout;
+    client_.is_polling = true;
+    client_.start_waiting();
+  }
+  return ask(client_.context, std::move(query), options)
+      .then([this, wait = options.wait, then = std::move(then)](const Result<Answer>& answer) {
+        if (!answer) return send_error(answer.error());
+        const auto& found = std::get<CatalogAnswer>(*answer);
+        add_index_headers(found, wait);
+        view_ = found.view;
+        return then(*view_);
+      });
+}
+
+void Exchange::add_index_headers(const CatalogAnswer& answer, const std::optional<Wait>& wait) {
+  // An index that is not in this cluster's history comes from another cluster, or from before a restore.
+  const bool is_known =
+      wait && wait->after <= answer.revision && wait->after.next() >= client_.context.first_watchable();
+  const Revision index = is_known ? std::max(answer.changed, wait->after) : answer.changed;
+  add_header("X-Consul-Index", std::to_string(index.value()));
+  add_header("X-Consul-KnownLeader", answer.leaderless ? "false" : "true");
+  add_header("X-Consul-LastContact",
+             std::to_string(answer.leaderless.value_or(Duration(0)) / milliseconds(1)));
+}
+
+// --- Responses
+
+kj::HttpHeaders Exchange::headers(kj::StringPtr content_type) const {
+  kj::HttpHeaders headers = http::inert_headers(client_.headers, content_type);
+  for (const auto& [name, value] : extra_headers_) headers.add(name, value.c_str());
+  return headers;
+}
+
+Sent Exchange::send_text(unsigned status, std::string text) {
+  return http::send_answer(response_, headers(http::kPlainTextType), status, std::move(text));
+}
+
+Sent Exchange::send_json(std::string text, unsigned status) {
+  return http::send_answer(response_, headers("application/json"), status, std::move(text));
+}
+
+Sent Exchange::send_error(const Error& error) {
+  switch (error.code) {
+    case Errc::kInvalidArgument:
+      return send_text(400, error.message);
+    case Errc::kLimitExceeded:
+      return send_text(413, error.message);
+    case Errc::kInvalidToken:
+      return send_text(403, "ACL not found");
+    case Errc::kNotLoggedIn:
+      return send_text(403,
+                       "Permission denied: send a token from \"holdfast user token\", or start holdfastd "
+                       "with --consul-user");
+    case Errc::kPermissionDenied:
+      return send_text(403, "Permission denied: " + error.message);
+    case Errc::kUnavailable:
+      return send_text(500, "No cluster leader: " + error.message);
+    default:
+      return send_text(500, error.message);
+  }
+}
+
+/// The path and the parameters that can affect the text.
+std::string Exchange::encoding_name() const {
+  std::string name(request_.path);
+  for (const auto& [parameter, value, is_malformed] : parameters_) {
+    if (parameter == "index" || parameter == "wait" || parameter == "token") continue;
+    for (const std::string& part : {parameter, value}) name += ' ' + std::to_string(part.size()) + ':' + part;
+  }
+  return name;
+}
+
+Sent Exchange::send_listing(Listing listing) {
+  if (view_->encodings.size() >= kMaxEncodingsPerView) view_->encodings.clear();
+  std::shared_ptr<ViewEncoding>& shared = view_->encodings[encoding_name()];
+  if (!shared) shared = std::make_shared<ViewEncoding>(ViewEncoding{listing.start});
+  encoding_ = shared;
+  return encode(std::move(listing));
+}
+
+Sent Exchange::encode(Listing listing) {
+  const auto extend = [&encoding = *encoding_](const Listing& items) {
+    if (encoding.is_complete) return;
+    const std::size_t last = std::min(items.count, encoding.next_item + kItemsPerTurn);
+    const std::size_t most = encoding.text.size() + http::kBytesEncodedPerTurn;
+    while (encoding.next_item < last && encoding.text.size() < most)
+      items.write(encoding.next_item++, encoding.text);
+    encoding.is_complete = encoding.next_item == items.count;
+    if (encoding.is_complete) encoding.text += items.end;
+  };
+  if (encoding_->next_item == 0) extend(listing);
+  if (!encoding_->is_complete) {
+    auto turn =
+        http::encode_in_turn(client_, encoding_->text, [extend, listing] { return extend(listing), true; });
+    return turn.then([this, listing = std::move(listing)](bool) { return encode(listing); });
+  }
+  auto out = response_.send(200, "OK", headers("application/json"), encoding_->text.size());
+  auto written = send_encoding(*out, 0);
+  return written.attach(kj::mv(out));
+}
+
+/// Writes a piece at a time, so that a slow client holds a copy of only one piece.
+Sent Exchange::send_encoding(kj::AsyncOutputStream& out, std::size_t from) {
+  const std::size_t size = std::min(encoding_->text.size() - from, kBytesPerWrite);
+  auto written = out.write(encoding_->text.data() + from, size);
+  if (from + size == encoding_->text.size()) return written;
+  return written.then([this] { return http::encode_in_turn(client_, encoding_->text, [] { return true; }); })
+      .then([this, &out, next = from + size](bool) { return send_encoding(out, next); });
+}
+
+}  // namespace holdfast::rpc::consul

@@ -1,0 +1,100 @@
+#include "rpc/consul/records_json.h"
+
+#include <array>
+
+#include "rpc/consul/exchange.h"
+#include "rpc/consul/json_writer.h"
+#include "rpc/consul/uuid.h"
+
+namespace holdfast::rpc::consul {
+
+namespace {
+
+void add_revisions(ObjectWriter& object, const catalog::Revisions& revisions) {
+  object.add("CreateIndex", revisions.created.value()).add("ModifyIndex", revisions.modified.value());
+}
+
+void add_node_fields(ObjectWriter& object, const catalog::Node& node) {
+  const bool has_own_id = !node.id.empty() || (node.is_permanent && !node.has_agent);
+  object.add("ID", has_own_id ? node.id : node_uuid(node.name))
+      .add("Node", node.name)
+      .add("Address", node.address);
+  object.add("Datacenter", kDatacenter).add("TaggedAddresses", node.tagged_addresses);
+}
+
+void write_weights(const catalog::Service& service, std::string& out) {
+  ObjectWriter(out).add("Passing", service.passing_weight).add("Warning", service.warning_weight);
+}
+
+void add_tagged_addresses(ObjectWriter& object, std::string_view name, const catalog::Service& service) {
+  if (service.tagged_addresses.empty()) return;
+  ObjectWriter addresses(object.field(name));
+  for (const auto& [tag, tagged] : service.tagged_addresses)
+    ObjectWriter(addresses.field(tag)).add("Address", tagged.address).add("Port", tagged.port);
+}
+
+}  // namespace
+
+std::string_view status_name(catalog::Health status) {
+  constexpr std::array<std::string_view, 3> kNames = {"passing", "warning", "critical"};
+  return kNames.at(static_cast<std::size_t>(status));
+}
+
+void write_node(const catalog::Node& node, std::string& out) {
+  ObjectWriter object(out);
+  add_node_fields(object, node);
+  add_revisions(object.add("Meta", node.meta), node.revisions);
+}
+
+void write_service(const catalog::Service& service, std::string& out) {
+  ObjectWriter object(out);
+  object.add("ID", service.id).add("Service", service.name).add("Tags", service.tags);
+  object.add("Address", service.address).add("Meta", service.meta).add("Port", service.port);
+  add_tagged_addresses(object, "TaggedAddresses", service);
+  write_weights(service, object.field("Weights"));
+  object.add("EnableTagOverride", service.enables_tag_override).add("Datacenter", kDatacenter);
+  add_revisions(object, service.revisions);
+}
+
+void write_check(const catalog::Check& check, const catalog::Node& node, const catalog::Service* service,
+                 std::string& out) {
+  constexpr std::array<std::string_view, 6> kTypes = {"", "ttl", "http", "tcp", "grpc", "maintenance"};
+  ObjectWriter object(out);
+  object.add("Node", node.name).add("CheckID", check.id).add("Name", check.name);
+  object.add("Status", status_name(check.status)).add("Notes", check.notes).add("Output", check.output);
+  object.add("ServiceID", check.service_id);
+  if (service != nullptr) {
+    object.add("ServiceName", service->name).add("ServiceTags", service->tags);
+  } else {
+    object.add("ServiceName", "").field("ServiceTags") += "[]";
+  }
+  object.add("Type", kTypes.at(static_cast<std::size_t>(check.kind))).field("Definition") += "{}";
+  add_revisions(object, check.revisions);
+}
+
+void write_health_entry(const InstanceView& instance, std::string& out) {
+  const catalog::Node& node = *instance.node->node;
+  ObjectWriter object(out);
+  write_node(node, object.field("Node"));
+  write_service(*instance.service, object.field("Service"));
+  object.field("Checks") += '[';
+  for (const auto& check : instance.node->checks) write_check(*check, node, nullptr, next_item(out));
+  for (const auto& check : instance.checks) write_check(*check, node, instance.service.get(), next_item(out));
+  out += ']';
+}
+
+void write_catalog_entry(const InstanceView& instance, std::string& out) {
+  const catalog::Service& service = *instance.service;
+  ObjectWriter object(out);
+  add_node_fields(object, *instance.node->node);
+  object.add("NodeMeta", instance.node->node->meta).add("ServiceKind", "").add("ServiceID", service.id);
+  object.add("ServiceName", service.name)
+      .add("ServiceTags", service.tags)
+      .add("ServiceAddress", service.address);
+  add_tagged_addresses(object, "ServiceTaggedAddresses", service);
+  write_weights(service, object.field("ServiceWeights"));
+  object.add("ServiceMeta", service.meta).add("ServicePort", service.port);
+  add_revisions(object.add("ServiceEnableTagOverride", service.enables_tag_override), service.revisions);
+}
+
+}  // namespace holdfast::rpc::consul

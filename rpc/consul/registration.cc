@@ -1,0 +1,162 @@
+#include "base/text.h"
+#include "rpc/consul/check_definition.h"
+#include "rpc/consul/endpoints.h"
+
+namespace holdfast::rpc::consul {
+
+namespace {
+
+constexpr std::uint64_t kMaxPort = 65'535;
+constexpr std::uint64_t kMaxWeight = 65'535;
+
+/// `name_field`: an agent calls it Name, and the catalog calls it Service.
+catalog::Service read_service(const Fields& fields, std::string_view name_field) {
+  catalog::Service service{.id = fields.text("ID"),
+                           .name = fields.text(name_field),
+                           .address = fields.text("Address"),
+                           .port = static_cast<std::uint16_t>(fields.number("Port", kMaxPort)),
+                           .tags = fields.texts("Tags"),
+                           .meta = fields.pairs("Meta"),
+                           .enables_tag_override = fields.boolean("EnableTagOverride")};
+  if (service.name.empty()) fields.reject("Missing service name");
+  if (service.id.empty()) service.id = service.name;
+  if (const std::string kind = fields.text("Kind"); !kind.empty() && kind != "typical")
+    fields.reject("the service mesh is not supported; remove Kind");
+  if (const auto address = IpAddress::parse(service.address)) {
+    if (service.address.starts_with('[')) service.address = address->to_string();
+    if (address == IpAddress::parse("0.0.0.0") || address == IpAddress::parse("::"))
+      fields.reject("Invalid service address " + service.address + "; omit Address to use the client's");
+  }
+  const Fields weights = fields.object("Weights");
+  service.passing_weight = static_cast<std::uint32_t>(weights.number("Passing", kMaxWeight, 1));
+  service.warning_weight = static_cast<std::uint32_t>(weights.number("Warning", kMaxWeight, 1));
+  // Go's client sends two zeros to the catalog if the weights are not set.
+  if (name_field == "Service" && service.passing_weight == 0)
+    service.passing_weight = service.warning_weight = 1;
+  if (service.passing_weight == 0) fields.reject("Invalid Weights: Passing must be greater than 0");
+  for (const auto& [tag, value] : fields.entries("TaggedAddresses")) {
+    const Fields tagged = fields.nested(*value);
+    service.tagged_addresses[tag] = {tagged.text("Address"),
+                                     static_cast<std::uint16_t>(tagged.number("Port", kMaxPort))};
+  }
+  return service;
+}
+
+/// The field Check, followed by the list Checks.
+std::vector<Fields> check_objects(const Fields& fields) {
+  std::vector<Fields> checks = fields.objects("Checks");
+  if (fields.is_set("Check")) checks.insert(checks.begin(), fields.object("Check"));
+  return checks;
+}
+
+/// Sends an empty response. A missing service or check is 404.
+Sent change_existing(Exchange& exchange, catalog::Edit edit) {
+  return exchange.try_call(state::ChangeCatalog{std::move(edit)}, [&exchange](const Result<Answer>& answer) {
+    if (answer) return exchange.send_text(200, "");
+    if (answer.error().code == Errc::kInstanceNotFound)
+      return exchange.send_text(404, answer.error().message);
+    return exchange.send_error(answer.error());
+  });
+}
+
+Sent report(Exchange& exchange, catalog::Health status, std::string_view output) {
+  return change_existing(
+      exchange,
+      catalog::ReportTtl{{exchange.agent_node().name, exchange.subject()}, status, clean_output(output)});
+}
+
+Sent maintain(Exchange& exchange, const std::string& service_id) {
+  if (exchange.text("enable").empty()) exchange.reject("Missing value for enable; use true or false");
+  return change_existing(exchange,
+                         catalog::Maintain{exchange.agent_node(), service_id, exchange.boolean("enable"),
+                                           clean_output(exchange.text("reason"))});
+}
+
+}  // namespace
+
+Sent register_service(Exchange& exchange) {
+  const Fields fields = exchange.fields();
+  catalog::Register registration{exchange.agent_node(), {read_service(fields, "Name")}};
+  registration.replaces_checks = exchange.boolean("replace-existing-checks");
+  const catalog::Service& service = registration.service.front();
+  std::vector<Fields> checks = check_objects(fields);
+  std::erase_if(checks, is_empty_check);
+  for (const Fields& definition : checks) {
+    catalog::Check& check = registration.checks.emplace_back(read_agent_check(definition, exchange.origin()));
+    check.service_id = service.id;
+    check.id = definition.text("CheckID");
+    if (check.id.empty())
+      check.id = "service:" + service.id +
+                 (checks.size() > 1 ? ":" + std::to_string(registration.checks.size()) : "");
+    if (check.name.empty()) check.name = "Service '" + service.name + "' check";
+  }
+  return exchange.change_catalog(std::move(registration));
+}
+
+Sent deregister_service(Exchange& exchange) {
+  return exchange.change_catalog(catalog::Deregister{exchange.agent_node().name, exchange.subject()});
+}
+
+Sent maintain_service(Exchange& exchange) { return maintain(exchange, exchange.subject()); }
+Sent maintain_node(Exchange& exchange) { return maintain(exchange, {}); }
+
+Sent register_check(Exchange& exchange) {
+  const Fields fields = exchange.fields();
+  if (!fields.is_set("Name")) fields.reject("Missing check name");
+  catalog::Check check = read_agent_check(fields, exchange.origin());
+  check.id = fields.text(fields.is_set("ID") ? "ID" : fields.is_set("CheckID") ? "CheckID" : "Name");
+  check.service_id = fields.text("ServiceID");
+  return change_existing(exchange, catalog::Register{exchange.agent_node(), {}, {std::move(check)}});
+}
+
+Sent deregister_check(Exchange& exchange) {
+  return exchange.change_catalog(catalog::Deregister{exchange.agent_node().name, {}, exchange.subject()});
+}
+
+Sent pass_check(Exchange& exchange) {
+  return report(exchange, catalog::Health::kPassing, exchange.text("note"));
+}
+Sent warn_check(Exchange& exchange) {
+  return report(exchange, catalog::Health::kWarning, exchange.text("note"));
+}
+Sent fail_check(Exchange& exchange) {
+  return report(exchange, catalog::Health::kCritical, exchange.text("note"));
+}
+
+Sent update_check(Exchange& exchange) {
+  const Fields fields = exchange.fields();
+  if (!fields.is_set("Status")) fields.reject("Missing check status; use passing, warning or critical");
+  return report(exchange, read_status(fields), fields.text("Output"));
+}
+
+Sent register_in_catalog(Exchange& exchange) {
+  const Fields fields = exchange.fields();
+  catalog::Register registration{{.name = fields.text("Node"),
+                                  .address = fields.text("Address"),
+                                  .id = fields.text("ID"),
+                                  .meta = fields.pairs("NodeMeta"),
+                                  .tagged_addresses = fields.pairs("TaggedAddresses"),
+                                  .is_permanent = true}};
+  if (registration.node.name.empty() || registration.node.address.empty())
+    fields.reject("Must provide Node and Address");
+  if (fields.is_set("Service"))
+    registration.service.push_back(read_service(fields.object("Service"), "Service"));
+  for (const Fields& check : check_objects(fields)) {
+    registration.checks.push_back({.id = check.text(check.is_set("CheckID") ? "CheckID" : "Name"),
+                                   .name = check.text("Name"),
+                                   .service_id = check.text("ServiceID"),
+                                   .status = read_status(check),
+                                   .notes = check.text("Notes"),
+                                   .output = clean_output(check.text("Output"))});
+  }
+  return exchange.change_catalog(std::move(registration), true);
+}
+
+Sent deregister_from_catalog(Exchange& exchange) {
+  const Fields fields = exchange.fields();
+  if (!fields.is_set("Node")) fields.reject("Must provide Node");
+  return exchange.change_catalog(
+      catalog::Deregister{fields.text("Node"), fields.text("ServiceID"), fields.text("CheckID")}, true);
+}
+
+}  // namespace holdfast::rpc::consul
