@@ -105,6 +105,8 @@ Result<LeaseDetails> ShowLease::look(ServiceContext& context) const {
   auto pager = Pager::open(page);
   if (!pager) return fail(pager.error());
   LeaseDetails details{lease, found->ttl, context.node.remaining(lease), {}};
+  const auto session = machine.catalog().session(lease);
+  if (session && (!page || page->cursor.empty())) details.attached.push_back("session:" + session->name);
   add_attachments(machine, *pager, details);
   // Unlike the other lists, this one may be incomplete without a Page: `more` is part of the released API.
   details.more = pager->has_more();

@@ -13,7 +13,6 @@
 
 #include "base/counters.h"
 #include "base/ids.h"
-#include "base/ip_network.h"
 #include "base/limits.h"
 #include "base/time.h"
 #include "node/fair_task_queue.h"
@@ -24,6 +23,7 @@
 #include "rpc/auth/gate.h"
 #include "rpc/call_options.h"
 #include "rpc/catalog/probe_request.h"
+#include "rpc/catalog/settings.h"
 #include "rpc/catalog/view_cache.h"
 #include "rpc/cluster.h"
 #include "rpc/events/cluster_monitor.h"
@@ -115,12 +115,6 @@ struct RequestLimits {
     constexpr std::size_t kOther = limits::kMaxClientFrameBytes - limits::kMaxRequestBytes;
     return kOther + std::max(bytes, limits::kMaxRequestBytes);
   }
-};
-
-/// The options of Consul's API.
-struct ConsulSettings {
-  std::string user = {};                        ///< requests without credentials have this user's permissions
-  std::vector<IpNetwork> trusted_proxies = {};  ///< their X-Forwarded-For header names the client
 };
 
 /// What all calls on one member share. It outlives them.
