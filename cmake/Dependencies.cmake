@@ -6,9 +6,9 @@ find_package(CLI11 CONFIG REQUIRED)
 find_package(tomlplusplus CONFIG REQUIRED)
 find_package(SQLite3 REQUIRED)
 
-# What hashes passwords, what clients of etcd speak, what is measured, and the messages of DNS.
+# What hashes passwords, what clients of etcd speak, what is measured, the messages of DNS, and the client for checks.
 find_program(HOLDFAST_PROTOC protoc REQUIRED)
-foreach(library argon2 protobuf nghttp2 prometheus-cpp-core ldns)
+foreach(library argon2 protobuf nghttp2 prometheus-cpp-core ldns curl)
   string(REGEX REPLACE "-.*" "" name ${library})
   find_library(HOLDFAST_${name}_SHARED ${library} REQUIRED)
   add_library(holdfast_${name} INTERFACE)

@@ -58,7 +58,7 @@ holdfast_package(tools holdfast net "The holdfast command, which reads and write
 holdfast_package(sdk libholdfast-dev libdevel "The C++20 client library, with its headers and a CMake package.")
 
 set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "adduser, procps") # procps: the unit's /bin/kill
-set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS holdfast)
+set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS "holdfast, ca-certificates") # ca-certificates: HTTPS checks
 foreach(file conffiles postinst prerm postrm)
   list(APPEND CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/${file})
 endforeach()

@@ -11,6 +11,7 @@ namespace {
 // Members' connections and strangers at their door (320 at most), readers of health and metrics (64), two
 // databases with their logs, checkpoints under way.
 constexpr std::size_t kKept = 464;
+constexpr std::size_t kMaxProbes = 2048;
 
 }  // namespace
 
@@ -26,6 +27,10 @@ std::size_t client_connections(std::size_t wanted, std::size_t descriptors) {
   // With very few of them the half has to do.
   const std::size_t kept = std::min(kKept, descriptors / 2);
   return std::max<std::size_t>(1, std::min(wanted, descriptors - kept));
+}
+
+std::size_t probe_connections(std::size_t descriptors) {
+  return std::clamp<std::size_t>(descriptors / 8, 2, kMaxProbes);
 }
 
 }  // namespace holdfast::server

@@ -13,4 +13,7 @@ std::size_t raise_descriptor_limit();
 /// checkpoints that are sent and received, and for other members. Returns: at least 1.
 std::size_t client_connections(std::size_t wanted, std::size_t descriptors);
 
+/// How many checks may run at a time, each with one descriptor. Returns: at least 2.
+std::size_t probe_connections(std::size_t descriptors);
+
 }  // namespace holdfast::server

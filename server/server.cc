@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <cstdlib>
 #include <random>
 #include <utility>
 
@@ -12,6 +13,7 @@
 #include "server/descriptors.h"
 #include "server/discovery/discovery.h"
 #include "server/loop.h"
+#include "server/probes/probe_scheduler.h"
 #include "server/start/forced_founding.h"
 #include "server/start/identity.h"
 #include "server/start/join.h"
@@ -122,6 +124,7 @@ Server::~Server() noexcept(false) {
   connections_.clear();
   page_readers_.clear();
   dns_.reset();
+  probes_.reset();
   loop_.wait_scope().poll();
 }
 
@@ -131,7 +134,9 @@ Result<void> Server::take_client_ports() {
   const std::size_t descriptors = raise_descriptor_limit();
   const std::size_t of_dns =
       options_.dns.listen.empty() ? 0 : std::min(DnsPorts::kMaxConnections, descriptors / 2);
-  to_clients.max_connections = client_connections(options_.max_connections, descriptors - of_dns);
+  max_probes_ = probe_connections(descriptors - of_dns);
+  to_clients.max_connections =
+      client_connections(options_.max_connections, descriptors - of_dns - max_probes_);
   to_clients.encryption = encryption_.clients;
   auto listeners = listen_on(options_.listen, loop_, to_clients,
                              [this](net::Socket socket) { accept(std::move(socket)); });
@@ -242,9 +247,25 @@ void Server::make_api_server() {
   };
   api_server_->context().traffic = &transport_->traffic();
   api_server_->context().buffer_use = [this] { return buffer_budgets_.use(); };
+  api_server_->context().consul = {.user = options_.consul.user,
+                                   .trusted_proxies = options_.consul.trusted_proxies};
   std::vector<std::string> host_names;
   if (options_.advertise) host_names.push_back(options_.advertise->host);
   protocols_ = std::make_unique<Protocols>(loop_, *api_server_, std::move(host_names), options_.allow_host);
+}
+
+void Server::start_probes() {
+  ProbeScheduler::Settings settings;
+  // OpenSSL and Go read this variable too, but libcurl does not.
+  const char* const ca_file = std::getenv("SSL_CERT_FILE");
+  settings.runner = {options_.consul.check_networks, max_probes_, ca_file != nullptr ? ca_file : ""};
+  settings.unreachable_after = options_.consul.unreachable_after;
+  settings.listening = {transport_->endpoint()};
+  for (const auto& addresses : {addresses_of(listeners_), addresses_of(page_listeners_), options_.dns.listen})
+    settings.listening.insert(settings.listening.end(), addresses.begin(), addresses.end());
+  settings.seed = random_seed();
+  probes_ = std::make_unique<ProbeScheduler>(loop_, api_server_->context(), logging_, std::move(settings));
+  probes_->start();
 }
 
 void Server::tell_restored(const Backup& backup) {
@@ -307,6 +328,7 @@ void Server::start() {
   if (!options_.join.empty()) log_missing_voters(kFirstJoinReport);
   promotion_ = std::make_unique<Promotion>(api_server_->context());
   promotion_->start();
+  start_probes();
   if (dns_) dns_->start(api_server_->context(), random_seed());
   api_server_->context().gate.warn_list().scan();
 }
@@ -423,6 +445,7 @@ void Server::stop() {
   listeners_.clear();
   page_listeners_.clear();
   dns_.reset();
+  probes_.reset();
   node_->stop([this] { finish(); });
   backups_->stop();
   api_server_->stop();

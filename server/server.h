@@ -34,6 +34,8 @@
 
 namespace holdfast::server {
 
+class ProbeScheduler;
+
 /// What holdfastd ends with; see its --help.
 constexpr int kStopped = 0;
 constexpr int kCannotRun = 1;
@@ -81,6 +83,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   std::string peer_address() const;
   Result<void> make_node();
   void make_api_server();
+  void start_probes();
   void tell_restored(const Backup& backup);
   storage::Poster poster();
   storage::FatalHandler fatal_handler();
@@ -118,6 +121,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   bool finishing_ = false;
   bool cut_short_ = false;
   std::string client_endpoint_;
+  std::size_t max_probes_ = 0;
   Refusals refusals_;
   std::set<MemberId> connected_;
   NodeLoop node_loop_;
@@ -130,6 +134,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   PeerCheck peer_check_{options_, encryption_, logging_};
   std::unique_ptr<rpc::ApiServer> api_server_;
   std::unique_ptr<Promotion> promotion_;
+  std::unique_ptr<ProbeScheduler> probes_;  // between start() and stop()
   std::unique_ptr<Protocols> protocols_;
   Listeners listeners_;
   Listeners page_listeners_;

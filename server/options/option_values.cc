@@ -11,6 +11,7 @@
 #include "base/read_file.h"
 #include "base/text.h"
 #include "server/listening.h"
+#include "server/options/consul_options.h"
 #include "server/options/discovery_options.h"
 #include "server/options/dns_options.h"
 #include "server/options/tls_options.h"
@@ -404,8 +405,9 @@ const std::vector<OptionGroup>& option_groups() {
       {"Member", options_of_member()},       {"Cluster", options_of_cluster()},
       {"Discovery", options_of_discovery()}, {"TLS", options_of_tls()},
       {"Security", options_of_security()},   {"DNS", options_of_dns()},
-      {"Storage", options_of_data()},        {"Recovery", options_of_recovery()},
-      {"Clients", options_of_clients()},     {"Logging", options_of_logging()},
+      {"Consul", options_of_consul()},       {"Storage", options_of_data()},
+      {"Recovery", options_of_recovery()},   {"Clients", options_of_clients()},
+      {"Logging", options_of_logging()},
   };
   return groups;
 }

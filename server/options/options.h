@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/endpoint.h"
+#include "base/ip_network.h"
 #include "base/limits.h"
 #include "base/logging.h"
 #include "base/result.h"
@@ -15,6 +16,7 @@
 #include "net/encryption.h"
 #include "node/history/history_limits.h"
 #include "rpc/service_context.h"
+#include "server/probes/address_rules.h"
 
 /// What holdfastd is told: by its command line, else by HOLDFAST_* variables, else by a TOML file.
 namespace holdfast::server {
@@ -50,6 +52,14 @@ struct DnsOptions {
   bool no_host_lookup = false;
 };
 
+/// docs/CONSUL_CHECKS.md
+struct ConsulOptions {
+  std::string user = {};  ///< whose permissions requests without a token have; empty: nobody's
+  std::vector<IpNetwork> trusted_proxies = {};
+  CheckNetworks check_networks = {};
+  milliseconds unreachable_after = std::chrono::minutes(1);  ///< zero: never
+};
+
 /// docs/DISCOVERY.md
 struct DiscoveryOptions {
   std::size_t size = 0;  ///< the number of initial members
@@ -74,6 +84,7 @@ struct Options {
   std::vector<Endpoint> pages_listen;  ///< health and metrics alone, in plaintext
   UiMode ui = UiMode::kAuto;
   DnsOptions dns = {};
+  ConsulOptions consul = {};
   Endpoint peer_listen{"127.0.0.1", 2380};
   std::optional<Endpoint> advertise;       ///< not given: reachable_address() of `listen`
   std::optional<Endpoint> peer_advertise;  ///< not given: its own entry in `cluster`, or where it listens

@@ -14,6 +14,12 @@ TEST_CASE(
   CHECK(client_connections(10'000, 1) == 1);
 }
 
+TEST_CASE("checks use an eighth of the descriptors, up to a limit") {
+  CHECK(probe_connections(1024) == 128);
+  CHECK(probe_connections(1'000'000) == 2048);
+  CHECK(probe_connections(8) == 2);
+}
+
 TEST_CASE("the limit is raised to what the system allows, and stays there") {
   const std::size_t raised = raise_descriptor_limit();
   CHECK(raised > 0);
