@@ -1,8 +1,12 @@
 """A short run of three instrumented members: every protocol, a failover, a restart and a clean shutdown."""
+import contextlib
 import json
+import pathlib
 import signal
+import socket
 import ssl
 import subprocess
+import sys
 import unittest
 import urllib.request
 
@@ -12,6 +16,9 @@ from http2_client import Http2
 from stalled_clients import MIB, PARTIAL_REQUESTS, connect, http1_request, over_budget, stalled, unread_http2
 from websocket_frames import (CLOSE, CONTINUATION, PING, PONG, TEXT, WATCH_LARGE, close_code, client_frame, partial_websocket, read_message,
                               unread_websocket, upgrade)
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "consul"))
+from consul_api import ConsulCluster, Target, in_background  # noqa: E402
 
 
 def http(cluster, member, path, body=None):
@@ -128,6 +135,50 @@ class Sanitized(unittest.TestCase):
             cluster.await_ready("n1")
             self.assertEqual(cluster.kill("n1", signal.SIGTERM), 0)
             self.assert_no_report(cluster, "n1")
+
+    def test_consul_checks_queries_and_sessions_run_and_stop(self):
+        with ConsulCluster() as cluster, Target("127.0.0.2") as target, socket.create_server(("127.0.0.2", 0)) as silent:
+            follower = cluster.follower()
+            api = cluster.api(follower, source="127.0.0.2")
+            api.register("web", Port=target.port, Tags=["blue"], Checks=[
+                {"HTTP": target.url, "Interval": "1s"}, {"TCP": target.address, "Interval": "1s"}, {"TTL": "10m"}])
+            api.write("agent/check/pass/service:web:3", note="fine")
+            eventually(lambda: api.ids("web", passing=1), "all checks pass")
+            # These checks are still running when their service is removed, and when the members stop.
+            for name in ("removed", "hanging"):
+                api.register(name, Check={"HTTP": f"http://127.0.0.2:{silent.getsockname()[1]}/", "Interval": "1s", "Timeout": "5m"})
+
+            session = api.session(TTL="10m", ServiceChecks=[{"ID": "service:web:1"}])
+            api.write("txn", [{"KV": {"Verb": "lock", "Key": "app/lock", "Value": "MQ==", "Flags": 7, "Session": session}},
+                              {"KV": {"Verb": "get-tree", "Key": "app/"}}])
+            self.assertEqual(api.put("txn", [{"KV": {"Verb": "check-not-exists", "Key": "app/lock"}}]).status, 409)
+            api.write(f"session/renew/{session}")
+
+            def blocking_paths():
+                paths = ("kv/app/lock?", "kv/app/?recurse&", "health/service/web?", "health/state/any?", "session/list?")
+                return [f"{path}index={api.get(path).index}" for path in paths]
+
+            def send_all(paths):
+                links = [self.enterContext(contextlib.closing(api.connect())) for _ in paths]
+                for link, path in zip(links, paths):
+                    link.request("GET", "/v1/" + path)
+                return links
+
+            paths = blocking_paths()
+            abandoned, woken = send_all(paths), [in_background(api.get, path) for path in paths * 2]
+            self.assertEqual(api.get(paths[0], wait="200ms").json[0]["Session"], session)
+            for link in abandoned:
+                link.close()
+            target.status = 503
+            self.assertEqual({query.result(PATIENCE).status for query in woken}, {200})
+            self.assertNotIn("Session", api.entry("app/lock"))
+
+            api.deregister("removed")
+            send_all(blocking_paths())
+            self.assertEqual(api.ids("hanging"), ["hanging"])
+            for member in sorted(cluster.names, key=lambda name: name != follower):
+                self.assertEqual(cluster.kill(member, signal.SIGTERM), 0)
+                self.assert_no_report(cluster, member)
 
     def evict(self, tls):
         with Cluster(members=1, tls=tls, options=("--max-memory", "256MiB", "--handshake-timeout", "10m")) as cluster:
