@@ -23,6 +23,7 @@ bool mentions(const Register& registration, const std::string& check_id) {
 
 Node merged_node(const Node& given, const Node* present) {
   if (present == nullptr) return given;
+  if (given.address.empty()) return *present;
   // An agent knows only its address, and does not override a direct registration.
   Node next = given.has_agent && present->is_permanent ? *present : given;
   next.has_agent = given.has_agent || present->has_agent;
@@ -66,6 +67,8 @@ std::vector<std::string> services_changed_by(const Edit& edit, const CatalogTabl
 
 Result<void> CatalogEditor::check_registration(const Register& registration) const {
   const std::string& node = registration.node.name;
+  if (registration.node.address.empty() && !table_.node(node))
+    return fail(Errc::kInstanceNotFound, "Missing node registration");
   const Service* const service = registration.service.empty() ? nullptr : &registration.service.front();
   const Shared<Service> old = service != nullptr ? table_.service({node, service->id}) : nullptr;
   if (old && registration.node.has_agent) {

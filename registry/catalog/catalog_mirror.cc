@@ -14,7 +14,7 @@ namespace {
 constexpr std::size_t kMaxNoteBytes = 256;
 
 bool keeps_unlisted(const Shared<Check>& check) {
-  return check->status == Health::kCritical &&
+  return check->status == Health::kCritical && check->kind != Check::Kind::kManual &&
          (check->deregister_after > milliseconds(0) || check->unreachable_at);
 }
 

@@ -179,7 +179,7 @@ void CatalogTable::track(const Key& key, const Check& check, bool is_added) {
     return;
   }
   const Shared<Service> checked = service(owner);
-  if (!checked || checked->unlisted_since) return;
+  if (!checked || checked->unlisted_since || check.kind == Check::Kind::kManual) return;
   if (check.deregister_after > milliseconds(0)) {
     set_member(deadlines_, {time_after(check.critical_since, check.deregister_after), Due::kUnlisting, key},
                is_added);

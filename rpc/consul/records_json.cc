@@ -19,7 +19,12 @@ void add_node_fields(ObjectWriter& object, const catalog::Node& node) {
   object.add("ID", has_own_id ? node.id : node_uuid(node.name))
       .add("Node", node.name)
       .add("Address", node.address);
-  object.add("Datacenter", kDatacenter).add("TaggedAddresses", node.tagged_addresses);
+  object.add("Datacenter", kDatacenter);
+  if (node.has_agent && node.tagged_addresses.empty()) {
+    ObjectWriter(object.field("TaggedAddresses")).add("lan", node.address).add("wan", node.address);
+  } else {
+    object.add("TaggedAddresses", node.tagged_addresses);
+  }
 }
 
 void write_weights(const catalog::Service& service, std::string& out) {
@@ -31,6 +36,25 @@ void add_tagged_addresses(ObjectWriter& object, std::string_view name, const cat
   ObjectWriter addresses(object.field(name));
   for (const auto& [tag, tagged] : service.tagged_addresses)
     ObjectWriter(addresses.field(tag)).add("Address", tagged.address).add("Port", tagged.port);
+}
+
+/// Only for a check of catalog/register. The URL of an agent's check can contain a password.
+void write_definition(const catalog::Check& check, std::string& out) {
+  ObjectWriter object(out);
+  const catalog::Probe& probe = check.probe;
+  if (check.kind != catalog::Check::Kind::kManual) return;
+  if (probe.target.find("://") != std::string::npos) {
+    object.add("HTTP", probe.target).add("Method", probe.uses_head ? "HEAD" : "GET");
+  } else if (!probe.target.empty()) {
+    object.add("TCP", probe.target);
+  }
+  if (probe.skips_verify) object.add("TLSSkipVerify", true);
+  for (const auto& [name, span] : {std::pair("Interval", check.interval), std::pair("Timeout", probe.timeout),
+                                   std::pair("DeregisterCriticalServiceAfter", check.deregister_after)}) {
+    if (span == milliseconds(0)) continue;
+    object.add(name, span.count() % 1000 == 0 ? std::to_string(span.count() / 1000) + "s"
+                                              : std::to_string(span.count()) + "ms");
+  }
 }
 
 }  // namespace
@@ -68,7 +92,8 @@ void write_check(const catalog::Check& check, const catalog::Node& node, const c
   } else {
     object.add("ServiceName", "").field("ServiceTags") += "[]";
   }
-  object.add("Type", kTypes.at(static_cast<std::size_t>(check.kind))).field("Definition") += "{}";
+  object.add("Type", kTypes.at(static_cast<std::size_t>(check.kind)));
+  write_definition(check, object.field("Definition"));
   add_revisions(object, check.revisions);
 }
 

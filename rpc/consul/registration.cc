@@ -29,7 +29,8 @@ catalog::Service read_service(const Fields& fields, std::string_view name_field)
   }
   const Fields weights = fields.object("Weights");
   service.passing_weight = static_cast<std::uint32_t>(weights.number("Passing", kMaxWeight, 1));
-  service.warning_weight = static_cast<std::uint32_t>(weights.number("Warning", kMaxWeight, 1));
+  service.warning_weight =
+      static_cast<std::uint32_t>(weights.number("Warning", kMaxWeight, fields.is_set("Weights") ? 0 : 1));
   // Go's client sends two zeros to the catalog if the weights are not set.
   if (name_field == "Service" && service.passing_weight == 0)
     service.passing_weight = service.warning_weight = 1;
@@ -70,6 +71,26 @@ Sent maintain(Exchange& exchange, const std::string& service_id) {
   return change_existing(exchange,
                          catalog::Maintain{exchange.agent_node(), service_id, exchange.boolean("enable"),
                                            clean_output(exchange.text("reason"))});
+}
+
+/// Nobody runs such a check. Its definition is kept for tools that compare it, such as Terraform.
+catalog::Check read_catalog_check(const Fields& fields) {
+  const Fields definition = fields.object("Definition");
+  const auto span = [&definition](std::string_view name) {
+    return std::chrono::ceil<milliseconds>(definition.duration(name).value_or(std::chrono::nanoseconds(0)));
+  };
+  return {.id = fields.text(fields.is_set("CheckID") ? "CheckID" : "Name"),
+          .name = fields.text("Name"),
+          .service_id = fields.text("ServiceID"),
+          .status = read_status(fields),
+          .notes = fields.text("Notes"),
+          .output = clean_output(fields.text("Output")),
+          .interval = span("Interval"),
+          .deregister_after = span("DeregisterCriticalServiceAfter"),
+          .probe = {.target = definition.text(definition.is_set("HTTP") ? "HTTP" : "TCP"),
+                    .uses_head = definition.text("Method") == "HEAD",
+                    .skips_verify = definition.boolean("TLSSkipVerify"),
+                    .timeout = span("Timeout")}};
 }
 
 }  // namespace
@@ -137,19 +158,24 @@ Sent register_in_catalog(Exchange& exchange) {
                                   .meta = fields.pairs("NodeMeta"),
                                   .tagged_addresses = fields.pairs("TaggedAddresses"),
                                   .is_permanent = true}};
-  if (registration.node.name.empty() || registration.node.address.empty())
+  const bool keeps_node = fields.boolean("SkipNodeUpdate");
+  if (registration.node.name.empty() || (registration.node.address.empty() && !keeps_node))
     fields.reject("Must provide Node and Address");
   if (fields.is_set("Service"))
     registration.service.push_back(read_service(fields.object("Service"), "Service"));
-  for (const Fields& check : check_objects(fields)) {
-    registration.checks.push_back({.id = check.text(check.is_set("CheckID") ? "CheckID" : "Name"),
-                                   .name = check.text("Name"),
-                                   .service_id = check.text("ServiceID"),
-                                   .status = read_status(check),
-                                   .notes = check.text("Notes"),
-                                   .output = clean_output(check.text("Output"))});
-  }
-  return exchange.change_catalog(std::move(registration), true);
+  for (const Fields& check : check_objects(fields)) registration.checks.push_back(read_catalog_check(check));
+  if (!keeps_node) return exchange.change_catalog(std::move(registration), true);
+
+  // A node without an address is left as it is. The complete registration is needed only if the node is new.
+  catalog::Register without_node = registration;
+  without_node.node = {registration.node.name};
+  return exchange.try_call(
+      state::ChangeCatalog{std::move(without_node)}, [&exchange, registration](const Result<Answer>& answer) {
+        if (answer) return exchange.send_json("true");
+        if (answer.error().code != Errc::kInstanceNotFound || registration.node.address.empty())
+          return exchange.send_error(answer.error());
+        return exchange.change_catalog(registration, true);
+      });
 }
 
 Sent deregister_from_catalog(Exchange& exchange) {

@@ -22,7 +22,7 @@ constexpr Verbs kGet = verb_bit(kj::HttpMethod::GET);
 constexpr Verbs kGetOrHead = kGet | verb_bit(kj::HttpMethod::HEAD);
 constexpr Verbs kPost = verb_bit(kj::HttpMethod::POST);
 constexpr Verbs kCorsPost = kPost | verb_bit(kj::HttpMethod::OPTIONS);
-constexpr Verbs kConsulVerbs = kGet | verb_bit(kj::HttpMethod::PUT) | verb_bit(kj::HttpMethod::DELETE);
+constexpr Verbs kConsulVerbs = kGetOrHead | verb_bit(kj::HttpMethod::PUT) | verb_bit(kj::HttpMethod::DELETE);
 constexpr Verbs kAnyVerb = ~Verbs{0};
 
 constexpr OriginPolicy kSameOrigin = OriginPolicy::kSameOrigin;

@@ -1,5 +1,6 @@
 #include "state/operations/change_catalog.h"
 
+#include <algorithm>
 #include <set>
 
 #include "base/instance_address.h"
@@ -15,6 +16,7 @@ namespace {
 
 constexpr std::size_t kMaxNotesBytes = 4096;
 constexpr std::size_t kMaxTargetBytes = 4096;
+constexpr std::size_t kMaxTagBytes = 16 << 10;  // Traefik's routing rules are tags
 constexpr std::size_t kMaxProbeHeaders = 32;
 
 Result<void> check_texts(std::string_view what, const std::vector<std::string>& texts, std::size_t most,
@@ -40,6 +42,16 @@ Result<void> check_host(std::string_view address) {
   return all_of(check_address(address), check_instance_address(address));
 }
 
+/// Consul's clients also register URLs and socket paths. DNS and templates skip such instances.
+Result<void> check_service_address(std::string address) {
+  if (address.empty()) return {};
+  const auto is_separator = [](char letter) {
+    return std::string_view(":[]/,").find(letter) != std::string_view::npos;
+  };
+  std::replace_if(address.begin(), address.end(), is_separator, '-');
+  return check_host(address);
+}
+
 Result<void> check_node_name(const std::string& name) {
   if (name.find('/') != std::string::npos)
     return fail(Errc::kInvalidArgument, "the node's name contains a slash; use letters, digits and hyphens");
@@ -62,8 +74,8 @@ Result<void> check_record(const catalog::Service& service, const std::string& no
   Result<void> valid = all_of(
       check_name("the service's name", service.name), check_name("the service's ID", service.id),
       check_name("the service's ID with the node's name", catalog::instance_id({node, service.id})),
-      service.address.empty() ? Result<void>() : check_host(service.address),
-      check_texts("tags", service.tags, limits::kMaxTags, limits::kMaxNameBytes), check_pairs(service.meta),
+      check_service_address(service.address),
+      check_texts("tags", service.tags, limits::kMaxTags, kMaxTagBytes), check_pairs(service.meta),
       check_count("the service", service.tagged_addresses.size(), "tagged addresses", limits::kMaxTags));
   for (const auto& [tag, tagged] : service.tagged_addresses) {
     if (!valid) break;
@@ -98,7 +110,8 @@ Result<void> check_key(const catalog::Key& key) {
 
 Result<void> check_edit(const catalog::Register& edit) {
   Result<void> valid =
-      all_of(check_record(edit.node), check_count("the registration", edit.service.size(), "services", 1),
+      all_of(edit.node.address.empty() ? check_node_name(edit.node.name) : check_record(edit.node),
+             check_count("the registration", edit.service.size(), "services", 1),
              check_count("the registration", edit.checks.size(), "checks", catalog::kMaxChecks));
   if (valid && !edit.service.empty()) valid = check_record(edit.service.front(), edit.node.name);
   std::set<std::string_view> ids;
