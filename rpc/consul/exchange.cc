@@ -8,7 +8,6 @@
 #include "base/text.h"
 #include "rpc/capnp/api_call.h"
 #include "rpc/http/answer.h"
-#include "rpc/http/fair_encoding.h"
 #include "rpc/http/json_text.h"
 
 namespace holdfast::rpc::consul {
@@ -19,9 +18,6 @@ constexpr milliseconds kDefaultWait = std::chrono::minutes(5);
 // A member notices the loss of its leader after about a second, and then repeats its blocking queries. They
 // fail after this time, which is how a lock's holder learns that it may have lost the lock.
 constexpr milliseconds kBlockingReadTimeout{4000};
-constexpr std::size_t kMaxEncodingsPerView = 16;
-constexpr std::size_t kItemsPerTurn = 2048;
-constexpr std::size_t kBytesPerWrite = 64 << 10;
 
 std::string_view without_port(std::string_view address) {
   const bool has_port = address.starts_with('[') || std::count(address.begin(), address.end(), ':') == 1;
@@ -258,52 +254,21 @@ Sent Exchange::send_error(const Error& error) {
   }
 }
 
-/// The path and the parameters that can affect the text.
+/// The path and the parameters that select items.
 std::string Exchange::encoding_name() const {
   std::string name(request_.path);
   for (const auto& [parameter, value, is_malformed] : parameters_) {
-    if (parameter == "index" || parameter == "wait" || parameter == "token") continue;
-    for (const std::string& part : {parameter, value}) name += ' ' + std::to_string(part.size()) + ':' + part;
+    if (parameter == "tag" || parameter == "passing" || parameter == "node-meta")
+      name += ' ' + parameter + std::to_string(value.size()) + ':' + value;
   }
   return name;
 }
 
 Sent Exchange::send_listing(Listing listing) {
-  if (view_->encodings.size() >= kMaxEncodingsPerView) view_->encodings.clear();
-  std::shared_ptr<ViewEncoding>& shared = view_->encodings[encoding_name()];
-  if (!shared) shared = std::make_shared<ViewEncoding>(ViewEncoding{listing.start});
-  encoding_ = shared;
-  return encode(std::move(listing));
-}
-
-Sent Exchange::encode(Listing listing) {
-  const auto extend = [&encoding = *encoding_](const Listing& items) {
-    if (encoding.is_complete) return;
-    const std::size_t last = std::min(items.count, encoding.next_item + kItemsPerTurn);
-    const std::size_t most = encoding.text.size() + http::kBytesEncodedPerTurn;
-    while (encoding.next_item < last && encoding.text.size() < most)
-      items.write(encoding.next_item++, encoding.text);
-    encoding.is_complete = encoding.next_item == items.count;
-    if (encoding.is_complete) encoding.text += items.end;
-  };
-  if (encoding_->next_item == 0) extend(listing);
-  if (!encoding_->is_complete) {
-    auto turn =
-        http::encode_in_turn(client_, encoding_->text, [extend, listing] { return extend(listing), true; });
-    return turn.then([this, listing = std::move(listing)](bool) { return encode(listing); });
-  }
-  auto out = response_.send(200, "OK", headers("application/json"), encoding_->text.size());
-  auto written = send_encoding(*out, 0);
-  return written.attach(kj::mv(out));
-}
-
-/// Writes a piece at a time, so that a slow client holds a copy of only one piece.
-Sent Exchange::send_encoding(kj::AsyncOutputStream& out, std::size_t from) {
-  const std::size_t size = std::min(encoding_->text.size() - from, kBytesPerWrite);
-  auto written = out.write(encoding_->text.data() + from, size);
-  if (from + size == encoding_->text.size()) return written;
-  return written.then([this] { return http::encode_in_turn(client_, encoding_->text, [] { return true; }); })
-      .then([this, &out, next = from + size](bool) { return send_encoding(out, next); });
+  auto stream = kj::heap<ListingStream>(client_, std::move(view_), encoding_name(), std::move(listing));
+  auto out = response_.send(200, "OK", headers("application/json"), stream->length());
+  auto written = stream->write_to(*out);
+  return written.attach(kj::mv(out), kj::mv(stream));
 }
 
 }  // namespace holdfast::rpc::consul

@@ -8,6 +8,7 @@
 
 #include "base/ip_network.h"
 #include "rpc/consul/fields.h"
+#include "rpc/consul/listing_stream.h"
 #include "rpc/http/handlers.h"
 #include "rpc/http/url.h"
 #include "rpc/methods.h"
@@ -18,15 +19,6 @@ constexpr std::string_view kDatacenter = "dc1";
 
 /// Completes when the response was sent.
 using Sent = kj::Promise<void>;
-
-/// A JSON list or object that is made from a view, item by item.
-struct Listing {
-  std::size_t count = 0;
-  /// Appends any number of items, each after next_item().
-  std::function<void(std::size_t position, std::string& out)> write;
-  std::string start = "[";
-  std::string end = "]";
-};
 
 /// One request of Consul's API. It outlives every promise that its methods return.
 class Exchange {
@@ -93,8 +85,6 @@ class Exchange {
   void add_index_headers(const CatalogAnswer& answer, const std::optional<Wait>& wait);
   kj::HttpHeaders headers(kj::StringPtr content_type) const;
   std::string encoding_name() const;
-  Sent encode(Listing listing);
-  Sent send_encoding(kj::AsyncOutputStream& out, std::size_t from);
 
   http::Client& client_;
   const http::HttpRequest& request_;
@@ -107,7 +97,6 @@ class Exchange {
   std::string problem_;  // the first one; empty: the request is valid so far
   std::vector<std::pair<kj::StringPtr, std::string>> extra_headers_;
   catalog::Shared<CatalogView> view_;
-  std::shared_ptr<ViewEncoding> encoding_;
 };
 
 }  // namespace holdfast::rpc::consul
