@@ -24,8 +24,10 @@ bool mentions(const Register& registration, const std::string& check_id) {
 Node merged_node(const Node& given, const Node* present) {
   if (present == nullptr) return given;
   if (given.address.empty()) return *present;
-  // An agent knows only its address, and does not override a direct registration.
+  // An agent keeps the other fields of a direct registration, but not its address: that would let anybody
+  // redirect the services that a host registers later.
   Node next = given.has_agent && present->is_permanent ? *present : given;
+  next.address = given.address;
   next.has_agent = given.has_agent || present->has_agent;
   next.revisions = present->revisions;
   return next;
