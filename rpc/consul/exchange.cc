@@ -67,6 +67,10 @@ void Exchange::find_origin() {
     if (!hop)
       return reject("X-Forwarded-For contains \"" + abbreviated(hops.back()) +
                     "\", which is not an IP address");
+    // Such a client is on the proxy's host, and must not get the privileges of a client on this member's
+    // host.
+    if ((hop->is_loopback() && !origin_.is_loopback()) || (hop->is_localhost() && !origin_.is_localhost()))
+      return;
     origin_ = *hop;
   }
 }
