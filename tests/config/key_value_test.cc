@@ -46,6 +46,18 @@ TEST_CASE("keys are equal if all of them is") {
   CHECK(change != KeyValue::put("ab", "c", {Revision(1), Revision(2), 3, {}}));
 }
 
+TEST_CASE("a key stores its extras apart from its user and its value") {
+  const KeyValue::Extras extras{~0ULL, 2, LeaseId(5)};
+  const KeyValue held = KeyValue::put("k", "value", {}, "ana", extras);
+  CHECK((held.key() == "k" && held.value() == "value" && held.user() == "ana"));
+  CHECK(held.shared_value().view() == "value");
+  CHECK(held.extras() == extras);
+  const KeyValue plain = KeyValue::put("k", "value", {}, "ana");
+  CHECK_FALSE(plain.has_extras());
+  CHECK(plain.extras() == KeyValue::Extras{});
+  CHECK(plain != held);
+}
+
 TEST_CASE("a value outlives the key that it is shared with") {
   std::optional<KeyValue> change = KeyValue::put("k", "value", {});
   const Blob value = change->shared_value();

@@ -110,6 +110,37 @@ std::vector<Command> with_checks() {
           at(301, MarkInstance{"web", "web-1", registry::Health::kWarning, "slow", lease})};
 }
 
+std::vector<Command> with_catalog() {
+  using Kind = catalog::Check::Kind;
+  const LeaseId session(4);
+  const catalog::Node node{.name = "n1", .address = "10.0.0.1", .has_agent = true};
+  const auto service = [&node](const char* id, Kind kind, milliseconds deregister_after) {
+    const catalog::Check check{.id = id,
+                               .service_id = id,
+                               .kind = kind,
+                               .status = catalog::Health::kPassing,
+                               .interval = milliseconds(100),
+                               .deregister_after = deregister_after};
+    return ChangeCatalog{catalog::Register{node, {{id, "web", "", 80, {"blue"}}}, {check}}};
+  };
+  const catalog::ProbeResult unreachable{
+      {"n1", "b"}, Revision(3), catalog::Health::kCritical, "refused", milliseconds(100)};
+  return {at(1, RaiseFeatureLevel{level::kCatalog}),
+          at(2, service("a", Kind::kTtl, milliseconds(100))),
+          at(3, service("b", Kind::kHttp, milliseconds(0))),
+          at(4, CreateSession{{.node = "n1", .lock_delay = milliseconds(900), .service_checks = {"a"}},
+                              milliseconds(1000)}),
+          at(5, EditKeys{{{KeyEdit::Verb::kLock, "/a", Blob("1"), 7, {}, session},
+                          {KeyEdit::Verb::kGetTree, "/"}}}),
+          at(6, ChangeCatalog{catalog::ReportProbes{{unreachable}}}),
+          at(50, ChangeCatalog{catalog::ReportTtl{{"n1", "a"}}}),
+          at(120, ExpireChecks{}),
+          at(200, ExpireChecks{}),
+          at(201, ChangeCatalog{catalog::Maintain{node, "a", true, "why"}}),
+          at(400, ExpireChecks{}),
+          at(401, ChangeCatalog{catalog::Deregister{"n1"}})};
+}
+
 }  // namespace
 
 /// The machine decides alike on every member: two of them apply the same, and so does one that takes over
@@ -151,6 +182,7 @@ std::vector<std::string> apply_seeds() {
       entries(with_users()),
       entries(with_lock_modes()),
       entries(with_checks()),
+      entries(with_catalog()),
   };
 }
 

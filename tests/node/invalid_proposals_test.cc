@@ -103,6 +103,12 @@ std::vector<state::Operation> invalid_operations() {
       state::RevokeToken{"ana", "0123456789abcde"},
       state::RevokeToken{"ana", "0123456789abcdeg"},
       state::ReplacePassword{"ana", "hash", ""},
+      state::ChangeCatalog{catalog::Register{{"a/b", "10.0.0.1"}}},
+      state::ChangeCatalog{catalog::Register{{"n1", "10.0.0.1"}, {{"", "web"}}}},
+      state::ChangeCatalog{catalog::ReportTtl{{"n1", "check"}, static_cast<registry::Health>(3)}},
+      state::CreateSession{{.node = "n1"}, milliseconds(0)},
+      state::CreateSession{{}, milliseconds(1000)},
+      state::EditKeys{{{static_cast<state::KeyEdit::Verb>(250), "k"}}},
       state::RaiseFeatureLevel{0},
       state::RaiseFeatureLevel{std::numeric_limits<std::uint16_t>::max()}};
   for (const auto& more : {invalid_instances(), invalid_claims()})

@@ -258,6 +258,11 @@ TEST_CASE_METHOD(Gates, "lists show what the user may read, and no logins") {
     CHECK(answer_to<ServiceList>(follower(), token, ListServices{}).services.size() == count);
     CHECK(answer_to<LeaseList>(follower(), token, ListLeases{}).leases.size() == count);
     CHECK(answer_to<LeaseIds>(follower(), token, ListLeaseIds{}).leases.size() == count);
+    const auto view_for = [this, &token = token](QueryCatalog::Kind kind) {
+      return answer_to<CatalogAnswer>(follower(), token, QueryCatalog{kind}).view;
+    };
+    CHECK(view_for(QueryCatalog::Kind::kServiceNames)->service_tags.size() == count);
+    CHECK(view_for(QueryCatalog::Kind::kChecks)->instances.size() == count);
   }
 }
 

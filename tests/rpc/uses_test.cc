@@ -75,6 +75,11 @@ list_instances: read services web; read services mail;
 list_services: login;
 resolve_service: read services web;
 watch_service: read services web;
+change_catalog: write services web;
+create_session: login;
+edit_keys: write keys k; write session 5; read keys x..y;
+query_catalog: read services web;
+run_probe: administer cluster;
 newest_revision:
 list_members:
 add_member: administer cluster;
@@ -112,7 +117,17 @@ TEST_CASE("a method that any user may call has a filter, unless its response nam
     if (needs_only_login && Methods::kFilters.at(request.index()) == Filter::kNone)
       unfiltered += std::string(Methods::kNames.at(request.index())) + " ";
   }
-  CHECK(unfiltered == "find_revision grant_lease log_out ");
+  CHECK(unfiltered == "find_revision grant_lease create_session log_out ");
+}
+
+TEST_CASE("a query of keys needs permission for its whole range, and a list of the catalog needs a login") {
+  using Kind = QueryCatalog::Kind;
+  CHECK(uses_text(QueryCatalog{Kind::kKey, "k"}) == "query_catalog: read keys k;");
+  for (const Kind kind : {Kind::kKeys, Kind::kKeyNames})
+    CHECK(uses_text(QueryCatalog{kind, "k"}) == "query_catalog: read keys k..l;");
+  for (const Kind kind :
+       {Kind::kServiceNames, Kind::kChecks, Kind::kNodes, Kind::kNode, Kind::kAgent, Kind::kSessions})
+    CHECK(uses_text(QueryCatalog{kind, "n1"}) == "query_catalog: login;");
 }
 
 TEST_CASE("a transaction that says too little of its reads is taken for what it is") {

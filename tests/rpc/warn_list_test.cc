@@ -104,10 +104,16 @@ TEST_CASE_METHOD(Gates, "warn mode lists a user whose list would be shorter") {
   change({{kWarn}});
   const std::string lease = "lease " + hex(wish.instance.lease.value(), 16);
   const std::vector<std::pair<Request, std::string>> lists = {
-      {ListServices{}, "service:b/s"}, {ListInstances{}, "service:b/s"},
-      {ShowLocks{}, "lock:b/l"},       {InspectLocks{}, "lock:b/l"},
-      {ListLeases{}, lease},           {ListLeaseIds{}, lease},
-      {BrowseKeys{}, "key:b/"},        {SearchKeys{}, "key:b/k"}};
+      {ListServices{}, "service:b/s"},
+      {ListInstances{}, "service:b/s"},
+      {ShowLocks{}, "lock:b/l"},
+      {InspectLocks{}, "lock:b/l"},
+      {ListLeases{}, lease},
+      {ListLeaseIds{}, lease},
+      {BrowseKeys{}, "key:b/"},
+      {SearchKeys{}, "key:b/k"},
+      {QueryCatalog{QueryCatalog::Kind::kServiceNames}, "service:b/s"},
+      {QueryCatalog{QueryCatalog::Kind::kChecks}, "service:b/s"}};
   for (const auto& [request, hidden] : lists) {
     for (const std::string& token : {root, ana}) REQUIRE(ask(leader(), token, request) == "ok");
     CHECK(leader().context.gate.would_refuse() ==

@@ -25,6 +25,21 @@ lock::Acquire claim(const std::string& lock, LeaseId lease) {
   return {lock, lease, lock::Mode::kExclusive, "", true, {}, 1};
 }
 
+const catalog::Node kNode{.name = "n1", .address = "10.0.0.1", .has_agent = true};
+const CreateSession kCreateSession{
+    {.node = "n1", .node_checks = {"serfHealth"}}, milliseconds(1000), "10.0.0.1"};
+
+catalog::Check ttl_check(const std::string& id, const std::string& service_id) {
+  return {
+      .id = id, .service_id = service_id, .kind = catalog::Check::Kind::kTtl, .interval = milliseconds(1000)};
+}
+ChangeCatalog registration_of(const std::string& name, const std::string& id) {
+  return {catalog::Register{kNode, {{id, name}}, {ttl_check("service:" + id, id)}}};
+}
+EditKeys key_edit(KeyEdit::Verb verb, const std::string& key, LeaseId session = {}) {
+  return {{{verb, key, {}, 0, {}, session}}};
+}
+
 /// ana and amy may read and write what begins with a/, bob what begins with b/. Authentication is off.
 struct Teams : ClusterOfOne {
   explicit Teams(std::uint16_t level = kSupportedLevel) {
@@ -56,6 +71,9 @@ struct Teams : ClusterOfOne {
   }
   LeaseId lease_of(const std::string& user) {
     return std::get<LeaseGranted>(reply_to({id(user)}, GrantLease{milliseconds(1000)}).value()).lease;
+  }
+  LeaseId session_of(const std::string& user) {
+    return std::get<LeaseGranted>(reply_to({id(user)}, kCreateSession).value()).lease;
   }
   LeaseId log_in(const std::string& user) {
     return std::get<LeaseGranted>(
@@ -114,12 +132,16 @@ TEST_CASE_METHOD(EnabledTeams, "each operation asks for its right when it is app
                                           AskToResign{"a/l", Token(1), ""},
                                           lock::Downgrade{"a/l", LeaseId(999), Token(1)},
                                           RevokeToken{"ana", "0123456789abcdef"},
+                                          registration_of("a/web", "1"),
+                                          key_edit(KeyEdit::Verb::kSet, "a/k"),
+                                          key_edit(KeyEdit::Verb::kGetTree, "a/"),
                                           Transaction{{}, {PutStep{"a/k", {}, {}}}, {}}};
   const std::vector<Operation> of_users = {GrantLease{milliseconds(1000)}, RevokeLease{LeaseId(999)},
-                                           EndToken{"none"}};
+                                           EndToken{"none"}, kCreateSession, EditKeys{}};
   const std::vector<Operation> of_administrators = {EndLeases{},
                                                     TimeOutWaiters{},
                                                     ExpireChecks{},
+                                                    ChangeCatalog{catalog::ReportProbes{}},
                                                     AnnounceMember{MemberId(1), "n1", "h:1"},
                                                     RaiseFeatureLevel{level::kUsers},
                                                     CompareStates{},
@@ -184,6 +206,57 @@ TEST_CASE_METHOD(EnabledTeams, "a transaction needs the rights of both branches,
   CHECK_FALSE(reply_to({id("ana"), "ana", {right("read", "key:b/k")}}, allowed));
   CHECK(machine.config().find("a/k") == nullptr);
   CHECK(reply_to({id("ana"), "ana", {right("read", "key:a/k")}}, allowed));
+}
+
+TEST_CASE_METHOD(EnabledTeams,
+                 "an edit of the catalog needs write permission on each service that it changes") {
+  REQUIRE(as("ana", registration_of("a/web", "1")) == kDone);
+  REQUIRE(as("bob", registration_of("b/web", "2")) == kDone);
+  const catalog::Node moved{.name = "n1", .address = "10.9.9.9", .is_permanent = true};
+  const std::vector<catalog::Edit> of_service = {
+      registration_of("b/web", "1").edit,
+      catalog::Register{kNode, {{"2", "b/web"}}, {ttl_check("service:1", "2")}},
+      catalog::Register{kNode, {}, {ttl_check("extra", "1")}},
+      catalog::ReportTtl{{"n1", "service:1"}},
+      catalog::Maintain{kNode, "1", true},
+      catalog::Deregister{"n1", "", "service:1"},
+      catalog::Deregister{"n1", "1", "service:2"},
+      catalog::Deregister{"n1", "1"}};
+  for (const catalog::Edit& edit : of_service) CHECK(as("bob", ChangeCatalog{edit}) == kDenied);
+  const std::vector<catalog::Edit> of_node = {
+      catalog::Register{kNode, {}, {ttl_check("disk", "")}}, catalog::ReportTtl{{"n1", "disk"}},
+      catalog::Maintain{kNode, "", true}, catalog::Register{moved}, catalog::Deregister{"n1"}};
+  CHECK(as("amy", ChangeCatalog{catalog::ReportTtl{{"n1", "service:1"}}}) == kDone);
+  for (const catalog::Edit& edit : of_node) {
+    for (const char* user : {"ana", "bob"}) CHECK(as(user, ChangeCatalog{edit}) == kDenied);
+    CHECK(as("root", ChangeCatalog{edit}) == kDone);
+  }
+}
+
+TEST_CASE_METHOD(EnabledTeams, "only its owner acquires and releases keys with a session") {
+  const LeaseId session = session_of("ana");
+  for (const KeyEdit::Verb verb : {KeyEdit::Verb::kLock, KeyEdit::Verb::kUnlock}) {
+    CHECK(as("amy", key_edit(verb, "a/k", session)) == kDenied);
+    CHECK(as("ana", key_edit(verb, "b/k", session)) == kDenied);
+    CHECK(as("ana", key_edit(verb, "a/k", session)) == kDone);
+  }
+  CHECK(as("amy", key_edit(KeyEdit::Verb::kCheckSession, "a/k", session)) == kDone);
+  CHECK(as("ana", key_edit(KeyEdit::Verb::kDeleteTree, "a")) == kDenied);
+}
+
+TEST_CASE_METHOD(EnabledTeams, "another user ends a session only with write permission on its keys") {
+  const LeaseId session = session_of("ana");
+  REQUIRE(as("ana", key_edit(KeyEdit::Verb::kLock, "a/k", session)) == kDone);
+  Operation ending = RevokeLease{session};
+  SECTION("directly") {}
+  SECTION("through its node") { ending = ChangeCatalog{catalog::Deregister{"n1"}}; }
+  SECTION("through a check of its node") {
+    ending = ChangeCatalog{catalog::Register{kNode, {}, {ttl_check("serfHealth", "")}}};
+  }
+  CHECK(as("bob", ending) == kDenied);
+  CHECK(machine.leases().is_live(session));
+  CHECK(as("amy", ending) == kDone);
+  CHECK_FALSE(machine.leases().is_live(session));
 }
 
 TEST_CASE_METHOD(EnabledTeams, "a refusal names the missing right and who can grant it") {

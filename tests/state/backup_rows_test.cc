@@ -5,6 +5,7 @@
 
 #include "state/row_codec.h"
 #include "state/rows.h"
+#include "tests/state/checkpoint_disk.h"
 #include "tests/state/random_commands.h"
 
 using namespace holdfast;
@@ -79,6 +80,7 @@ Result<Rows> backup_of(const Checkpoint& checkpoint, const std::vector<HistoryPa
 
 TEST_CASE("a backup's rows are the whole state of the checkpoint, also where the checkpoint's rows lag") {
   std::size_t lagged = 0;
+  std::size_t catalog_services = 0;
   for (std::uint64_t seed = 1; seed <= 4; ++seed) {
     INFO("seed " << seed);
     Machine machine;
@@ -101,6 +103,9 @@ TEST_CASE("a backup's rows are the whole state of the checkpoint, also where the
     CHECK(restored.config().all() == machine.config().all());
     CHECK(restored.leases().all() == machine.leases().all());
     CHECK(restored.registry().all() == machine.registry().all());
+    check_equal(restored.catalog(), machine.catalog());
+    catalog_services += restored.catalog().rows().services.all().size();
+    CHECK(restored.tables().lock_delays.rows().all() == machine.tables().lock_delays.rows().all());
     CHECK(restored.locks().all() == machine.locks().all());
     CHECK(restored.locks().last_token() == machine.locks().last_token());
     CHECK(restored.applied() == machine.applied());
@@ -112,6 +117,7 @@ TEST_CASE("a backup's rows are the whole state of the checkpoint, also where the
     CHECK(restored.members().empty());
   }
   CHECK(lagged > 0);
+  CHECK(catalog_services > 0);
 }
 
 TEST_CASE("a history that lacks the newest changes makes no backup") {

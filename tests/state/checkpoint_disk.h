@@ -72,8 +72,43 @@ inline void check_equal(const auth::AuthTable& a, const auth::AuthTable& b) {
                    }));
 }
 
+/// Compares the records, and the lookups that are derived from them.
+inline void check_equal(const catalog::CatalogTable& a, const catalog::CatalogTable& b) {
+  const auto same_records = [](const auto& first, const auto& second) {
+    return std::ranges::equal(first.all(), second.all(), [](const auto& x, const auto& y) {
+      return x.first == y.first && *x.second == *y.second;
+    });
+  };
+  CHECK(same_records(a.rows().nodes, b.rows().nodes));
+  CHECK(same_records(a.rows().services, b.rows().services));
+  CHECK(same_records(a.rows().checks, b.rows().checks));
+  CHECK(same_records(a.rows().sessions, b.rows().sessions));
+  CHECK(a.rows().indexes.all() == b.rows().indexes.all());
+  CHECK(a.memory_bytes() == b.memory_bytes());
+  REQUIRE((a.next_deadline() == nullptr) == (b.next_deadline() == nullptr));
+  if (a.next_deadline() != nullptr) CHECK((*a.next_deadline() == *b.next_deadline()));
+  CHECK(std::ranges::equal(a.all_failing(), b.all_failing(), [](const auto& x, const auto& y) {
+    return x.first == y.first && x.second.unreachable == y.second.unreachable &&
+           x.second.unlisted == y.second.unlisted && x.second.has_passing == y.second.has_passing &&
+           x.second.fails_open == y.second.fails_open;
+  }));
+  for (const auto& [key, check] : a.rows().checks.all()) CHECK(a.sessions_of(key) == b.sessions_of(key));
+  for (const auto& [key, service] : a.rows().services.all()) {
+    CHECK(a.checks_of(key).size() == b.checks_of(key).size());
+    const std::string address = service->address.empty() ? a.node(key.first)->address : service->address;
+    CHECK(a.unlisted_at(address, service->port) == b.unlisted_at(address, service->port));
+  }
+}
+
 inline void check_equal(const Machine& a, const Machine& b) {
   check_equal(a.auth(), b.auth());
+  check_equal(a.catalog(), b.catalog());
+  CHECK(a.tables().lock_delays.rows().all() == b.tables().lock_delays.rows().all());
+  for (const auto& [id, session] : a.catalog().rows().sessions.all()) {
+    const auto* const first = a.config().held_by(id);
+    const auto* const second = b.config().held_by(id);
+    CHECK((first != nullptr && second != nullptr ? *first == *second : first == second));
+  }
   CHECK(a.applied() == b.applied());
   CHECK(a.revision() == b.revision());
   CHECK(a.time() == b.time());

@@ -10,7 +10,7 @@ using namespace holdfast::state;
 TEST_CASE(
     "a checkpoint taken in slices under load is the state at its index, and from there both go on alike") {
   int lagged = 0;
-  std::size_t outcomes = 0;
+  std::map<std::string, std::size_t> rows;
   for (std::uint64_t seed = 1; seed <= 4; ++seed) {
     INFO("seed " << seed);
     Machine machine;
@@ -36,17 +36,22 @@ TEST_CASE(
       disk.load_into(loaded);
       check_equal(loaded, twin);
       lagged += loaded.rows_pending() > 0;
+      for (const char* table : {"outcomes", "catalog_nodes", "catalog_services", "catalog_checks",
+                                "catalog_sessions", "catalog_indexes"})
+        rows[table] += disk.rows_of(table);
       while (loaded.applied() < machine.applied()) {
         loaded.apply(loaded.applied().next(), log[loaded.applied().value()]);
       }
       check_equal(loaded, machine);
     }
     CHECK(disk.rows_of("config") > 0);
-    outcomes += disk.rows_of("outcomes");
     CHECK(machine.first_watchable() > Revision(1));
   }
   CHECK(lagged > 0);
-  CHECK(outcomes > 0);
+  for (const auto& counted : rows) {
+    INFO(counted.first);
+    CHECK(counted.second > 0);
+  }
 }
 
 TEST_CASE("history in the checkpoint and in memory join without a gap, on a restarted machine too") {

@@ -47,6 +47,28 @@ lock::Acquire full_acquire() {
   return {"deploy", LeaseId(4), lock::Mode::kExclusive, "me", true, milliseconds(77), 5};
 }
 
+catalog::Register full_registration() {
+  const catalog::Probe probe{
+      "https://[::1]/health", "::1", true, true, true, true, "web.example", {"Accept: text/plain"},
+      milliseconds(200),      2,     3};
+  return {
+      {"n1", "::1", "id", {{"rack", "4"}}, {{"wan", "::2"}}, true, true},
+      {{"web-1", "web", "::3", 8080, {"b", "", "b"}, {{"zone", "x"}}, 7, 3, {{"lan", {"::4", 81}}}, true}},
+      {{"check-1", "HTTP", "web-1", catalog::Check::Kind::kHttp, registry::Health::kWarning, "notes", "slow",
+        milliseconds(500), milliseconds(6000), probe}},
+      true};
+}
+
+CreateSession full_session() {
+  return {{"leader", "n1", "10s", true, std::chrono::nanoseconds(15), {"serfHealth"}, {"check-1"}},
+          milliseconds(20'000),
+          "::1"};
+}
+
+EditKeys full_key_edit() {
+  return {{{KeyEdit::Verb::kLock, std::string("/\0k", 3), Blob("\xff"), 7, Revision(8), LeaseId(4)}}};
+}
+
 std::vector<Operation> one_of_each() {
   return {GrantLease{milliseconds(1500)},
           RevokeLease{LeaseId(4)},
@@ -81,7 +103,10 @@ std::vector<Operation> one_of_each() {
           ExpireChecks{},
           lock::Downgrade{"deploy", LeaseId(4), Token(12)},
           RevokeToken{"ana", "0123456789abcdef"},
-          ReplacePassword{"ana", "hash", "new hash"}};
+          ReplacePassword{"ana", "hash", "new hash"},
+          ChangeCatalog{full_registration()},
+          full_session(),
+          full_key_edit()};
 }
 
 std::string hex(std::string_view bytes) {
@@ -137,6 +162,40 @@ TEST_CASE("the fields of a command keep their values and their bytes") {
   CHECK_FALSE(remove.expected);
   const auto overdue = std::get<TimeOutWaiters>(round_trip(one_of_each()[10])).waiters;
   CHECK(overdue == std::vector<lock::OverdueWaiter>{{"deploy", LeaseId(4), 99}, {"other", LeaseId(5), 98}});
+}
+
+TEST_CASE("the operations of Consul's API keep their fields, and need the catalog's feature level") {
+  const auto round_trip = []<typename Given>(const Given& operation) {
+    const Blob bytes = encode(Command{{}, {}, operation}).value();
+    CHECK(decode(bytes, level::kCatalog - 1).error().code == Errc::kNotEnabled);
+    return std::get<Given>(decode(bytes).value().operation);
+  };
+  const auto edit_back = [&]<typename Edit>(const Edit& edit) {
+    return std::get<Edit>(round_trip(ChangeCatalog{edit}).edit);
+  };
+  const catalog::Register given = full_registration();
+  const catalog::Register back = edit_back(given);
+  CHECK((back.node == given.node && back.service == given.service && back.checks == given.checks));
+  CHECK(back.replaces_checks);
+  const auto removal = edit_back(catalog::Deregister{"n1", "a", "b"});
+  CHECK((removal.node == "n1" && removal.service_id == "a" && removal.check_id == "b"));
+  const catalog::Key check("n1", "check-1");
+  const auto report = edit_back(catalog::ReportTtl{check, registry::Health::kWarning, "slow"});
+  CHECK((report.check == check && report.status == registry::Health::kWarning && report.output == "slow"));
+  const auto maintenance = edit_back(catalog::Maintain{given.node, "a", true, "why"});
+  CHECK((maintenance.node == given.node && maintenance.service_id == "a"));
+  CHECK((maintenance.is_enabled && maintenance.reason == "why"));
+  const catalog::ProbeResult result =
+      edit_back(catalog::ReportProbes{{{check, Revision(9), {}, "", milliseconds(60)}}}).results.at(0);
+  CHECK((result.modified == Revision(9) && result.unlist_after == milliseconds(60)));
+
+  const CreateSession create = round_trip(full_session());
+  CHECK(create.session == full_session().session);
+  CHECK((create.lease_ttl == milliseconds(20'000) && create.agent_address == "::1"));
+  const KeyEdit edit = round_trip(full_key_edit()).edits.at(0);
+  CHECK((edit.verb == KeyEdit::Verb::kLock && edit.key == std::string("/\0k", 3)));
+  CHECK((edit.value == Blob("\xff") && edit.flags == 7));
+  CHECK((edit.index == Revision(8) && edit.session == LeaseId(4)));
 }
 
 TEST_CASE("a command says who asks: a member, a client who is not logged in, or a user") {
@@ -198,6 +257,10 @@ TEST_CASE("what the machine could not hold is refused when it is decoded") {
   lock::Acquire acquire = full_acquire();
   acquire.mode = static_cast<lock::Mode>(250);
   CHECK(refused(acquire));
+  CHECK(refused(ChangeCatalog{catalog::Register{{"a/b"}}}));
+  CHECK(refused(ChangeCatalog{catalog::ReportTtl{{"n1", "check"}, static_cast<registry::Health>(3)}}));
+  CHECK(refused(CreateSession{}));
+  CHECK(refused(EditKeys{{{static_cast<KeyEdit::Verb>(13), "k"}}}));
 }
 
 TEST_CASE("a command larger than an entry may be is refused when it is encoded") {
@@ -217,6 +280,9 @@ TEST_CASE("a stored outcome comes back as it was") {
       Reply(Deleted{Revision(8), 12}),
       Reply(LockAnswer{Revision(9), {Token(4), 0}}),
       Reply(LockAnswer{Revision(9), {Token(), 3}}),
+      Reply(KeysEdited{Revision(9),
+                       {config::KeyValue::put("k", "v", {Revision(2), Revision(9)}, {}, {7, 1, LeaseId(3)})},
+                       {{4, KeysEdited::Cause::kLockDelay}}}),
       Reply(fail(Errc::kRevisionMismatch, "key \"/a\" is at revision 4", Revision(4)))};
   for (const Reply& reply : replies) {
     const Reply back = decode_reply(encode(reply)).value();

@@ -39,6 +39,13 @@ MemoryUse recount(const Tables& tables) {
     use.services += registry::mark_memory_bytes(key);
   for (const auto& [key, gone] : tables.registry.marks().departures())
     use.services += registry::mark_memory_bytes(key);
+  const auto add_records = [&use](const auto& table) {
+    for (const auto& [key, record] : table.all()) use.services += catalog::memory_bytes(*record);
+  };
+  add_records(tables.catalog.rows().nodes);
+  add_records(tables.catalog.rows().services);
+  add_records(tables.catalog.rows().checks);
+  add_records(tables.catalog.rows().sessions);
   recount_locks(tables.locks, use);
   use.leases = tables.leases.all().size() * lease::kLeaseMemoryBytes;
   use.sessions = tables.sessions.all().size() * kSessionMemoryBytes;

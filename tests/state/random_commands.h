@@ -9,6 +9,7 @@
 
 #include "base/random.h"
 #include "state/machine.h"
+#include "tests/state/random_catalog_operations.h"
 
 namespace holdfast::state {
 
@@ -188,6 +189,8 @@ class RandomCommands {
     return change;
   }
   Operation any_operation(const Machine& machine) {
+    if (random_.chance(machine.feature_level() >= level::kCatalog ? 20 : 1))
+      return RandomCatalogOperations(random_, machine, absurd_).next();
     if (random_.chance(6)) return any_change_of_users();
     if (random_.chance(5)) return any_change_of_health(machine);
     switch (random_.below(18)) {

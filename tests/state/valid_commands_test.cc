@@ -59,6 +59,27 @@ struct Distort {
       transaction = Transaction{{}, {std::move(transaction)}, {}};
     }
   }
+  void operator()(ChangeCatalog& change) {
+    if (auto* const report = std::get_if<catalog::ReportTtl>(&change.edit); report && random.chance(20))
+      report->status = static_cast<registry::Health>(random.below(256));
+    auto* const registration = std::get_if<catalog::Register>(&change.edit);
+    if (registration == nullptr) return;
+    if (random.chance(10)) registration->node.name = random.chance(50) ? "" : "a/b";
+    if (random.chance(5)) registration->service.resize(random.below(3));
+    for (catalog::Check& check : registration->checks) {
+      if (random.chance(10)) check.kind = static_cast<catalog::Check::Kind>(random.below(8));
+      if (random.chance(10)) check.status = static_cast<registry::Health>(random.below(256));
+      if (random.chance(5)) check.id.clear();
+    }
+  }
+  void operator()(CreateSession& create) {
+    if (random.chance(20)) create.session.node = random.chance(50) ? "" : "a/b";
+    if (random.chance(20)) create.lease_ttl = milliseconds(static_cast<std::int64_t>(random.next()));
+  }
+  void operator()(EditKeys& edit) {
+    if (random.chance(10)) edit.edits.front().verb = static_cast<KeyEdit::Verb>(random.below(256));
+    if (random.chance(10)) edit.edits.front().key = std::string(random.below(2 * limits::kMaxKeyBytes), 'x');
+  }
   void operator()(auto&) {}
 };
 
