@@ -6,7 +6,8 @@ foreach(module base lease lock registry config auth state raft node storage clie
   list(APPEND simulated ${module_sources})
 endforeach()
 # What is behind the clients' protocol.
-file(GLOB calls CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/rpc/*.cc ${CMAKE_SOURCE_DIR}/rpc/reads/*.cc ${CMAKE_SOURCE_DIR}/rpc/auth/*.cc)
+file(GLOB calls CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/rpc/*.cc ${CMAKE_SOURCE_DIR}/rpc/reads/*.cc ${CMAKE_SOURCE_DIR}/rpc/auth/*.cc
+     ${CMAKE_SOURCE_DIR}/rpc/catalog/*.cc)
 list(APPEND simulated ${calls})
 list(REMOVE_ITEM simulated ${CMAKE_SOURCE_DIR}/base/check.cc)
 # The disk under the crash tests of storage/.
@@ -20,7 +21,8 @@ target_link_libraries(holdfast_simulated PUBLIC holdfast_schema tl::expected SQL
                       PRIVATE holdfast_warnings)
 
 # The simulator is a library, so that more than one program can run worlds.
-file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/auth/*.cc)
+file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/auth/*.cc
+     ${CMAKE_CURRENT_SOURCE_DIR}/catalog/*.cc)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/broken_invariant.cc)
 add_library(holdfast_sim STATIC ${sources})
 holdfast_join_sources(holdfast_sim)

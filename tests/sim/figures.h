@@ -60,25 +60,97 @@ enum class Figure : std::size_t {
   kIdentical,       ///< a registration changed nothing
   kReturned,        ///< a process that had passed registered again as critical after it lost its lease
   kUpgraded,        ///< a cluster that ran at level::kHealth was upgraded
+
+  // Only in worlds with a catalog.
+  kKeyAcquired,          ///< a session acquired a key
+  kKeyHeld,              ///< an acquire failed because another session held the key
+  kKeyDelayed,           ///< an acquire failed because of a lock delay
+  kHolderKept,           ///< a plain put changed a held key
+  kHeldKeyReleased,      ///< a session ended, and its key was released
+  kHeldKeyDeleted,       ///< a session ended, and its key was deleted
+  kSessionInvalidated,   ///< a session ended with its check or its node
+  kCheckExpired,         ///< a TTL check became critical without a report
+  kStaleProbe,           ///< a probe result was ignored because its check had changed
+  kUnlistedCritical,     ///< an instance was unlisted by its own deadline
+  kUnlistedUnreachable,  ///< an instance was unlisted because it did not respond
+  kLastInstanceKept,     ///< an unreachable instance stayed listed because no other passed
+  kRelisted,             ///< an unlisted instance recovered
+  kUnlistedFallback,     ///< the registry failed open to an unlisted instance
+  kAddressTaken,         ///< an unlisted instance was deleted because its address was reused
 };
-constexpr std::size_t kFigures = 51;
+constexpr auto kFirstCatalogFigure = static_cast<std::size_t>(Figure::kKeyAcquired);
+constexpr std::size_t kFigures = 66;
 
 using Figures = std::array<std::uint64_t, kFigures>;
 
 /// As a line of figures shows it: "rolled_back".
 constexpr std::string_view name_of(Figure figure) {
-  constexpr std::string_view kNames[kFigures] = {
-      "compacted",      "images",         "added",           "promoted",      "removed",
-      "replaced",       "leader_removed", "rolled_back",     "handed_over",   "wiped",
-      "ended",          "put_back",       "disks_exchanged", "cloned",        "low_leases",
-      "history_ended",  "watch_ended",    "lone_copies",     "limited",       "restored",
-      "past_reads",     "transactions",   "allowed",         "denied",        "denied_at_apply",
-      "watches_denied", "claims_denied",  "shared",          "permits",       "several_locks",
-      "successors",     "delays",         "unlocked",        "runs_refused",  "overtaken",
-      "nested_readers", "downgrades",     "mixed_permits",   "second_owners", "minimum_holds",
-      "holds_cleared",  "unmarked",       "unlisted",        "spared",        "listed_again",
-      "marks_refused",  "failed_open",    "failed_closed",   "identical",     "returned",
-      "upgraded"};
+  constexpr std::string_view kNames[kFigures] = {"compacted",
+                                                 "images",
+                                                 "added",
+                                                 "promoted",
+                                                 "removed",
+                                                 "replaced",
+                                                 "leader_removed",
+                                                 "rolled_back",
+                                                 "handed_over",
+                                                 "wiped",
+                                                 "ended",
+                                                 "put_back",
+                                                 "disks_exchanged",
+                                                 "cloned",
+                                                 "low_leases",
+                                                 "history_ended",
+                                                 "watch_ended",
+                                                 "lone_copies",
+                                                 "limited",
+                                                 "restored",
+                                                 "past_reads",
+                                                 "transactions",
+                                                 "allowed",
+                                                 "denied",
+                                                 "denied_at_apply",
+                                                 "watches_denied",
+                                                 "claims_denied",
+                                                 "shared",
+                                                 "permits",
+                                                 "several_locks",
+                                                 "successors",
+                                                 "delays",
+                                                 "unlocked",
+                                                 "runs_refused",
+                                                 "overtaken",
+                                                 "nested_readers",
+                                                 "downgrades",
+                                                 "mixed_permits",
+                                                 "second_owners",
+                                                 "minimum_holds",
+                                                 "holds_cleared",
+                                                 "unmarked",
+                                                 "unlisted",
+                                                 "spared",
+                                                 "listed_again",
+                                                 "marks_refused",
+                                                 "failed_open",
+                                                 "failed_closed",
+                                                 "identical",
+                                                 "returned",
+                                                 "upgraded",
+                                                 "keys_acquired",
+                                                 "keys_held",
+                                                 "keys_delayed",
+                                                 "holders_kept",
+                                                 "held_keys_released",
+                                                 "held_keys_deleted",
+                                                 "sessions_invalidated",
+                                                 "checks_expired",
+                                                 "stale_probes",
+                                                 "unlisted_critical",
+                                                 "unlisted_unreachable",
+                                                 "last_instances_kept",
+                                                 "relisted",
+                                                 "unlisted_fallbacks",
+                                                 "addresses_taken"};
   return kNames[static_cast<std::size_t>(figure)];
 }
 

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "state/feature_level.h"
+#include "tests/sim/catalog/names.h"
 #include "tests/sim/oracle.h"
 
 namespace holdfast::sim {
@@ -43,6 +44,7 @@ auto visible_fields(const Instance& instance) {
 
 void HealthChecker::begin_with(const state::Machine& machine) {
   instances_ = machine.registry().all();
+  std::erase_if(instances_, [](const auto& row) { return is_catalog_service(row.first.first); });
   revision_ = machine.revision();
   has_routing_ = machine.feature_level() >= state::level::kRouting;
 }
@@ -89,6 +91,7 @@ bool HealthChecker::is_at_rest() const {
 
 void HealthChecker::registered(const state::RegisterInstance& wish, const state::Applied& applied,
                                const state::Machine& machine) {
+  if (is_catalog_service(wish.service)) return;
   const InstanceKey key(wish.service, wish.instance.id);
   const Instance before = instances_.contains(key) ? instances_.at(key) : Instance();
   update_registration(wish, machine.time());
@@ -155,9 +158,10 @@ void HealthChecker::marked(const state::MarkInstance& mark, const state::Reply& 
 /// There are far fewer instances than one command may change.
 void HealthChecker::expired(const state::Applied& applied, ClusterTime now) {
   for (const state::Event& event : applied.events) {
-    const auto& change = std::get<registry::Change>(event);
-    const InstanceKey key(change.service, change.instance.id);
-    change.removed ? removed(key, instances_[key], now) : made_critical(key, instances_[key], now);
+    const auto* const change = std::get_if<registry::Change>(&event);
+    if (change == nullptr || is_catalog_service(change->service)) continue;
+    const InstanceKey key(change->service, change->instance.id);
+    change->removed ? removed(key, instances_[key], now) : made_critical(key, instances_[key], now);
   }
   for (const auto& [key, instance] : instances_) {
     if (mark_is_overdue(instance, now)) fail(key, "is not critical although its mark is overdue");

@@ -15,7 +15,7 @@ namespace holdfast::sim {
 
 /// Computes from the committed commands which health each instance has, whether it is listed, and whether it
 /// receives traffic. From the machine it takes only the time, the feature level, the maintenance flags, the
-/// notes, and which leases have ended.
+/// notes, and which leases have ended. The CatalogChecker covers the services of the catalog.
 class HealthChecker {
  public:
   HealthChecker(const Schedule& schedule, Verdict& verdict) : schedule_(schedule), verdict_(verdict) {}

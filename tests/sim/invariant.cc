@@ -64,6 +64,10 @@ std::string_view name_of(Invariant invariant) {
       return "an operator's word";
     case Invariant::kHealth:
       return "health of instances";
+    case Invariant::kCatalog:
+      return "catalog";
+    case Invariant::kSessions:
+      return "sessions";
     case Invariant::kRestored:
       return "restored clusters";
     case Invariant::kRights:

@@ -37,6 +37,8 @@ enum class Invariant {
   kKeptHistory,    ///< history stays for as long as the options say
   kOperatorsWord,  ///< what an operator said of an instance holds when its owner registers it again
   kHealth,         ///< instances are critical and removed when marks and times say so, and no sooner
+  kCatalog,        ///< the catalog follows its rules for checks and unlisting, and the registry mirrors it
+  kSessions,       ///< a session ends with its lease or its checks, and then releases or deletes its keys
   kRestored,       ///< a cluster that begins with a backup repeats no number of the old one
   kRights,         ///< nothing is done or shown without the right, and nothing refused with it
   kAssertion,      ///< the code itself found that it was wrong: no promise of this list

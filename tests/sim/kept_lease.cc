@@ -30,6 +30,13 @@ void KeptLease::grant(milliseconds ttl, std::function<void(Result<LeaseId>)> don
       });
 }
 
+void KeptLease::keep(LeaseId lease, milliseconds ttl, Instant sent_at) {
+  drop();
+  id_ = lease;
+  safety_.emplace(ttl, sent_at);
+  arm();
+}
+
 void KeptLease::drop() {
   ++generation_;
   id_ = {};

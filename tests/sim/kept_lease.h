@@ -19,6 +19,9 @@ class KeptLease {
 
   /// A new one; what was kept before is dropped.
   void grant(milliseconds ttl, std::function<void(Result<LeaseId>)> done);
+  /// Keeps a lease that another command has granted, and drops the previous lease. `sent_at`: when that
+  /// command was first sent.
+  void keep(LeaseId lease, milliseconds ttl, Instant sent_at);
   /// No more keepalives: it runs out.
   void drop();
   /// `on_lost` runs once, when this lease turns out to have ended.

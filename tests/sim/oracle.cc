@@ -7,6 +7,7 @@
 #include "raft/quorum.h"
 #include "tests/sim/auth/rights_checker.h"
 #include "tests/sim/backup.h"
+#include "tests/sim/catalog/names.h"
 #include "tests/sim/transaction_model.h"
 
 namespace holdfast::sim {
@@ -24,6 +25,8 @@ Oracle::Oracle(const Schedule& schedule, Verdict& verdict)
       operators_word_(verdict),
       health_(schedule, verdict),
       locks_(verdict),
+      catalog_(verdict),
+      sessions_(verdict, catalog_),
       rights_(std::make_unique<RightsChecker>(verdict)) {}
 
 Oracle::~Oracle() = default;
@@ -44,6 +47,8 @@ void Oracle::begin_with(const Backup& backup) {
   founded_at_ = machine_.applied();
   rights_->begin_with(machine_);
   health_.begin_with(machine_);
+  catalog_.begin_with(machine_);
+  sessions_.begin_with(machine_);
   changes_ = backup.changes;
   for (const config::Change& change : changes_) versions_.changed(change);
   for (const auto& [key, row] : machine_.config().all()) keys_[key] = row.now.revision();
@@ -144,6 +149,9 @@ void Oracle::apply(const raft::Entry& entry) {
   }
   operators_word_.check(*command, applied, machine_.feature_level());
   health_.check(*command, applied, machine_);
+  catalog_.check(*command, applied, machine_);
+  for (const LeaseId invalid : sessions_.check(*command, applied, machine_))
+    leases_[invalid].over = schedule_.now();
   check_effect(*command, applied);
   check_transaction(*command, applied, std::move(ran));
 }
@@ -253,6 +261,8 @@ void Oracle::check_change(const config::Change& change) {
   if (change.lease() && !machine_.leases().is_live(change.lease())) {
     verdict_.fail(Invariant::kDeadLease, "a key was attached to a dead lease: " + std::string(change.key()));
   }
+  // A release repeats the value. The SessionChecker checks every write of these keys.
+  if (is_session_key(change.key())) return;
   std::string value(change.value());
   if (refused_.count(value))
     verdict_.fail(Invariant::kHonestOutcome, "a write took effect although it was refused: " + value);

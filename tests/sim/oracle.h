@@ -11,6 +11,9 @@
 
 #include "raft/types.h"
 #include "state/machine.h"
+#include "tests/sim/catalog/catalog_checker.h"
+#include "tests/sim/catalog/catalog_digest.h"
+#include "tests/sim/catalog/session_checker.h"
 #include "tests/sim/health_checker.h"
 #include "tests/sim/kept_history.h"
 #include "tests/sim/lock_checker.h"
@@ -71,10 +74,11 @@ class Oracle {
   struct State {
     std::uint64_t digest = 0;
     Revision first_watchable;
+    std::uint64_t catalog = 0;  ///< see catalog_digest()
     friend bool operator==(const State&, const State&) = default;
   };
   static State state_of(const state::Machine& machine) {
-    return {machine.digest(), machine.first_watchable()};
+    return {machine.digest(), machine.first_watchable(), catalog_digest(machine)};
   }
   const State& state_at(Index index) const { return states_[place_of(index)]; }
   const state::Machine& machine() const { return machine_; }
@@ -85,6 +89,7 @@ class Oracle {
   const Versions& versions() const { return versions_; }
   const RightsChecker& rights() const { return *rights_; }
   HealthChecker& health() { return health_; }
+  const CatalogChecker& catalog_checker() const { return catalog_; }
 
   // What clients were told. Values are unique in a world: each names its write.
   void write_acknowledged(const std::string& value, Revision revision);
@@ -107,7 +112,7 @@ class Oracle {
   struct Lease {
     Instant safe_until;
     Instant expired = kNever;
-    Instant over = kNever;  ///< expired or revoked
+    Instant over = kNever;  ///< expired, revoked, or invalidated as a session of the catalog
   };
   struct Belief {
     std::string lock;
@@ -143,6 +148,8 @@ class Oracle {
   OperatorsWord operators_word_;
   HealthChecker health_;
   LockChecker locks_;
+  CatalogChecker catalog_;
+  SessionChecker sessions_;
   std::unique_ptr<RightsChecker> rights_;
   Versions versions_;
   std::map<std::pair<LeaseId, std::uint64_t>, RanTransaction> transactions_;  // by their stamps

@@ -144,6 +144,17 @@ const std::vector<SeededBug>& seeded_bugs() {
       {"release_ends_the_minimum_hold", "a release frees the lock before its minimum hold time is over", 200},
       {"lost_lease_ends_the_minimum_hold", "the minimum hold time ends with the holder's lease", 200},
       {"permit_ignores_smaller_numbers", "a permit is granted beyond the number that a holder named", 200},
+      // the catalog and its sessions
+      {"last_instance_is_unlisted", "an unreachable instance is unlisted while no other instance passes", 50,
+       kFirstCatalogSeed},
+      {"unlisted_instance_stays_away", "an unlisted instance is not listed again when its check passes", 50,
+       kFirstCatalogSeed},
+      {"session_outlives_its_check", "a session survives a check that is critical or was removed", 50,
+       kFirstCatalogSeed},
+      {"invalidated_session_is_renewed", "the leader renews a session that has ended with its check", 50,
+       kFirstCatalogSeed},
+      {"acquire_ignores_the_lock_delay", "a key is acquired during its lock delay", 50, kFirstCatalogSeed},
+      {"put_releases_the_key", "a plain put takes a key away from its holder", 50, kFirstCatalogSeed},
       // auth
       {"token_outlives_its_user", "a user that was removed goes on with its token", 200},
       // rpc
@@ -177,7 +188,8 @@ SeededBugSwitch::SeededBugSwitch(std::string_view name) { seeded_bug::active = s
 SeededBugSwitch::~SeededBugSwitch() { seeded_bug::active = 0; }
 
 std::optional<Kill> hunt(const SeededBug& seeded_bug) {
-  for (std::uint64_t seed = 1; seed <= seeded_bug.most_seeds; ++seed) {
+  const std::uint64_t end = seeded_bug.first_seed + seeded_bug.most_seeds;
+  for (std::uint64_t seed = seeded_bug.first_seed; seed < end; ++seed) {
     WorldResult broken;
     {
       SeededBugSwitch on(seeded_bug.name);

@@ -15,8 +15,9 @@ namespace holdfast::sim {
 struct SeededBug {
   std::string_view name;  ///< of its HOLDFAST_SEEDED_BUG hooks
   std::string_view story;
-  /// It is killed within so many seeds, counted from 1, or it counts as alive.
+  /// It is killed within so many seeds, counted from `first_seed`, or it counts as alive.
   std::uint64_t most_seeds;
+  std::uint64_t first_seed = 1;
 };
 
 const std::vector<SeededBug>& seeded_bugs();
@@ -38,9 +39,9 @@ struct Kill {
   std::string what;
 };
 
-/// Runs worlds from seed 1 on with the seeded bug in them. Returns: the first that breaks a promise which it
-/// keeps without the seeded bug. That the code itself notices, by an INVARIANT, is not enough: a mistake in
-/// an assertion must not hide one in a promise.
+/// Runs worlds from its first seed on with the seeded bug in them. Returns: the first that breaks a promise
+/// which it keeps without the seeded bug. That the code itself notices, by an INVARIANT, is not enough: a
+/// mistake in an assertion must not hide one in a promise.
 std::optional<Kill> hunt(const SeededBug& seeded_bug);
 
 }  // namespace holdfast::sim

@@ -7,6 +7,9 @@
 
 #include "tests/sim/auth/users.h"
 #include "tests/sim/broken_invariant.h"
+#include "tests/sim/catalog/catalog_agent.h"
+#include "tests/sim/catalog/names.h"
+#include "tests/sim/catalog/session_client.h"
 #include "tests/sim/checked_instance.h"
 #include "tests/sim/past_reader.h"
 #include "tests/sim/service_owner.h"
@@ -143,6 +146,12 @@ void World::make_actors() {
   }
   for (int i = 0; i < options_.checked_instances; ++i) {
     actors_.push_back(std::make_unique<CheckedInstance>(surroundings(), random_.fork(), i));
+  }
+  for (std::uint64_t i = 0; options_.session_clients > 0 && i < kCatalogNodes; ++i) {
+    actors_.push_back(std::make_unique<CatalogAgent>(surroundings(), random_.fork(), i));
+  }
+  for (int i = 0; i < options_.session_clients; ++i) {
+    actors_.push_back(std::make_unique<SessionClient>(surroundings(), random_.fork(), i));
   }
   if (options_.users == 0) return;
   const Surroundings of_users = surroundings();
@@ -286,6 +295,9 @@ void World::come_to_rest() {
   if (verdict_.failure()) return;
   if (!run_until(std::chrono::seconds(20), checks_over))
     verdict_.fail(Invariant::kHealth, "an instance that nobody marks is not made critical, or not removed");
+  auto catalog_at_rest = [&] { return oracle_.catalog_checker().is_at_rest(); };
+  if (!run_until(std::chrono::seconds(20), catalog_at_rest))
+    verdict_.fail(Invariant::kCatalog, "a TTL check does not expire, or an instance is not unlisted");
   // A claim whose client could not reach anybody may last as long as its lease.
   auto unclaimed = [&] { return oracle_.machine().locks().all().empty(); };
   if (!run_until(std::chrono::seconds(8), unclaimed))
@@ -309,7 +321,7 @@ void World::come_to_rest() {
     verdict_.fail(Invariant::kConvergence, "emptied, but it does not come to rest" + standing());
   run_for(milliseconds(500));
   // A late write may have come in this while, and a watcher may be slow.
-  if (!run_until(std::chrono::seconds(20), [&] { return checks_over() && idle(); }))
+  if (!run_until(std::chrono::seconds(20), [&] { return checks_over() && catalog_at_rest() && idle(); }))
     verdict_.fail(Invariant::kConvergence, "emptied, but it does not stay at rest");
   if (!run_until(std::chrono::seconds(20), [this] { return !keeper_of_history(); }))
     verdict_.fail(Invariant::kDiskSpace,

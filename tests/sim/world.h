@@ -33,6 +33,7 @@ struct WorldOptions {
   int past_readers = 0;
   int service_owners = 0;
   int checked_instances = 0;
+  int session_clients = 0;  ///< with any, each node of the catalog has an agent too
   /// All members start with `node.feature_level`, and are upgraded together after this time.
   std::optional<Duration> upgrade_after;
   int users = 0;  ///< clients that need rights; with any, there is an administrator too
@@ -55,6 +56,10 @@ struct WorldOptions {
   bool mistaken_backup = false;  ///< one founder begins with another one at first
   bool careless_clients = false;
 };
+
+/// The seeds in this range have a catalog, sessions and held keys. Other seeds have none.
+constexpr std::uint64_t kFirstCatalogSeed = 1'000'000'000'001;
+constexpr std::uint64_t kLastCatalogSeed = 2'000'000'000'000;
 
 WorldOptions draw_options(std::uint64_t seed);
 

@@ -186,6 +186,18 @@ void draw_nesting(std::uint64_t seed, WorldOptions& options) {
   options.upgrade_after = options.trouble / 2;
 }
 
+/// A world with a catalog has fewer other clients, so that its time goes to the catalog.
+void draw_catalog(std::uint64_t seed, WorldOptions& options) {
+  if (seed < kFirstCatalogSeed || seed > kLastCatalogSeed) return;
+  Random random(seed ^ 0xca7a109ca7a109);
+  options.session_clients = static_cast<int>(random.between(2, 3));
+  options.writers = 1;
+  options.lockers = options.loyal_clients = options.service_owners = options.users = 0;
+  options.lockers_with_modes.clear();
+  // The backup must contain a catalog too.
+  if (options.old_cluster != 0) options.old_cluster = random.between(kFirstCatalogSeed, kLastCatalogSeed);
+}
+
 }  // namespace
 
 WorldOptions draw_options(std::uint64_t seed) {
@@ -224,6 +236,7 @@ WorldOptions draw_options(std::uint64_t seed) {
   draw_lock_modes(seed, options);
   draw_checks(seed, options);
   draw_nesting(seed, options);
+  draw_catalog(seed, options);
   if (random.chance(50)) options.node.raft.commit_news_delay = milliseconds(random.between(1, 100));
   return options;
 }

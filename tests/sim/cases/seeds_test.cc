@@ -25,7 +25,7 @@ TEST_CASE("no seed breaks a promise") {
   CHECK(committed.value() > 20 * kSeeds);
   // Nor does one break any that nobody ever joins, leaves, or lags behind in. (Sanitizers leave time for too
   // few.)
-  for (std::size_t i = 0; i < kFigures; ++i) {
+  for (std::size_t i = 0; i < kFirstCatalogFigure; ++i) {
     const auto figure = static_cast<Figure>(i);
     INFO("figure " << name_of(figure));
     const std::uint64_t least =

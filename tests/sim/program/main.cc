@@ -7,6 +7,7 @@
 #include "tests/sim/program/batch.h"
 #include "tests/sim/program/seeded_bug_table.h"
 #include "tests/sim/seeded_bugs.h"
+#include "tests/sim/world.h"
 
 int main(int argc, char** argv) {
   using namespace holdfast::sim;
@@ -15,7 +16,9 @@ int main(int argc, char** argv) {
   bool list_seeded_bugs = false;
   bool all_seeded_bugs = false;
   batch.processes = std::max(1U, std::thread::hardware_concurrency());
-  auto* seed = app.add_option("--seed", batch.first_seed, "the first seed (1)");
+  auto* seed = app.add_option(
+      "--seed", batch.first_seed,
+      "the first seed (1); worlds with a catalog start at " + std::to_string(kFirstCatalogSeed));
   auto* seeds = app.add_option("--seeds", batch.seeds, "how many (1; with --minutes: as many as fit)")
                     ->check(CLI::PositiveNumber);
   auto* minutes = app.add_option("--minutes", batch.minutes, "stop after so long; fractions too")
@@ -40,6 +43,8 @@ int main(int argc, char** argv) {
     return 0;
   }
   if (all_seeded_bugs) return run_seeded_bugs(batch.processes) ? 0 : 1;
+  if (seed->count() == 0 && !batch.seeded_bug.empty())
+    batch.first_seed = find_seeded_bug(batch.seeded_bug)->first_seed;
   if (minutes->count() > 0 && seeds->count() == 0) batch.seeds = UINT64_MAX - batch.first_seed;
   return run_batch(batch) ? 0 : 1;
 }

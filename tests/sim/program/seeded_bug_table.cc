@@ -37,7 +37,8 @@ bool run_seeded_bugs(unsigned processes) {
     } else {
       std::size_t space = told.find(' ');
       std::string seed = told.substr(0, space);
-      std::printf("%-44s %6s  %-24s %s\n", name(job).c_str(), seed.c_str(), told.c_str() + space + 1,
+      const std::uint64_t seeds = std::stoull(seed) - seeded_bugs()[job].first_seed + 1;
+      std::printf("%-44s %6" PRIu64 "  %-24s %s\n", name(job).c_str(), seeds, told.c_str() + space + 1,
                   seed.c_str());
       ++killed;
     }

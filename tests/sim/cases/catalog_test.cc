@@ -1,0 +1,41 @@
+#include <catch2/catch.hpp>
+#include <string>
+
+#include "tests/sim/seeded_bugs.h"
+#include "tests/sim/world.h"
+
+namespace holdfast::sim {
+namespace {
+
+TEST_CASE("no world with a catalog violates an invariant") {
+  constexpr std::uint64_t kWorlds = HOLDFAST_SIM_SEEDS / 4;
+  Figures figures{};
+  for (std::uint64_t seed = kFirstCatalogSeed; seed < kFirstCatalogSeed + kWorlds; ++seed) {
+    INFO("replay: holdfast-sim --seed " << seed << " --trace");
+    const WorldResult result = World(seed, draw_options(seed)).run();
+    REQUIRE((result.failure ? result.failure->what : "") == "");
+    for (std::size_t i = 0; i < kFigures; ++i) figures[i] += result.figures[i];
+  }
+  // Each rule must have been exercised. A build with a sanitizer runs too few worlds for that.
+  constexpr std::uint64_t kLeast = kWorlds / 150 * 10;
+  for (std::size_t i = kFirstCatalogFigure; i < kFigures; ++i) {
+    INFO("figure " << name_of(static_cast<Figure>(i)));
+    CHECK(figures[i] >= kLeast);
+  }
+  CHECK(figures[static_cast<std::size_t>(Figure::kCheckpoint)] >= kLeast);
+  CHECK(figures[static_cast<std::size_t>(Figure::kRestored)] >= kLeast);
+}
+
+TEST_CASE("every seeded bug of the catalog is found") {
+  std::size_t hunted = 0;
+  for (const SeededBug& seeded_bug : seeded_bugs()) {
+    if (seeded_bug.first_seed != kFirstCatalogSeed) continue;
+    INFO("seeded bug " << seeded_bug.name << ": " << seeded_bug.story);
+    CHECK(hunt(seeded_bug).has_value());
+    ++hunted;
+  }
+  CHECK(hunted > 0);
+}
+
+}  // namespace
+}  // namespace holdfast::sim
