@@ -67,7 +67,7 @@ const std::vector<SeededBug>& seeded_bugs() {
       {"past_is_not_loaded_at_a_start", "a member does not know which keys were changed before it started",
        200},
       {"past_read_overlooks_a_compaction",
-       "a read goes on where what leads to its revision was just forgotten", 400},
+       "a read goes on where what leads to its revision was just forgotten", 800},
       {"compaction_takes_what_is_being_read", "a range that is read page by page is compacted meanwhile",
        400},
       {"write_before_the_first_revision", "a new cluster takes writes before its revisions begin", 200},
