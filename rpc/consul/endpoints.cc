@@ -175,6 +175,9 @@ namespace holdfast::rpc::http {
 bool is_consul_path(std::string_view path) {
   const std::string_view rest = path.substr(consul::kRoot.size());
   const std::string_view section = rest.substr(0, rest.find_first_of("/%"));
+  // Holdfast's own API has this section too. Consul's kinds of config entries are "mesh" or have a hyphen.
+  if (rest.starts_with("config/"))
+    return rest.starts_with("config/mesh") || rest.find('-') != std::string_view::npos;
   return std::ranges::find(consul::kSections, section) != consul::kSections.end() && !is_native_method(path);
 }
 
