@@ -83,6 +83,9 @@ class Waiting(unittest.TestCase):
                 while len(waiting) < limit:
                     waiting += [self.client.send(path, padded) for _ in range(min(limit, 1000))]
                     self.renew()
+                # A small request can overtake a large one whose body is still being read.
+                brief = self.polls[path] | {"call": {"wait": self.polls[path]["call"]["wait"] | {"maxMs": 10}}}
+                eventually(lambda: "error" in self.client.call("config/get", brief), "the connection is at its limit")
                 error = self.client.call("config/get", body)["error"]
                 self.assertEqual(error["code"], "overloaded")
                 self.assertIn(f"{MAX_WAITING_REQUESTS} waiting requests", error["message"])
