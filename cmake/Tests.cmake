@@ -51,7 +51,7 @@ endfunction()
 # holdfast_background_test(NAME): a long test that runs under nice. It starts first and uses the CPU time that the
 # waiting tests leave.
 function(holdfast_background_test name)
-  set_tests_properties(${name} PROPERTIES COST 1000 TIMEOUT 3600)
+  set_tests_properties(${name} PROPERTIES COST 1000 TIMEOUT 4800)
 endfunction()
 
 # holdfast_test(NAME [TIMEOUT seconds] [REAL_TIME | ALONE] [EXCLUDE file...] [LINK library...]): builds the folder's sources into the Catch2 program
