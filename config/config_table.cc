@@ -31,7 +31,11 @@ std::size_t count_up_to(Iterator first, Iterator last, std::size_t most) {
 
 }  // namespace
 
-KeyRange KeyRange::one(std::string_view key) { return {std::string(key), std::string(key) + '\0'}; }
+KeyRange KeyRange::one(std::string_view key) {
+  KeyRange range{std::string(key), std::string(key.size() + 1, '\0')};
+  key.copy(range.end.data(), key.size());
+  return range;
+}
 
 KeyRange KeyRange::prefix(std::string_view text) { return {std::string(text), end_of_prefix(text)}; }
 

@@ -142,6 +142,7 @@ Result<void> check_access(const Tables& tables, UserId user, std::span<const Use
 Result<void> check_access(const Tables& tables, const Command& command) {
   if (!command.author || tables.auth.mode() != auth::Mode::kOn) return {};
   Uses uses;
+  uses.found.reserve(2);  // most commands use one name and their session
   std::visit(
       [&uses](const auto& operation) {
         // What has no rule of its own, a compaction for one, concerns everybody.
