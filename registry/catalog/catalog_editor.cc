@@ -252,8 +252,7 @@ Result<void> CatalogEditor::apply(const Maintain& maintenance) {
   const std::string& service_id = maintenance.service_id;
   const bool is_of_node = service_id.empty();
   if (!is_of_node && !table_.service({node, service_id})) return unknown_service(service_id);
-  Check check{.id = is_of_node ? std::string(kNodeMaintenanceId)
-                               : std::string(kServiceMaintenancePrefix) + service_id,
+  Check check{.id = maintenance_check_id(service_id),
               .name = is_of_node ? "Node Maintenance Mode" : "Service Maintenance Mode",
               .service_id = service_id,
               .kind = Check::Kind::kMaintenance,
@@ -271,7 +270,7 @@ Result<void> CatalogEditor::apply(const Maintain& maintenance) {
 void CatalogEditor::clear_maintenance(const Key& service) {
   // The registry has cleared its flag, unless the instance was not in maintenance.
   if (instance_changes_.empty()) return;
-  remove_check({service.first, std::string(kServiceMaintenancePrefix) + service.second});
+  remove_check({service.first, maintenance_check_id(service.second)});
   refresh(service);
 }
 

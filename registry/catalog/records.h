@@ -27,13 +27,16 @@ using Shared = std::shared_ptr<const Record>;
 
 /// The check that every node with an agent has. It always passes, and is not stored.
 constexpr std::string_view kAgentCheckId = "serfHealth";
-constexpr std::string_view kNodeMaintenanceId = "_node_maintenance";
-constexpr std::string_view kServiceMaintenancePrefix = "_service_maintenance:";
 /// How long an unlisted service keeps its row.
 constexpr milliseconds kUnlistedLifetime = std::chrono::hours(24);
 constexpr std::size_t kMaxOutputBytes = 1024;
 /// Of a service, and of a node without the checks of its services.
 constexpr std::size_t kMaxChecks = 64;
+
+/// `service_id`: empty for the maintenance of the whole node.
+inline std::string maintenance_check_id(const std::string& service_id) {
+  return service_id.empty() ? "_node_maintenance" : "_service_maintenance:" + service_id;
+}
 
 struct Revisions {
   Revision created;

@@ -158,7 +158,7 @@ class DiscoveryView {
       return;
     }
     added.checks.push_back(
-        share(catalog::Check{.id = std::string(catalog::kServiceMaintenancePrefix) + added.service->id,
+        share(catalog::Check{.id = catalog::maintenance_check_id(added.service->id),
                              .name = "Service Maintenance Mode",
                              .service_id = added.service->id,
                              .kind = catalog::Check::Kind::kMaintenance,

@@ -146,7 +146,7 @@ Result<void> check_edit(const catalog::ReportProbes& edit) {
   return valid;
 }
 
-/// The sessions that the edit can end by removing their node, or by replacing or removing a check that
+/// The sessions that the edit can end by removing their node, or by changing or removing a check that
 /// belongs to no service. A node without services has no other protection.
 std::vector<LeaseId> sessions_at_risk(const catalog::Edit& edit, const catalog::CatalogTable& table) {
   std::vector<LeaseId> sessions;
@@ -159,14 +159,28 @@ std::vector<LeaseId> sessions_at_risk(const catalog::Edit& edit, const catalog::
     for (const catalog::Check& check : registration->checks) add({registration->node.name, check.id});
   } else if (const auto* const removal = std::get_if<catalog::Deregister>(&edit)) {
     if (removal->service_id.empty() || !removal->check_id.empty()) add({removal->node, removal->check_id});
+  } else if (const auto* const report = std::get_if<catalog::ReportTtl>(&edit)) {
+    if (report->status == catalog::Health::kCritical && table.check(report->check)) add(report->check);
+  } else if (const auto* const maintenance = std::get_if<catalog::Maintain>(&edit)) {
+    add({maintenance->node.name, catalog::maintenance_check_id(maintenance->service_id)});
   }
   return sessions;
+}
+
+/// A node's check also applies to the services that are registered there later. An agent reaches only its own
+/// node, but a direct registration can name the node of any host.
+bool adds_check_to_any_node(const catalog::Edit& edit) {
+  const auto* const registration = std::get_if<catalog::Register>(&edit);
+  return registration != nullptr && !registration->node.has_agent &&
+         std::any_of(registration->checks.begin(), registration->checks.end(),
+                     [](const catalog::Check& check) { return check.service_id.empty(); });
 }
 
 Result<void> check_permissions(const catalog::Edit& edit, const Tables& tables) {
   // Without an author, this is a member's own command: an anonymous client was rejected earlier.
   if (tables.auth.mode() != auth::Mode::kOn || !tables.author) return {};
   Uses uses;
+  if (adds_check_to_any_node(edit)) uses.names(Use::How::kWrite, Use::What::kServices, "");
   for (const std::string& service : catalog::services_changed_by(edit, tables.catalog))
     uses.names(Use::How::kWrite, Use::What::kServices, service);
   for (const LeaseId session : sessions_at_risk(edit, tables.catalog)) uses.lease(Use::How::kWrite, session);

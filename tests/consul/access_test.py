@@ -140,6 +140,27 @@ class Tokens(WithTokens):
                            ana.put("catalog/deregister", {"Node": node}))
         self.assertEqual([check["Status"] for check in self.client("root").instances("bank")[0]["Checks"]], ["passing", "critical"])
 
+    def test_a_user_cannot_make_the_future_services_of_another_host_critical(self):
+        ana = self.client("ana")
+        node = {"Node": "127-0-0-9", "Address": "127.0.0.9"}
+        shop, check = {"Service": {"Service": "shop"}}, {"Check": {"Name": "down", "Status": "critical"}}
+        ana.write("catalog/register", node | shop | {"Check": {"Name": "own", "ServiceID": "shop"}})
+        self.assert_denied(*(ana.put("catalog/register", node | check | more) for more in ({}, shop, {"SkipNodeUpdate": True})))
+        self.client("root").write("catalog/register", node | check)
+
+    def test_a_user_cannot_end_the_session_of_another_user_through_a_check_of_the_node(self):
+        host = self.cluster.api(self.cluster.follower(), source="127.0.0.3")
+        root, ana = (host.with_headers({"X-Consul-Token": self.token(user)}) for user in ("root", "ana"))
+        root.write("agent/check/register", {"Name": "disk", "TTL": "10m", "Status": "passing"})
+        session = root.session(Checks=["disk"])
+        root.write("kv/bank/lock", acquire=session)
+        self.assert_denied(ana.put("agent/check/fail/disk"), ana.put("agent/check/update/disk", {"Status": "critical"}),
+                           ana.put("agent/check/deregister/disk"), ana.put("agent/check/register", {"Name": "disk", "TTL": "1s"}),
+                           ana.put("catalog/deregister", {"Node": host.node_name()}))
+        self.assertEqual(root.entry("bank/lock")["Session"], session)
+        root.write("agent/check/fail/disk")
+        self.assertNotIn("Session", root.entry("bank/lock"))
+
     def test_keys_are_written_only_with_permission(self):
         ana = self.client("ana")
         self.assertIs(ana.write("kv/shop/lock", acquire=ana.session()), True)
