@@ -42,6 +42,12 @@ std::uint16_t level_of_request(const ResolveService& resolve) {
   return filters_by_details ? state::level::kHealth : state::level::kFirst;
 }
 
+std::uint16_t level_of_request(const Transact& request) {
+  // A leader below kSecondRelease rejects transactions itself, but a later leader would ignore new fields.
+  const std::uint16_t level = level_of_request(request.transaction);
+  return level == state::level::kSecondRelease ? state::level::kFirst : level;
+}
+
 std::uint16_t level_of_request(const BrowseKeys&) { return state::level::kRouting; }
 std::uint16_t level_of_request(const SearchKeys&) { return state::level::kRouting; }
 

@@ -331,6 +331,7 @@ interface Config {
     lease @5 :UInt64;               # The key's lease, or 0 if it has none.
     changedMs @6 :UInt64;           # The Unix time of the change in milliseconds, by the leader's clock. 0 if unknown.
     changedBy @7 :Text;             # The user who made the put or deletion. Empty if there was no user, or the user is unknown.
+    flags @8 :UInt64;               # The number that Consul's API stores with the value, or 0.
   }
 
   struct Delete {
@@ -457,6 +458,8 @@ interface Config {
     keepValue @3 :Bool;             # If true, the key keeps its current value. The key must exist.
     keepLease @4 :Bool;             # If true, the key keeps its current lease. The key must exist.
     previous @5 :Bool;              # If true, the step returns the entry that it replaced.
+    replaceFlags @6 :Bool;          # If true, the key's flags become `flags`. Otherwise the key keeps its flags.
+    flags @7 :UInt64;               # The number that Consul's API stores with the value. A value other than 0 implies `replaceFlags`.
   }
 
   struct StepDelete {

@@ -172,8 +172,10 @@ struct Step {
     delete :group { begin @5 :Data; end @6 :Data; }
     read :group { revision @7 :UInt64; }                 # what is read is no matter of the log; that it can be is
     transaction @8 :Transaction;
+    putWithFlags @9 :PutWithFlags;                       # level 10; another field in `put` would enlarge every step
   }
 }
+struct PutWithFlags { key @0 :Data; value @1 :Data; lease @2 :UInt64; keepValue @3 :Bool; keepLease @4 :Bool; flags @5 :UInt64; }
 
 # The outcome of a command, as a session's window keeps it.
 struct StoredReply {

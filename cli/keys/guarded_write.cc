@@ -30,7 +30,10 @@ client::Transaction guarded(Changes changes) {
   for (const KeyChange& change : changes) {
     transaction.compares.push_back(client::at_revision(change.key, change.revision));
     if (change.after) {
-      transaction.then.emplace_back(client::PutStep{change.key, change.after->value, change.after->lease});
+      client::PutStep put{change.key, change.after->value, change.after->lease};
+      // Setting flags needs feature level 10, so unchanged flags are not sent.
+      if (change.after->flags != (change.before ? change.before->flags : 0)) put.flags = change.after->flags;
+      transaction.then.emplace_back(std::move(put));
     } else {
       transaction.then.emplace_back(client::DeleteStep{change.key});
     }

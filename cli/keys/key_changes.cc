@@ -108,7 +108,7 @@ std::vector<DiffLine> line_diff(std::string_view before, std::string_view after)
 constexpr std::size_t kShownBytes = 64;
 
 std::optional<Version> version_of(const client::KeyValue* entry) {
-  return entry == nullptr ? std::nullopt : std::optional(Version{entry->value, entry->lease});
+  return entry == nullptr ? std::nullopt : std::optional(Version{entry->value, entry->lease, entry->flags});
 }
 
 std::string value_text(const std::string& value) {
@@ -136,7 +136,8 @@ std::string lines_of(const KeyChange& change) {
   const bool is_text = (!change.before || is_plain_text(change.before->value)) &&
                        (!change.after || is_plain_text(change.after->value));
   const bool same_lease = !change.before || !change.after || change.before->lease == change.after->lease;
-  if (is_text && same_lease && (has_lines(change.before) || has_lines(change.after)))
+  const bool same_flags = !change.before || !change.after || change.before->flags == change.after->flags;
+  if (is_text && same_lease && same_flags && (has_lines(change.before) || has_lines(change.after)))
     return lines_text(change);
   std::string text;
   for (const auto& [mark, version] : {std::pair("- ", &change.before), {"+ ", &change.after}}) {
@@ -144,6 +145,7 @@ std::string lines_of(const KeyChange& change) {
     text += mark + key_text(change.key) + " = " + value_text((*version)->value);
     if (!same_lease)
       text += (*version)->lease ? "  (lease " + lease_text((*version)->lease) + ")" : "  (no lease)";
+    if (!same_flags) text += "  (flags " + std::to_string((*version)->flags) + ")";
     text += "\n";
   }
   return text;
@@ -154,6 +156,7 @@ Json version_json(const std::optional<Version>& version) {
   Json json;
   set_bytes(json, "value", version->value);
   json["lease"] = lease_text(version->lease);
+  if (version->flags != 0) json["flags"] = version->flags;
   return json;
 }
 

@@ -14,6 +14,7 @@ namespace holdfast::cli {
 struct Version {
   std::string value;
   client::LeaseId lease = {};
+  std::uint64_t flags = 0;
   friend bool operator==(const Version&, const Version&) = default;
 };
 

@@ -219,7 +219,8 @@ client::KeyValue read_key_value(schema::Config::KeyValue::Reader entry) {
           entry.getVersion(),
           {entry.getLease()},
           changed,
-          string_of(entry.getChangedBy())};
+          string_of(entry.getChangedBy()),
+          entry.getFlags()};
 }
 
 client::WatchEvent read_event(schema::Config::Change::Reader change) {

@@ -55,6 +55,8 @@ void fill(Config::Step::Builder out, const client::PutStep& step) {
   put.setLease(step.lease.value);
   put.setKeepValue(step.keep_value);
   put.setKeepLease(step.keep_lease);
+  put.setReplaceFlags(step.flags.has_value());
+  put.setFlags(step.flags.value_or(0));
   put.setPrevious(step.previous);
 }
 

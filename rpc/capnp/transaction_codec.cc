@@ -185,8 +185,10 @@ class TransactReader {
       case Config::Step::PUT: {
         const auto put = in.getPut();
         reads_.push_back({{}, put.getPrevious()});
-        return state::PutStep{string_of(put.getKey()), Blob(view_of(put.getValue())), LeaseId(put.getLease()),
-                              put.getKeepValue(), put.getKeepLease()};
+        state::PutStep step{string_of(put.getKey()), Blob(view_of(put.getValue())), LeaseId(put.getLease()),
+                            put.getKeepValue(), put.getKeepLease()};
+        if (put.getReplaceFlags() || put.getFlags() != 0) step.flags = put.getFlags();
+        return step;
       }
       case Config::Step::DELETE:
         reads_.push_back({{}, in.getDelete().getPrevious()});
@@ -248,6 +250,8 @@ class TransactWriter {
     put.setLease(step.lease.value());
     put.setKeepValue(step.keep_value);
     put.setKeepLease(step.keep_lease);
+    put.setReplaceFlags(step.flags.has_value());
+    put.setFlags(step.flags.value_or(0));
     put.setPrevious((read_++)->wants_replaced);
   }
   void write(const state::DeleteStep& step, Config::Step::Builder to) {

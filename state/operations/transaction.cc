@@ -184,6 +184,13 @@ class Execution {
       if (step.keep_value) put.value = before->shared_value();
       if (step.keep_lease) put.lease = before->lease();
     }
+    if (step.flags) {
+      const config::KeyValue* const before = tables_.config.find(step.key);
+      config::KeyValue::Extras extras = before != nullptr ? before->extras() : config::KeyValue::Extras{};
+      extras.flags = *step.flags;
+      tables_.config.put(put, extras, tables_.config_moment(), tables_.config_changes);
+      return {};
+    }
     const auto done = tables_.config.put(put, tables_.config_moment(), tables_.config_changes);
     INVARIANT(done, "a put without a condition was refused");
     return {};
@@ -234,6 +241,14 @@ bool is_read_only(const Transaction& transaction) {
 
 bool has_puts(const Transaction& transaction) {
   return has_step(transaction, [](const Step& step) { return std::holds_alternative<PutStep>(step); });
+}
+
+std::uint16_t OperationTraits<Transaction>::level_of(const Transaction& transaction) {
+  const bool sets_flags = has_step(transaction, [](const Step& step) {
+    const auto* const put = std::get_if<PutStep>(&step);
+    return put != nullptr && put->flags;
+  });
+  return sets_flags ? level::kCatalog : level::kSecondRelease;
 }
 
 /// What validate() refuses can be in a log all the same; the table takes one change of a key at a revision.

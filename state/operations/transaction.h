@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -36,6 +37,7 @@ struct PutStep {
   LeaseId lease;
   bool keep_value = false;  ///< the key keeps its value, or its lease; then it must exist
   bool keep_lease = false;
+  std::optional<std::uint64_t> flags = {};  ///< if not set, the key keeps its flags
 };
 struct DeleteStep {
   config::KeyRange range;  ///< one that ends before it begins has no keys
@@ -82,7 +84,7 @@ Result<void> check_operations(const Transaction& transaction, std::size_t most);
 
 template <>
 struct OperationTraits<Transaction> {
-  static std::uint16_t level_of(const Transaction&) { return level::kSecondRelease; }
+  static std::uint16_t level_of(const Transaction& transaction);
   static Result<void> validate(const Transaction& transaction);
   // These two are in transaction_codec.cc, for the one type of message that there is.
   static void encode(const Transaction& transaction, auto to);

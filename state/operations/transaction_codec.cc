@@ -23,13 +23,18 @@ void write(const Compare& compare, schema::Compare::Builder to) {
   to.setValue(as_data(compare.value.view()));
 }
 
-void write(const PutStep& put, schema::Step::Builder to) {
-  auto out = to.initPut();
+void write_put(const PutStep& put, auto out) {
   out.setKey(as_data(put.key));
   out.setValue(as_data(put.value.view()));
   out.setLease(put.lease.value());
   out.setKeepValue(put.keep_value);
   out.setKeepLease(put.keep_lease);
+}
+void write(const PutStep& put, schema::Step::Builder to) {
+  if (!put.flags) return write_put(put, to.initPut());
+  auto out = to.initPutWithFlags();
+  write_put(put, out);
+  out.setFlags(*put.flags);
 }
 void write(const DeleteStep& remove, schema::Step::Builder to) {
   auto out = to.initDelete();
@@ -103,14 +108,21 @@ class TransactionReader {
     return steps;
   }
 
+  Result<Step> read_put(auto in, std::optional<std::uint64_t> flags) const {
+    PutStep put{string_of(in.getKey()), bytes_.part(view_of(in.getValue())),
+                LeaseId(in.getLease()), in.getKeepValue(),
+                in.getKeepLease(),      flags};
+    if (put.key.size() <= limits::kMaxKeyBytes) return Step(std::move(put));
+    return fail(Errc::kCorrupt, "a transaction puts a key that exceeds the size limit");
+  }
+
   Result<Step> read(schema::Step::Reader from, std::size_t depth) const {
     switch (from.which()) {
-      case schema::Step::PUT: {
-        const auto in = from.getPut();
-        PutStep put{string_of(in.getKey()), bytes_.part(view_of(in.getValue())), LeaseId(in.getLease()),
-                    in.getKeepValue(), in.getKeepLease()};
-        if (put.key.size() <= limits::kMaxKeyBytes) return Step(std::move(put));
-        return fail(Errc::kCorrupt, "a transaction puts a key that exceeds the size limit");
+      case schema::Step::PUT:
+        return read_put(from.getPut(), std::nullopt);
+      case schema::Step::PUT_WITH_FLAGS: {
+        const auto in = from.getPutWithFlags();
+        return read_put(in, in.getFlags());
       }
       case schema::Step::DELETE: {
         const auto in = from.getDelete();

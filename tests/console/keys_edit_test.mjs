@@ -99,6 +99,21 @@ test("a save is unknown until its value appears, and saving again does not write
   assert.equal((await get(cluster, "app/mode")).version, 2);
 });
 
+test("a rollback restores the flags of Consul's API", async (t) => {
+  const key = "app/flagged";
+  const write = (flags) =>
+    cluster.call("config/transact", { transaction: { then: [{ put: { key, value: "1", flags } }] } });
+  const { revision } = await write("18446744073709551615");
+  await write(7);
+  const page = await openPage(t, cluster, `#/keys/${key}`);
+  await link(page, "History").click();
+  await button(page, `Roll back to revision ${revision}`).click();
+  await button(dialog(page), "Roll back").click();
+  await page.getByText("Rolled back at revision").waitFor();
+  const { entries } = await cluster.call("config/get", { get: { range: { key } } });
+  assert.equal(entries[0].flags, "18446744073709551615");
+});
+
 test("any two versions are compared, also across pages, and a rollback keeps the lease", async (t) => {
   const { lease } = await cluster.call("leases/grant", { ttlMs: 600_000 });
   const revisions = [];

@@ -181,14 +181,28 @@ class Keys(ClusterTest):
         event = watch.json()
         self.assertEqual([event["type"], event["value"]], ["put", "2"])
 
-    def test_a_rollback_keeps_the_flags_and_does_not_restore_the_holder(self):
+    def test_a_rollback_restores_the_flags_but_not_the_holder(self):
         session = self.api.session()
         self.api.write("kv/setting", "1", acquire=session, flags=7)
         revision = self.api.entry("setting")["ModifyIndex"]
-        self.api.write("kv/setting", "2", release=session, flags=7)
+        self.api.write("kv/setting", "2", release=session, flags=8)
         self.cluster.ok("rollback", "setting", "--to", revision)
         entry = self.api.entry("setting")
         self.assertEqual([decoded(entry), entry["Flags"], entry.get("Session")], ["1", 7, None])
+
+    def test_a_rollback_through_any_member_restores_the_flags_of_deleted_and_held_keys(self):
+        session = self.api.session()
+        for member in self.cluster.names:
+            prefix, endpoint = f"flags/{member}/", self.cluster.endpoint(member)
+            self.api.write(f"kv/{prefix}deleted", "1", flags=2**64 - 1)
+            self.api.write(f"kv/{prefix}held", "1")
+            revision = self.api.entry(prefix + "held")["ModifyIndex"]
+            self.api.delete(f"kv/{prefix}deleted")
+            self.api.write(f"kv/{prefix}held", "1", acquire=session, flags=7)
+            done = self.cluster.run("rollback", prefix, "--prefix", "--to", revision, endpoints=endpoint, text=True)
+            self.assertIn(f"- {prefix}held = 1  (flags 7)\n+ {prefix}held = 1  (flags 0)", done.out.decode(), done)
+            self.assertEqual([(entry["Flags"], entry.get("Session")) for entry in self.api.read(f"kv/{prefix}?recurse")],
+                             [(2**64 - 1, None), (0, session)])
 
     def test_revoking_the_lease_of_a_session_ends_the_session(self):
         def leases():

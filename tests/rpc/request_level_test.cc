@@ -31,6 +31,14 @@ TEST_CASE("a request needs the level of the newest field that it sets") {
   CHECK(rpc::required_level(get) == state::level::kFirst);
   get.revision = Revision(3);
   CHECK(rpc::required_level(get) == state::level::kSecondRelease);
+
+  state::PutStep put;
+  rpc::Transact transact;
+  transact.transaction.then = {put};
+  CHECK(rpc::required_level(transact) == state::level::kFirst);
+  put.flags = 0;
+  transact.transaction.otherwise = {state::Transaction{{}, {put}, {}}};
+  CHECK(rpc::required_level(transact) == state::level::kCatalog);
 }
 
 }  // namespace holdfast::test

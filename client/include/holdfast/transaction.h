@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <initializer_list>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -50,7 +51,8 @@ struct PutStep {
   LeaseId lease = {};
   bool keep_value = false;  ///< the key keeps its value, or its lease; then it must exist
   bool keep_lease = false;
-  bool previous = false;  ///< answer with what it replaces
+  bool previous = false;                    ///< answer with what it replaces
+  std::optional<std::uint64_t> flags = {};  ///< replaces KeyValue::flags; if not set, the key keeps its flags
 };
 struct DeleteStep {
   std::string key;

@@ -96,7 +96,7 @@ interface RollbackProps {
 export function RollbackDialog({ current, target, onClose }: RollbackProps) {
   const { key, value = new Uint8Array() } = target;
   const run = async (): Promise<Outcome<Int64>> => {
-    const outcome = await compareAndSwap(key, current, value);
+    const outcome = await compareAndSwap(key, current, value, target.flags);
     if (outcome.status !== "ok") return outcome;
     if (outcome.value.saved) return { status: "ok", value: outcome.value.revision };
     const message = "The key has changed since you opened this dialog. Check the history again.";

@@ -10,6 +10,7 @@ export interface Version {
   value: Uint8Array | undefined;
   revision: Int64;
   lease: Int64;
+  flags: Int64;
   changedMs: Int64;
   changedBy: string;
 }
@@ -70,25 +71,28 @@ export type Swap = { saved: true; revision: Int64 } | { saved: false; current: E
 /**
  * Writes the value if the key is still in the state `base`, and keeps the key's lease. Otherwise returns the
  * current entry. A key that already has the value counts as saved, which makes a retry after an unknown
- * outcome safe.
+ * outcome safe. Without `flags`, the key keeps the flags that Consul's API has stored.
  */
-export async function compareAndSwap(key: Key, base: Entry | undefined, value: Uint8Array) {
+export async function compareAndSwap(key: Key, base: Entry | undefined, value: Uint8Array, flags?: Int64) {
   const range = { key: fromKey(key) };
+  const put = { key: range.key, value: fromBytes(value), keepLease: base !== undefined };
+  // Setting flags needs feature level 10, so unchanged flags are not sent.
+  const replaceFlags = flags !== undefined && flags !== (base?.flags ?? 0);
   const outcome = await call("config/transact", {
     transaction: {
       compares: [{ range, modRevision: base?.revision ?? 0 }],
-      then: [{ put: { key: range.key, value: fromBytes(value), keepLease: base !== undefined } }],
+      then: [{ put: replaceFlags ? { ...put, replaceFlags, flags } : put }],
       otherwise: [{ get: { range } }],
     },
   });
-  return outcome.status === "ok" ? toSwap(outcome.value, value) : outcome;
+  return outcome.status === "ok" ? toSwap(outcome.value, value, flags) : outcome;
 }
 
-function toSwap(result: Schemas["Config.Transacted"], value: Uint8Array): Outcome<Swap> {
+function toSwap(result: Schemas["Config.Transacted"], value: Uint8Array, flags?: Int64): Outcome<Swap> {
   if (result.succeeded) return { status: "ok", value: { saved: true, revision: result.revision } };
   const stored = result.steps[0]?.range?.entries[0];
   const current = stored && toEntry(stored);
-  if (current && sameBytes(current.value, value)) {
+  if (current && sameBytes(current.value, value) && (flags === undefined || flags === current.flags)) {
     return { status: "ok", value: { saved: true, revision: current.revision } };
   }
   return { status: "ok", value: { saved: false, current } };
