@@ -17,12 +17,17 @@ constexpr std::uint64_t id(std::string_view name) {
   return hash;
 }
 
+/// Forces id() to run at compile time, because the hooks are on hot paths.
+template <std::uint64_t kId>
+constexpr std::uint64_t kConstant = kId;
+
 /// The one that is switched on; zero: none. A process of the simulator has one thread.
 inline std::uint64_t active = 0;
 
 }  // namespace holdfast::seeded_bug
 
-#define HOLDFAST_SEEDED_BUG(name) (::holdfast::seeded_bug::active == ::holdfast::seeded_bug::id(#name))
+#define HOLDFAST_SEEDED_BUG(name) \
+  (::holdfast::seeded_bug::active == ::holdfast::seeded_bug::kConstant<::holdfast::seeded_bug::id(#name)>)
 
 #else
 

@@ -17,6 +17,9 @@ enum class Format { kText, kJson };
 /// By their numbers in a terminal's escape sequences.
 enum class Colour { kBold = 1, kRed = 31, kGreen = 32 };
 
+/// The file name that stands for standard output.
+constexpr const char* kStandardOutput = "-";
+
 /// How often a command that has nothing to print asks Output::has_reader().
 constexpr std::chrono::milliseconds kReaderCheck{200};
 

@@ -15,8 +15,6 @@ namespace holdfast::cli {
 
 namespace {
 
-constexpr const char* kStandardOutput = "-";
-
 Json to_json(const std::string& file, const client::BackupInfo& backup) {
   Json json;
   set_bytes(json, "file", file);

@@ -23,11 +23,13 @@ function(holdfast_unity_by_folder target)
   endforeach()
 endfunction()
 
-# holdfast_module(NAME [EXCLUDE file...] [LINK library...] [PRECOMPILE header...])
+# holdfast_module(NAME [ONE_UNIT] [EXCLUDE file...] [LINK library...] [PRECOMPILE header...])
 # A folder is a module: its sources go into the static library holdfast_NAME.
 # Included as "NAME/header.h" from the top of the tree. LINK is public. PRECOMPILE names the heavy headers of others.
+# ONE_UNIT: a unity build joins the subfolders too, so that their shared headers are compiled once. This suits modules
+# with small subfolders. As one unit, rpc or client would need more than 4 GB of memory.
 function(holdfast_module name)
-  cmake_parse_arguments(ARG "" "" "EXCLUDE;LINK;PRECOMPILE" ${ARGN})
+  cmake_parse_arguments(ARG "ONE_UNIT" "" "EXCLUDE;LINK;PRECOMPILE" ${ARGN})
   holdfast_sources(sources)
   foreach(excluded ${ARG_EXCLUDE})
     list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/${excluded})
@@ -41,13 +43,13 @@ function(holdfast_module name)
     set(scope INTERFACE)
   endif()
   target_include_directories(holdfast_${name} ${scope} ${PROJECT_SOURCE_DIR})
-  if(NOT PROJECT_IS_TOP_LEVEL)
+  if(ARG_ONE_UNIT OR NOT PROJECT_IS_TOP_LEVEL)
     set_target_properties(holdfast_${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 0) # all as one: the least processor time
   elseif(sources)
     holdfast_unity_by_folder(holdfast_${name})
   endif()
   target_link_libraries(holdfast_${name} ${scope} ${ARG_LINK})
-  if(ARG_PRECOMPILE)
+  if(ARG_PRECOMPILE AND NOT (ARG_ONE_UNIT AND CMAKE_UNITY_BUILD))
     target_precompile_headers(holdfast_${name} PRIVATE ${ARG_PRECOMPILE})
     if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
       # The first so that ccache can look inside; the second because GCC 12, which no longer knows KJ's headers for a

@@ -2,7 +2,7 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 # Larger units compile faster in total, but take longer to rebuild after an edit.
-set(HOLDFAST_JOINED_BYTES 130000)
+set(HOLDFAST_JOINED_BYTES 400000)
 
 # holdfast_join_sources(TARGET): in a unity build, replaces the target's sources by a few units that
 # tests/join_sources.py generates. Sources with SKIP_UNITY_BUILD_INCLUSION are compiled alone.

@@ -1,4 +1,4 @@
-holdfast_module(server EXCLUDE main.cc LINK holdfast_base holdfast_schema holdfast_net holdfast_peer holdfast_node
+holdfast_module(server ONE_UNIT EXCLUDE main.cc LINK holdfast_base holdfast_schema holdfast_net holdfast_peer holdfast_node
                 holdfast_state holdfast_storage holdfast_rpc holdfast_rpc_etcd holdfast_rpc_http holdfast_rpc_dns
                 spdlog::spdlog CLI11::CLI11 tomlplusplus::tomlplusplus holdfast_argon2 holdfast_ldns
                 holdfast_curl)

@@ -18,8 +18,6 @@ namespace holdfast::cli {
 
 namespace {
 
-constexpr const char* kStandardOutput = "-";
-
 struct ExportArguments {
   std::string prefix;
   FileFormat format = FileFormat::kJson;

@@ -37,7 +37,6 @@ struct RenderArguments {
   milliseconds command_timeout = seconds(30);
 };
 
-constexpr const char* kStandardOutput = "-";
 constexpr InputLimit kTemplateLimit{std::size_t{16} << 20U,
                                     "the limit for a template; split it into several"};
 

@@ -22,5 +22,5 @@ set_target_properties(holdfast_etcd_api PROPERTIES UNITY_BUILD OFF) # generated 
 target_include_directories(holdfast_etcd_api SYSTEM PUBLIC ${generated})
 target_link_libraries(holdfast_etcd_api PUBLIC holdfast_protobuf)
 
-holdfast_module(rpc_etcd LINK holdfast_rpc holdfast_etcd_api holdfast_net_http2
+holdfast_module(rpc_etcd ONE_UNIT LINK holdfast_rpc holdfast_etcd_api holdfast_net_http2
                 PRECOMPILE <google/protobuf/message.h> <rpc/methods.h> <rpc/etcd/api/keys.pb.h>)

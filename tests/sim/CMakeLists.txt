@@ -16,6 +16,8 @@ list(TRANSFORM faulty_disk PREPEND ${CMAKE_SOURCE_DIR}/tests/storage/)
 add_library(holdfast_simulated STATIC ${simulated} ${faulty_disk} broken_invariant.cc)
 holdfast_unity_by_folder(holdfast_simulated)
 target_compile_definitions(holdfast_simulated PUBLIC HOLDFAST_SIMULATION PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
+# Compiling the simulator takes several times as long as running its tests.
+target_compile_options(holdfast_simulated PRIVATE $<$<CONFIG:Release>:-O1>)
 target_include_directories(holdfast_simulated PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(holdfast_simulated PUBLIC holdfast_schema tl::expected SQLite::SQLite3 Threads::Threads
                       PRIVATE holdfast_warnings)
@@ -26,6 +28,7 @@ file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc ${CMAKE_CUR
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/broken_invariant.cc)
 add_library(holdfast_sim STATIC ${sources})
 holdfast_join_sources(holdfast_sim)
+target_compile_options(holdfast_sim PRIVATE $<$<CONFIG:Release>:-O1>)
 target_link_libraries(holdfast_sim PUBLIC holdfast_simulated PRIVATE holdfast_warnings)
 
 add_subdirectory(program)

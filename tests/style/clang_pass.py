@@ -32,12 +32,18 @@ DEFINED = {
 }
 LEFT_OUT = re.compile(r"/package/")
 OWN_INCLUDE = re.compile(r'^#include (?:"|<(?=holdfast/))([^>"]+)', re.M)
-BATCH_BYTES = 400_000
+BATCH_BYTES = 1_200_000
+OWN_BATCH = "cli/keys"  # private functions of cli/ would hide its to_text() and to_json()
 CHECKED_ALONE = 25  # how many of the most recently changed sources
 
 
 def definitions(name):
     return tuple(word for folder, words in DEFINED.items() if name.startswith(folder) for word in words)
+
+
+def kind_of(folder):
+    """Only folders of the same kind share a batch."""
+    return folder.startswith("tests"), definitions(folder), folder == OWN_BATCH
 
 
 class Tree:
@@ -60,11 +66,11 @@ class Tree:
             if (name not in self.exempt) == tidy and (tidy or name.endswith(".cc")):
                 (alone if self.cannot_be_joined(name) else folders[os.path.dirname(name)]).append(name)
         batches, size, kind = [[name] for name in alone], 0, None
-        for folder, names in sorted(folders.items(), key=lambda item: (item[0].startswith("tests"), item[0])):
+        for folder, names in sorted(folders.items(), key=lambda item: (kind_of(item[0]), item[0])):
             added = sum(len(self.texts[name]) for name in names)
-            if size + added > BATCH_BYTES or kind != (folder.startswith("tests"), definitions(folder)):
+            if size + added > BATCH_BYTES or kind != kind_of(folder):
                 batches.append([])
-                size, kind = 0, (folder.startswith("tests"), definitions(folder))
+                size, kind = 0, kind_of(folder)
             batches[-1] += names
             size += added
         return batches

@@ -86,7 +86,7 @@ kj::Promise<Error> open_tagged(auto call, kj::Own<TaggedWatcher> watcher, WatchR
 }
 
 template <typename Interface>
-typename Interface::Client service_of(Client& client) {
+typename Interface::Client local_service(Client& client) {
   auto service =
       kj::heap<ApiService>(kj::addRef(*client.connection), capnp::typeId<Interface>(), Reach::kCluster);
   return capnp::Capability::Client(kj::mv(service)).castAs<Interface>();
@@ -97,8 +97,8 @@ class WatchOpener {
  public:
   explicit WatchOpener(const StreamRequest& request)
       : request_(request),
-        config_(service_of<schema::Config>(request.client)),
-        registry_(service_of<schema::Registry>(request.client)) {}
+        config_(local_service<schema::Config>(request.client)),
+        registry_(local_service<schema::Registry>(request.client)) {}
 
   /// Resolves with the error that ends the watch. The promise may outlive this object.
   kj::Promise<Error> open(WatchRequest::Reader watch) {

@@ -5,8 +5,8 @@
 namespace holdfast::rpc::etcd {
 
 TEST_CASE("what this version does not know is told as gRPC's own servers tell it") {
-  CHECK(unknown_method("/etcdserverpb.None/Range").message == "unknown service etcdserverpb.None");
-  CHECK(unknown_method("no path").code == Code::kUnimplemented);
+  CHECK(etcd::unknown_method("/etcdserverpb.None/Range").message == "unknown service etcdserverpb.None");
+  CHECK(etcd::unknown_method("no path").code == Code::kUnimplemented);
   CHECK(find_method("/etcdserverpb.KV/None") == nullptr);
 }
 
