@@ -4,9 +4,11 @@ if(NOT TARGET holdfastd OR NOT TARGET holdfast)
 endif()
 
 set(names)
-foreach(check test vet staticcheck gofmt)
+foreach(check build test vet staticcheck gofmt)
   add_test(NAME "sdk go: ${check}" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check.sh ${check})
   list(APPEND names "sdk go: ${check}")
 endforeach()
 set_tests_properties(${names} PROPERTIES LABELS sdk TIMEOUT 900 ENVIRONMENT
                                          "HOLDFAST_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+set_tests_properties("sdk go: build" PROPERTIES FIXTURES_SETUP sdk_go)
+set_tests_properties("sdk go: test" PROPERTIES FIXTURES_REQUIRED sdk_go)

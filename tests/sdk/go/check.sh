@@ -1,5 +1,5 @@
 #!/bin/sh
-# Checks the Go SDK and the programs that use it. Usage: check.sh test|vet|staticcheck|gofmt
+# Checks the Go SDK and the programs that use it. Usage: check.sh build|test|vet|staticcheck|gofmt
 set -eu
 cd "$(dirname "$0")/../../.."
 export GO111MODULE=on GOPROXY=off GOFLAGS='-mod=mod -buildvcs=false'
@@ -11,6 +11,11 @@ in_each_module() {
 }
 
 case "${1-}" in
+  build)
+    # Fills Go's build cache. Tests that start together would otherwise each compile the standard library.
+    cd tests/sdk/go
+    CGO_ENABLED=1 go build -race -o /dev/null .
+    ;;
   test)
     cd client/go
     CGO_ENABLED=1 go test -race -vet=off -count=1 -timeout=10m ./...
@@ -31,7 +36,7 @@ case "${1-}" in
     test -z "$difference"
     ;;
   *)
-    echo "usage: $0 test|vet|staticcheck|gofmt" >&2
+    echo "usage: $0 build|test|vet|staticcheck|gofmt" >&2
     exit 2
     ;;
 esac
