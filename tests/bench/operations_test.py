@@ -142,7 +142,7 @@ class Failover(unittest.TestCase):
     def test_a_cluster_that_does_not_come_back_is_not_a_success(self):
         with Cluster(members=1) as cluster:
             done = bench(cluster, "failover", "--kill", cluster.servers["n1"].pid, "--kill-after", "0.2", "--duration", "0.6",
-                         "--call-timeout", 100)
+                         "--call-timeout", 5000)
             self.assertEqual(done.returncode, 1, done)
             self.assertIn(b"writes did not recover after the signal", done.stderr)
             self.assertGreater(json.loads(done.stdout.decode().splitlines()[-1])["gap_after_kill_us"], 300_000)

@@ -43,7 +43,7 @@ def free_ports(count):
     sockets = [socket.socket() for _ in range(count)]
     for one in sockets:
         one.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        one.bind(("127.0.0.1", 0))
+        one.bind(("", 0))  # Reserves the port on 127.0.0.2 and the other loopback addresses too.
     KEPT.extend(sockets)
     return [one.getsockname()[1] for one in sockets]
 
