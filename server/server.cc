@@ -210,6 +210,7 @@ Result<void> Server::make_node() {
   node_options.client_endpoint = client_endpoint_;
   node_options.hold_feature_level = options_.hold_feature_level;
   node_options.history = options_.history;
+  node_options.checkpoint_interval = options_.checkpoint_interval;
   apply_memory_budget(memory_, node_options);
   node_options.wall_clock = unix_time;
   node_options.outdated = [](const Error&) { _exit(kCannotRun); };

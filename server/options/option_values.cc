@@ -107,6 +107,12 @@ Applied apply_history_size(const std::string& text, Options& options) {
   return {};
 }
 
+Applied apply_checkpoint_interval(const std::string& text, Options& options) {
+  Applied applied = apply_duration(text, std::chrono::seconds(1), options.checkpoint_interval);
+  if (!applied || options.checkpoint_interval <= std::chrono::hours(1)) return applied;
+  return fail(Errc::kInvalidArgument, text + " is too long; the maximum is 1h");
+}
+
 Applied apply_max_memory(const std::string& text, Options& options) {
   constexpr std::uint64_t kMinBytes = 16 * limits::kMiB;
   const auto size = parse_size(text);
@@ -328,6 +334,9 @@ std::vector<OptionValue> options_of_data() {
        "Maximum size of the key history, for example 512MiB. 0 disables the limit. A cluster created by "
        "version 0.1.0 keeps all history until you set this option or --history-age [1GiB]",
        apply_history_size},
+      {"checkpoint-interval", "DURATION",
+       "Time between checkpoints of the state, from 1s to 1h. Heavy writes cause earlier checkpoints [5s]",
+       apply_checkpoint_interval},
       {"vacuum", "", "Shrink the database files at startup to reclaim unused disk space",
        [](const std::string& text, Options& options) { return apply_switch(text, options.vacuum); }},
   };

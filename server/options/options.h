@@ -97,6 +97,7 @@ struct Options {
   bool accept_older_copy = false;   ///< trust the data directory though others know it to be an older copy
   bool hold_feature_level = false;  ///< so that the version before can come back
   node::HistoryLimits history;
+  milliseconds checkpoint_interval{5000};
   std::optional<std::uint64_t> max_memory;  ///< in bytes; 0: no limit; not given: the system's limit
   bool vacuum = false;                      ///< make the files small before it starts
   std::filesystem::path restore;            ///< found the cluster with this backup; at the first boot only

@@ -88,6 +88,7 @@ TEST_CASE("every option can come from each of the three places") {
       {"handshake-timeout", "3s"},
       {"history-age", "12h"},
       {"history-size", "512MiB"},
+      {"checkpoint-interval", "1m"},
       {"max-memory", "2GiB"},
       {"restore", "F"},
       {"slow", "250ms"},
@@ -135,6 +136,7 @@ TEST_CASE("every option can come from each of the three places") {
     CHECK(options.requests.leader_patience == milliseconds(6000));
     CHECK(options.handshake_timeout == milliseconds(3000));
     CHECK(options.history.age == std::chrono::hours(12));
+    CHECK(options.checkpoint_interval == std::chrono::minutes(1));
     CHECK(options.history.bytes == 512u << 20);
     CHECK(options.restore == "F");
     CHECK(options.slow == milliseconds(250));
@@ -224,6 +226,8 @@ TEST_CASE("what is wrong is named where it was given") {
       {{"--watch-progress-interval", "5ms"}, {}, {"--watch-progress-interval", "the minimum is 100ms"}},
       {{"--history-age", "10"}, {}, {"--history-age", "10", "use 500ms"}},
       {{"--max-memory", "512KiB"}, {}, {"--max-memory", "at least 16MiB"}},
+      {{"--checkpoint-interval", "10ms"}, {}, {"--checkpoint-interval", "10ms", "minimum"}},
+      {{"--checkpoint-interval", "2h"}, {}, {"--checkpoint-interval", "2h", "maximum is 1h"}},
       {{"--history-size", "1gb"}, {}, {"--history-size", "1gb", "GiB"}},
       {{"--restore", ""}, {}, {"--restore"}},
       {{"--restore", "F", "--join", "h:1"}, {}, {"--restore", "--join"}},
