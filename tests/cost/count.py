@@ -91,8 +91,9 @@ class CountedCluster(WithUsers):
         # Few heartbeats, and no elections but the first, which n1 repeats if several stood in it: the slower the machine, the
         # more of them there would be to count.
         patience = "3s" if name == "n1" else "60s"
+        # The only checkpoint is the one at shutdown. Each periodic checkpoint would add 4% to a put.
         return ["valgrind", "--tool=callgrind", "--callgrind-out-file=/dev/null", *super().server_words(name),
-                "--election-timeout", patience, "--heartbeat-interval", "500ms"]
+                "--election-timeout", patience, "--heartbeat-interval", "500ms", "--checkpoint-interval", "1h"]
 
     def await_ready(self, name):
         def ready():
@@ -135,21 +136,23 @@ def run(loads, users=False, options=()):
 
 
 def count():
-    """Six runs: one with a burst of puts, and five with many puts, gets, puts of a user, audited puts, or locks besides. What a start,
-    an end, a first burst and an image cost is in all of them. Returns: instructions an operation."""
+    """Returns: the instructions per operation. A run with only one burst is subtracted from each run, which removes the cost of startup,
+    shutdown and the first burst. Users change that cost, so they have their own short run."""
     first, puts, gets = ("put", BURST), ("put", PUTS), ("get", GETS)
     # One after the other: members that wait for a core tear their bursts, and miss their timeouts.
     bare, written, read, by_user = run([first]), run([first, puts]), run([first, gets]), run([first, puts], users=True)
+    bare_with_users = run([first], users=True)
     locked = run([first, ("lock", LOCKS)])
     audited = run([first, puts], options=("--audit-log", os.devnull))
 
-    def each(more, role, operations):
-        return round((more[role] - bare[role]) / operations)
+    def each(more, role, operations, less=bare):
+        return round((more[role] - less[role]) / operations)
     return {"put_leader": each(written, "leader", PUTS), "put_follower": each(written, "follower", PUTS),
             "get_leader": each(read, "leader", GETS),
             "lock_leader": each(locked, "leader", LOCKS), "lock_follower": each(locked, "follower", LOCKS),
             "put_leader" + WITH_AUDIT: each(audited, "leader", PUTS),
-            "put_leader" + WITH_USERS: each(by_user, "leader", PUTS), "put_follower" + WITH_USERS: each(by_user, "follower", PUTS)}
+            "put_leader" + WITH_USERS: each(by_user, "leader", PUTS, bare_with_users),
+            "put_follower" + WITH_USERS: each(by_user, "follower", PUTS, bare_with_users)}
 
 
 def compiler():
