@@ -33,7 +33,8 @@ DEFINED = {
 LEFT_OUT = re.compile(r"/package/")
 OWN_INCLUDE = re.compile(r'^#include (?:"|<(?=holdfast/))([^>"]+)', re.M)
 BATCH_BYTES = 1_200_000
-OWN_BATCH = "cli/keys"  # private functions of cli/ would hide its to_text() and to_json()
+# The private functions of cli/ would hide those of cli/keys, and the headers of tests/storage reuse names of other tests.
+OWN_BATCHES = ("cli/keys", "tests/storage")
 CHECKED_ALONE = 25  # how many of the most recently changed sources
 
 
@@ -43,7 +44,7 @@ def definitions(name):
 
 def kind_of(folder):
     """Only folders of the same kind share a batch."""
-    return folder.startswith("tests"), definitions(folder), folder == OWN_BATCH
+    return folder.startswith("tests"), definitions(folder), folder if folder in OWN_BATCHES else ""
 
 
 class Tree:

@@ -9,7 +9,7 @@ namespace holdfast::test {
 
 namespace {
 
-std::string text_of(const std::uint8_t* bytes, std::size_t size) {
+std::string copy_of(const std::uint8_t* bytes, std::size_t size) {
   return {reinterpret_cast<const char*>(bytes), size};
 }
 
@@ -33,7 +33,7 @@ struct Http2Client::Callbacks {
                        std::size_t name_size, const std::uint8_t* value, std::size_t value_size, std::uint8_t,
                        void* user) {
     Answer& answer = client(user).answers[frame->hd.stream_id];
-    answer.fields.emplace_back(text_of(name, name_size), text_of(value, value_size));
+    answer.fields.emplace_back(copy_of(name, name_size), copy_of(value, value_size));
     if (answer.fields.back().first == ":status") {
       answer.status = static_cast<unsigned>(std::stoul(answer.fields.back().second));
     }
@@ -41,7 +41,7 @@ struct Http2Client::Callbacks {
   }
   static int on_data(nghttp2_session*, std::uint8_t, Number number, const std::uint8_t* bytes,
                      std::size_t size, void* user) {
-    client(user).answers[number].body += text_of(bytes, size);
+    client(user).answers[number].body += copy_of(bytes, size);
     return 0;
   }
   static int on_close(nghttp2_session*, Number number, std::uint32_t error, void* user) {
@@ -146,7 +146,7 @@ void Http2Client::received(std::string_view bytes) {
 void Http2Client::fill(std::string& out) {
   const std::uint8_t* bytes = nullptr;
   for (ssize_t size = 0; (size = nghttp2_session_mem_send(session_, &bytes)) > 0;) {
-    out += text_of(bytes, static_cast<std::size_t>(size));
+    out += copy_of(bytes, static_cast<std::size_t>(size));
   }
 }
 
