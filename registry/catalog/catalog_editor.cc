@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/seeded_bug.h"
+#include "base/text.h"
 
 namespace holdfast::catalog {
 
@@ -12,6 +13,20 @@ namespace {
 
 tl::unexpected<Error> unknown_service(const std::string& id) {
   return fail(Errc::kInstanceNotFound, "Unknown service ID \"" + id + "\"");
+}
+
+tl::unexpected<Error> unknown_node(const std::string& name) {
+  return fail(Errc::kInstanceNotFound,
+              "Missing node registration for \"" + name +
+                  "\"; /v1/catalog/nodes lists the nodes, and a client's node is named after its address");
+}
+
+/// Keeps the last report's output, as Consul does.
+std::string expired_output(const std::string& last) {
+  constexpr std::size_t kSpareBytes = 64;
+  if (last.empty()) return "TTL expired";
+  return "TTL expired (last output before timeout follows): " +
+         abbreviated(last, kMaxOutputBytes - kSpareBytes);
 }
 
 bool mentions(const Register& registration, const std::string& check_id) {
@@ -69,8 +84,7 @@ std::vector<std::string> services_changed_by(const Edit& edit, const CatalogTabl
 
 Result<void> CatalogEditor::check_registration(const Register& registration) const {
   const std::string& node = registration.node.name;
-  if (registration.node.address.empty() && !table_.node(node))
-    return fail(Errc::kInstanceNotFound, "Missing node registration");
+  if (registration.node.address.empty() && !table_.node(node)) return unknown_node(node);
   const Service* const service = registration.service.empty() ? nullptr : &registration.service.front();
   const Shared<Service> old = service != nullptr ? table_.service({node, service->id}) : nullptr;
   if (old && registration.node.has_agent) {
@@ -285,7 +299,7 @@ void CatalogEditor::expire(std::size_t most) {
     }
     Check check = *table_.check(key);
     if (due == CatalogTable::Due::kTtlExpiry) {
-      check.output = "TTL expired";
+      check.output = expired_output(check.output);
       set_status(key, std::move(check), Health::kCritical);
     } else {
       set_unlisted({key.first, check.service_id}, true);
@@ -349,7 +363,7 @@ void CatalogEditor::take_address(const std::string& address, std::uint16_t port)
 
 Result<void> CatalogEditor::add_session(LeaseId id, Session session, const std::string& agent_address) {
   const Shared<Node> node = table_.node(session.node);
-  if (!node && agent_address.empty()) return fail(Errc::kInstanceNotFound, "Missing node registration");
+  if (!node && agent_address.empty()) return unknown_node(session.node);
   const bool has_agent = !agent_address.empty() || node->has_agent;
   for (const auto* const checks : {&session.node_checks, &session.service_checks}) {
     for (const std::string& check_id : *checks) {

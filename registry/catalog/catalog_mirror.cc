@@ -70,10 +70,13 @@ void CatalogEditor::mirror(const Key& key, const Service& service) {
   instance.tags = service.tags;
   std::erase(instance.tags, "");
   instance.metadata = service.meta;
-  instance.weight = service.passing_weight;
+  instance.strict_health = std::ranges::find(service.tags, kStrictHealthTag) != service.tags.end();
   for (const Key& owner : {key, Key(key.first, "")}) {
     for (const Shared<Check>& check : table_.checks_of(owner)) add_health(*check, instance);
   }
+  // Zero would drain the instance, but it is also the default if a client sets only the passing weight.
+  instance.weight =
+      instance.health == Health::kWarning ? std::max(service.warning_weight, 1U) : service.passing_weight;
 
   const std::size_t first = instance_changes_.size();
   registry_.put(service.name, std::move(instance), at_, instance_changes_);
@@ -96,7 +99,7 @@ void CatalogEditor::update_visibility(const Key& key, const Service& service, bo
   const registry::InstanceKey instance(service.name, instance_id(key));
   const registry::Instance* const present = registry_.find(instance.first, instance.second);
   if (present == nullptr) return;
-  const bool is_fallback = fails_open && present->has_passed;
+  const bool is_fallback = fails_open && present->has_passed && !present->strict_health;
   registry_.set_removed(instance, service.unlisted_since && !is_fallback, at_, instance_changes_);
 }
 

@@ -27,6 +27,8 @@ using Shared = std::shared_ptr<const Record>;
 
 /// The check that every node with an agent has. It always passes, and is not stored.
 constexpr std::string_view kAgentCheckId = "serfHealth";
+/// A service with this tag has Instance::strict_health. Every client can set tags, but not new fields.
+constexpr std::string_view kStrictHealthTag = "holdfast-strict-health";
 /// How long an unlisted service keeps its row.
 constexpr milliseconds kUnlistedLifetime = std::chrono::hours(24);
 constexpr std::size_t kMaxOutputBytes = 1024;

@@ -94,14 +94,6 @@ catalog::Probe read_probe(const Fields& fields, CheckKind kind, std::string targ
 
 }  // namespace
 
-bool is_empty_check(const Fields& fields) {
-  const auto is_set = [&fields](std::string_view name) { return fields.is_set(name); };
-  return std::ranges::none_of(kUnsupportedChecks, is_set) && !is_set("HTTP") && !is_set("TCP") &&
-         !is_set("GRPC") && read_span(fields, "TTL") == milliseconds(0) &&
-         read_span(fields, "Interval") == milliseconds(0) && !is_set("Name") && !is_set("CheckID") &&
-         !is_set("Status") && read_span(fields, "DeregisterCriticalServiceAfter") == milliseconds(0);
-}
-
 catalog::Health read_status(const Fields& fields) {
   const std::string status = fields.text("Status");
   if (status == "passing") return catalog::Health::kPassing;

@@ -9,8 +9,6 @@
 /// Reads checks from requests. Problems are recorded in the Fields.
 namespace holdfast::rpc::consul {
 
-/// Whether the object defines no check. Clients send such objects for services without checks.
-bool is_empty_check(const Fields& fields);
 /// Reads everything but the ID and the service. `origin`: the address that the request came from.
 catalog::Check read_agent_check(const Fields& fields, const IpAddress& origin);
 /// Reads the field Status. A missing status is critical.

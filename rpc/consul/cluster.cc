@@ -7,8 +7,8 @@ namespace holdfast::rpc::consul {
 
 namespace {
 
-/// The version of Consul whose behavior this API follows.
-constexpr std::string_view kConsulVersion = "1.7.3";
+/// Nomad schedules jobs with services only on hosts whose Consul reports at least this version.
+constexpr std::string_view kConsulVersion = "1.8.0";
 // Consul's numbers for the status of a member.
 constexpr int kMemberAlive = 1;
 constexpr int kMemberFailed = 4;

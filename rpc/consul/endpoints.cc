@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <array>
 
-#include "base/letter_case.h"
 #include "base/text.h"
 #include "rpc/http/answer.h"
 #include "rpc/http/request_body.h"
@@ -155,10 +154,7 @@ Sent check_and_dispatch(Exchange& exchange, const http::HttpRequest& request) {
   const std::string_view host = http::find_header(request.headers, "Host").value_or("");
   if (std::string refusal = http::refusal_of_host(host, exchange.client().access); !refusal.empty())
     return exchange.send_text(403, std::move(refusal));
-  if (const std::string datacenter = exchange.text("dc");
-      !datacenter.empty() && lower_case(datacenter) != kDatacenter)
-    return exchange.send_text(500,
-                              "No path to datacenter; the only datacenter is " + std::string(kDatacenter));
+  if (auto refused = exchange.refuse_datacenter(exchange.text("dc"))) return *std::move(refused);
   const std::string_view encoded = request.path.substr(kRoot.size());
   const auto path = kj::decodeBinaryUriComponent(kj::arrayPtr(encoded.data(), encoded.size()));
   if (path.hadErrors)
@@ -186,8 +182,9 @@ kj::Promise<void> serve_consul(Client& client, const HttpRequest& request, Respo
   auto served = read_body(request.body, exchange->body(), max_body_bytes(client))
                     .then([&client, &request, &exchange = *exchange](bool is_complete) {
                       if (is_complete) return consul::check_and_dispatch(exchange, request);
-                      return exchange.send_text(413, "the request exceeds the limit of " +
-                                                         std::to_string(max_body_bytes(client)) + " bytes");
+                      return exchange.send_error(
+                          {Errc::kLimitExceeded, "the body exceeds the limit of " +
+                                                     std::to_string(max_body_bytes(client)) + " bytes"});
                     });
   return served.attach(kj::mv(exchange));
 }

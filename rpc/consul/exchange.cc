@@ -136,6 +136,11 @@ void Exchange::reject(std::string problem) {
   if (problem_.empty()) problem_ = std::move(problem);
 }
 
+std::optional<Sent> Exchange::refuse_datacenter(const std::string& name) {
+  if (name.empty() || lower_case(name) == kDatacenter) return std::nullopt;
+  return send_text(500, "No path to datacenter; the only datacenter is " + std::string(kDatacenter));
+}
+
 // --- Calls
 
 CallOptions Exchange::call_options() const {
@@ -242,7 +247,8 @@ Sent Exchange::send_error(const Error& error) {
     case Errc::kInvalidArgument:
       return send_text(400, error.message);
     case Errc::kLimitExceeded:
-      return send_text(413, error.message);
+      // Terraform and OpenTofu look for "too large", and then split their state into several keys.
+      return send_text(413, "Request too large: " + error.message);
     case Errc::kInvalidToken:
       return send_text(403, "ACL not found");
     case Errc::kNotLoggedIn:

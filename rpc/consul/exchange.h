@@ -46,6 +46,8 @@ class Exchange {
   Fields fields(const Json& object) { return {object, problem_}; }
   void reject(std::string problem);
   const std::string& problem() const { return problem_; }
+  /// Sends an error if the request names another datacenter. Returns: none if the request can continue.
+  std::optional<Sent> refuse_datacenter(const std::string& name);
 
   /// The client's address, which a trusted proxy may have supplied.
   const IpAddress& origin() const { return origin_; }

@@ -25,6 +25,11 @@ bool is_same_field(std::string_view given, std::string_view name) {
   return matched == name.size();
 }
 
+bool is_set_value(const Json& value) {
+  if (value.is_string()) return !value.get_ref<const std::string&>().empty();
+  return value.is_boolean() ? value.get<bool>() : !value.empty();
+}
+
 const Json& missing_object() {
   static const Json null;
   return null;
@@ -87,9 +92,14 @@ const Json* Fields::find(std::string_view name, Json::value_t type, std::string_
 
 bool Fields::is_set(std::string_view name) const {
   const Json* const value = find(name);
-  if (value == nullptr) return false;
-  if (value->is_string()) return !value->get_ref<const std::string&>().empty();
-  return value->is_boolean() ? value->get<bool>() : !value->empty();
+  return value != nullptr && is_set_value(*value);
+}
+
+bool Fields::is_empty() const {
+  return std::all_of(object_->begin(), object_->end(), [](const Json& value) {
+    return !is_set_value(value) || value == 0 ||
+           (value.is_string() && parse_go_duration(value.get_ref<const std::string&>()) == nanoseconds(0));
+  });
 }
 
 std::string Fields::text(std::string_view name) const {
@@ -118,9 +128,12 @@ std::optional<nanoseconds> Fields::duration(std::string_view name) const {
     return nanoseconds(std::llround(value.get<double>()));
   const auto parsed =
       value.is_string() ? parse_go_duration(value.get_ref<const std::string&>()) : std::nullopt;
-  if (!parsed)
+  if (!parsed) {
+    const std::string given =
+        value.is_string() ? ", not \"" + abbreviated(value.get<std::string>()) + '"' : "";
     reject("Request decode failed: " + std::string(name) +
-           " must be a duration, such as \"10s\" or \"1m30s\"");
+           " must be a duration such as \"10s\" or \"1m30s\"" + given);
+  }
   return parsed;
 }
 

@@ -31,6 +31,8 @@ class Fields {
   bool has(std::string_view name) const { return find(name) != nullptr; }
   /// Whether the field has a value other than "", [], {} and false.
   bool is_set(std::string_view name) const;
+  /// Whether every field, known or not, is unset or zero. Clients send such an object for "none".
+  bool is_empty() const;
   std::string text(std::string_view name) const;
   bool boolean(std::string_view name) const;
   std::uint64_t number(std::string_view name, std::uint64_t most = std::numeric_limits<std::uint64_t>::max(),

@@ -18,7 +18,8 @@ catalog::Service read_service(const Fields& fields, std::string_view name_field)
                            .tags = fields.texts("Tags"),
                            .meta = fields.pairs("Meta"),
                            .enables_tag_override = fields.boolean("EnableTagOverride")};
-  if (service.name.empty()) fields.reject("Missing service name");
+  if (service.name.empty())
+    fields.reject("Missing service name; set " + std::string(name_field) + " in the service's object");
   if (service.id.empty()) service.id = service.name;
   if (const std::string kind = fields.text("Kind"); !kind.empty() && kind != "typical")
     fields.reject("the service mesh is not supported; remove Kind");
@@ -97,11 +98,15 @@ catalog::Check read_catalog_check(const Fields& fields) {
 
 Sent register_service(Exchange& exchange) {
   const Fields fields = exchange.fields();
+  if (!fields.has("Name") && (fields.has("Service") || fields.has("Services")))
+    fields.reject(
+        "Missing service name; send one service without an enclosing \"service\" object, or pass the file to "
+        "\"consul services register\"");
   catalog::Register registration{exchange.agent_node(), {read_service(fields, "Name")}};
   registration.replaces_checks = exchange.boolean("replace-existing-checks");
   const catalog::Service& service = registration.service.front();
   std::vector<Fields> checks = check_objects(fields);
-  std::erase_if(checks, is_empty_check);
+  std::erase_if(checks, [](const Fields& check) { return check.is_empty(); });
   for (const Fields& definition : checks) {
     catalog::Check& check = registration.checks.emplace_back(read_agent_check(definition, exchange.origin()));
     check.service_id = service.id;
@@ -152,6 +157,7 @@ Sent update_check(Exchange& exchange) {
 
 Sent register_in_catalog(Exchange& exchange) {
   const Fields fields = exchange.fields();
+  if (auto refused = exchange.refuse_datacenter(fields.text("Datacenter"))) return *std::move(refused);
   catalog::Register registration{{.name = fields.text("Node"),
                                   .address = fields.text("Address"),
                                   .id = fields.text("ID"),
@@ -180,6 +186,7 @@ Sent register_in_catalog(Exchange& exchange) {
 
 Sent deregister_from_catalog(Exchange& exchange) {
   const Fields fields = exchange.fields();
+  if (auto refused = exchange.refuse_datacenter(fields.text("Datacenter"))) return *std::move(refused);
   if (!fields.is_set("Node")) fields.reject("Must provide Node");
   return exchange.change_catalog(
       catalog::Deregister{fields.text("Node"), fields.text("ServiceID"), fields.text("CheckID")}, true);

@@ -68,8 +68,8 @@ Sent create_session(Exchange& exchange) {
   const auto ttl = parse_go_duration(text.empty() ? "0" : text);
   if (!ttl || (ttl->count() != 0 && (*ttl < kMinSessionTtl || *ttl > kMaxSessionTtl))) {
     // Patroni looks for the first three words.
-    return exchange.send_text(
-        500, "Invalid Session TTL '" + abbreviated(text) + "', must be between [10s=24h0m0s]");
+    return exchange.send_text(500, "Invalid Session TTL '" + abbreviated(text) +
+                                       "', must be between [10s=24h0m0s] and have a unit, as in 30s");
   }
   // Clients rely on Consul's grace period: a session lasts twice its TTL.
   if (ttl->count() != 0) create.lease_ttl = 2 * std::chrono::ceil<milliseconds>(*ttl);

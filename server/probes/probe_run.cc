@@ -66,9 +66,10 @@ void ProbeRun::start() {
   const auto origin = IpAddress::parse(check_->probe.origin);
   auto target = parse_target(*check_);
   if (!origin || !target) {
-    return finish(rpc::ProbeOutcome{catalog::Health::kCritical,
-                                    origin ? "The target of the check is not a valid URL or address"
-                                           : "The address that registered the check is unknown"});
+    return finish(rpc::ProbeOutcome{
+        catalog::Health::kCritical,
+        origin ? "The target of the check is not a valid URL or address; in a password, write @ as %40"
+               : "The address that registered the check is unknown"});
   }
   origin_ = {*origin, check_->probe.is_local};
   for (const Endpoint& member : *member_endpoints_) members_.ports.insert(member.port);

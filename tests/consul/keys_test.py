@@ -7,7 +7,7 @@ import uuid
 
 from cluster import PATIENCE, eventually
 from consul_api import decoded, in_background
-from contract import Contract, holdfast_only, servers
+from contract import AGAINST_CONSUL, Contract, holdfast_only, servers
 
 EXPIRIES = {}  # role: the Future of expire_session()
 
@@ -85,6 +85,8 @@ class Requests(Contract):
     def test_the_cluster_describes_itself(self):
         agent = self.api.read("agent/self")
         self.assert_fields(agent["Config"], Datacenter="dc1", Server=True)
+        if not AGAINST_CONSUL:
+            self.assertGreaterEqual([int(part) for part in agent["Config"]["Version"].split(".")], [1, 8, 0], "Nomad requires 1.8.0")
         self.assertLessEqual({type(value) for value in agent.values()}, {dict, type(None)})
         self.assertEqual({type(value) for section in agent["Stats"].values() for value in section.values()}, {str})
         members, voters = self.api.read("agent/members"), self.api.read("operator/raft/configuration")["Servers"]
@@ -221,6 +223,11 @@ class Transactions(Contract):
         self.api.write("txn", [operation("check-index", key, Index=index), operation("delete-cas", key, Index=index),
                                operation("delete", key)])
         self.assertIsNone(self.api.entry(key))
+
+    def test_the_error_for_a_large_value_makes_terraform_split_its_state(self):
+        value = "x" * 1_600_000
+        self.assert_error(self.api.put(f"kv/{self.name}", value), 413, "too large")
+        self.assert_error(self.api.put("txn", [operation("set", self.name, value)]), 413, "too large")
 
     def test_too_many_operations_are_rejected(self):
         operations = [operation("set", f"{self.name}/{number}", "1") for number in range(129)]

@@ -71,11 +71,32 @@ class Services(WithServices):
     def test_invalid_registrations_are_rejected(self):
         self.assert_error(self.api.put("agent/service/register", {"Port": 1}), 400, "Missing service name")
         for fields in ({"Address": "0.0.0.0"}, {"Address": "::"}, {"Weights": {"Passing": 0, "Warning": 1}}, {"Port": "eighty"},
-                       {"Check": {"HTTP": "http://127.0.0.1:1/"}}, {"Check": {"TCP": "127.0.0.1:1", "Interval": "1s", **TTL}}):
+                       {"Check": {"HTTP": "http://127.0.0.1:1/"}}, {"Check": {"TCP": "127.0.0.1:1", "Interval": "1s", **TTL}},
+                       {"Check": {"URL": "http://127.0.0.1:1/"}}, {"Checks": [TTL, {"Timeout": "1s"}]}):
             self.assert_error(self.api.put("agent/service/register", {"Name": self.name, **fields}), 400)
         script = self.api.put("agent/service/register", {"Name": self.name, "Check": {"Args": ["true"], "Interval": "1s"}})
         self.assertIn(script.status, (400, 500), script)
         self.assertEqual(self.api.instances(self.name), [])
+
+    def test_a_check_with_only_zero_values_is_no_check(self):
+        self.api.register(self.name, Check={"TTL": "0s", "HTTP": "", "TLSSkipVerify": False, "Header": None, "SuccessBeforePassing": 0})
+        self.assertEqual([self.api.ids(self.name, passing=1), self.checks()], [[self.name], {}])
+
+    def test_a_request_for_another_datacenter_does_not_change_this_one(self):
+        node = {"Node": self.name, "Address": "127.0.0.3"}
+        self.assert_error(self.api.put("catalog/register", {**node, "Datacenter": "eu1"}), 500, "No path to datacenter")
+        self.assertIsNone(self.api.read(f"catalog/node/{self.name}"))
+        self.api.write("catalog/register", {**node, "Datacenter": "dc1"})
+        self.assert_error(self.api.put("catalog/deregister", {"Node": self.name, "Datacenter": "eu1"}), 500, "No path to datacenter")
+        self.assertIsNotNone(self.api.read(f"catalog/node/{self.name}"))
+
+    @holdfast_only
+    def test_errors_for_common_mistakes_name_the_fix(self):
+        self.assert_error(self.api.put("agent/service/register", {"service": {"name": self.name}}), 400, "consul services register")
+        self.assert_error(self.api.put("agent/service/register", {"Name": self.name, "Checks": [TTL, {"TTL": "1d"}]}), 400, 'not "1d"')
+        self.assert_error(self.api.request("POST", "agent/service/register", {"Name": self.name}), 404, "PUT")
+        self.assert_error(self.api.put("session/create", {"TTL": "10"}), 500, "unit")
+        self.assert_error(self.api.put("session/create", {"Node": self.name}), 500, f'"{self.name}"; /v1/catalog/nodes')
 
     @holdfast_only
     def test_unknown_fields_are_ignored_but_proxies_and_filters_are_rejected(self):

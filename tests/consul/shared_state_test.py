@@ -39,6 +39,16 @@ class Registry(unittest.TestCase):
         self.assertEqual(self.resolve("web", "--id", native_id)[0]["health"], "critical")
         self.await_dns("web", "192.0.2.3")
 
+    def test_dns_fails_open_except_to_instances_with_strict_health(self):
+        strict, lenient = self.api, self.api.at("127.0.0.3")
+        strict.register("vault", Port=8200, Tags=["holdfast-strict-health"], Check=PASSING)
+        lenient.register("vault", Port=8200, Check=PASSING)
+        self.await_dns("vault", "127.0.0.2", "127.0.0.3")
+        lenient.write("agent/check/fail/service:vault")
+        self.await_dns("vault", "127.0.0.2")
+        strict.write("agent/check/fail/service:vault")
+        self.await_dns("vault", "127.0.0.3")
+
     def test_render_and_watchers_see_registrations(self):
         watch = self.cluster.spawn("resolve", "shop", "--watch")
         self.assertEqual(watch.json()["instances"], [])

@@ -59,6 +59,18 @@ TEST_CASE_METHOD(CatalogCluster, "a service of the catalog is mirrored as an ins
   check_checkpoint();
 }
 
+TEST_CASE_METHOD(CatalogCluster, "an instance has its warning weight while it warns, but is never drained") {
+  Register registration = web("a", {check_for("a")});
+  registration.service.front().passing_weight = 10;
+  const auto [given, expected] = GENERATE(std::pair(2U, 2U), std::pair(0U, 1U));
+  registration.service.front().warning_weight = given;
+  commit(registration);
+  commit(ReportTtl{kCheckOfA, Health::kWarning});
+  CHECK(mirror("n1/a").weight == expected);
+  commit(ReportTtl{kCheckOfA});
+  CHECK(mirror("n1/a").weight == 10);
+}
+
 TEST_CASE_METHOD(CatalogCluster, "a service ID is unique on its node, across all service names") {
   commit(web("a"));
   commit(web("a", {}, "n2"));
@@ -190,6 +202,15 @@ TEST_CASE_METHOD(CatalogCluster, "an instance's health is the worst of its own a
   commit(Deregister{"n1", "", "disk"});
   CHECK(mirror("n1/a").health == Health::kWarning);
   CHECK(mirror("n1/b").health == Health::kPassing);
+}
+
+TEST_CASE_METHOD(CatalogCluster, "an expired TTL check keeps the start of its last output") {
+  commit(web("a", {check_for("a")}));
+  commit(ReportTtl{kCheckOfA, Health::kWarning, std::string(catalog::kMaxOutputBytes, 'x')});
+  pass(seconds(10));
+  const std::string output = table().check(kCheckOfA)->output;
+  CHECK(output.starts_with("TTL expired (last output before timeout follows): xxx"));
+  CHECK(output.size() <= catalog::kMaxOutputBytes);
 }
 
 TEST_CASE_METHOD(CatalogCluster, "a TTL check becomes critical one TTL after its last report") {

@@ -126,6 +126,16 @@ TEST_CASE_METHOD(TwoInstances, "the registry fails open to the unlisted instance
   CHECK(is_in_registry_list("n1"));
 }
 
+TEST_CASE_METHOD(TwoInstances, "the registry does not fail open to an unlisted instance with strict health") {
+  catalog::Register registration = web("a");
+  registration.service.front().tags = {std::string(catalog::kStrictHealthTag)};
+  commit(registration);
+  unlist_first();
+  report("n2", Health::kCritical);
+  CHECK_FALSE(is_in_registry_list("n1"));
+  check_checkpoint();
+}
+
 TEST_CASE_METHOD(TwoInstances, "registering again lists an instance and restarts its deadlines") {
   unlist_first();
   add("n1");

@@ -296,8 +296,10 @@ kj::Promise<void> serve_native_document(Client& client, const HttpRequest& reque
 }
 
 kj::Promise<void> reject_native_method(Client& client, const HttpRequest& request, Response& response) {
+  const char* const hint =
+      is_consul_path(request.path) ? "; Consul's API accepts GET, PUT and DELETE" : "; GET /v1/ lists them";
   return send_rejection(response, client.headers, ErrorFormat::kCoded, 404,
-                        "there is no method at " + abbreviated(request.path) + "; GET /v1/ lists them");
+                        "there is no method at " + abbreviated(request.path) + hint);
 }
 
 }  // namespace holdfast::rpc::http
