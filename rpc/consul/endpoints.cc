@@ -182,9 +182,7 @@ kj::Promise<void> serve_consul(Client& client, const HttpRequest& request, Respo
   auto served = read_body(request.body, exchange->body(), max_body_bytes(client))
                     .then([&client, &request, &exchange = *exchange](bool is_complete) {
                       if (is_complete) return consul::check_and_dispatch(exchange, request);
-                      return exchange.send_error(
-                          {Errc::kLimitExceeded, "the body exceeds the limit of " +
-                                                     std::to_string(max_body_bytes(client)) + " bytes"});
+                      return exchange.send_text(413, body_too_large(max_body_bytes(client)).message);
                     });
   return served.attach(kj::mv(exchange));
 }

@@ -20,4 +20,9 @@ kj::Promise<bool> read_body(kj::AsyncInputStream& in, std::string& out, std::siz
       });
 }
 
+Error body_too_large(std::size_t most) {
+  // Terraform and OpenTofu look for "too large", and then split their state into several keys.
+  return {Errc::kLimitExceeded, "the request is too large: the limit is " + std::to_string(most) + " bytes"};
+}
+
 }  // namespace holdfast::rpc::http

@@ -12,6 +12,7 @@
 #include "rpc/http/gateway/etcd_paths.h"
 #include "rpc/http/login.h"
 #include "rpc/http/origin.h"
+#include "rpc/http/request_body.h"
 #include "rpc/http/route_table.h"
 #include "rpc/http/url.h"
 #include "rpc/http/websocket.h"
@@ -101,9 +102,7 @@ kj::Promise<void> check_and_serve(Client& client, const Route& route, const Http
     return send_rejection(response, client.headers, route.errors.others, status, why);
   };
   const std::size_t most = max_body_bytes(client);
-  if (request.body.tryGetLength().orDefault(0) > most) {
-    return reject(413, "the request exceeds the limit of " + std::to_string(most) + " bytes");
-  }
+  if (request.body.tryGetLength().orDefault(0) > most) return reject(413, body_too_large(most).message);
   if (!client.access.has_api && route.ports == Ports::kClient) {
     return reject(404, "this port serves only health checks and metrics; clients are served at " +
                            client.context.identity.client_endpoint);

@@ -228,6 +228,8 @@ class Transactions(Contract):
         value = "x" * 1_600_000
         self.assert_error(self.api.put(f"kv/{self.name}", value), 413, "too large")
         self.assert_error(self.api.put("txn", [operation("set", self.name, value)]), 413, "too large")
+        # A much larger request is rejected by its header, before the body is sent.
+        self.assert_error(self.api.with_headers({"Content-Length": str(100 << 20)}).put("txn"), 413, "too large")
 
     def test_too_many_operations_are_rejected(self):
         operations = [operation("set", f"{self.name}/{number}", "1") for number in range(129)]

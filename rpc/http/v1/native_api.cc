@@ -275,11 +275,7 @@ kj::Promise<void> serve_native_method(Client& client, const HttpRequest& request
   auto read = read_body(request.body, *body, max_body_bytes(client));
   return read
       .then([&client, &request, &response, &text = *body](bool is_complete) {
-        if (!is_complete) {
-          return send_error(response, client.headers,
-                            {Errc::kLimitExceeded, "the request exceeds the limit of " +
-                                                       std::to_string(max_body_bytes(client)) + " bytes"});
-        }
+        if (!is_complete) return send_error(response, client.headers, body_too_large(max_body_bytes(client)));
         // A waiting request keeps its body, and the buffer of a chunked body is much larger than the body.
         if (text.size() < kBodyPieceBytes) text.shrink_to_fit();
         return token_of(client, request.credentials)
