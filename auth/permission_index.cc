@@ -54,7 +54,7 @@ void PermissionIndex::remove_user(UserId user, Roles roles) {
   }
 }
 
-const NameRanges* PermissionIndex::ranges_of(std::string_view role, Right::Kind kind, unsigned bit) const {
+const NameRanges* PermissionIndex::ranges_of(const std::string& role, Right::Kind kind, unsigned bit) const {
   const auto found = roles_.find(role);
   if (found == roles_.end() || static_cast<std::size_t>(kind) >= kKinds) return nullptr;
   return &found->second[static_cast<std::size_t>(kind) * kBits + std::countr_zero(bit)];

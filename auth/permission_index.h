@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "auth/name_ranges.h"
@@ -49,11 +50,11 @@ class PermissionIndex {
   static constexpr std::size_t kBits = 3;
 
   /// Null if there is no such role or kind.
-  const NameRanges* ranges_of(std::string_view role, Right::Kind kind, unsigned bit) const;
+  const NameRanges* ranges_of(const std::string& role, Right::Kind kind, unsigned bit) const;
   bool covers(Roles roles, Right::Kind kind, unsigned bit, std::string_view begin,
               std::string_view end) const;
 
-  std::map<std::string, std::array<NameRanges, kKinds * kBits>, std::less<>> roles_;
+  std::unordered_map<std::string, std::array<NameRanges, kKinds * kBits>> roles_;
   std::set<std::string> administering_{std::string(kRoot)};  // roles with any kAdminister permission
   std::map<std::string, std::vector<UserId>, std::less<>> users_;
 };

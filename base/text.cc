@@ -5,6 +5,7 @@
 #include <cctype>
 #include <charconv>
 #include <cstdint>
+#include <cstring>
 #include <limits>
 #include <utility>
 
@@ -126,8 +127,16 @@ std::optional<std::string> closest(std::string_view typed, const std::vector<std
 
 bool is_same_secret(std::string_view one, std::string_view other) {
   if (one.size() != other.size()) return false;
-  unsigned differing = 0;
-  for (std::size_t i = 0; i < one.size(); ++i) differing |= static_cast<unsigned char>(one[i] ^ other[i]);
+  const auto word_at = [](const char* bytes) {
+    std::uint64_t word = 0;
+    std::memcpy(&word, bytes, sizeof word);
+    return word;
+  };
+  std::uint64_t differing = 0;
+  std::size_t i = 0;
+  for (; i + sizeof differing <= one.size(); i += sizeof differing)
+    differing |= word_at(&one[i]) ^ word_at(&other[i]);
+  for (; i < one.size(); ++i) differing |= static_cast<unsigned char>(one[i] ^ other[i]);
   return differing == 0;
 }
 

@@ -167,7 +167,7 @@ void Uses::attach(LeaseId id) {
 }
 
 void Uses::add(const config::Put& put) {
-  keys(How::kWrite, config::KeyRange::one(put.key));
+  found.push_back({How::kWrite, What::kKeys, config::KeyRange::one(put.key)});
   attach(put.lease);
 }
 

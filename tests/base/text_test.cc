@@ -33,6 +33,19 @@ TEST_CASE("hexadecimal digits are as many as are asked for, or more") {
   CHECK(hex(UINT64_MAX, 16) == "ffffffffffffffff");
 }
 
+TEST_CASE("secrets differ if their lengths or any of their bytes differ") {
+  for (std::size_t size = 0; size <= 25; ++size) {
+    const std::string secret(size, 's');
+    CHECK(is_same_secret(secret, std::string(size, 's')));
+    CHECK_FALSE(is_same_secret(secret, secret + 's'));
+    for (std::size_t at = 0; at < size; ++at) {
+      std::string other = secret;
+      other[at] = 'r';
+      CHECK_FALSE(is_same_secret(secret, other));
+    }
+  }
+}
+
 TEST_CASE("base64 is read as it is written, and in its other forms") {
   for (const std::string bytes : {"", "a", "ab", "abc", "\xff\xfe\xfd\xfc"}) {
     std::string text;
