@@ -408,6 +408,24 @@ class DeadInstances(unittest.TestCase):
             self.assertEqual(restarted.connections, 0)  # an unlisted instance is checked once a minute
             eventually(lambda: self.client.ids("web", passing=1) == ["dead", "healthy"], "the instance is listed again", 75)
 
+    def test_spring_clouds_callers_stop_seeing_a_killed_instance(self):
+        """Spring Cloud's defaults: one ID on all hosts, the host's name, null for unset fields, and no filter on health."""
+        self.start("2s")
+        instances = {}
+        for host in (CLIENT, OTHER):
+            instance = instances[host] = self.enterContext(Instance(host))
+            check = {"HTTP": f"http://{UNRESOLVABLE}:{instance.port}/actuator/health", "Interval": "1s", "Timeout": None,
+                     "TTL": None, "Header": {}, "Script": None, "DeregisterCriticalServiceAfter": None}
+            self.client.at(host).register("app", ID="app-8080", Address=UNRESOLVABLE, Port=instance.port, Tags=[],
+                                          Meta={"secure": "false"}, EnableTagOverride=None, Check=check, Checks=None)
+
+        def ports(passing):
+            return sorted(entry["Service"]["Port"] for entry in self.client.instances("app", passing=passing))
+        both = sorted(instance.port for instance in instances.values())
+        eventually(lambda: ports("true") == both, "both instances pass")
+        instances[OTHER].stop()
+        eventually(lambda: ports("false") == [instances[CLIENT].port], "the killed instance is unlisted")
+
     def test_never_keeps_an_unreachable_instance(self):
         self.start("never")
         healthy = self.add("web", "healthy")
