@@ -9,7 +9,7 @@ namespace holdfast {
 
 /// A checksum over a whole file: 96 bits, at the speed of memory. It finds what disks, memory and software do
 /// to bytes by accident; it is no protection from somebody who wants two files to look alike.
-/// Members compare it: DO NOT CHANGE HOW IT IS COMPUTED (docs/formats/IMAGE.md).
+/// Members compare it: DO NOT CHANGE HOW IT IS COMPUTED (docs/internals/formats/image.md).
 class FileDigest {
  public:
   /// How the bytes are cut into calls does not matter.
@@ -17,7 +17,7 @@ class FileDigest {
   /// Returns: 24 hexadecimal digits.
   std::string text() const;
   /// The last line of a file that carries the digest of all its bytes before that line. Always as long as
-  /// kLineBytes. DO NOT CHANGE (docs/formats/BACKUP.md).
+  /// kLineBytes. DO NOT CHANGE (docs/internals/formats/backup.md).
   std::string line() const { return "digest " + text() + "\n"; }
   static constexpr std::size_t kLineBytes = 32;
 

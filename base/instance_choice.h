@@ -65,7 +65,7 @@ enum class Routing : std::uint8_t {
   kUnavailable,  ///< none
 };
 
-/// The routing rule (docs/SERVICES.md). Counts all listed instances of one service, before any filter.
+/// The routing rule (docs/guides/services.md). Counts all listed instances of one service, before any filter.
 class HealthCount {
  public:
   HealthCount() = default;

@@ -15,7 +15,7 @@ foreach(library argon2 protobuf nghttp2 prometheus-cpp-core ldns curl)
   target_link_libraries(holdfast_${name} INTERFACE ${HOLDFAST_${name}_SHARED} Threads::Threads)
 endforeach()
 
-# Nearly every call of an asynchronous library is an allocation: see docs/PERFORMANCE.md. Linking it replaces malloc.
+# Nearly every call of an asynchronous library is an allocation: see docs/reference/performance.md. Linking it replaces malloc.
 add_library(holdfast_allocator INTERFACE)
 if(HOLDFAST_MIMALLOC)
   find_library(HOLDFAST_MIMALLOC_LIBRARY mimalloc REQUIRED)

@@ -1,4 +1,4 @@
-# Alerts for Prometheus: an example to start from. docs/METRICS.md has the metrics.
+# Alerts for Prometheus: an example to start from. docs/reference/metrics.md has the metrics.
 # Load it with rule_files; the members are scraped with job_name: holdfast.
 groups:
   - name: holdfast
@@ -23,7 +23,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is unhealthy: {{ $labels.name }}"
-          description: "Run holdfast status for the reason. docs/HEALTH.md explains each condition."
+          description: "Run holdfast status for the reason. docs/operating/monitoring.md explains each condition."
 
       - alert: HoldfastLeaderChangesOften
         expr: increase(etcd_server_leader_changes_seen_total{job="holdfast"}[15m]) >= 4
@@ -73,7 +73,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the state on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory quota; new data is rejected at 100%"
-          description: "Run holdfast usage to find what uses the memory. docs/OPERATING.md explains how to recover from low memory."
+          description: "Run holdfast usage to find what uses the memory. docs/operating/runbook.md explains how to recover from low memory."
 
       - alert: HoldfastFewDescriptors
         expr: process_open_fds{job="holdfast"} > 0.9 * process_max_fds{job="holdfast"}

@@ -42,7 +42,7 @@ struct Facts {
 
 /// The conditions of a member, the gravest first; none: it does its part.
 /// To add one: a fact above, its name and reason in condition.cc, a row in tests/node/condition_test.cc and
-/// in the table of docs/HEALTH.md. Callers need no change.
+/// in the table of docs/operating/monitoring.md. Callers need no change.
 std::vector<Condition> conditions_of(const Facts& facts);
 
 /// For people: what becomes of a member whose data is an older copy, and what helps if nothing does.

@@ -11,7 +11,7 @@ import textwrap
 
 TOML_HEAD = """\
 # Options of holdfastd. Defaults are in brackets. To apply a change: systemctl restart holdfastd
-# Reference: /usr/share/doc/holdfast-server/docs/OPTIONS.md
+# Reference: /usr/share/doc/holdfast-server/docs/reference/options.md
 #
 # Unchanged, this file runs a single-member cluster that only this machine can reach. The first start
 # bootstraps the cluster, so set name and cluster before it. Set certs before you change listen or

@@ -16,7 +16,7 @@
 #include "raft/messages.h"
 #include "raft/peer_info.h"
 
-/// What members say to each other, as frames: see docs/formats/PEER.md.
+/// What members say to each other, as frames: see docs/internals/formats/peer.md.
 namespace holdfast::peer {
 
 constexpr std::uint16_t kProtocolVersion = 1;

@@ -15,7 +15,8 @@
 #include "raft/types.h"
 
 /// Consensus as a pure state machine: no clock, thread, socket, file or randomness of its own. Everything
-/// that happens comes in as an Input; everything to be done goes out as an Output. docs/RAFT.md lists both.
+/// that happens comes in as an Input; everything to be done goes out as an Output. docs/internals/raft.md
+/// lists both.
 namespace holdfast::raft {
 
 struct Options {
@@ -23,8 +24,8 @@ struct Options {
   Duration election_timeout = milliseconds(1000);  ///< drawn anew from [1x, 1.5x) each time
   Duration heartbeat_interval = milliseconds(100);
   Duration commit_news_delay{0};  ///< for so long a commit waits for entries that carry the news of it
-  /// What this member says of itself. Its data id must be there, see docs/RAFT.md, "Data ids"; without runs
-  /// its starts are not told apart.
+  /// What this member says of itself. Its data id must be there, see docs/internals/raft.md, "Data ids";
+  /// without runs its starts are not told apart.
   PeerInfo info;
   /// A member that is the only voter waits for so long after its start before it stands: its cluster may have
   /// grown without this data. Zero: nobody else could have been there.
@@ -50,7 +51,7 @@ struct Restored {
                   ///< given again
 };
 
-/// How a leader sends to one other member. Ref: docs/RAFT.md, "The leader's view of a follower"
+/// How a leader sends to one other member. Ref: docs/internals/raft.md, "The leader's view of a follower"
 enum class Pace : std::uint8_t {
   kProbe,          ///< one message at a time, until it is known where the logs match
   kReplicate,      ///< pipelined

@@ -6,7 +6,7 @@
 
 /// A member's id stands for one data directory. Every promise (a vote, an acknowledgement) lives in that
 /// directory; another one under the same id, a wiped disk, remembers none of them and must not be taken for
-/// it. These are the rules; docs/RAFT.md, "Data ids", says why they are enough.
+/// it. These are the rules; docs/internals/raft.md, "Data ids", says why they are enough.
 namespace holdfast::raft {
 
 /// What the membership has on record; empty: nothing, or no such member.

@@ -8,7 +8,7 @@
 /// a cluster beside the one that the third still has. So a log in which nothing was written helps another one
 /// only after every founder has said, since this member's own start, that nothing is in its log either, and
 /// that it begins with the same state: none, or that of a backup.
-/// Ref: docs/RAFT.md, "Founding"
+/// Ref: docs/internals/raft.md, "Founding"
 namespace holdfast::raft {
 
 /// Takes note of what a member said of its log.

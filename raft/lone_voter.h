@@ -4,7 +4,8 @@
 
 /// The only voter elects itself and commits by itself, asking nobody. If its data is a copy from before its
 /// cluster had others, that makes a second cluster beside the one that there is, with the same locks. So it
-/// listens before it stands: the others know it, and look for it. docs/RAFT.md, "Copies of a lone voter".
+/// listens before it stands: the others know it, and look for it. docs/internals/raft.md, "Copies of a lone
+/// voter".
 namespace holdfast::raft {
 
 /// Is this member's data a copy of the only voter's, from before its cluster had others? Nobody can tell from

@@ -20,9 +20,9 @@ struct RequestVote {
   Term last_term;
   /// What the candidate's membership in force has as the receiver's data id; empty if nothing. A member whose
   /// own log does not show that it is known grants its vote only to a candidate whose log does.
-  /// Ref: docs/RAFT.md, "Data ids"
+  /// Ref: docs/internals/raft.md, "Data ids"
   std::string recorded_data_id = {};
-  /// And what it has of the receiver's starts: see Member. Ref: docs/RAFT.md, "Older copies"
+  /// And what it has of the receiver's starts: see Member. Ref: docs/internals/raft.md, "Older copies"
   RunId recorded_run = {};
   bool recorded_rolled_back = false;
   friend bool operator==(const RequestVote&, const RequestVote&) = default;

@@ -5,8 +5,8 @@
 /// A data directory can be put back to an older copy of itself: a restored backup, a rolled-back virtual
 /// machine, a clone. It has the right data id, and has forgotten votes and acknowledgements. The log has on
 /// record the newest start of each member; a directory that does not remember that one is an older copy, and
-/// so is a log that lacks what it acknowledged to this leader. docs/RAFT.md, "Older copies", says why these
-/// rules are enough, and what they cannot see.
+/// so is a log that lacks what it acknowledged to this leader. docs/internals/raft.md, "Older copies", says
+/// why these rules are enough, and what they cannot see.
 namespace holdfast::raft {
 
 /// A candidate whose log covers this one's has that on record of this member's starts.

@@ -12,7 +12,7 @@
 namespace holdfast::raft {
 
 /// Does a member have a log? A new cluster begins only once every founder has said that it is new.
-/// Ref: docs/RAFT.md, "Founding"
+/// Ref: docs/internals/raft.md, "Founding"
 enum class Founding : std::uint8_t {
   kUnknown,  ///< its version does not tell
   kNew,      ///< it was named as a founder and nothing is in its log

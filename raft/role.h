@@ -2,7 +2,7 @@
 
 #include "raft/replica.h"
 
-/// The transitions between roles; docs/RAFT.md draws them. Ref: Raft fig. 4
+/// The transitions between roles; docs/internals/raft.md draws them. Ref: Raft fig. 4
 namespace holdfast::raft {
 
 /// Follows `leader` (none if unknown) in `term`. Does not put off this member's own election: only a live

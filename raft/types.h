@@ -19,7 +19,7 @@ enum class EntryKind : std::uint8_t {
 };
 
 /// One start of a member's process: a random number, kept in its data directory before the process promises
-/// anything. Ref: docs/RAFT.md, "Older copies"
+/// anything. Ref: docs/internals/raft.md, "Older copies"
 using RunId = StrongId<struct RunIdTag>;
 
 struct Member {
@@ -27,7 +27,7 @@ struct Member {
   std::string name;
   std::string peer_address;  ///< "host:port" where other members reach it
   /// The UUID of its data directory: 32 hexadecimal digits; empty until the member has shown it for the first
-  /// time. Once it is known the id stands for that directory only: see docs/RAFT.md, "Data ids".
+  /// time. Once it is known the id stands for that directory only: see docs/internals/raft.md, "Data ids".
   std::string data_id = {};
   RunId run = {};  ///< its newest start that a leader has heard of; none if its version does not tell
   /// Its data turned out to be an older copy: it counts for nothing until it has caught up.

@@ -43,7 +43,7 @@ enum class Reach { kCluster, kThisMember };
 /// How a call reached this member. kPeer: another member forwarded the call, and audits it.
 enum class Protocol : std::uint8_t { kCapnp, kHttp, kEtcd, kDns, kPeer };
 
-/// Makes a read wait for a change of its result. See docs/BLOCKING_READS.md.
+/// Makes a read wait for a change of its result. See docs/reference/http.md.
 struct Wait {
   static constexpr milliseconds kDefaultLimit = std::chrono::minutes(1);
 

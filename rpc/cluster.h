@@ -19,7 +19,7 @@ namespace holdfast::rpc {
 struct ServiceContext;
 class Pending;
 
-/// Where a watch stood, which may want to go on here. docs/decisions/0050-epochs.md
+/// Where a watch stood, which may want to go on here. docs/internals/decisions/0050-epochs.md
 struct Position {
   ClusterId cluster;
   Revision revision;

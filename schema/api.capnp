@@ -11,9 +11,9 @@ using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("holdfast::schema");
 
 struct Error {
-  # The cause of a failed request. See docs/ERRORS.md.
+  # The cause of a failed request. See docs/reference/errors.md.
 
-  code @0 :UInt16;                  # Identifies the error. docs/ERRORS.md lists the names and their numbers.
+  code @0 :UInt16;                  # Identifies the error. docs/reference/errors.md lists the names and their numbers.
   message @1 :Text;                 # An explanation for people. Programs must not depend on the wording.
   revision @2 :UInt64;
   # With `revision_mismatch`, the key's current revision. With `compacted`, the oldest available revision. When a watch of
@@ -33,7 +33,7 @@ struct Outcome(T) {
 }
 
 struct Call {
-  # The options of a request. See docs/CLIENT_PROTOCOL.md.
+  # The options of a request. See docs/internals/client-protocol.md.
 
   timeoutMs @0 :UInt32;
   # How long the member may wait for a leader, a quorum and the result, in milliseconds. At most 10 minutes. 0 selects 5,000.
@@ -48,7 +48,7 @@ struct Call {
 }
 
 struct Wait {
-  # Makes a read wait until its result has changed. See docs/BLOCKING_READS.md.
+  # Makes a read wait until its result has changed. See docs/reference/http.md.
 
   after @0 :UInt64;                 # The `changedRevision` of the previous response.
   maxMs @1 :UInt32;                 # The longest wait in milliseconds, at most 10 minutes. 0 waits for one minute.
@@ -68,7 +68,7 @@ struct Position {
   clusterId @0 :UInt64;             # The ID of the cluster. 0 accepts any cluster.
   revision @1 :UInt64;              # The newest revision that the client has seen.
   epoch @2 :UInt64;
-  # The epoch in which that revision was created (see docs/GLOSSARY.md). 0 means unknown, and is not compared.
+  # The epoch in which that revision was created (see docs/reference/glossary.md). 0 means unknown, and is not compared.
 }
 
 struct Page {
@@ -116,7 +116,7 @@ interface Holdfast {
 
 interface Leases {
   # Leases expire unless they are renewed. Keys, service instances and locks are removed when their lease ends.
-  # See docs/LEASES.md.
+  # See docs/start/concepts.md.
 
   grant @0 (call :Call, ttlMs :UInt64, lease :UInt64) -> (outcome :Outcome(Granted));
   # Creates a lease.
@@ -179,7 +179,7 @@ interface Leases {
 # ---------------------------------------------------------------------------------------------------------------
 
 interface Config {
-  # The key-value store, with transactions, history and watches. See docs/KEYS.md.
+  # The key-value store, with transactions, history and watches. See docs/guides/keys.md.
 
   put @0 (call :Call, put :Put) -> (outcome :Outcome(Done));
   # Writes a key.
@@ -495,7 +495,7 @@ interface Handle {
 # ---------------------------------------------------------------------------------------------------------------
 
 interface Registry {
-  # Service discovery: instances, their health, and watches. See docs/SERVICES.md.
+  # Service discovery: instances, their health, and watches. See docs/guides/services.md.
 
   register @0 (call :Call, service :Text, instance :Instance, registeredAt :UInt64, withoutLease :Bool)
       -> (outcome :Outcome(Done));
@@ -719,7 +719,7 @@ interface Registry {
 # ---------------------------------------------------------------------------------------------------------------
 
 interface Locks {
-  # Distributed locks, semaphores and leader elections. See docs/LOCKS.md.
+  # Distributed locks, semaphores and leader elections. See docs/guides/locks.md.
 
   acquire @0 (call :Call, acquire :Acquire) -> (outcome :Outcome(Grant));
   # Acquires a lock. The request returns when the lock is granted, the request is rejected, or the wait times out. A repeated
@@ -803,7 +803,8 @@ interface Locks {
     # The longest wait in the queue in milliseconds, after which the request fails with `wait_timed_out`. Ignored if
     # `bounded` is false.
     attempt @7 :UInt64;
-    # The client's number for this request, which a retry and `locks/cancel` repeat. See docs/CLIENT_PROTOCOL.md.
+    # The client's number for this request, which a retry and `locks/cancel` repeat.
+    # See docs/internals/client-protocol.md.
     also @8 :List(Text);            # Further locks. All locks are granted together, under one token.
     permits @9 :UInt32;             # With the mode `permit`, the number of holders that the semaphore allows.
     delayMs @10 :UInt64;
@@ -812,7 +813,7 @@ interface Locks {
     value @12 :Text;                # With the mode `candidate`, the value that observers of the election receive.
     around @13 :List(UInt64);
     # The leases whose locks the program does not release before this claim ends. Used to detect deadlocks.
-    inside @14 :List(UInt64);       # The leases of the holds in which this request is nested. See docs/LOCKS.md.
+    inside @14 :List(UInt64);       # The leases of the holds in which this request is nested. See docs/guides/locks.md.
     atLeastMs @15 :UInt64;          # The minimum hold time in milliseconds, counted from the grant. 0 sets none.
     actualMode @16 :Mode;           # With the mode `withMinimumHold`, the mode in which the lock is held.
   }
@@ -947,7 +948,7 @@ interface Locks {
 # ---------------------------------------------------------------------------------------------------------------
 
 interface Cluster {
-  # The status of the cluster, membership changes and backups. See docs/OPERATING.md.
+  # The status of the cluster, membership changes and backups. See docs/operating/runbook.md.
 
   self @0 () -> (member :MemberStatus);
   # Returns the status of this member. It needs no quorum.
@@ -1002,7 +1003,7 @@ interface Cluster {
 
   backup @11 (call :Call, serializable :Bool) -> (outcome :Outcome(Backup));
   # Returns the state of this member as a backup file. A new cluster can be bootstrapped from the file. See
-  # docs/formats/BACKUP.md. In Cap'n Proto, the member keeps the file until the capability is dropped.
+  # docs/internals/formats/backup.md. In Cap'n Proto, the member keeps the file until the capability is dropped.
   # - serializable: If true, the member saves its own state without contacting a quorum. The backup may be stale.
 
   usage @12 (call :Call, prefix :Data, limit :UInt32) -> (outcome :Outcome(Usage));
@@ -1159,7 +1160,7 @@ interface Cluster {
   }
 
   struct Memory {
-    # The memory use of a member. See docs/MEMORY.md.
+    # The memory use of a member. See docs/reference/limits.md.
 
     limit @0 :UInt64;               # The member's `--max-memory` in bytes. 0 means no limit.
     quota @1 :UInt64;               # The bytes that the state may use on every member. 0 means no limit.
@@ -1169,7 +1170,8 @@ interface Cluster {
   struct Condition {
     # A problem of a member.
 
-    name @0 :Text;                  # The name for scripts, as listed in docs/HEALTH.md. Newer versions may add names.
+    name @0 :Text;                  # The name for scripts. Newer versions may add names.
+                                    # See docs/operating/monitoring.md.
     reason @1 :Text;                # An explanation for people.
   }
 
@@ -1212,7 +1214,7 @@ interface Cluster {
 # ---------------------------------------------------------------------------------------------------------------
 
 interface Auth {
-  # Authentication, users, roles and permissions. See docs/USERS.md.
+  # Authentication, users, roles and permissions. See docs/operating/users-and-audit.md.
 
   logIn @0 (call :Call, user :Text, password :Text, reuse :Bool) -> (outcome :Outcome(Token));
   # Logs in with a password. The token expires 5 minutes after its last use.

@@ -1,6 +1,6 @@
 @0x91b4197bb4aece95;
 # What the replicated log carries, and what a session remembers. Durable: fields are only ever added.
-# Layout, versions and crash story: docs/formats/COMMAND.md.
+# Layout, versions and crash story: docs/internals/formats/command.md.
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("holdfast::schema");

@@ -7,7 +7,7 @@
 
 /// A service's instance in messages: the API's, and the command's that registers it, which lacks what the
 /// tables add. `Record`: any struct whose fields have these names, the tables' or the library's.
-/// docs/ADDING_A_FIELD.md
+/// docs/internals/extending.md
 namespace holdfast {
 
 /// Whether it has any of what write_details() writes.

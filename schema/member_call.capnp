@@ -1,5 +1,5 @@
 @0x89c8927c18a4e216;
-# A client's call on its way from one member to another: docs/formats/PEER.md. It names a method of api.capnp or of
+# A client's call on its way from one member to another: docs/internals/formats/peer.md. It names a method of api.capnp or of
 # Internal, and carries that method's parameters and results.
 
 using Cxx = import "/capnp/c++.capnp";

@@ -1,6 +1,6 @@
 @0x8864fbb9052b590c;
 # What members say to each other. One frame a message; the first frame each way is a Hello.
-# Layout and versions: docs/formats/PEER.md.
+# Layout and versions: docs/internals/formats/peer.md.
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("holdfast::schema");
@@ -10,7 +10,7 @@ struct PeerFrame {
     hello @0 :Hello;
     refusal @1 :Refusal;           # the accepting side's answer to a Hello it does not like; it then closes
     message @2 :RaftMessage;
-    alive @3 :Void;                # a sign of life, either way: docs/formats/PEER.md
+    alive @3 :Void;                # a sign of life, either way: docs/internals/formats/peer.md
     # From the accepting side: a second process says that it is the same member; where it came from.
     secondCopy @4 :Text;
     # Only on a connection for calls: see Hello.forCalls.
@@ -50,7 +50,7 @@ struct Hello {
   dataId @6 :Text;                 # the UUID of the sender's data directory: 32 hexadecimal digits
   membershipIndex @7 :UInt64;      # of the log entry that the sender's membership comes from
   peerAddress @8 :Text;            # where other members reach the sender
-  featureLevel @9 :UInt16 = 1;     # the highest that the cluster may have for the sender: docs/decisions/0022-feature-levels.md
+  featureLevel @9 :UInt16 = 1;     # the highest that the cluster may have for the sender: docs/internals/decisions/0022-feature-levels.md
   founding @10 :Founding;
   recordedDataId @11 :Text;        # what the sender's membership has as the receiver's data id; empty: nothing
   recordedRun @12 :UInt64;         # and as its newest start
@@ -59,7 +59,7 @@ struct Hello {
   stateIndex @15 :UInt64;          # if new: of the last entry in the state that the sender begins with; 0: without one
   settledMembershipIndex @16 :UInt64;  # as membershipIndex, of the newest that the sender knows to be committed
   forCalls @17 :Bool;              # the connection carries calls; set in the answer too. Only to members of feature level 5 or more
-  nonce @18 :Data;                 # from a dialling side that has a shared secret: docs/formats/PEER.md
+  nonce @18 :Data;                 # from a dialling side that has a shared secret: docs/internals/formats/peer.md
   memoryLimit @19 :UInt64;         # the sender's --max-memory in bytes; 0: no limit, or an older version
   memoryQuota @20 :UInt64;         # the part of it that the replicated state may use
 

@@ -1,5 +1,5 @@
 @0x985e0b584a756488;
-# Streams of server-sent events. This API exists only over HTTP: see docs/HTTP_STREAMS.md.
+# Streams of server-sent events. This API exists only over HTTP: see docs/reference/http.md.
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("holdfast::schema");

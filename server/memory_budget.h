@@ -9,7 +9,7 @@
 #include "node/node.h"
 
 /// Finds the member's memory limit, and divides it between the state and the buffers.
-/// Ref: docs/decisions/0062-memory-quota.md
+/// Ref: docs/internals/decisions/0062-memory-quota.md
 namespace holdfast::server {
 
 /// In bytes. Zero: no limit.

@@ -22,7 +22,7 @@ namespace holdfast::state {
 ///   - `meta` says when the backup was made, and what that makes of the rest.
 ///
 /// First all rows are given, then the history from history_wanted() on, a part at a time: a history may be
-/// larger than memory. docs/formats/BACKUP.md
+/// larger than memory. docs/internals/formats/backup.md
 class BackupRows {
  public:
   /// `made`: now, in Unix seconds; not zero.

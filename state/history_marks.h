@@ -18,7 +18,7 @@ namespace holdfast::state {
 ///     revisions:    ... 40 | 41 ... 97 | 98 ... 130
 ///     marks:               41          98            end()
 ///
-/// docs/decisions/0052-a-history-with-an-end.md
+/// docs/internals/decisions/0052-a-history-with-an-end.md
 class HistoryMarks {
  public:
   struct Mark {

@@ -167,8 +167,8 @@ TableDescription lock_waiters_table() {
 }
 
 // In the order of TableId. Durable: a table or a column is only ever added, after the others, with the
-// feature level that brings it; nothing of it may be in a row below that level. docs/formats/IMAGE.md,
-// "Versions".
+// feature level that brings it; nothing of it may be in a row below that level.
+// docs/internals/formats/image.md, "Versions".
 std::vector<TableDescription> first_tables() {
   using enum ColumnType;
   using level::kThirdRelease;

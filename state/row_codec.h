@@ -15,7 +15,7 @@
 #include "state/machine.h"
 #include "state/sessions.h"
 
-/// How each table's values become cells, and back: docs/formats/IMAGE.md.
+/// How each table's values become cells, and back: docs/internals/formats/image.md.
 namespace holdfast::state {
 
 /// Positions in table_descriptions().

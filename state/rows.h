@@ -6,7 +6,7 @@
 
 namespace holdfast::state {
 
-/// Every table of the checkpoint, described: docs/formats/IMAGE.md. The position in the list is
+/// Every table of the checkpoint, described: docs/internals/formats/image.md. The position in the list is
 /// RowChange::table.
 const std::vector<TableDescription>& table_descriptions();
 

@@ -6,7 +6,7 @@
 
 #include "base/ids.h"
 
-/// The names in a data directory: docs/formats/LOG.md. DO NOT CHANGE THEM.
+/// The names in a data directory: docs/internals/formats/log.md. DO NOT CHANGE THEM.
 namespace holdfast::storage {
 
 class Files;

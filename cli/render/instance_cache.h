@@ -8,8 +8,9 @@
 namespace holdfast::cli {
 
 /// The directory in which `render` keeps the last known instances across a restart. It holds one resolver
-/// cache file (docs/formats/RESOLVER.md) for each service, and the file "services" with one quoted name per
-/// line. The directory is created on first use. If that fails, a warning is printed and nothing is cached.
+/// cache file (docs/internals/formats/resolver.md) for each service, and the file "services" with one quoted
+/// name per line. The directory is created on first use. If that fails, a warning is printed and nothing is
+/// cached.
 class InstanceCache {
  public:
   /// An empty path disables the cache.

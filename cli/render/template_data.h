@@ -10,7 +10,7 @@
 #include "cli/render/source.h"
 #include "holdfast/types.h"
 
-/// The data that a source needs from the cluster, and the fields that it provides: docs/RENDER.md.
+/// The data that a source needs from the cluster, and the fields that it provides: docs/guides/templates.md.
 namespace holdfast::cli {
 
 /// One thing to read from the cluster and to watch.

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// A LockOption changes a request for a lock. The file docs/LOCKS.md describes the features.
+// A LockOption changes a request for a lock. The file docs/guides/locks.md describes the features.
 type LockOption func(*claim)
 
 // WithTTL sets how long the lock stays held after its process dies. The default is 10 s.

@@ -48,7 +48,7 @@ func (c *Client) call(ctx context.Context, r *request) error {
 	return c.explain(c.retry(ctx, r))
 }
 
-// retry implements the retry loop of docs/CLIENT_PROTOCOL.md.
+// retry implements the retry loop of docs/internals/client-protocol.md.
 func (c *Client) retry(parent context.Context, r *request) error {
 	if r.timeout == 0 {
 		r.timeout = c.timeout

@@ -17,7 +17,7 @@ var (
 	ErrLockLost = errors.New("holdfast: lock lost")
 )
 
-// A Code identifies the cause of a rejection. Test for a code with errors.Is. The file docs/ERRORS.md lists
+// A Code identifies the cause of a rejection. Test for a code with errors.Is. The file docs/reference/errors.md lists
 // all codes.
 type Code string
 

@@ -16,7 +16,7 @@ const (
 	Critical Health = "critical"
 )
 
-// An Instance is an instance of a service. The file docs/SERVICES.md describes the properties.
+// An Instance is an instance of a service. The file docs/guides/services.md describes the properties.
 type Instance struct {
 	ID       string // unique within the service
 	Address  string // a host name or an IP address, without a port

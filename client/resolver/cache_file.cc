@@ -26,7 +26,7 @@ namespace {
 
 using CacheMessage = schema::Registry::Watcher::ChangesParams;
 
-// DO NOT CHANGE: docs/formats/RESOLVER.md.
+// DO NOT CHANGE: docs/internals/formats/resolver.md.
 constexpr std::array<char, 8> kCacheMagic = {'H', 'F', 'R', 'E', 'S', 'O', 'L', '1'};
 struct CacheHead {
   std::array<char, 8> magic = kCacheMagic;

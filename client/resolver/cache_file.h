@@ -6,7 +6,7 @@
 #include "base/result.h"
 #include "client/resolver/known_instances.h"
 
-/// A resolver's cache file: docs/formats/RESOLVER.md. These calls block.
+/// A resolver's cache file: docs/internals/formats/resolver.md. These calls block.
 namespace holdfast::sdk {
 
 struct CachedService {

@@ -15,10 +15,10 @@
 ///
 /// What a checkpoint costs is mostly the pages that it changes, and in a large state every change is on a
 /// page of its own, until there are many of them. (The configuration does not count: its rows may lag behind
-/// the checkpoint, docs/decisions/0035-rows-that-lag.md.) So a checkpoint of a large state waits, while
-/// changes go on coming, until they are in proportion to it: to replay them after a crash then takes less
-/// than to load the state, and a page carries several of them. A longer interval for every state would only
-/// lengthen the log of those that are small.
+/// the checkpoint, docs/internals/decisions/0035-rows-that-lag.md.) So a checkpoint of a large state waits,
+/// while changes go on coming, until they are in proportion to it: to replay them after a crash then takes
+/// less than to load the state, and a page carries several of them. A longer interval for every state would
+/// only lengthen the log of those that are small.
 ///
 /// How much is enough is drawn anew for each image. All members apply the same commands, and would else write
 /// their checkpoints at the same moments, when a quorum's logs wait for the disk; apart, there is a quorum

@@ -8,7 +8,8 @@
 
 namespace holdfast::node {
 
-/// As the state grows, commands are rejected in this order. docs/MEMORY.md lists the commands of each class.
+/// As the state grows, commands are rejected in this order. docs/reference/limits.md lists the commands of
+/// each class.
 enum class MemoryPriority : std::uint8_t {
   kData,       ///< new keys, larger values and new instances
   kClaim,      ///< leases, lock claims, users and roles

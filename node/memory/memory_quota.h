@@ -22,7 +22,7 @@ namespace holdfast::node {
 ///     0 ------------ 80% ------------ 100% ------------ 110% ------------ 120% of the quota
 ///                    warning          rejects kData     and kClaim        and kUpkeep
 ///
-/// Ref: docs/decisions/0062-memory-quota.md
+/// Ref: docs/internals/decisions/0062-memory-quota.md
 class MemoryQuota {
  public:
   MemoryQuota(std::string name, MemoryLimit own, const state::Machine& machine, LogSink& logging);

@@ -11,7 +11,7 @@
 
 namespace holdfast::node {
 
-/// The whole state as a file from which a new cluster can be founded: docs/formats/BACKUP.md.
+/// The whole state as a file from which a new cluster can be founded: docs/internals/formats/backup.md.
 struct BackupFile {
   std::uint64_t id = 0;  ///< for read() and release()
   std::uint64_t size = 0;

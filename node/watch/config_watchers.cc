@@ -30,7 +30,7 @@ bool lacks_previous(const ConfigWatchOptions& wanted, const config::Change& chan
 }
 
 /// A cluster that was founded with a backup goes on so far above it, in an epoch of its own. What was seen in
-/// between was another cluster's. Ref: docs/decisions/0053-restoring.md
+/// between was another cluster's. Ref: docs/internals/decisions/0053-restoring.md
 bool may_be_another_clusters(Revision seen, const state::Epochs& epochs) {
   constexpr std::uint64_t kFarAbove = std::uint64_t{1} << 32;
   const auto behind = epochs.all().upper_bound(seen);

@@ -14,7 +14,7 @@
 #include "registry/instance.h"
 
 /// The catalog: nodes, their services and checks, and sessions, as Consul's API defines them.
-/// See docs/decisions/0063-catalog.md.
+/// See docs/internals/decisions/0063-catalog.md.
 namespace holdfast::catalog {
 
 using registry::Health;

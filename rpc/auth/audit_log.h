@@ -10,7 +10,8 @@
 
 namespace holdfast::rpc {
 
-/// Receives the lines of the audit log. Thread: the loop's.
+/// Receives the lines of the audit log.
+/// Thread: the loop's.
 class AuditSink {
  public:
   /// `line` ends with a newline. Must not block.
@@ -22,7 +23,8 @@ class AuditSink {
   ~AuditSink() = default;
 };
 
-/// Decides which requests are audited, and writes one JSON line for each. docs/AUDIT.md has the format.
+/// Decides which requests are audited, and writes one JSON line for each. docs/operating/users-and-audit.md
+/// has the format.
 /// Thread: the loop's.
 class AuditLog {
  public:

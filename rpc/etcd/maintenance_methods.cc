@@ -32,7 +32,8 @@ Status no_backup(const Error& error) {
 }
 
 /// A backup, which `holdfastd --restore` takes as it is. As its last 32 bytes it has the SHA-256 of all
-/// before them, which etcd's clients look for, in the place of Holdfast's own digest. docs/formats/BACKUP.md
+/// before them, which etcd's clients look for, in the place of Holdfast's own digest.
+/// docs/internals/formats/backup.md
 class Snapshot final : public Work {
  public:
   Snapshot(const Invocation& invocation, Responder& responder)

@@ -18,7 +18,8 @@
 #include "rpc/http/url.h"
 #include "rpc/http/v1/native_json.h"
 
-/// /prometheus/sd: the instances as targets for Prometheus's http_sd_configs. docs/PROMETHEUS.md
+/// /prometheus/sd: the instances as targets for Prometheus's http_sd_configs.
+/// docs/guides/dns-and-prometheus.md
 namespace holdfast::rpc::http {
 namespace {
 

@@ -6,7 +6,7 @@
 #include "node/watch/change_tracker.h"
 #include "rpc/methods.h"
 
-/// The rules that turn a read into a blocking read. See docs/BLOCKING_READS.md.
+/// The rules that turn a read into a blocking read. See docs/reference/http.md.
 ///
 ///     read --changed > wait.after, or the time is over--> respond
 ///      ^  `--otherwise--> parked (ParkedCalls) --a change, the time limit, no leader--.

@@ -9,7 +9,7 @@
 #include "storage/data_directory.h"
 
 /// Finds the initial members of a new cluster. The result replaces --cluster at the first start, and the
-/// usual bootstrap rule applies to it. Ref: docs/DISCOVERY.md
+/// usual bootstrap rule applies to it. Ref: docs/operating/deploying.md
 namespace holdfast::server {
 
 /// Runs the loop until all initial members are known. Unreachable servers are retried without a time limit.

@@ -30,7 +30,7 @@ struct ClusterMember {
   friend bool operator==(const ClusterMember&, const ClusterMember&) = default;
 };
 
-/// How one port is encrypted: see docs/OPTIONS.md.
+/// How one port is encrypted: see docs/reference/options.md.
 struct PortTls {
   /// Not given: required if there is a certificate, else off.
   std::optional<net::Encryption::Use> use;
@@ -39,7 +39,7 @@ struct PortTls {
   bool is_automatic = false;          ///< a certificate of its own making, which nobody verifies
 };
 
-/// docs/DNS.md
+/// docs/guides/dns-and-prometheus.md
 struct DnsOptions {
   std::vector<Endpoint> listen = {};  ///< over UDP and TCP; empty: no DNS
   std::string domain = "holdfast";
@@ -52,7 +52,7 @@ struct DnsOptions {
   bool no_host_lookup = false;
 };
 
-/// docs/CONSUL_CHECKS.md
+/// docs/compatibility/consul.md
 struct ConsulOptions {
   std::string user = {};  ///< whose permissions requests without a token have; empty: nobody's
   std::vector<IpNetwork> trusted_proxies = {};
@@ -60,7 +60,7 @@ struct ConsulOptions {
   milliseconds unreachable_after = std::chrono::minutes(1);  ///< zero: never
 };
 
-/// docs/DISCOVERY.md
+/// docs/operating/deploying.md
 struct DiscoveryOptions {
   std::size_t size = 0;  ///< the number of initial members
 

@@ -9,7 +9,7 @@
 
 #include "base/ip_network.h"
 
-/// Decides which addresses a member may call for a check. See docs/CONSUL_CHECKS.md.
+/// Decides which addresses a member may call for a check. See docs/compatibility/consul.md.
 namespace holdfast::server {
 
 /// The value of --check-networks.

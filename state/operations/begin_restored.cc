@@ -9,7 +9,8 @@ namespace holdfast::state {
 
 namespace {
 
-// More than a cluster hands out between a backup and its loss. Ref: docs/decisions/0053-restoring.md
+// More than a cluster hands out between a backup and its loss.
+// Ref: docs/internals/decisions/0053-restoring.md
 constexpr std::uint64_t kFarAbove = std::uint64_t{1} << 32;
 // No clock shows so much, and numbers can go on from here.
 constexpr std::uint64_t kHighestFloor = std::uint64_t{1} << 62;

@@ -11,7 +11,7 @@
 
 /// A backup: a checkpoint of the state as one plain SQLite file, and a last line with its digest, or the
 /// SHA-256 that etcd's clients want there.
-/// docs/formats/BACKUP.md
+/// docs/internals/formats/backup.md
 namespace holdfast::storage {
 
 /// What a backup says of itself.

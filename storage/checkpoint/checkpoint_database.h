@@ -19,7 +19,8 @@
 
 namespace holdfast::storage {
 
-/// What marks a file as a checkpoint, and its format: DO NOT CHANGE THE NUMBER (docs/formats/LOG.md).
+/// What marks a file as a checkpoint, and its format: DO NOT CHANGE THE NUMBER
+/// (docs/internals/formats/log.md).
 inline constexpr std::int32_t kCheckpointId = 0x4866496d;  // "HfIm"
 inline constexpr int kCheckpointVersion = 2;
 
@@ -49,9 +50,9 @@ enum class Ownership {
 };
 
 /// The durable checkpoint of the replicated state: one plain table for each description, the history, and the
-/// index at which they stand, in one SQLite database. Layout and crash story: docs/formats/LOG.md; the
-/// tables: docs/formats/IMAGE.md. Thread: one at a time. Every call may throw StorageFailure; after that the
-/// object is not to be used again, except that abandon() may follow DiskFull.
+/// index at which they stand, in one SQLite database. Layout and crash story: docs/internals/formats/log.md;
+/// the tables: docs/internals/formats/image.md. Thread: one at a time. Every call may throw StorageFailure;
+/// after that the object is not to be used again, except that abandon() may follow DiskFull.
 class CheckpointDatabase {
  public:
   /// Opens or creates. A checkpoint of another data directory (`data_id`) or with other tables is refused.

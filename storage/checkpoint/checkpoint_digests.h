@@ -9,7 +9,7 @@
 #include "storage/sqlite/sqlite.h"
 
 /// What finds a flipped bit in a checkpoint, at a cost in proportion to what changes. Layout:
-/// docs/formats/LOG.md, "state.db". DO NOT CHANGE HOW THEY ARE COMPUTED.
+/// docs/internals/formats/log.md, "state.db". DO NOT CHANGE HOW THEY ARE COMPUTED.
 namespace holdfast::storage {
 
 /// CRC-32C of a row's cells, each with its type, without those that cells_in_use() leaves off.

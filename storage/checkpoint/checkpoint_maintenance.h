@@ -10,9 +10,9 @@ namespace holdfast::storage {
 
 /// What a checkpoint's file needs between two checkpoints, a slice at a time: history that nobody needs any
 /// more is removed, and pages that hold nothing are given back to the file system. A slice is so small that a
-/// write of the log does not wait long for the disk (docs/formats/LOG.md, "Between two checkpoints"); after a
-/// crash behind any of them the checkpoint is whole, and what was left to do is done again. Thread: the
-/// checkpoint's.
+/// write of the log does not wait long for the disk (docs/internals/formats/log.md, "Between two
+/// checkpoints"); after a crash behind any of them the checkpoint is whole, and what was left to do is done
+/// again. Thread: the checkpoint's.
 ///
 /// Some unused pages stay while checkpoints are written, so that these take them instead of growing the file.
 class CheckpointMaintenance {

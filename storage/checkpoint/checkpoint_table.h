@@ -37,7 +37,7 @@ class RowFinder {
 /// One described table of a checkpoint, with as much of it as the file has. A table or a column that a later
 /// feature level brought is added by the first row with something in it, in the transaction of that row's
 /// checkpoint: until then an older version reads the file, and what the file lacks is read as 0 or nothing.
-/// docs/formats/IMAGE.md, "Versions"
+/// docs/internals/formats/image.md, "Versions"
 class CheckpointTable {
  public:
   /// Creates a table of the first level that is missing. `description` must outlive this. Requires: a

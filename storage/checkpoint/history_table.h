@@ -12,7 +12,7 @@ namespace holdfast::storage {
 
 /// Table `history` of a checkpoint: packs of changes that are added at its end and removed at its beginning.
 /// Which one was removed last is in table `history_start`, so that a pack that is missing for another reason
-/// is noticed. Layout: docs/formats/LOG.md, "state.db". Throws: StorageFailure.
+/// is noticed. Layout: docs/internals/formats/log.md, "state.db". Throws: StorageFailure.
 class HistoryTable {
  public:
   /// `last`: the last revision that the checkpoint says there was. Throws: StorageFailure, if another one

@@ -30,8 +30,8 @@ struct FirstCheckpoint {
 };
 
 /// The Raft log, term and vote, and the identity of the data directory, in one SQLite database.
-/// Layout and crash story: docs/formats/LOG.md. Thread: one at a time. Every call may throw StorageFailure;
-/// after that the object is not to be used again.
+/// Layout and crash story: docs/internals/formats/log.md. Thread: one at a time. Every call may throw
+/// StorageFailure; after that the object is not to be used again.
 class LogDatabase {
  public:
   /// Opens or creates.

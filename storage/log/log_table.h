@@ -14,7 +14,7 @@
 namespace holdfast::storage {
 
 /// One row of table `log`: consecutive entries of one term, one behind the other. A row an entry would cost
-/// several times as much. Layout: docs/formats/LOG.md, "Packs"
+/// several times as much. Layout: docs/internals/formats/log.md, "Packs"
 struct LogPack {
   Index first;
   Index last;
@@ -66,7 +66,7 @@ constexpr std::size_t kPackBytes = kLogPageBytes - 80;
 /// The rows of table `log` of the log database, a page each. A new pack is written over the oldest one that
 /// no longer counts, so that a commit changes the pages of its entries and no others. Whether what counts is
 /// whole is for LogDatabase to say. Every change requires a transaction. Throws: StorageFailure.
-/// Ref: docs/formats/LOG.md, "Packs"
+/// Ref: docs/internals/formats/log.md, "Packs"
 class LogTable {
  public:
   explicit LogTable(Connection& connection);

@@ -21,7 +21,7 @@ inline constexpr std::string_view kAtBase = "base";        ///< as of the last c
 raft::Membership read_members(Connection& connection, std::string_view stage);
 /// Replaces the stage's rows. Requires: a transaction.
 void write_members(Connection& connection, std::string_view stage, const raft::Membership& membership);
-/// The CRC-32C of docs/formats/LOG.md, "Chain", begun from `crc`.
+/// The CRC-32C of docs/internals/formats/log.md, "Chain", begun from `crc`.
 std::uint32_t add_members(std::uint32_t crc, const raft::Membership& membership);
 
 /// Table `founders` of the log database: who founded a cluster that this member came into later. It is made

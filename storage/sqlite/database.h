@@ -24,7 +24,8 @@ constexpr std::size_t kPageBytes = 4096;
 /// A frame of the write-ahead log: a page and its header.
 constexpr std::size_t frame_bytes(std::size_t page_bytes) { return page_bytes + 24; }
 
-/// A database of one kind. What marks it as one of ours: DO NOT CHANGE THE NUMBERS (docs/formats/LOG.md).
+/// A database of one kind. What marks it as one of ours: DO NOT CHANGE THE NUMBERS
+/// (docs/internals/formats/log.md).
 struct Format {
   const char* name;             ///< for people
   std::int32_t application_id;  ///< in the file's header, at byte 68

@@ -12,7 +12,7 @@ namespace holdfast::storage {
 /// After a power cut at most the last transaction can be incomplete, since every commit waited for the disk
 /// before the next began. So behind the first bad frame a crash leaves at most one whole commit of the same
 /// write-ahead log (same salts). Two or more, or a damaged header with frames behind it, are damage.
-/// Ref: docs/formats/LOG.md, "Scan"; https://www.sqlite.org/fileformat2.html#the_write_ahead_log
+/// Ref: docs/internals/formats/log.md, "Scan"; https://www.sqlite.org/fileformat2.html#the_write_ahead_log
 constexpr std::size_t kWalHeaderBytes = 32;
 constexpr std::size_t kWalFrameHeaderBytes = 24;
 

@@ -14,7 +14,7 @@ target_link_libraries(holdfast-chaos PRIVATE holdfast_chaos CLI11::CLI11 holdfas
 target_compile_options(holdfast-chaos PRIVATE $<$<CONFIG:Release>:-Og>) # main.cc only parses options
 add_subdirectory(cases)
 
-# One run of a fixed seed; more is a command, see docs/TESTING.md.
+# One run of a fixed seed; more is a command, see docs/internals/testing.md.
 if(TARGET holdfastd)
   add_test(NAME "chaos: real servers under faults" COMMAND holdfast-chaos --seconds 16 --seed 7 --quiet)
   # One deck: a member more, one fewer, one in the place of another, each struck meanwhile as the seed says. Over

@@ -1,4 +1,4 @@
-"""docs/HTTP.md: its curl commands print what it says, and its Python program runs, against a new server."""
+"""docs/reference/http.md: its curl commands print what it says, and its Python program runs, against a new server."""
 import os
 import pathlib
 import re
@@ -12,7 +12,7 @@ from single_node import SingleNode
 
 PROGRAM = re.compile(r"```python\n(.*?)```", re.S)
 BLOCK = re.compile(r"```.*?```", re.S)
-PAGE = pathlib.Path(__file__).parents[2] / "docs" / "HTTP.md"
+PAGE = pathlib.Path(__file__).parents[2] / "docs" / "reference/http.md"
 # Times, ids of clusters and epochs are other ones each time.
 VARYING = re.compile(r'"?\b\d{10,}\b"?')
 

@@ -1,4 +1,4 @@
-"""docs/LOCKS.md says what its commands print: they run here, one after the other, against a new server."""
+"""docs/guides/locks.md says what its commands print: they run here, one after the other, against a new server."""
 import os
 import re
 import subprocess
@@ -50,7 +50,7 @@ class LocksPage(SingleNode):
         return comparable(done.stdout.decode().splitlines())
 
     def test_every_command_prints_what_the_page_says(self):
-        found = examples((DOCS / "LOCKS.md").read_text(encoding="utf-8"))
+        found = examples((DOCS / "guides/locks.md").read_text(encoding="utf-8"))
         self.assertGreater(len(found), 30)
         for command, output in found:
             with self.subTest(command):

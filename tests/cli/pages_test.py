@@ -36,7 +36,7 @@ def comparable(lines):
 
 
 class KeysPage(SingleNode):
-    page = "KEYS.md"
+    page = "guides/keys.md"
 
     def test_every_command_prints_what_the_page_says(self):
         environment = self.cluster.environment() | {"PATH": f"{BIN}:{os.environ['PATH']}", "TZ": "UTC"}
@@ -56,7 +56,7 @@ class KeysPage(SingleNode):
 
 
 class UsersPage(KeysPage):
-    page = "USERS.md"
+    page = "operating/users-and-audit.md"
 
 
 if __name__ == "__main__":

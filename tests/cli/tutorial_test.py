@@ -1,4 +1,4 @@
-"""Runs the commands of docs/TUTORIAL.md in one shell, as a reader would, and compares their output with the page."""
+"""Runs the commands of docs/start/tutorial.md in one shell, as a reader would, and compares their output with the page."""
 import contextlib
 import os
 import pathlib
@@ -67,7 +67,7 @@ class Tutorial(unittest.TestCase):
         return comparable(list(iter(lambda: self.shell.line(2 * PATIENCE), END_OF_OUTPUT)))
 
     def test_every_command_prints_the_output_on_the_page(self):
-        page = (pages_test.DOCS / "TUTORIAL.md").read_text(encoding="utf-8")
+        page = (pages_test.DOCS / "start/tutorial.md").read_text(encoding="utf-8")
         examples = pages_test.examples(self.with_free_ports(page).replace("\\\n", ""))
         self.assertGreater(len(examples), 25)
         for command, output in examples:

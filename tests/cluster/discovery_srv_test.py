@@ -1,4 +1,4 @@
-"""Bootstrap from DNS SRV records (docs/DISCOVERY.md).
+"""Bootstrap from DNS SRV records (docs/operating/deploying.md).
 
 Members dial their peers through the system's resolver. The targets that members dial are therefore loopback addresses, which
 are also the members' names.

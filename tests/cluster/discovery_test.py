@@ -1,4 +1,4 @@
-"""Bootstrap through a discovery service (docs/DISCOVERY.md). No error case may create a second cluster."""
+"""Bootstrap through a discovery service (docs/operating/deploying.md). No error case may create a second cluster."""
 import signal
 
 from cluster import Cluster, free_ports

@@ -19,7 +19,7 @@ from proxies import HAPROXY, start_program
 from small_disk import LIBC, take_own_mounts
 
 NEW_NETWORK = 0x40000000
-DOC = (pathlib.Path(__file__).parents[2] / "docs/DNS.md").read_text(encoding="utf-8")
+DOC = (pathlib.Path(__file__).parents[2] / "docs/guides/dns-and-prometheus.md").read_text(encoding="utf-8")
 SYSTEM_FILES = {
     "resolv.conf": "nameserver 127.0.0.1\n",
     "hosts": "127.0.0.1 localhost\n127.0.0.7 db.example\n",
@@ -77,7 +77,7 @@ def program(name):
 
 
 def documented_config(heading, cluster):
-    """The configuration file in that section of docs/DNS.md, pointed at the cluster."""
+    """The configuration file in that section of docs/guides/dns-and-prometheus.md, pointed at the cluster."""
     block = re.search(rf"# {heading}\n.*?^In [^\n]*:\n((?:\n|    [^\n]*\n)+)", DOC, re.DOTALL | re.MULTILINE).group(1)
     block = re.sub(r"10\.0\.0\.\d([:#])8600", rf"127.0.0.1\g<1>{cluster.port}", block)
     return re.sub(r"^    ", "", block, flags=re.MULTILINE)

@@ -42,7 +42,7 @@ class Metrics(unittest.TestCase):
             self.assertGreater(value(page, "etcd_network_peer_round_trip_time_seconds_count"), 0)
             self.assertGreater(value(page, "etcd_server_quota_backend_bytes"), value(page, "etcd_mvcc_db_total_size_in_bytes"))
             there = set(re.findall(r"(?m)^# TYPE (\S+)", page))
-            told = set(re.findall(r"`((?:etcd|holdfast|process)_\w+)`", (DOCS / "METRICS.md").read_text()))
+            told = set(re.findall(r"`((?:etcd|holdfast|process)_\w+)`", (DOCS / "reference/metrics.md").read_text()))
             asked = set(re.findall(r"\b((?:etcd|holdfast|process)_\w+?)(?:_bucket)?\{", (DOCS / "alerts.yml").read_text()))
             self.assertGreater(len(told), 40)
             self.assertGreater(len(asked), 8)

@@ -1,4 +1,4 @@
-"""docs/OPERATING.md, every command in its order: its machines are directories on this one, and its services processes."""
+"""docs/operating/runbook.md, every command in its order: its machines are directories on this one, and its services processes."""
 import os
 import pathlib
 import re
@@ -11,7 +11,7 @@ import unittest
 
 from cluster import BIN, PATIENCE, eventually, free_ports
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "OPERATING.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "operating/runbook.md"
 
 
 class Machines:

@@ -14,7 +14,7 @@ import urllib.request
 from cluster import Cluster, eventually, free_ports
 from proxies import HAPROXY, start_program
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "PROMETHEUS.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "guides/dns-and-prometheus.md"
 
 
 def example(language):
@@ -100,7 +100,7 @@ class Targets(unittest.TestCase):
 
 
 class WithPrometheus(unittest.TestCase):
-    """Runs Prometheus and HAProxy with the configurations in PROMETHEUS.md."""
+    """Runs Prometheus and HAProxy with the configurations in guides/dns-and-prometheus.md."""
 
     def setUp(self):
         self.cluster = self.enterContext(Cluster())

@@ -12,7 +12,7 @@ from changing import QUICK, Changing
 from cluster import BIN, PATIENCE, Cluster, connections, eventually
 from load import Load, stored
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "SECURITY.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "operating/tls.md"
 WITH_PROGRAMS = {"PATH": f"{BIN.resolve()}:{os.environ['PATH']}"}
 ONLY_TLS = "only TLS is taken here"
 

@@ -1,4 +1,4 @@
-"""Runs the commands of docs/FROM_CONSUL.md against a real Consul and a Holdfast cluster."""
+"""Runs the commands of docs/compatibility/consul.md against a real Consul and a Holdfast cluster."""
 import pathlib
 import re
 import subprocess
@@ -8,7 +8,7 @@ from cluster import BIN, eventually, free_ports
 from consul_api import ConsulCluster, Target
 from programs import conda_program, real_consul
 
-PAGE = (pathlib.Path(__file__).resolve().parents[2] / "docs" / "FROM_CONSUL.md").read_text()
+PAGE = (pathlib.Path(__file__).resolve().parents[2] / "docs" / "compatibility/consul.md").read_text()
 KEYS = {"shop/color": (b"blue", 0), "shop/empty/": (b"", 0), "shop/logo.png": (bytes(range(256)), 2**64 - 1), "caf%C3%A9": (b"open", 7)}
 
 

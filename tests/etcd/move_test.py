@@ -1,4 +1,4 @@
-"""Runs the commands of docs/FROM_ETCD.md with Debian's etcd and etcdctl. The page's machines are directories on this machine."""
+"""Runs the commands of docs/compatibility/etcd.md with Debian's etcd and etcdctl. The page's machines are directories on this machine."""
 import base64
 import json
 import signal
@@ -12,7 +12,7 @@ import operating_test
 from cluster import PATIENCE, Running, eventually
 from operating_test import Machines, changed, named, steps
 
-PAGE = operating_test.PAGE.with_name("FROM_ETCD.md")
+PAGE = operating_test.PAGE.parents[1] / "compatibility/etcd.md"
 KEYS = 100
 # Far above 2^32, so adding 2^32 to Holdfast's revision is not enough to pass it.
 OLD_REVISION = 500_000_000_000

@@ -3,7 +3,7 @@
 #include "node/node.h"
 #include "tests/node/one_node.h"
 
-/// A leader's own mark on the history, in front of all that it adds. docs/decisions/0050-epochs.md
+/// A leader's own mark on the history, in front of all that it adds. docs/internals/decisions/0050-epochs.md
 namespace holdfast::node {
 namespace {
 

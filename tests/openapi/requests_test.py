@@ -1,4 +1,4 @@
-"""Real requests and responses match openapi.json, and follow the JSON rules of docs/HTTP.md."""
+"""Real requests and responses match openapi.json, and follow the JSON rules of docs/reference/http.md."""
 import unittest
 
 from described_api import DescribedApi

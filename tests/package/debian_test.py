@@ -130,7 +130,7 @@ class EmptyRoot(unittest.TestCase):
 
     def start_the_stateful_set(self):
         """With the page's arguments. Then all members come back under their names, at other addresses."""
-        arguments = re.findall(r"^ +- (--.*)", (TREE / "docs/CONTAINERS.md").read_text(), re.M)
+        arguments = re.findall(r"^ +- (--.*)", (TREE / "docs/operating/kubernetes.md").read_text(), re.M)
         for network, command in ((1, "put moved yes"), (2, "get moved")):
             pods = {f"holdfast-{number}": f"127.0.{network}.{number + 1}" for number in range(3)}
             (self.root / "etc/hosts").write_text("".join(f"{address} {pod}.holdfast.default.svc\n" for pod, address in pods.items()))

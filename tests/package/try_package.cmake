@@ -17,7 +17,7 @@ foreach(header ${installed})
 endforeach()
 
 # The examples of the library's pages are part of the project.
-file(GLOB pages ${DOCS}/LIBRARY*.md)
+set(pages ${DOCS}/../client/cpp/README.md)
 execute_process(COMMAND ${PYTHON} ${CMAKE_CURRENT_LIST_DIR}/page_examples.py ${pages}
                 OUTPUT_FILE ${WORK}/examples.cc RESULT_VARIABLE status)
 if(NOT status EQUAL 0)

@@ -8,8 +8,8 @@
 namespace holdfast::raft::bench {
 
 /// Its disk is replaced by an empty one, with the same options. Not while anybody could still take it for a
-/// founder that begins: that nobody can tell apart, nor can a founder that was alone (docs/RAFT.md, "Data
-/// ids"). And one at a time: a cluster survives the loss of a minority.
+/// founder that begins: that nobody can tell apart, nor can a founder that was alone (docs/internals/raft.md,
+/// "Data ids"). And one at a time: a cluster survives the loss of a minority.
 void World::wipe(MemberId id) {
   Machine& machine = machines_.at(id);
   const bool begun = std::all_of(machines_.begin(), machines_.end(), [&](const auto& entry) {

@@ -29,7 +29,7 @@ bool World::is_minority(MemberId id) const {
 }
 
 /// Do all others have a start of it on record that those do not include? What nobody knows, nobody can notice
-/// (docs/RAFT.md, "Older copies").
+/// (docs/internals/raft.md, "Older copies").
 bool World::is_known_to_lack(MemberId id, const std::vector<RunId>& runs) const {
   return std::all_of(machines_.begin(), machines_.end(), [&](const auto& entry) -> bool {
     const Disk& disk = entry.second.disk;

@@ -3,8 +3,8 @@
 #include "raft/quorum.h"
 #include "tests/raft/world.h"
 
-/// The rules of docs/RAFT.md that a world rarely punishes: broken, they take a coincidence of several more
-/// troubles to show in a log. Each is looked at where it would be broken.
+/// The rules of docs/internals/raft.md that a world rarely punishes: broken, they take a coincidence of
+/// several more troubles to show in a log. Each is looked at where it would be broken.
 namespace holdfast::raft::bench {
 
 namespace {

@@ -40,16 +40,16 @@ bool has_majority(const Members& members, const raft::Membership& membership);
 /// May this disk be lost now? A cluster survives the loss of a minority of its disks: one at a time, until it
 /// is taken off the record, and only while the other disks on record are most of the voters', whichever of
 /// the memberships in the logs of those who take part prevails. And not as long as it could be taken for a
-/// founder that begins for the first time (docs/RAFT.md, "Data ids").
+/// founder that begins for the first time (docs/internals/raft.md, "Data ids").
 bool may_lose_disk(const Members& members, const Oracle& oracle, MemberId id);
 
 /// May its disk be put back to the copy that is kept of it? As may_lose_disk(), and only if all others who
 /// have a log know of a start that the copy does not remember: what nobody knows, nobody can notice
-/// (docs/RAFT.md, "Older copies").
+/// (docs/internals/raft.md, "Older copies").
 bool may_be_put_back(const Members& members, const Oracle& oracle, const Member& member);
 
 /// Those that can tell a copy of a lone voter that its cluster has others. Without one it is not started: cut
-/// off from all others it would lead (docs/RAFT.md, "Copies of a lone voter").
+/// off from all others it would lead (docs/internals/raft.md, "Copies of a lone voter").
 std::vector<Member*> who_can_tell(const Members& members, const Network& network, const Member& copy);
 
 /// Its disk comes back, unless the other one has been taken in by now.

@@ -73,7 +73,7 @@ struct WorldResult {
 };
 
 /// A cluster and its clients in one thread, without real time, from one seed: trouble, then healing, then
-/// rest; with every promise checked after each step. See docs/SIMULATOR.md.
+/// rest; with every promise checked after each step. See docs/internals/simulator.md.
 class World {
  public:
   World(std::uint64_t seed, WorldOptions options);

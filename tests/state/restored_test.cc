@@ -3,7 +3,7 @@
 #include "tests/state/checkpoint_disk.h"
 #include "tests/state/cluster_of_one.h"
 
-/// A machine that is the state of a backup: docs/formats/BACKUP.md.
+/// A machine that is the state of a backup: docs/internals/formats/backup.md.
 namespace holdfast::state {
 namespace {
 

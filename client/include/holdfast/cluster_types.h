@@ -13,7 +13,7 @@ enum class AuthMode : std::uint8_t { kOff, kWarn, kOn };
 
 /// What keeps a member from doing its part.
 struct Condition {
-  std::string name;    ///< for programs: "no_leader", "behind", ...; docs/HEALTH.md lists them
+  std::string name;    ///< for programs: "no_leader", "behind", ...; docs/operating/monitoring.md lists them
   std::string reason;  ///< for people
 };
 /// What a member's data directory is used for, in bytes.
@@ -23,7 +23,7 @@ struct StorageUse {
   std::uint64_t state = 0;
   std::uint64_t unused = 0;  ///< room in the files that holds nothing
 };
-/// A member's memory, in bytes. See docs/MEMORY.md.
+/// A member's memory, in bytes. See docs/reference/limits.md.
 struct MemoryUse {
   std::uint64_t limit = 0;  ///< the member's --max-memory; 0: no limit
   std::uint64_t quota = 0;  ///< new data is rejected once `state` reaches this; 0: no limit

@@ -24,8 +24,8 @@ struct CheckerOptions {
   std::function<void()> on_change = {};
 };
 
-/// Runs the tcp, http and exec checks of one service's instances again and again: docs/CHECKS.md. It knows
-/// no cluster. A Registration has its own; this is for checking the instances of others. Thread: any.
+/// Runs the tcp, http and exec checks of one service's instances again and again: docs/guides/services.md. It
+/// knows no cluster. A Registration has its own; this is for checking the instances of others. Thread: any.
 class Checker {
  public:
   explicit Checker(std::string service, CheckerOptions options = {});

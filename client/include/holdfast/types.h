@@ -101,7 +101,7 @@ struct LeaseInfo {
 
 enum class Health { kPassing, kWarning, kCritical };
 
-/// How an instance's health is found: docs/CHECKS.md. A zero is the default.
+/// How an instance's health is found: docs/guides/services.md. A zero is the default.
 struct HealthCheck {
   enum class Kind {
     kNone,

@@ -1,4 +1,4 @@
-// Ref: docs/CLIENT_PROTOCOL.md, "Acquiring a lock".
+// Ref: docs/internals/client-protocol.md, "Acquiring a lock".
 import { hostname } from "node:os";
 
 import type { Core } from "./core.js";

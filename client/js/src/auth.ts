@@ -1,4 +1,4 @@
-// Ref: docs/CLIENT_PROTOCOL.md, "Authentication".
+// Ref: docs/internals/client-protocol.md, "Authentication".
 import { hasCode, RejectedError } from "./errors.js";
 import { Failure } from "./failure.js";
 import type { Credentials } from "./options.js";

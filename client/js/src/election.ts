@@ -1,4 +1,4 @@
-// Leader election, which is a lock with a value. Ref: docs/LOCKS.md.
+// Leader election, which is a lock with a value. Ref: docs/guides/locks.md.
 import { isDeepStrictEqual } from "node:util";
 
 import type { Grant } from "./acquire.js";

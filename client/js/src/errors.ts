@@ -8,7 +8,7 @@ export class RejectedError extends HoldfastError {
   override readonly name = "RejectedError";
 
   constructor(
-    /** A code from docs/ERRORS.md, such as `lock_held`. It is `unavailable` after a timeout. */
+    /** A code from docs/reference/errors.md, such as `lock_held`. It is `unavailable` after a timeout. */
     readonly code: string,
     message: string,
     /** A more specific cause than the code, if the member reported one. */

@@ -8,7 +8,7 @@ const SERVER_FAULTS = ["corrupt", "storage", "state_differs", "wrong_cluster"];
 const CREDENTIALS = ["not_logged_in", "invalid_token", "wrong_password"];
 const PROXY_LIMIT = "the request exceeds a proxy's size limit, such as nginx's client_max_body_size";
 
-/** The failure of one attempt. Ref: docs/CLIENT_PROTOCOL.md, "The outcome of an attempt". */
+/** The failure of one attempt. Ref: docs/internals/client-protocol.md, "The outcome of an attempt". */
 export class Failure extends Error {
   /** Set if the credentials have changed since the attempt, or a new login can change them. */
   hasNewCredentials = false;

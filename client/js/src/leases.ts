@@ -1,4 +1,4 @@
-// Ref: docs/CLIENT_PROTOCOL.md, "Renewing leases".
+// Ref: docs/internals/client-protocol.md, "Renewing leases".
 import { hasCode, messageOf } from "./errors.js";
 import type { Lifetime } from "./lifetime.js";
 import type { Rpc } from "./rpc.js";

@@ -1,4 +1,4 @@
-// Ref: docs/CLIENT_PROTOCOL.md, "Holding and releasing a lock".
+// Ref: docs/internals/client-protocol.md, "Holding and releasing a lock".
 import type { Grant } from "./acquire.js";
 import type { Core } from "./core.js";
 import { hasCode, LockLostError, messageOf } from "./errors.js";

@@ -1,4 +1,4 @@
-// Ref: docs/CLIENT_PROTOCOL.md, "Registering an instance".
+// Ref: docs/internals/client-protocol.md, "Registering an instance".
 import type { Core } from "./core.js";
 import { hasCode, invalid, messageOf, RejectedError } from "./errors.js";
 import type { Lease } from "./leases.js";

@@ -1,4 +1,4 @@
-// Ref: docs/CLIENT_PROTOCOL.md, "Watching services".
+// Ref: docs/internals/client-protocol.md, "Watching services".
 import type { Core } from "./core.js";
 import type { Health } from "./registration.js";
 import { Subscription } from "./subscription.js";

@@ -1,4 +1,4 @@
-// Turns attempts into calls. Ref: docs/CLIENT_PROTOCOL.md, "The retry loop".
+// Turns attempts into calls. Ref: docs/internals/client-protocol.md, "The retry loop".
 import { Auth } from "./auth.js";
 import { messageOf, RejectedError, UnknownOutcomeError } from "./errors.js";
 import { Failure } from "./failure.js";

@@ -1,4 +1,4 @@
-// Ref: docs/CLIENT_PROTOCOL.md, "Sessions and exactly-once writes".
+// Ref: docs/internals/client-protocol.md, "Sessions and exactly-once writes".
 import { hasCode, RejectedError } from "./errors.js";
 import type { Lease, Leases } from "./leases.js";
 import type { Lifetime } from "./lifetime.js";

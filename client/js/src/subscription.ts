@@ -1,4 +1,4 @@
-// Ref: docs/CLIENT_PROTOCOL.md, "Streams".
+// Ref: docs/internals/client-protocol.md, "Streams".
 import { Failure } from "./failure.js";
 import type { Rpc } from "./rpc.js";
 import { backoffMs, Instant, now } from "./time.js";

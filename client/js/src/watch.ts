@@ -1,4 +1,4 @@
-// Watches as async iterators. Ref: docs/CLIENT_PROTOCOL.md, "Watching keys".
+// Watches as async iterators. Ref: docs/internals/client-protocol.md, "Watching keys".
 import type { Core } from "./core.js";
 import { type Entry, toEntry } from "./keys.js";
 import { Subscription } from "./subscription.js";

@@ -7,7 +7,7 @@ class HoldfastError(Exception):
 
 
 class RejectedError(HoldfastError):
-    """The request had no effect. `code` is listed in docs/ERRORS.md, or is "closed"."""
+    """The request had no effect. `code` is listed in docs/reference/errors.md, or is "closed"."""
 
     def __init__(self, code: str, message: str, revision: int = 0, reason: str = "") -> None:
         super().__init__(code, message)

@@ -256,7 +256,7 @@ class Client(BaseClient, Blocking):
              permits: int | None = None, also: Iterable[str] = (), delay: float = 0, once: str | None = None,
              at_least: float = 0, owner: str | None = None,
              on_lost: Callable[[LockLostError], object] | None = None) -> Lock:
-        """Acquires a lock. Locks are not reentrant. docs/LOCKS.md describes the modes.
+        """Acquires a lock. Locks are not reentrant. docs/guides/locks.md describes the modes.
 
         ttl: How long the lock stays held after this process dies.
         wait: The longest wait, after which LockBusyError is raised. 0 only tries, and None has no limit.

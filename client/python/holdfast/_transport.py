@@ -1,4 +1,4 @@
-"""Sends requests to the cluster: attempts, retries, failover and event streams (docs/CLIENT_PROTOCOL.md)."""
+"""Sends requests to the cluster: attempts, retries, failover and event streams (docs/internals/client-protocol.md)."""
 from __future__ import annotations
 
 import contextlib

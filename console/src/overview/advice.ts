@@ -1,4 +1,4 @@
-// What an operator should do about each condition. Keep it in step with docs/TROUBLESHOOTING.md.
+// What an operator should do about each condition. Keep it in step with docs/operating/runbook.md.
 
 export interface Advice {
   title: string;
@@ -18,7 +18,7 @@ export const NO_QUORUM: Advice = {
     "automatically when a majority is connected. Members cannot be removed or replaced until then. If the " +
     "other members are running, open their consoles, because they may have a quorum without this member.",
   commands: ["holdfast health"],
-  manual: "OPERATING.md, “Recover from quorum loss”, if a majority is permanently lost",
+  manual: "operating/runbook.md, “Recover from quorum loss”, if a majority is permanently lost",
 };
 
 const BY_CONDITION: Record<string, Advice> = {
@@ -28,13 +28,13 @@ const BY_CONDITION: Record<string, Advice> = {
       "Check that the process is running and its ports are reachable, and read the log on its machine. " +
       "If the machine is permanently lost, replace the member.",
     commands: [SHOW_LOG],
-    manual: "OPERATING.md, “Replace a machine”",
+    manual: "operating/runbook.md, “Replace a machine”",
   },
   no_leader: {
     title: "No leader",
     action: "Check the network between the peer ports of this member and the leader.",
     commands: ["holdfast member list"],
-    manual: "TROUBLESHOOTING.md, “One member has no leader”",
+    manual: "operating/runbook.md, “One member has no leader”",
   },
   cut_off: {
     title: "Cut off",
@@ -42,18 +42,18 @@ const BY_CONDITION: Record<string, Advice> = {
       "Compare the member's peer address with its --peer-listen option. Check the firewall and name " +
       "resolution for that address.",
     commands: ["holdfast member list"],
-    manual: "TROUBLESHOOTING.md, “One member has no leader”",
+    manual: "operating/runbook.md, “One member has no leader”",
   },
   stalled: {
     title: "Writes are stalled",
     action: "Writes are not reaching the disks of a majority. Check the disks and network of all members.",
     commands: ["journalctl -u holdfastd | grep event=slow"],
-    manual: "TROUBLESHOOTING.md, “A member lags behind”",
+    manual: "operating/runbook.md, “A member lags behind”",
   },
   behind: {
     title: "Lagging",
     action: "If the lag is falling, wait. Otherwise check the member's disk, free space, CPU and network.",
-    manual: "TROUBLESHOOTING.md, “A member lags behind”",
+    manual: "operating/runbook.md, “A member lags behind”",
   },
   short_of_space: {
     title: "Disk nearly full",
@@ -61,7 +61,7 @@ const BY_CONDITION: Record<string, Advice> = {
       "Delete unrelated files or enlarge the volume. If the key history is large, compact it, which rules " +
       "out rollbacks to earlier revisions. Never delete the database files. Writes resume automatically.",
     commands: ["df -h /var/lib/holdfast"],
-    manual: "OPERATING.md, “Recover from a full disk”",
+    manual: "operating/runbook.md, “Recover from a full disk”",
   },
   low_memory: {
     title: "Low memory",
@@ -69,7 +69,7 @@ const BY_CONDITION: Record<string, Advice> = {
       "New data is rejected when the state reaches the quota. Find the client that writes the most data, " +
       "stop it and delete its data, or give every member more memory.",
     commands: ["holdfast usage"],
-    manual: "OPERATING.md, “Recover from low memory”",
+    manual: "operating/runbook.md, “Recover from low memory”",
   },
   state_disputed: {
     title: "State differs",
@@ -77,12 +77,12 @@ const BY_CONDITION: Record<string, Advice> = {
       "No state is shared by a majority. Keep a copy of every data directory before you change anything, " +
       "and read the members' logs.",
     commands: [SHOW_LOG],
-    manual: "OPERATING.md, “Log events”",
+    manual: "reference/errors.md, “Log events”",
   },
   older_copy: {
     title: "Restored from an older copy",
     action: "The member does not vote until it has caught up. If its newer disk still exists, use that disk.",
-    manual: "OPERATING.md, “Recover when the only voter has stale data”",
+    manual: "operating/runbook.md, “Recover from a rolled-back disk”",
   },
   waits_for_founders: {
     title: "Waiting for initial members",
@@ -90,24 +90,24 @@ const BY_CONDITION: Record<string, Advice> = {
       "A new cluster forms only when all initial members are connected. Start the missing members with the " +
       "same --cluster and --cluster-token options.",
     commands: [SHOW_LOG],
-    manual: "TROUBLESHOOTING.md, “A new cluster does not form”",
+    manual: "operating/runbook.md, “A new cluster does not form”",
   },
   no_cluster: {
     title: "Not joined yet",
     action: "Check that the member was added, and that the other members can reach its peer address.",
     commands: ["holdfast member list"],
-    manual: "OPERATING.md, “Replace a machine”",
+    manual: "operating/runbook.md, “Replace a machine”",
   },
   not_a_member: {
     title: "Not in the membership",
     action: "If the member has just joined, wait for it to catch up. If it was removed, stop its process.",
     commands: ["holdfast member list"],
-    manual: "HEALTH.md, “Conditions”",
+    manual: "operating/monitoring.md, “Conditions”",
   },
   stopping: {
     title: "Shutting down",
     action: "Wait until the member is healthy again before you stop another member.",
-    manual: "OPERATING.md, “Restart a member”",
+    manual: "operating/runbook.md, “Restart a member”",
   },
 };
 
@@ -115,5 +115,6 @@ const BY_CONDITION: Record<string, Advice> = {
 export function adviceFor(condition: string): Advice {
   if (Object.hasOwn(BY_CONDITION, condition)) return BY_CONDITION[condition] as Advice;
   const action = "Read the member's log.";
-  return { title: condition, action, commands: [SHOW_LOG], manual: "HEALTH.md, “Conditions”" };
+  const manual = "operating/monitoring.md, “Conditions”";
+  return { title: condition, action, commands: [SHOW_LOG], manual };
 }

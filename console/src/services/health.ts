@@ -1,4 +1,4 @@
-// Describes the health of services and instances in words. The rules are in docs/SERVICES.md.
+// Describes the health of services and instances in words. The rules are in docs/guides/services.md.
 
 import type { Response, Schemas } from "../api";
 import { type Tone, formatCount } from "../ui";

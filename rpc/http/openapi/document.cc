@@ -13,8 +13,8 @@ namespace {
 
 constexpr const char* kApiDescription =
     "Holdfast is a coordination service with a key-value store, leases, distributed locks and service "
-    "discovery. Send each request to any member. docs/CLIENT_PROTOCOL.md specifies retries, lease renewal "
-    "and the other duties of a client.\n\n"
+    "discovery. Send each request to any member. docs/internals/client-protocol.md specifies retries, lease "
+    "renewal and the other duties of a client.\n\n"
     "A request field that is omitted or null is 0, false, empty or the first value of its enum, unless its "
     "description gives another default. An unknown request field is an error. Clients must ignore unknown "
     "response fields and events. This document describes the member that serves it, and older members may "

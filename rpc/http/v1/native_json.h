@@ -11,9 +11,9 @@
 
 #include "base/result.h"
 
-/// Cap'n Proto's values as JSON, by their schema alone: docs/HTTP.md has the rules. Cap'n Proto's own codec
-/// names no field in its errors, rounds numbers above 2^53, and takes the halves of a UTF-16 pair for two
-/// characters.
+/// Cap'n Proto's values as JSON, by their schema alone: docs/reference/http.md has the rules. Cap'n Proto's
+/// own codec names no field in its errors, rounds numbers above 2^53, and takes the halves of a UTF-16 pair
+/// for two characters.
 namespace holdfast::rpc::http {
 
 /// Numbers below this are the same in every language, also where all numbers are floating-point. Larger ones

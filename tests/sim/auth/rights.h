@@ -11,7 +11,7 @@
 #include "base/right.h"
 #include "state/command.h"
 
-/// Who may do what, as docs/SECURITY.md says it. Nothing here asks auth/ or state/access.h.
+/// Who may do what, as docs/operating/users-and-audit.md says it. Nothing here asks auth/ or state/access.h.
 namespace holdfast::sim {
 
 /// One condition for a request.

@@ -11,7 +11,7 @@
 
 int main(int argc, char** argv) {
   using namespace holdfast::sim;
-  CLI::App app("Runs simulated worlds of Holdfast clusters: docs/SIMULATOR.md.", "holdfast-sim");
+  CLI::App app("Runs simulated worlds of Holdfast clusters: docs/internals/simulator.md.", "holdfast-sim");
   Batch batch;
   bool list_seeded_bugs = false;
   bool all_seeded_bugs = false;

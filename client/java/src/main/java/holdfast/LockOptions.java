@@ -3,7 +3,7 @@ package holdfast;
 import java.time.Duration;
 import java.util.stream.Stream;
 
-/** The immutable options of a lock request. Each method returns a changed copy. See docs/LOCKS.md. */
+/** The immutable options of a lock request. Each method returns a changed copy. See docs/guides/locks.md. */
 public final class LockOptions {
     private static final LockOptions DEFAULTS =
             new LockOptions(Leases.DEFAULT_TTL_MILLIS, Deadline.MAX_MILLIS, Json.object());
