@@ -47,7 +47,9 @@ std::string older_copy_reason(bool is_only_voter) {
   }
   return found +
          "it does not vote until the other members have brought it up to date; if they have no quorum "
-         "without it, start it with --accept-older-copy, which loses the writes that only its newer data had";
+         "without it, start all absent members first. As a last resort, start it with --accept-older-copy, "
+         "which can erase any write that it acknowledged after the copy was made, even if another member "
+         "has that write";
 }
 
 std::vector<Condition> conditions_of(const Facts& facts) {

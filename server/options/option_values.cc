@@ -355,9 +355,9 @@ std::vector<OptionValue> options_of_recovery() {
          return apply_switch(text, options.force_new_cluster);
        }},
       {"accept-older-copy", "",
-       "Let this member vote although its data directory was rolled back to an older copy. Use it for one "
-       "start, and only if the other members have no quorum without this one. Writes that only the newer "
-       "data had are lost",
+       "Let this member vote although its data directory was rolled back to an older copy. This can erase "
+       "any write that it acknowledged after the copy was made, even if another member has that write. "
+       "Start all absent members first. Use it for one start, and only if there is still no quorum",
        [](const std::string& text, Options& options) {
          return apply_switch(text, options.accept_older_copy);
        }},

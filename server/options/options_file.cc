@@ -71,6 +71,18 @@ const OptionValue* find_option(const std::string& name) {
   return found == all.end() ? nullptr : &*found;
 }
 
+/// Finds an option that was written below the [cluster] header, where TOML makes it part of the table.
+/// An entry with a valid address is a member, because a member may have the name of an option, such as "ui".
+std::optional<std::string> find_misplaced_option(const toml::table& file) {
+  const toml::table* cluster = file["cluster"].as_table();
+  if (!cluster) return std::nullopt;
+  for (const auto& [key, value] : *cluster) {
+    const bool is_member = value.is_string() && parse_cluster("n=" + value.as_string()->get()).has_value();
+    if (!is_member && find_option(option_of(key))) return std::string(key.str());
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 Result<std::map<std::string, std::string>> read_options_file(const std::string& path) {
@@ -79,6 +91,11 @@ Result<std::map<std::string, std::string>> read_options_file(const std::string& 
   std::map<std::string, std::string> options;
   try {
     const toml::table table = toml::parse(*content, path);
+    if (const auto misplaced = find_misplaced_option(table)) {
+      return fail(Errc::kInvalidArgument,
+                  "options file " + path + ": " + *misplaced +
+                      " is inside the [cluster] table; move it above the [cluster] line");
+    }
     for (const auto& [key, value] : table) {
       const std::string name = option_of(key);
       const OptionValue* option = find_option(name);

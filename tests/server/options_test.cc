@@ -179,6 +179,27 @@ TEST_CASE("a cluster in the file may be a text, a list or a table") {
   }
 }
 
+TEST_CASE("an option below the cluster table is reported as misplaced") {
+  const Scratch scratch;
+  const std::map<std::string, std::string> options = {{"force-new-cluster", "true"},
+                                                      {"max_connections", "10"},
+                                                      {"restore", "\"/backup\""},
+                                                      {"join", "[\"h:3\"]"}};
+  for (const auto& option : options) {
+    const std::string text = "[cluster]\na = \"h:1\"\n" + option.first + " = " + option.second + "\n";
+    const auto parsed = parse({"--config", scratch.write("options.toml", text)});
+    REQUIRE_FALSE(parsed);
+    CHECK_THAT(parsed.error().message, Catch::Contains(option.first + " is inside the [cluster] table"));
+  }
+}
+
+TEST_CASE("a member in the cluster table may have the name of an option") {
+  const Scratch scratch;
+  const auto parsed = parse({"--config", scratch.write("options.toml", "[cluster]\nui = \"h:1\"\n")});
+  REQUIRE(parsed);
+  CHECK(parsed->options.cluster == std::vector<ClusterMember>{{"ui", Endpoint{"h", 1}}});
+}
+
 TEST_CASE("what is wrong is named where it was given") {
   const Scratch scratch;
   struct Case {

@@ -24,7 +24,7 @@ constexpr std::pair<Errc, const char*> kErrorMeanings[] = {
     {Errc::kWaitTimedOut, "The lock did not become free within `waitMs`."},
     {Errc::kCancelled, "The lock request was cancelled."},
     {Errc::kCompacted, "The revision has been compacted. `revision` is the oldest available one."},
-    {Errc::kLockNotFound, "The lock does not exist."},
+    {Errc::kLockNotFound, "Reserved. No method returns this code."},
     {Errc::kMemberNotFound, "The member does not exist."},
     {Errc::kMemberExists, "The member already exists."},
     {Errc::kNotCaughtUp, "The learner is too far behind to become a voter."},
