@@ -1,6 +1,5 @@
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <cstdint>
 #include <fstream>
@@ -9,6 +8,7 @@
 #include <utility>
 
 #include "net/encryption.h"
+#include "tests/catch.h"
 #include "tests/temporary_directory.h"
 #include "tls/certificates.h"
 #include "tls/credentials.h"

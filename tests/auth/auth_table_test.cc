@@ -1,6 +1,5 @@
 #include "auth/auth_table.h"
 
-#include <catch2/catch.hpp>
 #include <map>
 #include <set>
 #include <string>
@@ -9,6 +8,7 @@
 
 #include "base/limits.h"
 #include "base/random.h"
+#include "tests/catch.h"
 
 namespace holdfast::auth {
 namespace {

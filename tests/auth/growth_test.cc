@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <map>
 #include <memory>
 #include <string>
@@ -7,6 +6,7 @@
 
 #include "auth/auth_table.h"
 #include "base/random.h"
+#include "tests/catch.h"
 #include "tests/growth.h"
 
 namespace holdfast::auth {

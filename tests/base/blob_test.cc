@@ -1,9 +1,10 @@
 #include "base/blob.h"
 
-#include <catch2/catch.hpp>
 #include <cstdint>
 #include <string>
 #include <utility>
+
+#include "tests/catch.h"
 
 using namespace holdfast;
 

@@ -1,7 +1,8 @@
 #include "base/changed_rows.h"
 
-#include <catch2/catch.hpp>
 #include <string>
+
+#include "tests/catch.h"
 
 using namespace holdfast;
 

@@ -1,9 +1,9 @@
 #include "base/crc32c.h"
 
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "base/random.h"
+#include "tests/catch.h"
 
 using namespace holdfast;
 

@@ -1,6 +1,6 @@
 #include "base/endpoint.h"
 
-#include <catch2/catch.hpp>
+#include "tests/catch.h"
 
 using namespace holdfast;
 

@@ -1,7 +1,8 @@
 #include "base/instance_address.h"
 
-#include <catch2/catch.hpp>
 #include <string>
+
+#include "tests/catch.h"
 
 namespace holdfast {
 

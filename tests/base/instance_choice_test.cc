@@ -1,9 +1,10 @@
 #include "base/instance_choice.h"
 
-#include <catch2/catch.hpp>
 #include <map>
 #include <string>
 #include <vector>
+
+#include "tests/catch.h"
 
 namespace holdfast {
 namespace {

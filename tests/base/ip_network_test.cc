@@ -1,6 +1,6 @@
 #include "base/ip_network.h"
 
-#include <catch2/catch.hpp>
+#include "tests/catch.h"
 
 namespace holdfast {
 

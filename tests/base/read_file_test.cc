@@ -1,11 +1,11 @@
 #include "base/read_file.h"
 
-#include <catch2/catch.hpp>
 #include <cerrno>
 #include <fstream>
 #include <string>
 
 #include "base/limits.h"
+#include "tests/catch.h"
 #include "tests/temporary_directory.h"
 
 namespace holdfast {

@@ -1,8 +1,9 @@
 #include "bench/command_line.h"
 
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
+
+#include "tests/catch.h"
 
 using namespace holdfast::bench;
 

@@ -1,10 +1,10 @@
 #include "bench/histogram.h"
 
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <vector>
 
 #include "base/random.h"
+#include "tests/catch.h"
 
 using holdfast::Random;
 using holdfast::bench::Histogram;

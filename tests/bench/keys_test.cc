@@ -1,8 +1,9 @@
 #include "bench/keys.h"
 
-#include <catch2/catch.hpp>
 #include <set>
 #include <string>
+
+#include "tests/catch.h"
 
 using namespace holdfast::bench;
 

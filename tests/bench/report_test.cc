@@ -1,12 +1,12 @@
 #include "bench/report.h"
 
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
 
 #include "bench/plot.h"
+#include "tests/catch.h"
 
 using namespace holdfast::bench;
 

@@ -1,11 +1,12 @@
 #include "cli/keys/import_plan.h"
 
-#include <catch2/catch.hpp>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
+
+#include "tests/catch.h"
 
 /// What import makes of keys that were exported, edited in the file, and changed by others.
 namespace holdfast::cli {

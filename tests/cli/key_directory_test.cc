@@ -1,12 +1,12 @@
 #include "cli/keys/key_directory.h"
 
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <set>
 #include <string>
 
+#include "tests/catch.h"
 #include "tests/cli/results.h"
 #include "tests/temporary_directory.h"
 
@@ -14,7 +14,7 @@
 namespace holdfast::cli {
 namespace {
 
-using Catch::Matchers::Contains;
+using Catch::Contains;
 namespace fs = std::filesystem;
 
 const std::string kBytes("\x00\xff\n", 3);

@@ -1,9 +1,9 @@
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "cli/input_file.h"
 #include "cli/keys/dotenv.h"
 #include "cli/keys/json_file.h"
+#include "tests/catch.h"
 #include "tests/cli/results.h"
 #include "tests/growth.h"
 
@@ -11,7 +11,7 @@
 namespace holdfast::cli {
 namespace {
 
-using Catch::Matchers::Contains;
+using Catch::Contains;
 
 const std::string kBytes("\x00\xff\n", 3);
 

@@ -1,13 +1,14 @@
 #include "cli/moment.h"
 
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <string>
+
+#include "tests/catch.h"
 
 namespace holdfast::cli {
 namespace {
 
-using Catch::Matchers::Contains;
+using Catch::Contains;
 using std::chrono::hours;
 using std::chrono::milliseconds;
 using std::chrono::minutes;

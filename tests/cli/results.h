@@ -1,10 +1,10 @@
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <string>
 #include <utility>
 
 #include "holdfast/result.h"
+#include "tests/catch.h"
 
 /// What a test expects of a result: a value, or an error's message.
 namespace holdfast::cli {

@@ -1,17 +1,17 @@
 #include "cli/keys/script.h"
 
-#include <catch2/catch.hpp>
 #include <string>
 #include <variant>
 
 #include "cli/input_file.h"
 #include "cli/keys/key_output.h"
 #include "cli/output.h"
+#include "tests/catch.h"
 
 namespace holdfast::cli {
 namespace {
 
-using Catch::Matchers::Contains;
+using Catch::Contains;
 using client::Compare;
 
 constexpr const char* kScript = R"(# the colour changes, unless somebody is at it

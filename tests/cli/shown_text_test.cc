@@ -1,4 +1,3 @@
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "cli/keys/key_changes.h"
@@ -6,6 +5,7 @@
 #include "cli/output.h"
 #include "cli/quoted_text.h"
 #include "cli/table.h"
+#include "tests/catch.h"
 
 /// Users' keys and values between text of ours.
 namespace holdfast::cli {
@@ -90,9 +90,9 @@ TEST_CASE("the history says what changed from what to what") {
   const std::string same(100, 'a');
   changed.entry.value = std::string(same).append("\u00e9x");
   changed.previous->value = std::string(same).append("\u00e8y").append(same);
-  CHECK_THAT(to_text({changed}, Moment()),
-             Catch::Matchers::Contains("changed  ...aaaaaaaaa\u00e8y" + std::string(29, 'a') +
-                                       "...  ...aaaaaaaaa\u00e9x\n"));
+  CHECK_THAT(
+      to_text({changed}, Moment()),
+      Catch::Contains("changed  ...aaaaaaaaa\u00e8y" + std::string(29, 'a') + "...  ...aaaaaaaaa\u00e9x\n"));
 }
 
 }  // namespace

@@ -1,17 +1,17 @@
 #include "cli/render/template.h"
 
-#include <catch2/catch.hpp>
 #include <map>
 #include <string>
 #include <vector>
 
+#include "tests/catch.h"
 #include "tests/cli/results.h"
 #include "tests/growth.h"
 
 namespace holdfast::cli {
 namespace {
 
-using Catch::Matchers::Contains;
+using Catch::Contains;
 
 std::string repeated(const std::string& text, std::size_t count) {
   std::string all;

@@ -1,8 +1,8 @@
 #include <atomic>
-#include <catch2/catch.hpp>
 #include <future>
 #include <set>
 
+#include "tests/catch.h"
 #include "tests/client/options.h"
 #include "tests/net/loopback.h"
 

@@ -1,5 +1,4 @@
 #include <atomic>
-#include <catch2/catch.hpp>
 #include <future>
 #include <stdexcept>
 #include <string>
@@ -8,6 +7,7 @@
 #include "client/checks/check_rules.h"
 #include "client/checks/probe.h"
 #include "holdfast/health_check.h"
+#include "tests/catch.h"
 #include "tests/client/options.h"
 
 using namespace holdfast::client;

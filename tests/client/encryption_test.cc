@@ -1,8 +1,8 @@
 #include "client/link/encryption.h"
 
-#include <catch2/catch.hpp>
 #include <functional>
 
+#include "tests/catch.h"
 #include "tests/client/certificates.h"
 #include "tests/client/options.h"
 

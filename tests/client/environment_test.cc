@@ -1,12 +1,12 @@
 #include <stdlib.h>
 
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <fstream>
 #include <map>
 #include <string>
 
 #include "holdfast/client.h"
+#include "tests/catch.h"
 #include "tests/temporary_directory.h"
 
 using namespace holdfast::client;

@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include <array>
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <csignal>
 #include <fstream>
@@ -14,6 +13,7 @@
 #include <optional>
 
 #include "base/read_file.h"
+#include "tests/catch.h"
 #include "tests/temporary_directory.h"
 
 namespace holdfast::client {

@@ -1,9 +1,9 @@
 #include <atomic>
-#include <catch2/catch.hpp>
 #include <future>
 #include <mutex>
 #include <stdexcept>
 
+#include "tests/catch.h"
 #include "tests/client/options.h"
 #include "tests/client/stopped_clock.h"
 

@@ -3,7 +3,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <fstream>
 #include <mutex>
@@ -12,6 +11,7 @@
 #include "client/held/registry_view.h"
 #include "client/resolver/cache_file.h"
 #include "client/resolver/picker.h"
+#include "tests/catch.h"
 #include "tests/client/options.h"
 
 namespace holdfast::sdk {

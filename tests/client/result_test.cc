@@ -1,12 +1,13 @@
 #include "holdfast/result.h"
 
-#include <catch2/catch.hpp>
 #include <memory>
 #include <string>
 #include <type_traits>
 
+#include "tests/catch.h"
+
 using namespace holdfast::client;
-using Catch::Matchers::Contains;
+using Catch::Contains;
 
 namespace {
 

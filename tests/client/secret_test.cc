@@ -4,11 +4,11 @@
 #include <unistd.h>
 
 #include <array>
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <fstream>
 
 #include "holdfast/client.h"
+#include "tests/catch.h"
 #include "tests/temporary_directory.h"
 
 namespace holdfast::sdk {

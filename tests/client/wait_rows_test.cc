@@ -1,8 +1,9 @@
 #include "client/wait_rows.h"
 
-#include <catch2/catch.hpp>
 #include <set>
 #include <thread>
+
+#include "tests/catch.h"
 
 namespace holdfast::sdk {
 namespace {

@@ -1,6 +1,6 @@
-#include <catch2/catch.hpp>
 #include <future>
 
+#include "tests/catch.h"
 #include "tests/client/options.h"
 
 using namespace holdfast::client;

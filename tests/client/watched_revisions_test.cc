@@ -1,5 +1,4 @@
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/client/options.h"
 
 /// What a watch tells beside its events: what they replaced, which belong together, and how far it has come.

@@ -1,10 +1,10 @@
-#include <catch2/catch.hpp>
 #include <map>
 #include <string>
 #include <vector>
 
 #include "base/random.h"
 #include "config/config_table.h"
+#include "tests/catch.h"
 
 using namespace holdfast;
 using namespace holdfast::config;

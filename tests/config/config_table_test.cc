@@ -1,10 +1,10 @@
 #include "config/config_table.h"
 
-#include <catch2/catch.hpp>
 #include <iterator>
 #include <string>
 
 #include "base/random.h"
+#include "tests/catch.h"
 
 using namespace holdfast;
 using namespace holdfast::config;

@@ -1,6 +1,6 @@
 #include "config/key_history.h"
 
-#include <catch2/catch.hpp>
+#include "tests/catch.h"
 
 using namespace holdfast;
 using namespace holdfast::config;

@@ -1,8 +1,9 @@
 #include "config/key_value.h"
 
-#include <catch2/catch.hpp>
 #include <optional>
 #include <string>
+
+#include "tests/catch.h"
 
 using namespace holdfast;
 using namespace holdfast::config;

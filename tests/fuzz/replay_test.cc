@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <filesystem>
 #include <fstream>
@@ -7,6 +6,7 @@
 #include <string>
 
 #include "base/random.h"
+#include "tests/catch.h"
 #include "tests/fuzz/targets.h"
 
 /// The fuzzers' corpora and what they found, without a fuzzer: part of every build and every run of the

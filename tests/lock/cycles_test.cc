@@ -1,9 +1,9 @@
 #include "lock/cycles.h"
 
-#include <catch2/catch.hpp>
 #include <memory>
 #include <string>
 
+#include "tests/catch.h"
 #include "tests/growth.h"
 #include "tests/lock/lock_fixture.h"
 

@@ -1,5 +1,4 @@
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/lock/modes_fixture.h"
 
 /// Owners, downgrade, mixed numbers of permits and the minimum hold time.

@@ -1,11 +1,11 @@
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "lock/lock_table.h"
+#include "tests/catch.h"
 
 namespace holdfast::lock {
 

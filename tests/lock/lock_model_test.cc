@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <optional>
 
 #include "base/random.h"
+#include "tests/catch.h"
 #include "tests/lock/lock_fixture.h"
 
 // The lock table against a model that is too simple to be wrong: plain vectors, searched from the front.

@@ -1,7 +1,6 @@
 #include "lock/lock_table.h"
 
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/lock/lock_fixture.h"
 
 using namespace holdfast;

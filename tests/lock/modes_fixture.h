@@ -1,10 +1,10 @@
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "tests/catch.h"
 #include "tests/lock/lock_fixture.h"
 
 namespace holdfast::lock {

@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
 #include "lock/cycles.h"
+#include "tests/catch.h"
 #include "tests/lock/modes_fixture.h"
 
 namespace holdfast::lock {

@@ -1,11 +1,11 @@
 #include "lock/nesting.h"
 
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
 #include "base/random.h"
 #include "lock/cycles.h"
+#include "tests/catch.h"
 #include "tests/lock/modes_fixture.h"
 
 namespace holdfast::lock {

@@ -1,7 +1,6 @@
 #include "net/buffer_budget.h"
 
 #include <array>
-#include <catch2/catch.hpp>
 #include <cstring>
 #include <list>
 #include <memory>
@@ -10,6 +9,7 @@
 
 #include "net/frame_assembler.h"
 #include "net/framed_stream.h"
+#include "tests/catch.h"
 #include "tests/net/loopback.h"
 
 namespace holdfast::net::test {

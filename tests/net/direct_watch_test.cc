@@ -1,4 +1,3 @@
-#include <catch2/catch.hpp>
 #include <functional>
 #include <set>
 
@@ -8,6 +7,7 @@
 #include "net/capnp/direct_host.h"
 #include "schema/method.h"
 
+#include "tests/catch.h"
 #include "tests/net/echo_rpc.h"
 
 /// Capabilities that go with calls past the RPC system: a watcher, and the handle that is returned for it.

@@ -2,7 +2,6 @@
 
 #include <capnp/serialize.h>
 
-#include <catch2/catch.hpp>
 #include <memory>
 #include <optional>
 #include <string>
@@ -11,6 +10,7 @@
 
 #include "net/capnp/call_pipeline.h"
 
+#include "tests/catch.h"
 #include "tests/net/loopback.h"
 
 namespace holdfast::net::test {

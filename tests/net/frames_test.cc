@@ -1,7 +1,6 @@
 #include <capnp/message.h>
 #include <capnp/serialize.h>
 
-#include <catch2/catch.hpp>
 #include <cstring>
 #include <string>
 #include <vector>
@@ -10,6 +9,7 @@
 #include "base/random.h"
 #include "net/frame_assembler.h"
 #include "net/outgoing_queue.h"
+#include "tests/catch.h"
 
 namespace holdfast::net {
 namespace {

@@ -6,7 +6,6 @@
 
 #include <asio/ip/tcp.hpp>
 #include <asio/write.hpp>
-#include <catch2/catch.hpp>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -19,6 +18,7 @@
 #include "net/event_loop.h"
 #include "net/kj_time.h"
 #include "net/listener.h"
+#include "tests/catch.h"
 
 /// Both ends of connections on loopback, on one loop.
 namespace holdfast::net::test {

@@ -1,7 +1,8 @@
 #include "node/checkpoint/checkpoint_pace.h"
 
-#include <catch2/catch.hpp>
 #include <set>
+
+#include "tests/catch.h"
 
 namespace holdfast::node {
 namespace {

@@ -1,5 +1,4 @@
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/node/watched_machine.h"
 
 /// Watchers whose place is compacted, each in another state. None passes over anything in silence.

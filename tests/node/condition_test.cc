@@ -1,9 +1,10 @@
 #include "node/condition.h"
 
-#include <catch2/catch.hpp>
 #include <functional>
 #include <string>
 #include <vector>
+
+#include "tests/catch.h"
 
 namespace holdfast::node {
 

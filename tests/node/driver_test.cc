@@ -1,7 +1,6 @@
 #include "node/driver.h"
 
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/node/fake_world.h"
 
 using namespace holdfast;

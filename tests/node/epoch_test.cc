@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "node/node.h"
+#include "tests/catch.h"
 #include "tests/node/one_node.h"
 
 /// A leader's own mark on the history, in front of all that it adds. docs/internals/decisions/0050-epochs.md

@@ -1,9 +1,10 @@
 #include "node/fair_task_queue.h"
 
-#include <catch2/catch.hpp>
 #include <deque>
 #include <string>
 #include <utility>
+
+#include "tests/catch.h"
 
 using namespace holdfast;
 

@@ -1,5 +1,4 @@
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/node/one_node.h"
 
 /// What a member says while its cluster has not begun, or its data is outdated.

@@ -1,7 +1,8 @@
 #include "node/grants.h"
 
-#include <catch2/catch.hpp>
 #include <string>
+
+#include "tests/catch.h"
 
 namespace holdfast::node {
 namespace {

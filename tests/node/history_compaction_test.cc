@@ -1,7 +1,6 @@
 #include "node/history/history_compaction.h"
 
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/node/one_node.h"
 #include "tests/state/cluster_of_one.h"
 

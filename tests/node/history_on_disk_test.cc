@@ -1,5 +1,4 @@
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/node/one_node.h"
 
 /// When the history leaves the disk, and checkpoints that somebody asks for.

@@ -1,10 +1,9 @@
-#include <catch2/catch.hpp>
-
 #include <limits>
 #include <set>
 
 #include "base/limits.h"
 #include "node/node.h"
+#include "tests/catch.h"
 #include "tests/node/one_node.h"
 
 namespace holdfast::node {

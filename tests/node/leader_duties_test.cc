@@ -1,7 +1,8 @@
 #include "node/leader/leader_duties.h"
 
-#include <catch2/catch.hpp>
 #include <utility>
+
+#include "tests/catch.h"
 
 namespace holdfast::node {
 namespace {

@@ -1,8 +1,7 @@
 #include "node/leader/lease_clock.h"
 
-#include <catch2/catch.hpp>
-
 #include "node/leader/keep_alives.h"
+#include "tests/catch.h"
 
 namespace holdfast::node {
 namespace {

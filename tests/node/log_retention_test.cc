@@ -1,6 +1,6 @@
 #include "node/checkpoint/checkpoint_pace.h"
 
-#include <catch2/catch.hpp>
+#include "tests/catch.h"
 
 namespace holdfast::node {
 namespace {

@@ -1,6 +1,6 @@
 #include "node/counters.h"
 
-#include <catch2/catch.hpp>
+#include "tests/catch.h"
 
 using namespace holdfast;
 using namespace holdfast::node;

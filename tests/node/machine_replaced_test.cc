@@ -1,7 +1,6 @@
-#include <catch2/catch.hpp>
-
 #include "node/watch/watch_hub.h"
 #include "state/command.h"
+#include "tests/catch.h"
 #include "tests/node/fake_world.h"
 #include "tests/state/rows_of_checkpoint.h"
 

@@ -1,5 +1,4 @@
 #include <array>
-#include <catch2/catch.hpp>
 #include <map>
 #include <memory>
 #include <string>
@@ -7,6 +6,7 @@
 
 #include "base/random.h"
 #include "node/watch/registry_watchers.h"
+#include "tests/catch.h"
 #include "tests/growth.h"
 #include "tests/node/watched_machine.h"
 

@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "state/row_codec.h"
+#include "tests/catch.h"
 #include "tests/node/one_node.h"
 #include "tests/state/rows_of_checkpoint.h"
 

@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "node/node.h"
+#include "tests/catch.h"
 #include "tests/node/one_node.h"
 
 namespace holdfast::node {

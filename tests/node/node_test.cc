@@ -1,9 +1,8 @@
 #include "node/node.h"
 
-#include <catch2/catch.hpp>
-
 #include "node/reads.h"
 #include "state/rows.h"
+#include "tests/catch.h"
 #include "tests/node/one_node.h"
 
 namespace holdfast::node {

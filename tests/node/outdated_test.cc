@@ -1,6 +1,6 @@
-#include <catch2/catch.hpp>
 #include <optional>
 
+#include "tests/catch.h"
 #include "tests/node/one_node.h"
 
 namespace holdfast::node {

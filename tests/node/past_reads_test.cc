@@ -1,12 +1,12 @@
 #include "node/history/past_reads.h"
 
-#include <catch2/catch.hpp>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "state/command.h"
+#include "tests/catch.h"
 #include "tests/node/fake_world.h"
 #include "tests/state/rows_of_checkpoint.h"
 

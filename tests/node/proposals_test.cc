@@ -1,9 +1,9 @@
 #include "node/proposals.h"
 
-#include <catch2/catch.hpp>
 #include <map>
 
 #include "base/limits.h"
+#include "tests/catch.h"
 
 namespace holdfast::node {
 namespace {

@@ -1,8 +1,9 @@
 #include "node/reads.h"
 
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
+
+#include "tests/catch.h"
 
 namespace holdfast::node {
 namespace {

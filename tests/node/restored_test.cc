@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "node/leader/first_commands.h"
+#include "tests/catch.h"
 #include "tests/node/one_node.h"
 #include "tests/state/checkpoint_disk.h"
 #include "tests/state/cluster_of_one.h"

@@ -1,7 +1,6 @@
 #include "node/checkpoint/snapshot_receiver.h"
 
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/node/fake_world.h"
 
 namespace holdfast::node {

@@ -1,8 +1,8 @@
 #include "node/checkpoint/snapshot_sender.h"
 
-#include <catch2/catch.hpp>
 #include <deque>
 
+#include "tests/catch.h"
 #include "tests/node/fake_world.h"
 
 namespace holdfast::node {

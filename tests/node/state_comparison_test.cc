@@ -1,7 +1,8 @@
 #include "node/state_comparison.h"
 
-#include <catch2/catch.hpp>
 #include <vector>
+
+#include "tests/catch.h"
 
 namespace holdfast::node {
 

@@ -1,10 +1,10 @@
 #include "node/watch/watch_group.h"
 
-#include <catch2/catch.hpp>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "tests/catch.h"
 #include "tests/node/watched_machine.h"
 
 namespace holdfast::node {

@@ -1,10 +1,9 @@
 #include "node/watch/watch_hub.h"
 
-#include <catch2/catch.hpp>
-
 #include "base/limits.h"
 #include "node/watch/registry_watchers.h"
 #include "state/command.h"
+#include "tests/catch.h"
 #include "tests/node/fake_world.h"
 
 namespace holdfast::node {

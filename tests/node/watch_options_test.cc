@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "node/watch/config_watchers.h"
+#include "tests/catch.h"
 #include "tests/node/watched_machine.h"
 
 /// What clients of a configuration store rely on when they watch it.

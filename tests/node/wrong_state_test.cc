@@ -1,10 +1,10 @@
 #include <array>
-#include <catch2/catch.hpp>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
+#include "tests/catch.h"
 #include "tests/node/one_node.h"
 
 namespace holdfast::node {

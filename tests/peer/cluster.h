@@ -1,7 +1,6 @@
 #pragma once
 
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <functional>
 #include <map>
 #include <memory>
@@ -11,6 +10,7 @@
 
 #include "net/event_loop.h"
 #include "peer/transport.h"
+#include "tests/catch.h"
 
 /// Members on loopback, on one loop.
 namespace holdfast::peer::test {

@@ -5,12 +5,12 @@
 #include <capnp/serialize.h>
 #include <schema/peer.capnp.h>
 
-#include <catch2/catch.hpp>
 #include <cstring>
 
 #include "base/limits.h"
 #include "base/random.h"
 #include "net/frame_assembler.h"
+#include "tests/catch.h"
 
 namespace holdfast::peer {
 namespace {

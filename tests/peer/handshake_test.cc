@@ -1,7 +1,6 @@
 #include "peer/handshake.h"
 
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/peer/cluster.h"
 
 namespace holdfast::peer::test {

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <memory>
 #include <utility>
 #include <variant>
@@ -9,6 +8,7 @@
 #include "net/framed_stream.h"
 #include "net/listener.h"
 #include "peer/calls.h"
+#include "tests/catch.h"
 #include "tests/peer/cluster.h"
 
 namespace holdfast::peer::test {

@@ -1,9 +1,9 @@
 #include "peer/shared_secret.h"
 
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "peer/calls.h"
+#include "tests/catch.h"
 #include "tests/peer/cluster.h"
 
 namespace holdfast::peer::test {

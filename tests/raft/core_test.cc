@@ -1,7 +1,6 @@
 #include "raft/core.h"
 
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/raft/bench.h"
 
 using namespace holdfast;

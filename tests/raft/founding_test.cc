@@ -1,5 +1,4 @@
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/raft/bench.h"
 
 /// When a cluster may begin: with empty logs, or with logs that begin behind the state of a backup.

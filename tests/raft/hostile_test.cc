@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <limits>
 
 #include "base/random.h"
+#include "tests/catch.h"
 #include "tests/raft/bench.h"
 
 using namespace holdfast;

@@ -1,5 +1,4 @@
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/raft/bench.h"
 
 /// The only voter of a cluster, whose data may be a copy from before others joined.

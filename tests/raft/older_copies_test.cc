@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "raft/quorum.h"
+#include "tests/catch.h"
 #include "tests/raft/bench.h"
 
 using namespace holdfast;

@@ -1,7 +1,7 @@
 // The paper's rules in the paper's order: terms and leader election. Ref: Raft §5.1, §5.2, Diss. §9.6
-#include <catch2/catch.hpp>
 #include <set>
 
+#include "tests/catch.h"
 #include "tests/raft/bench.h"
 
 using namespace holdfast;

@@ -1,7 +1,7 @@
 // The paper's rules in the paper's order: log replication. Ref: Raft §5.3
-#include <catch2/catch.hpp>
 
 #include "base/random.h"
+#include "tests/catch.h"
 #include "tests/raft/bench.h"
 
 using namespace holdfast;

@@ -1,6 +1,6 @@
 // The paper's rules in the paper's order: safety, and clients. Ref: Raft §5.4, §8, Diss. §3.10, §6.4
-#include <catch2/catch.hpp>
 
+#include "tests/catch.h"
 #include "tests/raft/bench.h"
 
 using namespace holdfast;

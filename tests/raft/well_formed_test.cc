@@ -1,8 +1,8 @@
 #include "raft/well_formed.h"
 
-#include <catch2/catch.hpp>
 #include <limits>
 
+#include "tests/catch.h"
 #include "tests/raft/bench.h"
 
 using namespace holdfast;

@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
 #include "registry/registry_table.h"
+#include "tests/catch.h"
 
 namespace holdfast::registry {
 namespace {

@@ -1,9 +1,9 @@
 #include "registry/operator_marks.h"
 
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "registry/registry_table.h"
+#include "tests/catch.h"
 
 using namespace holdfast;
 using namespace holdfast::registry;

@@ -1,11 +1,11 @@
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "base/result.h"
 #include "schema/error.h"
 #include "schema/fields.h"
+#include "tests/catch.h"
 #include "tests/rpc/cluster.h"
 
 /// What a failed check prints.

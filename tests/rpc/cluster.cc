@@ -1,9 +1,8 @@
 #include "tests/rpc/cluster.h"
 
-#include <catch2/catch.hpp>
-
 #include "net/connect.h"
 #include "net/kj_time.h"
+#include "tests/catch.h"
 
 namespace holdfast::test {
 

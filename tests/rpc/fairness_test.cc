@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "tests/catch.h"
 #include "tests/rpc/calls.h"
 #include "tests/sanitized.h"
 

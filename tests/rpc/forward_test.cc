@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "rpc/capnp/member_messages.h"
+#include "tests/catch.h"
 #include "tests/rpc/calls.h"
 
 namespace holdfast::test {

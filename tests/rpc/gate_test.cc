@@ -1,11 +1,11 @@
 #include "rpc/auth/gate.h"
 
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "tests/catch.h"
 #include "tests/rpc/gates.h"
 
 /// Logins and tokens in a cluster of three, on simulated time.

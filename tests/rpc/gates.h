@@ -1,13 +1,13 @@
 #pragma once
 
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <deque>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "rpc/call_sequence.h"
+#include "tests/catch.h"
 #include "tests/node/one_node.h"
 #include "tests/rpc/fake_secrets.h"
 #include "tests/rpc/manual_loop.h"

@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "schema/member_call.capnp.h"
+#include "tests/catch.h"
 #include "tests/rpc/cluster.h"
 
 namespace holdfast::test {

@@ -1,8 +1,7 @@
 #include "rpc/reads/transaction_reads.h"
 
-#include <catch2/catch.hpp>
-
 #include "base/random.h"
+#include "tests/catch.h"
 
 namespace holdfast::rpc {
 

@@ -1,9 +1,10 @@
 #include "rpc/reads/largest_prefixes.h"
 
-#include <catch2/catch.hpp>
 #include <map>
 #include <string>
 #include <vector>
+
+#include "tests/catch.h"
 
 namespace holdfast::rpc {
 namespace {

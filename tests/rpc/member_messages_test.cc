@@ -1,12 +1,12 @@
 #include "rpc/capnp/member_messages.h"
 
-#include <catch2/catch.hpp>
 #include <memory>
 #include <set>
 #include <string>
 #include <variant>
 #include <vector>
 
+#include "tests/catch.h"
 #include "tests/rpc/sample_requests.h"
 
 namespace holdfast::rpc {

@@ -1,8 +1,9 @@
 #include "rpc/member_status.h"
 
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
+
+#include "tests/catch.h"
 
 namespace holdfast::rpc {
 namespace {

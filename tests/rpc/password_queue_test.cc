@@ -1,11 +1,11 @@
 #include "rpc/auth/password_queue.h"
 
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <deque>
 #include <string>
 #include <vector>
 
+#include "tests/catch.h"
 #include "tests/rpc/fake_secrets.h"
 #include "tests/rpc/manual_loop.h"
 

@@ -1,7 +1,6 @@
-#include <catch2/catch.hpp>
-
 #include "rpc/capnp/conversions.h"
 #include "rpc/capnp/transaction_codec.h"
+#include "tests/catch.h"
 #include "tests/rpc/transactions.h"
 
 /// The past, over a connection.

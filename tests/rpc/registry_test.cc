@@ -1,9 +1,8 @@
 #include <capnp/any.h>
 
-#include <catch2/catch.hpp>
-
 #include "base/limits.h"
 #include "rpc/wire_size.h"
+#include "tests/catch.h"
 #include "tests/rpc/calls.h"
 
 namespace holdfast::test {

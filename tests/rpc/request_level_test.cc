@@ -1,8 +1,7 @@
 #include "rpc/request_level.h"
 
-#include <catch2/catch.hpp>
-
 #include "state/feature_level.h"
+#include "tests/catch.h"
 
 namespace holdfast::test {
 

@@ -1,4 +1,3 @@
-#include <catch2/catch.hpp>
 #include <memory>
 #include <string>
 #include <vector>
@@ -7,6 +6,7 @@
 #include "rpc/capnp/encoded_event.h"
 #include "rpc/events/event_cache.h"
 #include "rpc/events/sliced_output.h"
+#include "tests/catch.h"
 #include "tests/rpc/cluster.h"
 
 namespace holdfast::test {

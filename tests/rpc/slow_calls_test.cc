@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <map>
 #include <string>
 #include <vector>
 
+#include "tests/catch.h"
 #include "tests/rpc/calls.h"
 
 namespace holdfast::test {

@@ -1,5 +1,4 @@
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/rpc/calls.h"
 
 namespace holdfast::test {

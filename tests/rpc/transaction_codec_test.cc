@@ -2,10 +2,9 @@
 
 #include <capnp/message.h>
 
-#include <catch2/catch.hpp>
-
 #include "base/limits.h"
 #include "rpc/capnp/member_messages.h"
+#include "tests/catch.h"
 
 /// What a client may send that the library never does.
 namespace holdfast::rpc {

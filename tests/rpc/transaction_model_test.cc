@@ -1,8 +1,8 @@
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <map>
 
 #include "base/random.h"
+#include "tests/catch.h"
 #include "tests/rpc/transactions.h"
 
 /// Any transaction finds and leaves what a map does whose changes are made one after the other.

@@ -1,6 +1,6 @@
-#include <catch2/catch.hpp>
 #include <string>
 
+#include "tests/catch.h"
 #include "tests/rpc/sample_requests.h"
 
 namespace holdfast::rpc {

@@ -1,11 +1,11 @@
 #include "rpc/auth/warn_list.h"
 
-#include <catch2/catch.hpp>
 #include <deque>
 #include <string>
 #include <vector>
 
 #include "base/text.h"
+#include "tests/catch.h"
 #include "tests/rpc/gates.h"
 
 namespace holdfast::rpc {

@@ -1,7 +1,6 @@
-#include <catch2/catch.hpp>
-
 #include "base/limits.h"
 #include "rpc/capnp/conversions.h"
+#include "tests/catch.h"
 #include "tests/rpc/calls.h"
 
 namespace holdfast::test {

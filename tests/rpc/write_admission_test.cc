@@ -1,8 +1,9 @@
 #include "rpc/write_order.h"
 
-#include <catch2/catch.hpp>
 #include <deque>
 #include <utility>
+
+#include "tests/catch.h"
 
 namespace holdfast::rpc {
 namespace {

@@ -1,9 +1,10 @@
 #include "rpc/write_order.h"
 
-#include <catch2/catch.hpp>
 #include <deque>
 #include <utility>
 #include <vector>
+
+#include "tests/catch.h"
 
 namespace holdfast::rpc {
 namespace {

@@ -1,9 +1,9 @@
-#include <catch2/catch.hpp>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
 
+#include "tests/catch.h"
 #include "tests/scenarios/interpreter.h"
 
 using namespace holdfast::raft::scenarios;

@@ -3,7 +3,7 @@
 #include <capnp/message.h>
 #include <capnp/serialize.h>
 
-#include <catch2/catch.hpp>
+#include "tests/catch.h"
 
 using namespace holdfast;
 

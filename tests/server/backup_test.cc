@@ -1,4 +1,3 @@
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -15,6 +14,7 @@
 #include "storage/backup/backup_file.h"
 #include "storage/checkpoint/checkpoint_database.h"
 #include "storage/file_names.h"
+#include "tests/catch.h"
 #include "tests/server/scratch.h"
 #include "tests/state/cluster_of_one.h"
 #include "tls/sha256.h"

@@ -1,11 +1,11 @@
 #include "server/start/boot.h"
 
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <string>
 
 #include "config/key_value.h"
 #include "state/row_codec.h"
+#include "tests/catch.h"
 #include "tests/server/scratch.h"
 
 namespace holdfast::server {

@@ -1,9 +1,8 @@
 #include "server/buffer_budgets.h"
 
-#include <catch2/catch.hpp>
-
 #include "base/limits.h"
 #include "rpc/service_context.h"
+#include "tests/catch.h"
 
 namespace holdfast::server {
 

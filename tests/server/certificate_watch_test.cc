@@ -1,6 +1,6 @@
 #include "server/certificate_watch.h"
 
-#include <catch2/catch.hpp>
+#include "tests/catch.h"
 
 namespace holdfast::server {
 

@@ -1,11 +1,11 @@
 #include <signal.h>
 
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <memory>
 
 #include "net/event_loop.h"
 #include "net/listener.h"
+#include "tests/catch.h"
 #include "tests/server/certificates.h"
 #include "tests/server/ports.h"
 #include "tests/server/process.h"

@@ -1,11 +1,12 @@
 #include "server/host_cache.h"
 
 #include <atomic>
-#include <catch2/catch.hpp>
 #include <future>
 #include <memory>
 #include <string>
 #include <vector>
+
+#include "tests/catch.h"
 
 namespace holdfast::server {
 namespace {

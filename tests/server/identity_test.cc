@@ -1,7 +1,6 @@
-#include <catch2/catch.hpp>
-
 #include "server/start/identity.h"
 #include "server/start/join.h"
+#include "tests/catch.h"
 
 namespace holdfast::server {
 

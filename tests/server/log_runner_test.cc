@@ -1,9 +1,10 @@
 #include "server/loop.h"
 
 #include <atomic>
-#include <catch2/catch.hpp>
 #include <optional>
 #include <thread>
+
+#include "tests/catch.h"
 
 using namespace holdfast;
 using namespace holdfast::server;

@@ -1,7 +1,6 @@
 #include "server/memory_budget.h"
 
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/server/scratch.h"
 
 namespace holdfast::server {

@@ -1,7 +1,8 @@
 #include "server/start/open_ports.h"
 
-#include <catch2/catch.hpp>
 #include <vector>
+
+#include "tests/catch.h"
 
 namespace holdfast::server {
 

@@ -1,4 +1,3 @@
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -6,6 +5,7 @@
 
 #include "server/options/option_values.h"
 #include "server/options/options.h"
+#include "tests/catch.h"
 #include "tests/server/scratch.h"
 
 namespace holdfast::server {

@@ -1,4 +1,3 @@
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
@@ -7,6 +6,7 @@
 #include "server/probes/address_rules.h"
 #include "server/probes/check_results.h"
 #include "server/probes/probe_target.h"
+#include "tests/catch.h"
 
 // These tests call the deciding functions only, and open no connection.
 namespace holdfast::server {

@@ -1,13 +1,13 @@
 #include "server/probes/probe_runner.h"
 
 #include <asio/ip/tcp.hpp>
-#include <catch2/catch.hpp>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "net/alarm.h"
+#include "tests/catch.h"
 
 namespace holdfast::server {
 

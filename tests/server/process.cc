@@ -7,7 +7,8 @@
 #include <unistd.h>
 
 #include <array>
-#include <catch2/catch.hpp>
+
+#include "tests/catch.h"
 
 namespace holdfast::test {
 

@@ -3,11 +3,11 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include <catch2/catch.hpp>
 #include <sstream>
 
 #include "net/event_loop.h"
 #include "net/listener.h"
+#include "tests/catch.h"
 #include "tests/server/ports.h"
 #include "tests/server/scratch.h"
 

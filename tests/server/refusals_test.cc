@@ -1,7 +1,8 @@
 #include "server/options/refusals.h"
 
-#include <catch2/catch.hpp>
 #include <initializer_list>
+
+#include "tests/catch.h"
 
 namespace holdfast::server {
 namespace {

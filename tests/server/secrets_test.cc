@@ -1,10 +1,10 @@
 #include "server/secrets.h"
 
-#include <catch2/catch.hpp>
 #include <optional>
 #include <string>
 
 #include "server/options/options.h"
+#include "tests/catch.h"
 #include "tests/server/scratch.h"
 
 namespace holdfast::server {

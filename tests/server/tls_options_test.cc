@@ -1,9 +1,9 @@
 #include "server/options/tls_options.h"
 
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <map>
 
+#include "tests/catch.h"
 #include "tests/server/scratch.h"
 
 namespace holdfast::server {

@@ -1,6 +1,5 @@
 #include <signal.h>
 
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <string>
 #include <vector>
@@ -8,6 +7,7 @@
 #include "server/server.h"
 #include "server/start/boot.h"
 #include "state/row_codec.h"
+#include "tests/catch.h"
 #include "tests/server/ports.h"
 #include "tests/server/process.h"
 #include "tests/server/scratch.h"

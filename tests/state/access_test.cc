@@ -1,11 +1,11 @@
 #include "state/access.h"
 
-#include <catch2/catch.hpp>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "state/backup_rows.h"
+#include "tests/catch.h"
 #include "tests/state/checkpoint_disk.h"
 #include "tests/state/cluster_of_one.h"
 

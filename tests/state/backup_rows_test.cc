@@ -1,10 +1,10 @@
 #include "state/backup_rows.h"
 
-#include <catch2/catch.hpp>
 #include <map>
 
 #include "state/row_codec.h"
 #include "state/rows.h"
+#include "tests/catch.h"
 #include "tests/state/checkpoint_disk.h"
 #include "tests/state/random_commands.h"
 

@@ -1,10 +1,10 @@
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <string>
 #include <vector>
 
+#include "tests/catch.h"
 #include "tests/state/checkpoint_disk.h"
 #include "tests/state/cluster_of_one.h"
 

@@ -1,10 +1,10 @@
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <map>
 #include <set>
 #include <string>
 
 #include "base/letter_case.h"
+#include "tests/catch.h"
 #include "tests/state/catalog_cluster.h"
 #include "tests/state/random_catalog_operations.h"
 

@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
 #include "base/limits.h"
+#include "tests/catch.h"
 #include "tests/state/catalog_cluster.h"
 
 namespace holdfast::state {

@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "tests/catch.h"
 #include "tests/state/catalog_cluster.h"
 
 namespace holdfast::state {

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <map>
 #include <string>
 #include <utility>
@@ -10,6 +9,7 @@
 #include "state/machine.h"
 #include "state/row_codec.h"
 #include "state/rows.h"
+#include "tests/catch.h"
 
 namespace holdfast::state {
 

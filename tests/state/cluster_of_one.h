@@ -1,12 +1,12 @@
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include "state/machine.h"
+#include "tests/catch.h"
 
 namespace holdfast::state {
 

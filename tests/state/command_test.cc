@@ -1,10 +1,9 @@
 #include "state/command.h"
 
-#include <catch2/catch.hpp>
-
 #include "base/limits.h"
 #include "base/random.h"
 #include "state/reply.h"
+#include "tests/catch.h"
 
 using namespace holdfast;
 using namespace holdfast::state;

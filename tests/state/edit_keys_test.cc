@@ -1,10 +1,10 @@
 #include "state/operations/edit_keys.h"
 
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
 #include "base/limits.h"
+#include "tests/catch.h"
 #include "tests/state/catalog_cluster.h"
 
 namespace holdfast::state {

@@ -1,9 +1,8 @@
 #include "state/feature_level.h"
 
-#include <catch2/catch.hpp>
-
 #include "state/row_codec.h"
 #include "state/rows.h"
+#include "tests/catch.h"
 #include "tests/state/cluster_of_one.h"
 #include "tests/state/random_commands.h"
 #include "tests/state/rows_of_checkpoint.h"

@@ -1,9 +1,9 @@
-#include <catch2/catch.hpp>
 #include <ctime>
 #include <optional>
 #include <string>
 
 #include "state/machine.h"
+#include "tests/catch.h"
 
 namespace holdfast::state {
 namespace {

@@ -1,7 +1,6 @@
 #include "state/history_marks.h"
 
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/state/cluster_of_one.h"
 
 /// How much there is of the history, and since when: what compacting by age and size goes by.

@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "state/backup_rows.h"
+#include "tests/catch.h"
 #include "tests/state/checkpoint_disk.h"
 #include "tests/state/cluster_of_one.h"
 

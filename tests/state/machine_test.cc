@@ -1,8 +1,7 @@
 #include "state/machine.h"
 
-#include <catch2/catch.hpp>
-
 #include "base/limits.h"
+#include "tests/catch.h"
 #include "tests/state/cluster_of_one.h"
 
 using namespace holdfast;

@@ -2,13 +2,13 @@
 
 #include <algorithm>
 #include <array>
-#include <catch2/catch.hpp>
 #include <functional>
 
 #include "auth/auth_memory.h"
 #include "config/key_memory.h"
 #include "lock/claim_memory.h"
 #include "registry/instance_memory.h"
+#include "tests/catch.h"
 #include "tests/state/checkpoint_disk.h"
 #include "tests/state/cluster_of_one.h"
 #include "tests/state/random_commands.h"

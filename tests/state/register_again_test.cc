@@ -1,5 +1,4 @@
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/state/cluster_of_one.h"
 
 /// An owner whose registration ended without its doing registers again by itself, and names the earlier one.

@@ -1,5 +1,3 @@
-#include <catch2/catch.hpp>
-
 #include <set>
 #include <string>
 #include <utility>
@@ -7,6 +5,7 @@
 #include <vector>
 
 #include "state/machine.h"
+#include "tests/catch.h"
 
 /// What the first release wrote into logs and checkpoints, and what its members compare with each other. The
 /// expected values were made by that release: if one of them fails, the format has changed, not the test.

@@ -1,7 +1,6 @@
-#include <catch2/catch.hpp>
-
 #include "base/limits.h"
 #include "state/removal_room.h"
+#include "tests/catch.h"
 #include "tests/state/cluster_of_one.h"
 
 /// Many keys that go at once, in a cluster whose members all know level::kSecondRelease.

@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "base/limits.h"
+#include "tests/catch.h"
 #include "tests/state/cluster_of_one.h"
 
 using namespace holdfast;

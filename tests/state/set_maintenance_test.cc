@@ -1,7 +1,6 @@
 #include "state/operations/set_maintenance.h"
 
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/state/cluster_of_one.h"
 
 namespace holdfast::state {

@@ -1,9 +1,8 @@
 #include "state/operations/transaction.h"
 
-#include <catch2/catch.hpp>
-
 #include "base/limits.h"
 #include "state/command.h"
+#include "tests/catch.h"
 #include "tests/state/cluster_of_one.h"
 
 namespace holdfast::state {

@@ -1,8 +1,7 @@
-#include <catch2/catch.hpp>
-
 #include "base/limits.h"
 #include "base/random.h"
 #include "state/command.h"
+#include "tests/catch.h"
 
 namespace holdfast::state {
 namespace {

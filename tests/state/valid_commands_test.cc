@@ -1,9 +1,8 @@
-#include <catch2/catch.hpp>
-
 #include <set>
 
 #include "base/limits.h"
 #include "state/command.h"
+#include "tests/catch.h"
 #include "tests/state/random_commands.h"
 
 namespace holdfast::state {

@@ -1,8 +1,7 @@
 #include "state/command.h"
 
-#include <catch2/catch.hpp>
-
 #include "base/limits.h"
+#include "tests/catch.h"
 
 using namespace holdfast;
 using namespace holdfast::state;

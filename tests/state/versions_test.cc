@@ -1,5 +1,4 @@
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/state/cluster_of_one.h"
 #include "tests/state/rows_of_checkpoint.h"
 

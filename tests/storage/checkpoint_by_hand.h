@@ -1,6 +1,5 @@
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <memory>
 #include <string>
 #include <utility>
@@ -8,6 +7,7 @@
 
 #include "state/feature_level.h"
 #include "storage/checkpoint/checkpoint_store.h"
+#include "tests/catch.h"
 #include "tests/storage/by_hand.h"
 #include "tests/storage/history_pack.h"
 #include "tests/storage/watched_disk.h"

@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <map>
 
 #include "storage/checkpoint/checkpoint_database.h"
 #include "storage/sqlite/failure.h"
+#include "tests/catch.h"
 #include "tests/storage/fault_vfs.h"
 #include "tests/storage/history_pack.h"
 #include "tests/storage/reopenings.h"

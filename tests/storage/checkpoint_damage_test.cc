@@ -1,9 +1,9 @@
-#include <catch2/catch.hpp>
 #include <ctime>
 #include <optional>
 
 #include "storage/checkpoint/checkpoint_database.h"
 #include "storage/sqlite/failure.h"
+#include "tests/catch.h"
 #include "tests/storage/fault_vfs.h"
 #include "tests/storage/forgotten_pages.h"
 #include "tests/storage/history_pack.h"

@@ -1,10 +1,10 @@
 #include <sqlite3.h>
 
-#include <catch2/catch.hpp>
 #include <new>
 
 #include "storage/checkpoint/checkpoint_database.h"
 #include "storage/sqlite/failure.h"
+#include "tests/catch.h"
 #include "tests/storage/fault_vfs.h"
 #include "tests/storage/history_pack.h"
 

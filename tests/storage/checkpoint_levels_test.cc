@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <vector>
 
 #include "storage/checkpoint/checkpoint_database.h"
 #include "storage/sqlite/failure.h"
+#include "tests/catch.h"
 #include "tests/storage/fault_vfs.h"
 
 /// A checkpoint whose tables grow from one feature level to the next. The first release is a program that

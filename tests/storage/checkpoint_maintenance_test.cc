@@ -1,9 +1,9 @@
 #include "storage/checkpoint/checkpoint_maintenance.h"
 
 #include <algorithm>
-#include <catch2/catch.hpp>
 
 #include "storage/file_names.h"
+#include "tests/catch.h"
 #include "tests/storage/checkpoint_by_hand.h"
 
 using namespace holdfast;

@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <map>
 #include <string>
 #include <utility>
@@ -7,6 +6,7 @@
 
 #include "base/random.h"
 #include "storage/checkpoint/checkpoint_database.h"
+#include "tests/catch.h"
 #include "tests/storage/fault_vfs.h"
 
 using namespace holdfast;

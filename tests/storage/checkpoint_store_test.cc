@@ -1,10 +1,10 @@
 #include "storage/checkpoint/checkpoint_store.h"
 
-#include <catch2/catch.hpp>
 #include <optional>
 
 #include "storage/sqlite/database.h"
 #include "storage/sqlite/pragmas.h"
+#include "tests/catch.h"
 #include "tests/storage/by_hand.h"
 #include "tests/storage/fake_loop.h"
 #include "tests/storage/history_pack.h"

@@ -1,7 +1,6 @@
-#include <catch2/catch.hpp>
-
 #include "storage/checkpoint/checkpoint_store.h"
 #include "storage/log/log_store.h"
+#include "tests/catch.h"
 #include "tests/storage/fake_loop.h"
 #include "tests/storage/fault_vfs.h"
 #include "tests/storage/log_entries.h"

@@ -1,11 +1,11 @@
 #include "storage/files.h"
 
 #include <algorithm>
-#include <catch2/catch.hpp>
 
 #include "base/file_digest.h"
 #include "storage/file_names.h"
 #include "storage/sqlite/failure.h"
+#include "tests/catch.h"
 #include "tests/temporary_directory.h"
 
 using namespace holdfast;

@@ -1,4 +1,3 @@
-#include <catch2/catch.hpp>
 #include <deque>
 
 #include "storage/checkpoint/checkpoint_store.h"
@@ -8,6 +7,7 @@
 #include "storage/space_watch.h"
 #include "storage/sqlite/pragmas.h"
 #include "storage/sqlite/sqlite.h"
+#include "tests/catch.h"
 #include "tests/storage/by_hand.h"
 #include "tests/storage/checkpoint_by_hand.h"
 #include "tests/storage/fake_loop.h"

@@ -2,7 +2,6 @@
 
 #include <sqlite3.h>
 
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
@@ -10,6 +9,7 @@
 #include "storage/sqlite/failure.h"
 #include "storage/sqlite/pragmas.h"
 #include "storage/sqlite/sqlite.h"
+#include "tests/catch.h"
 #include "tests/storage/fault_vfs.h"
 
 using namespace holdfast::storage;

@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <functional>
 
 #include "storage/log/log_database.h"
 #include "storage/sqlite/failure.h"
+#include "tests/catch.h"
 #include "tests/storage/fault_vfs.h"
 #include "tests/storage/log_entries.h"
 #include "tests/storage/reopenings.h"

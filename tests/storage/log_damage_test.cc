@@ -1,9 +1,9 @@
-#include <catch2/catch.hpp>
 #include <functional>
 #include <set>
 
 #include "storage/log/log_database.h"
 #include "storage/sqlite/failure.h"
+#include "tests/catch.h"
 #include "tests/storage/fault_vfs.h"
 #include "tests/storage/forgotten_pages.h"
 #include "tests/storage/log_entries.h"

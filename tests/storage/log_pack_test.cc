@@ -1,11 +1,10 @@
 #include "storage/log/log_table.h"
 
-#include <catch2/catch.hpp>
-
 #include "base/random.h"
 #include "storage/log/log_database.h"
 #include "storage/sqlite/failure.h"
 #include "storage/sqlite/pragmas.h"
+#include "tests/catch.h"
 #include "tests/storage/fault_vfs.h"
 #include "tests/storage/log_entries.h"
 

@@ -1,7 +1,6 @@
 #include "storage/log/log_store.h"
 
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/storage/fake_loop.h"
 #include "tests/storage/log_entries.h"
 #include "tests/temporary_directory.h"

@@ -1,4 +1,3 @@
-#include <catch2/catch.hpp>
 #include <map>
 
 #include "storage/checkpoint/checkpoint_database.h"
@@ -6,6 +5,7 @@
 #include "storage/log/log_database.h"
 #include "storage/sqlite/failure.h"
 #include "storage/sqlite/vacuum.h"
+#include "tests/catch.h"
 #include "tests/storage/fault_vfs.h"
 #include "tests/storage/faulty_files.h"
 #include "tests/storage/history_pack.h"

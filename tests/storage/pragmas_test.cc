@@ -1,9 +1,8 @@
 #include "storage/sqlite/pragmas.h"
 
-#include <catch2/catch.hpp>
-
 #include "storage/sqlite/database.h"
 #include "storage/sqlite/failure.h"
+#include "tests/catch.h"
 #include "tests/temporary_directory.h"
 
 using namespace holdfast::storage;

@@ -1,7 +1,6 @@
 #include "storage/restore.h"
 
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/storage/log_entries.h"
 
 using namespace holdfast;

@@ -1,12 +1,12 @@
 #include "storage/log/run_table.h"
 
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <utility>
 
 #include "storage/log/log_database.h"
 #include "storage/sqlite/failure.h"
+#include "tests/catch.h"
 #include "tests/storage/fault_vfs.h"
 #include "tests/storage/log_entries.h"
 #include "tests/storage/reopenings.h"

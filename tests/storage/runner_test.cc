@@ -1,9 +1,9 @@
 #include "storage/runner.h"
 
-#include <catch2/catch.hpp>
 #include <utility>
 
 #include "storage/log/log_store.h"
+#include "tests/catch.h"
 #include "tests/storage/by_hand.h"
 #include "tests/storage/fake_loop.h"
 #include "tests/storage/fault_vfs.h"

@@ -1,9 +1,9 @@
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <set>
 
 #include "storage/data_directory.h"
 #include "storage/sqlite/failure.h"
+#include "tests/catch.h"
 #include "tests/temporary_directory.h"
 
 using namespace holdfast;

@@ -1,4 +1,3 @@
-#include <catch2/catch.hpp>
 #include <map>
 #include <set>
 
@@ -8,6 +7,7 @@
 #include "storage/file_names.h"
 #include "storage/log/log_database.h"
 #include "storage/sqlite/failure.h"
+#include "tests/catch.h"
 #include "tests/storage/fault_vfs.h"
 #include "tests/storage/faulty_files.h"
 #include "tests/storage/history_pack.h"

@@ -1,13 +1,13 @@
 #include "storage/checkpoint/snapshot_store.h"
 
 #include <atomic>
-#include <catch2/catch.hpp>
 #include <future>
 #include <map>
 #include <optional>
 #include <thread>
 
 #include "storage/data_directory.h"
+#include "tests/catch.h"
 #include "tests/storage/fake_loop.h"
 #include "tests/storage/history_pack.h"
 #include "tests/storage/log_entries.h"

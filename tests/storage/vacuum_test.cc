@@ -1,9 +1,8 @@
 #include "storage/sqlite/vacuum.h"
 
-#include <catch2/catch.hpp>
-
 #include "storage/checkpoint/checkpoint_database.h"
 #include "storage/log/log_database.h"
+#include "tests/catch.h"
 #include "tests/storage/history_pack.h"
 #include "tests/storage/log_entries.h"
 #include "tests/storage/most_file_bytes.h"

@@ -1,9 +1,8 @@
 #include "storage/sqlite/wal_file.h"
 
-#include <catch2/catch.hpp>
-
 #include "storage/sqlite/database.h"
 #include "storage/sqlite/pragmas.h"
+#include "tests/catch.h"
 #include "tests/storage/fault_vfs.h"
 
 using namespace holdfast::storage;

@@ -1,8 +1,8 @@
 #include "net/byte_stream.h"
 
-#include <catch2/catch.hpp>
 #include <string>
 
+#include "tests/catch.h"
 #include "tests/streams/split_runs.h"
 
 namespace holdfast::test {

@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <cstring>
 #include <functional>
 #include <map>
@@ -12,6 +11,7 @@
 #include "schema/fields.h"
 #include "server/client_connections.h"
 #include "server/protocols.h"
+#include "tests/catch.h"
 #include "tests/rpc/cluster.h"
 #include "tests/rpc/etcd/http2_frames.h"
 #include "tests/streams/split_runs.h"

@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
 #include "server/dns_ports.h"
+#include "tests/catch.h"
 #include "tests/rpc/cluster.h"
 #include "tests/rpc/dns/queries.h"
 #include "tests/streams/split_runs.h"

@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
 #include "peer/codec.h"
+#include "tests/catch.h"
 #include "tests/peer/cluster.h"
 #include "tests/streams/split_runs.h"
 

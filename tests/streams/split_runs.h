@@ -1,6 +1,5 @@
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <cstdint>
 #include <cstdlib>
 #include <string>
@@ -8,6 +7,7 @@
 
 #include "base/random.h"
 #include "tests/authority.h"
+#include "tests/catch.h"
 #include "tests/streams/split_client.h"
 
 namespace holdfast::test {

@@ -10,7 +10,6 @@
 #include <algorithm>
 #include <array>
 #include <asio.hpp>
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <deque>
 #include <filesystem>
@@ -33,3 +32,4 @@
 #include "schema/command.capnp.h"
 #include "schema/peer.capnp.h"
 #include "schema/snapshot.capnp.h"
+#include "tests/catch.h"

@@ -4,14 +4,15 @@
 #include <openssl/x509_vfy.h>
 #include <openssl/x509v3.h>
 
-#include <catch2/catch.hpp>
 #include <memory>
 #include <string>
+
+#include "tests/catch.h"
 
 namespace holdfast::tls {
 namespace {
 
-using Catch::Matchers::Contains;
+using Catch::Contains;
 
 constexpr std::int64_t kNow = 1'800'000'000;
 constexpr std::int64_t kDay = 86'400;

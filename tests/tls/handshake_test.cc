@@ -11,7 +11,7 @@
 namespace holdfast::tls::test {
 namespace {
 
-using Catch::Matchers::Contains;
+using Catch::Contains;
 
 /// Why each side refuses the connection; empty: it does not.
 struct Outcome {

@@ -2,7 +2,6 @@
 
 #include <openssl/x509v3.h>
 
-#include <catch2/catch.hpp>
 #include <cstdint>
 #include <ctime>
 #include <fstream>
@@ -10,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/catch.h"
 #include "tests/temporary_directory.h"
 #include "tls/certificates.h"
 #include "tls/credentials.h"

@@ -5,18 +5,18 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <catch2/catch.hpp>
 #include <fstream>
 #include <memory>
 #include <string>
 
+#include "tests/catch.h"
 #include "tests/temporary_directory.h"
 #include "tls/certificates.h"
 
 namespace holdfast::tls {
 namespace {
 
-using Catch::Matchers::Contains;
+using Catch::Contains;
 
 constexpr Validity kYear{1'700'000'000, 1'731'536'000};
 

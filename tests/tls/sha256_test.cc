@@ -1,7 +1,8 @@
 #include "tls/sha256.h"
 
-#include <catch2/catch.hpp>
 #include <string>
+
+#include "tests/catch.h"
 
 namespace holdfast::tls {
 

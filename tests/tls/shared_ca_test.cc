@@ -2,9 +2,9 @@
 
 #include <openssl/err.h>
 
-#include <catch2/catch.hpp>
 #include <string>
 
+#include "tests/catch.h"
 #include "tests/tls/issuer.h"
 
 namespace holdfast::tls::test {

@@ -3,12 +3,12 @@
 #include <holdfast/client.h>
 
 #include <asio/ip/tcp.hpp>
-#include <catch2/catch.hpp>
 #include <cstdio>
 #include <fstream>
 #include <optional>
 
 #include "base/endpoint.h"
+#include "tests/catch.h"
 #include "tests/chaos/cases/ready_servers.h"
 #include "tests/chaos/waiting.h"
 #include "tests/sanitized.h"

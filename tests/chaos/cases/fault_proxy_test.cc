@@ -5,10 +5,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <catch2/catch.hpp>
 #include <string>
 #include <utility>
 
+#include "tests/catch.h"
 #include "tests/chaos/waiting.h"
 
 namespace holdfast::chaos {

@@ -5,7 +5,6 @@
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
 #include <atomic>
-#include <catch2/catch.hpp>
 #include <cstdio>
 #include <filesystem>
 #include <string>
@@ -14,6 +13,7 @@
 
 #include "net/connect.h"
 #include "net/event_loop.h"
+#include "tests/catch.h"
 #include "tests/chaos/cases/besieged.h"
 #include "tls/credentials.h"
 

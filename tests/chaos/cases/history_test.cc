@@ -1,7 +1,6 @@
-#include <catch2/catch.hpp>
-
-#include "tests/chaos/audit.h"
 #include "tests/chaos/history.h"
+#include "tests/catch.h"
+#include "tests/chaos/audit.h"
 #include "tests/chaos/lock_mode_audit.h"
 
 namespace holdfast::chaos {

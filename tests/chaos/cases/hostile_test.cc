@@ -5,12 +5,12 @@
 #include <array>
 #include <asio/ip/tcp.hpp>
 #include <asio/write.hpp>
-#include <catch2/catch.hpp>
 #include <vector>
 
 #include "net/capnp/rpc_connection.h"
 #include "net/connect.h"
 #include "net/event_loop.h"
+#include "tests/catch.h"
 #include "tests/chaos/cases/besieged.h"
 #include "tests/chaos/waiting.h"
 

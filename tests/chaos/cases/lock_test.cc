@@ -1,5 +1,4 @@
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/chaos/lock_model.h"
 
 namespace holdfast::chaos {

@@ -1,12 +1,12 @@
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <cstdlib>
 #include <filesystem>
 #include <memory>
 #include <string>
 #include <utility>
 
+#include "tests/catch.h"
 #include "tests/chaos/members.h"
 #include "tests/chaos/nemesis.h"
 

@@ -1,7 +1,7 @@
 #include <algorithm>
-#include <catch2/catch.hpp>
 
 #include "base/random.h"
+#include "tests/catch.h"
 #include "tests/chaos/register_model.h"
 
 namespace holdfast::chaos {

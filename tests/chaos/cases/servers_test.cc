@@ -1,7 +1,6 @@
 #include <holdfast/client.h>
 
-#include <catch2/catch.hpp>
-
+#include "tests/catch.h"
 #include "tests/chaos/cases/ready_servers.h"
 #include "tests/chaos/direct_reader.h"
 

@@ -1,7 +1,8 @@
 #include "client/session/endpoints.h"
 
-#include <catch2/catch.hpp>
 #include <set>
+
+#include "tests/catch.h"
 
 using namespace holdfast;
 using holdfast::session::Endpoints;

@@ -1,6 +1,6 @@
 #include "client/session/retry.h"
 
-#include <catch2/catch.hpp>
+#include "tests/catch.h"
 
 using namespace holdfast;
 using namespace holdfast::session;

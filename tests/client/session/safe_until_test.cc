@@ -1,6 +1,6 @@
 #include "client/session/safe_until.h"
 
-#include <catch2/catch.hpp>
+#include "tests/catch.h"
 
 using holdfast::Duration;
 using holdfast::Instant;

@@ -1,6 +1,6 @@
 #include "client/session/sequence.h"
 
-#include <catch2/catch.hpp>
+#include "tests/catch.h"
 
 using holdfast::LeaseId;
 using holdfast::session::Sequence;

@@ -1,6 +1,6 @@
 #include "client/session/watch_position.h"
 
-#include <catch2/catch.hpp>
+#include "tests/catch.h"
 
 using holdfast::ClusterId;
 using holdfast::Revision;

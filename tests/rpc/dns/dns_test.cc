@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <cstdlib>
 #include <map>
 #include <set>
@@ -11,6 +10,7 @@
 
 #include "rpc/dns/rate_limit.h"
 #include "rpc/dns/zone.h"
+#include "tests/catch.h"
 #include "tests/rpc/dns/queries.h"
 
 namespace holdfast::rpc::dns {

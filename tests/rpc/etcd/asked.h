@@ -1,6 +1,5 @@
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -10,6 +9,7 @@
 #include <vector>
 
 #include "rpc/etcd/method.h"
+#include "tests/catch.h"
 #include "tests/rpc/cluster.h"
 
 namespace holdfast::test {

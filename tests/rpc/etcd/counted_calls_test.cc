@@ -1,10 +1,10 @@
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "rpc/etcd/api/keys.pb.h"
 #include "rpc/etcd/api/locks.pb.h"
 #include "rpc/etcd/api/watch.pb.h"
 #include "rpc/etcd/counted_call.h"
+#include "tests/catch.h"
 #include "tests/rpc/etcd/grpc_server.h"
 
 /// What /metrics says of calls that their callers end, and of those that wait for others.

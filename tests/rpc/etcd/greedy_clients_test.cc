@@ -2,7 +2,6 @@
 
 #include <array>
 #include <asio/ip/tcp.hpp>
-#include <catch2/catch.hpp>
 #include <functional>
 #include <string>
 #include <vector>
@@ -10,6 +9,7 @@
 #include "rpc/etcd/api/keys.pb.h"
 #include "rpc/etcd/api/watch.pb.h"
 #include "rpc/etcd/grpc_service.h"
+#include "tests/catch.h"
 #include "tests/rpc/etcd/grpc_server.h"
 #include "tests/rpc/etcd/http2_frames.h"
 

@@ -1,4 +1,3 @@
-#include <catch2/catch.hpp>
 #include <optional>
 #include <string>
 #include <vector>
@@ -6,6 +5,7 @@
 #include "rpc/etcd/api/keys.pb.h"
 #include "rpc/etcd/api/locks.pb.h"
 #include "rpc/etcd/api/watch.pb.h"
+#include "tests/catch.h"
 #include "tests/rpc/etcd/grpc_server.h"
 
 namespace holdfast::test {

@@ -2,7 +2,6 @@
 
 #include <google/protobuf/message.h>
 
-#include <catch2/catch.hpp>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -12,6 +11,7 @@
 #include "net/listener.h"
 #include "server/client_connections.h"
 #include "server/protocols.h"
+#include "tests/catch.h"
 #include "tests/rpc/cluster.h"
 #include "tests/rpc/etcd/grpc_client.h"
 

@@ -1,10 +1,10 @@
-#include <catch2/catch.hpp>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "rpc/etcd/api/keys.pb.h"
 #include "rpc/etcd/api/watch.pb.h"
+#include "tests/catch.h"
 #include "tests/rpc/etcd/grpc_server.h"
 
 /// Calls with `hasleader: true`, which etcd's clients send to be told when there is no leader.

@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "rpc/etcd/method.h"
+#include "tests/catch.h"
 
 namespace holdfast::rpc::etcd {
 

@@ -1,9 +1,9 @@
-#include <catch2/catch.hpp>
 #include <optional>
 #include <string>
 
 #include "rpc/auth/audit_line.h"
 #include "rpc/call_sequence.h"
+#include "tests/catch.h"
 #include "tests/rpc/http/rights_walk.h"
 
 /// The cases that the walk over all methods (rights_walk_test.cc) does not cover.

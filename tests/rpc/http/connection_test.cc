@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "tests/authority.h"
+#include "tests/catch.h"
 #include "tests/rpc/http/connections.h"
 
 namespace holdfast::test {

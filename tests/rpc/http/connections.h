@@ -1,6 +1,5 @@
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -13,6 +12,7 @@
 #include "net/listener.h"
 #include "net/served_connection.h"
 #include "server/protocols.h"
+#include "tests/catch.h"
 #include "tests/rpc/cluster.h"
 
 namespace holdfast::test {

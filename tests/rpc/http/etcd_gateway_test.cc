@@ -1,4 +1,3 @@
-#include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 #include <sstream>
 #include <string>
@@ -6,6 +5,7 @@
 
 #include "base/text.h"
 #include "rpc/etcd/method.h"
+#include "tests/catch.h"
 #include "tests/rpc/http/connections.h"
 
 namespace holdfast::test {

@@ -1,6 +1,5 @@
 #include <google/protobuf/util/message_differencer.h>
 
-#include <catch2/catch.hpp>
 #include <set>
 #include <string>
 
@@ -9,6 +8,7 @@
 #include "rpc/etcd/method.h"
 #include "rpc/http/gateway/etcd_json.h"
 #include "rpc/http/gateway/etcd_paths.h"
+#include "tests/catch.h"
 
 namespace holdfast::rpc::http {
 namespace {

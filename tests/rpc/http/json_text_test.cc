@@ -1,9 +1,9 @@
 #include "rpc/http/json_text.h"
 
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "rpc/http/gateway/etcd_json.h"
+#include "tests/catch.h"
 #include "tests/growth.h"
 
 namespace holdfast::test {

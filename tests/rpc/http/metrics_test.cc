@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "rpc/etcd/counted_call.h"
 #include "rpc/http/metrics/metrics.h"
+#include "tests/catch.h"
 #include "tests/rpc/calls.h"
 #include "tests/rpc/http/connections.h"
 

@@ -1,6 +1,5 @@
 #include <kj/compat/http.h>
 
-#include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <set>
@@ -8,6 +7,7 @@
 #include "rpc/http/routes.h"
 #include "rpc/http/v1/native_methods.h"
 #include "schema/streams.capnp.h"
+#include "tests/catch.h"
 #include "tests/rpc/cluster.h"
 
 namespace holdfast::test {

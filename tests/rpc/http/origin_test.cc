@@ -1,9 +1,9 @@
 #include "rpc/http/origin.h"
 
-#include <catch2/catch.hpp>
 #include <vector>
 
 #include "rpc/http/route_table.h"
+#include "tests/catch.h"
 
 namespace holdfast::rpc::http {
 

@@ -1,9 +1,9 @@
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <cctype>
 #include <string>
 #include <vector>
 
+#include "tests/catch.h"
 #include "tests/rpc/http/http2_client.h"
 
 namespace holdfast::test {

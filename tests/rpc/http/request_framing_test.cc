@@ -1,8 +1,9 @@
 #include "rpc/http/request_framing.h"
 
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
+
+#include "tests/catch.h"
 
 namespace holdfast::test {
 

@@ -1,11 +1,11 @@
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <functional>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "tests/catch.h"
 #include "tests/rpc/cluster.h"
 #include "tests/rpc/fake_secrets.h"
 #include "tests/rpc/http/recorded_audit.h"

@@ -2,7 +2,6 @@
 
 #include <capnp/dynamic.h>
 
-#include <catch2/catch.hpp>
 #include <map>
 #include <set>
 #include <string>
@@ -15,6 +14,7 @@
 #include "rpc/http/v1/native_json.h"
 #include "rpc/http/v1/native_methods.h"
 #include "schema/error.h"
+#include "tests/catch.h"
 #include "tests/rpc/http/http2_client.h"
 
 /// Every method of every protocol, asked by every kind of user. A new method fails here until it has a case.

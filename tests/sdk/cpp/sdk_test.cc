@@ -8,7 +8,6 @@
 #include <asio/impl/src.hpp>
 #include <asio/io_context.hpp>
 #include <asio/signal_set.hpp>
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <csignal>
 #include <filesystem>
@@ -20,6 +19,7 @@
 #include "holdfast/async.h"
 #include "holdfast/client.h"
 #include "holdfast/testing.h"
+#include "tests/catch.h"
 
 namespace {
 

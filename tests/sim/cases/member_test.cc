@@ -1,6 +1,6 @@
 #include "tests/sim/member.h"
 
-#include <catch2/catch.hpp>
+#include "tests/catch.h"
 
 namespace holdfast::sim {
 namespace {

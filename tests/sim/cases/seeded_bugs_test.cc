@@ -1,4 +1,3 @@
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -6,6 +5,7 @@
 #include <set>
 #include <string>
 
+#include "tests/catch.h"
 #include "tests/sim/seeded_bugs.h"
 
 namespace holdfast::sim {
