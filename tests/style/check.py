@@ -281,6 +281,8 @@ def formatting(root):
     run = subprocess.run([tool, "--dry-run", *files], capture_output=True, text=True)
     for name in sorted({line.split(":")[0] for line in run.stderr.splitlines() if ": warning:" in line}):
         yield f"{pathlib.Path(name).relative_to(root)}: clang-format would change it"
+    if run.returncode != 0:
+        yield f"clang-format failed with status {run.returncode}: {run.stderr[-2000:]}"
 
 
 def programs(root, suffix, interpreter, exempt_list):
@@ -302,6 +304,8 @@ def findings(root, command, names):
     elif names:
         run = subprocess.run([*command, *names], cwd=root, capture_output=True, text=True)
         yield from (run.stdout + run.stderr).splitlines()
+        if run.returncode != 0 and not run.stdout + run.stderr:
+            yield f"{command[0]} failed with status {run.returncode}"
 
 
 def python_types(root):
@@ -323,6 +327,9 @@ RULES = {f.__name__: f for f in (include_edges, sizes, banned_words, folder_read
 
 
 def main():
+    if not sources(pathlib.Path.cwd()):
+        print("no source files found: run check.py at the top of the repository")
+        return 1
     breaches = list(RULES[sys.argv[1]](pathlib.Path.cwd()))
     for breach in breaches:
         print(breach)

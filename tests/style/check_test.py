@@ -2,6 +2,7 @@
 """Each rule of check.py is shown a tree that breaks it, and one that does not."""
 import pathlib
 import subprocess
+import sys
 import tempfile
 import unittest
 
@@ -33,6 +34,19 @@ class Rules(unittest.TestCase):
                            ("rpc/a.cc", '#include "net/connect.h"'), ("rpc/a.cc", "#include <kj/async.h>"),
                            ("state/operations/put.h", '#include "schema/command.capnp.h"'), ("raft/a.cc", "#include <spdlog/spdlog.h>")]:
             self.assertTrue(self.breaches(check.include_edges, {name: line + "\n"}), (name, line))
+
+    def test_formatting_fails_if_clang_format_does(self):
+        self.assertFalse(self.breaches(check.formatting, {"base/a.cc": "int a;\n"}))
+        self.assertTrue(self.breaches(check.formatting, {"base/a.cc": "int  a;\n"}))
+        self.assertTrue(self.breaches(check.formatting, {"base/a.cc": "int a;\n", ".clang-format": "NoSuchOption: 1\n"}))
+
+    def test_a_linter_that_fails_without_output_is_reported(self):
+        self.assertEqual(list(check.findings(".", ["false"], ["a.py"])), ["false failed with status 1"])
+
+    def test_a_tree_without_sources_fails(self):
+        done = shown(lambda root: subprocess.run([sys.executable, check.__file__, "sizes"], cwd=root, capture_output=True), {})
+        self.assertEqual(done.returncode, 1)
+        self.assertIn(b"no source files", done.stdout)
 
     def test_allowed_edges_are_left_alone(self):
         for name, line in [("raft/a.cc", '#include "base/ids.h"'), ("state/a.h", '#include "lock/lock_table.h"'),
