@@ -17,7 +17,7 @@ namespace {
 using namespace holdfast;
 using namespace holdfast::chaos;
 
-constexpr int kGood = 0, kBad = 1, kUsage = 2;
+constexpr int kGood = 0, kBad = 1, kUsage = 2, kSkipped = 77;
 
 struct CommandLine {
   RunOptions run;
@@ -178,10 +178,11 @@ int run_all(CommandLine& line) {
   const bool disks = take_own_mounts();
   line.run.disk_bytes = disks ? std::uint64_t{line.disk_mib} << 20 : 0;
   if (!disks) {
-    std::erase(line.run.faults, FaultKind::kFullDisk);
-    std::erase(line.run.faults, FaultKind::kFillingDisk);
-    std::cout
-        << "full_disk and filling_disk are left out: this system lets nobody but root mount a small disk\n";
+    for (const FaultKind kind : {FaultKind::kFullDisk, FaultKind::kFillingDisk}) {
+      if (std::erase(line.run.faults, kind) == 0) continue;
+      std::cout << "skipped: " << name_of(kind) << ": this system does not let the test mount small disks\n";
+    }
+    if (line.run.faults.empty()) return kSkipped;
   }
   line.run.server_program = line.server;
   line.run.own_program = std::filesystem::read_symlink("/proc/self/exe");

@@ -5,6 +5,8 @@
 #include <chrono>
 
 #include "tests/net/loopback.h"
+#include "tests/sanitized.h"
+#include "tests/skip.h"
 
 namespace holdfast::net::test {
 namespace {
@@ -112,13 +114,8 @@ TEST_CASE("listeners opened with the same options share one cap") {
 
 // Not under the sanitizers: UndefinedBehaviorSanitizer looks at an object by way of a pipe, and takes it for
 // a damaged one where there are no descriptors.
-#ifdef __has_feature
-#if __has_feature(address_sanitizer)
-#define HOLDFAST_CLANG_ASAN
-#endif
-#endif
-#if !defined(__SANITIZE_ADDRESS__) && !defined(HOLDFAST_CLANG_ASAN)
 TEST_CASE("a listener outlives a time without descriptors") {
+  SKIP_UNLESS(!::holdfast::test::kSanitized, "the sanitizers need file descriptors");
   EventLoop loop;
   EventCounter log;
   Listener::Options options;
@@ -144,7 +141,6 @@ TEST_CASE("a listener outlives a time without descriptors") {
   CHECK(log.events.front() == "accept_failed");
   run_until(loop, [&] { return accepted == 1; });
 }
-#endif
 
 TEST_CASE("a listener may be destroyed by what it has accepted") {
   EventLoop loop;

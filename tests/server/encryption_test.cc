@@ -10,12 +10,19 @@
 #include "tests/server/ports.h"
 #include "tests/server/process.h"
 #include "tests/server/scratch.h"
+#include "tests/skip.h"
 
 namespace holdfast::test {
 
 namespace {
 
 using Catch::Contains;
+
+bool has_ipv6() {
+  net::EventLoop loop;
+  const Endpoint mapped{"::ffff:127.0.0.1", 0};
+  return static_cast<bool>(net::Listener::open(loop, mapped, {}, [](net::Socket) {}));
+}
 
 /// One member on loopback, with its data in a directory "data" unless `more` says otherwise.
 std::vector<std::string> member(const Scratch& scratch, const std::vector<std::string>& more) {
@@ -114,13 +121,9 @@ TEST_CASE("a certificate that ends soon, or has ended, is one warning at the sta
 }
 
 TEST_CASE("a port that other machines may reach without TLS is warned of at the start") {
+  SKIP_UNLESS(has_ipv6(), "this machine has no IPv6");
   // IPv4's loopback as IPv6 maps it: not taken for loopback, and yet no other machine is let in.
   const Endpoint mapped{"::ffff:127.0.0.1", 0};
-  net::EventLoop loop;
-  if (!net::Listener::open(loop, mapped, {}, [](net::Socket) {})) {
-    WARN("not tested: this machine has no IPv6");
-    return;
-  }
   const Scratch scratch;
   const std::vector<std::string> elsewhere = {"--listen", mapped.to_string(), "--peer-listen",
                                               mapped.to_string()};

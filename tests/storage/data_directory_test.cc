@@ -7,6 +7,7 @@
 #include <fstream>
 
 #include "tests/catch.h"
+#include "tests/skip.h"
 #include "tests/temporary_directory.h"
 
 using namespace holdfast;
@@ -77,7 +78,7 @@ TEST_CASE("a data directory that others could read is made private, and the log 
 }
 
 TEST_CASE("a data directory that another user owns is used as it is, with a warning") {
-  if (geteuid() != 0) return;  // only root can give a directory away
+  SKIP_UNLESS(geteuid() == 0, "only root can act as another user");
   TemporaryDirectory temporary;
   namespace fs = std::filesystem;
   fs::permissions(temporary.path(), fs::perms(0777));

@@ -2,6 +2,7 @@
 
 #include <openssl/pem.h>
 #include <openssl/pkcs7.h>
+#include <sys/fsuid.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -168,10 +169,16 @@ TEST_CASE_METHOD(PemFile, "what is no readable file says why") {
   };
   CHECK_THAT(message(path), Contains(path) && Contains("does not exist"));
   CHECK_THAT(message(directory.path().string()), Contains("is a directory"));
-  if (geteuid() == 0) return;  // may read everything
   REQUIRE(read(clean));
   REQUIRE(chmod(path.c_str(), 0) == 0);
-  CHECK_THAT(message(path),
+  // Root can read any file, so this thread reads as another user. Without root, setfsuid() has no effect.
+  constexpr uid_t kNobody = 65534;
+  REQUIRE(chmod(directory.path().c_str(), 0755) == 0);
+  setfsuid(kNobody);
+  const auto denied = read_pem_file(path);
+  setfsuid(geteuid());
+  REQUIRE_FALSE(denied);
+  CHECK_THAT(denied.error().message,
              Contains("Permission denied") && Contains("give the user of this process read permission"));
 }
 

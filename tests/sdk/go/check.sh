@@ -18,13 +18,14 @@ case "${1-}" in
     ;;
   test)
     cd client/go
-    CGO_ENABLED=1 go test -race -vet=off -count=1 -timeout=10m ./...
+    CGO_ENABLED=1 python3 -B ../../tests/run_suite.py go -race -vet=off -count=1 -timeout=10m ./...
     ;;
   vet)
     in_each_module go vet
     cd client/go
     # Compiles the files for other systems on this one. A cross build would first compile their standard library.
-    GOOS=windows go list -f '{{join .GoFiles " "}}' . | xargs go vet
+    files=$(GOOS=windows go list -f '{{join .GoFiles " "}}' .)
+    echo "$files" | xargs go vet
     ;;
   staticcheck)
     # Debian renames the program.

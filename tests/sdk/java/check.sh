@@ -26,7 +26,9 @@ case $check in
       -d "$build/programs" tests/sdk/java/*.java examples/orders/*.java
     ;;
   test)
+    rm -rf "$build/target/surefire-reports"
     maven surefire:test "$@"
+    python3 -B tests/run_suite.py junit "$build/target/surefire-reports"
     ;;
   checkstyle)
     JAVA_ARGS=$short_run checkstyle -c client/java/checkstyle.xml client/java/src tests/sdk/java examples/orders
