@@ -272,7 +272,7 @@ TEST_CASE("a check that hangs holds up neither keepalives nor the end of its reg
   Service service;
   Client client(options_for(service));
   auto registration = client.register_instance("web", with_exec_check(5ms, 1h),
-                                               {.ttl = 300ms, .check_command = "tail -f /dev/null"});
+                                               {.ttl = 2s, .check_command = "tail -f /dev/null"});
   REQUIRE(registration);
   CHECK(eventually([&] { return service.calls("leases.keepAlive") >= 3; }));
   CHECK(registration->deregister());

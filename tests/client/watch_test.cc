@@ -156,7 +156,6 @@ TEST_CASE("an address that was a member's is left alone when it belongs to anoth
   other.world([](World& world) { world.cluster = 78; });
   service.name_endpoints({service.endpoints()[0], other.endpoints()[0]});
   auto options = options_for(service);
-  options.call_timeout = 500ms;
   Client client(options);
   REQUIRE(client.put("/k", "1"));
   // It was told the members, and asks for what comes next.

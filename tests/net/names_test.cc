@@ -9,7 +9,8 @@ namespace holdfast::net::test {
 namespace {
 
 const asio::ip::address kHere = asio::ip::make_address("127.0.0.1");
-const asio::ip::address kElsewhere = asio::ip::make_address("127.0.0.2");
+// No other test uses this address, so any port is free on it.
+const asio::ip::address kElsewhere = asio::ip::make_address("127.0.200.2");
 
 /// In place of the system's lookup; nothing is asked outside of this process.
 void resolve_by(EventLoop& loop, Resolver::Lookup lookup) {
@@ -166,13 +167,13 @@ TEST_CASE("an address that is silent or refuses does not keep a name's other add
   resolve_by(loop, [](const std::string&) -> Result<Addresses> { return Addresses{kElsewhere, kHere}; });
   SECTION("it refuses") { CHECK(reach(loop, "n1", port) == "127.0.0.1"); }
   SECTION("it is silent") {
-    const FullBacklog silent(loop, Endpoint{"127.0.0.2", port});
+    const FullBacklog silent(loop, Endpoint{"127.0.200.2", port});
     const Instant start = loop.now();
     CHECK(reach(loop, "n1", port) == "127.0.0.1");
     CHECK(loop.now() - start < kSoon / 2);
   }
   SECTION("each has its turn, however short the timeout") {
-    const FullBacklog silent(loop, Endpoint{"127.0.0.2", port});
+    const FullBacklog silent(loop, Endpoint{"127.0.200.2", port});
     auto stream = wait_for(loop, connect(loop, Endpoint{"n1", port}, milliseconds(240)));
     CHECK(stream->remote().host == "127.0.0.1");
   }
