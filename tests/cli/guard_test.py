@@ -66,7 +66,7 @@ class Guard(SingleNode):
         self.assertRegex(self.log.read_text(), "^a+b{5}$")
 
     def test_a_killed_wrapper_takes_everything_along_before_the_lock_is_free(self):
-        wrapper, family = self.start_family("killed", "--ttl", "1s")
+        wrapper, family = self.start_family("killed", "--ttl", "3s")
         wrapper.send(signal.SIGKILL)
         self.assert_next_never_overlaps("killed")
         self.assertFalse(any(runs(pid) for pid in family))
@@ -79,14 +79,14 @@ class Guard(SingleNode):
         self.assertEqual(wrapper.end(), 1)
 
     def test_a_killed_process_group_of_the_wrapper_spares_the_guard(self):
-        wrapper, family = self.start_family("group", "--ttl", "1s")
+        wrapper, family = self.start_family("group", "--ttl", "3s")
         os.killpg(wrapper.pid, signal.SIGKILL)
         self.assert_next_never_overlaps("group")
         self.assertFalse(any(runs(pid) for pid in family))
 
     def test_a_killed_session_of_the_wrapper_spares_the_guard(self):
         """What has left the session too is not ended by that."""
-        wrapper, family = self.start_family("session", "--ttl", "1s")
+        wrapper, family = self.start_family("session", "--ttl", "3s")
         for pid in of_session(wrapper.pid):
             os.kill(pid, signal.SIGKILL)
         self.assert_next_never_overlaps("session")
@@ -94,13 +94,13 @@ class Guard(SingleNode):
 
     def test_a_command_whose_wrapper_was_killed_may_clean_up(self):
         command = f"trap 'echo cleaned >{self.log}; exit' TERM; echo ready; while :; do sleep 0.02; done"
-        wrapper = self.spawn("lock", "cleaned", "--ttl", "2s", "--", "sh", "-c", command, options=())
+        wrapper = self.spawn("lock", "cleaned", "--ttl", "6s", "--", "sh", "-c", command, options=())
         self.assertEqual(wrapper.line(), "ready")
         wrapper.send(signal.SIGKILL)
         eventually(lambda: self.log.exists() and self.log.read_text() == "cleaned\n", "it has cleaned up")
 
     def test_if_the_guard_is_killed_the_wrapper_ends_everything(self):
-        wrapper, family = self.start_family("unguarded", "--ttl", "1s")
+        wrapper, family = self.start_family("unguarded", "--ttl", "3s")
         guard, = children(wrapper.pid)
         os.kill(guard, signal.SIGKILL)
         self.assertEqual(wrapper.end(), 1)

@@ -69,15 +69,15 @@ class MinimumHold(Jobs):
         self.assertFalse(self.is_free("clean"))
 
     def test_the_lease_keeps_its_ttl_so_the_holder_notices_unlock_now(self):
-        job = self.claim("job", "lock", "noticed", "--at-least", "1h", "--ttl", "1s", "--lost-status", "9", "--", "sleep", "60")
-        self.assertEqual(self.ok("lease", "show", job.json()["lease"])["ttl_ms"], 1000)
+        job = self.claim("job", "lock", "noticed", "--at-least", "1h", "--ttl", "2s", "--lost-status", "9", "--", "sleep", "60")
+        self.assertEqual(self.ok("lease", "show", job.json()["lease"])["ttl_ms"], 2000)
         self.assertGreater(self.lock("noticed")["holders"][0]["at_least_ms"], 3_500_000)
         self.ok("unlock", "noticed", "--now")
         self.assertEqual(job.end(), 9)
         self.assertTrue(self.is_free("noticed"))
 
     def test_it_survives_a_killed_holder(self):
-        job = self.claim("killed", "lock", "survives", "--at-least", "1h", "--ttl", "1s", "--", "sh", "-c", "echo started; exec sleep 60")
+        job = self.claim("killed", "lock", "survives", "--at-least", "1h", "--ttl", "2s", "--", "sh", "-c", "echo started; exec sleep 60")
         self.assertEqual((job.json()["lock"], job.line()), ("survives", "started"))
         job.send(signal.SIGKILL)
         eventually(lambda: not self.owners("survives"), "the lease expires")

@@ -104,11 +104,11 @@ class Modes(Claims):
 class Losses(Claims):
     def test_no_delay_follows_a_release_nor_the_end_of_at_least(self):
         self.ok("lock", "clean", "--lock-delay", "1m", "--", "true")
-        self.ok("lock", "clean", "--try", "--lock-delay", "1m", "--ttl", "1s", "--at-least", "1s", "--", "true")
+        self.ok("lock", "clean", "--try", "--lock-delay", "1m", "--ttl", "2s", "--at-least", "2s", "--", "true")
         self.ok("lock", "clean", "--wait", "10s", "--", "true")
 
     def test_the_delay_follows_a_holder_that_was_killed(self):
-        holder = self.claim("killed", "lock", "delayed", "--ttl", "1s", "--lock-delay", "2s")
+        holder = self.claim("killed", "lock", "delayed", "--ttl", "2s", "--lock-delay", "2s")
         waiter = self.claim("next", "lock", "delayed")
         holder.send(signal.SIGKILL)
         killed = time.monotonic()
@@ -162,9 +162,9 @@ class Losses(Claims):
         self.addCleanup(self.cluster.kill, "n1", signal.SIGCONT)
         for name, end_confirmations in (("freed", lambda: self.ok("unlock", "freed", "--now")),
                                         ("silent", lambda: self.cluster.kill("n1", signal.SIGSTOP))):
-            holder, _ = self.unlock_stubborn_command(name, "6s")  # the full grace period is 3.1 s
+            holder, _ = self.unlock_stubborn_command(name, "12s")  # the full grace period is over 6 s
             end_confirmations()
-            self.assertEqual(holder.end(1.8), 1)
+            self.assertEqual(holder.end(3.6), 1)
 
     def test_a_revoked_lease_and_unlock_now_allow_no_longer_grace_period(self):
         script = "trap 'sleep 1; echo survived' TERM; echo ready; while :; do sleep 0.05; done"

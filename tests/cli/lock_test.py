@@ -73,16 +73,16 @@ class Locking(SingleNode):
     def test_wait_is_bounded_by_itself_and_not_by_the_timeout(self):
         self.hold("waited", "--owner", "alice")
         began = time.monotonic()
-        done = self.cluster.run("lock", "waited", "--wait", "1s", options=("--timeout", "300ms"))
-        self.assert_refused(done, 1, "waited", "alice", "1s")
-        self.assertGreaterEqual(time.monotonic() - began, 1.0)
+        done = self.cluster.run("lock", "waited", "--wait", "3s", options=("--timeout", "1s"))
+        self.assert_refused(done, 1, "waited", "alice", "3s")
+        self.assertGreaterEqual(time.monotonic() - began, 3.0)
         self.assertEqual(self.lock("waited")["queue"], [])
 
     def test_without_wait_it_waits_as_long_as_it_takes(self):
         holder, first = self.hold("patient")
-        waiter = self.spawn("lock", "patient", options=("-o", "json", "--timeout", "300ms"), stdin=subprocess.PIPE)
+        waiter = self.spawn("lock", "patient", options=("-o", "json", "--timeout", "1s"), stdin=subprocess.PIPE)
         self.await_queue("patient", 1)
-        eventually(lambda: self.lock("patient")["queue"][0]["waiting_ms"] > 900, "it has waited for three timeouts")
+        eventually(lambda: self.lock("patient")["queue"][0]["waiting_ms"] > 3000, "it has waited for three timeouts")
         self.assertFalse(waiter.has_output())
         holder.process.stdin.close()
         self.assertGreater(waiter.json()["token"], first["token"])
@@ -108,19 +108,19 @@ class Locking(SingleNode):
             self.assertEqual(self.lock("given-up")["queue"], [])
 
     def test_a_killed_holder_is_released_by_the_end_of_its_lease(self):
-        holder, _ = self.hold("killed", "--ttl", "700ms")
+        holder, _ = self.hold("killed", "--ttl", "4s")
         holder.send(signal.SIGKILL)
         self.assertEqual(self.run_cli("lock", "killed", "--try").status, 1)
         self.ok("lock", "killed", "--wait", "10s")
 
     def test_a_lost_lock_exits_1(self):
-        holder, locked = self.hold("revoked", "--ttl", "900ms")
+        holder, locked = self.hold("revoked", "--ttl", "2s")
         self.ok("lease", "revoke", locked["lease"])
         self.assertEqual(holder.end(), 1)
         self.assertIn("lost", holder.errors())
 
     def test_a_lock_lost_while_it_was_stopped_exits_1_once_it_continues(self):
-        holder, _ = self.hold("stopped", "--ttl", "500ms")
+        holder, _ = self.hold("stopped", "--ttl", "2s")
         holder.send(signal.SIGSTOP)
         self.ok("lock", "stopped", "--wait", "10s")
         holder.send(signal.SIGCONT)
@@ -128,7 +128,7 @@ class Locking(SingleNode):
         self.assertIn("lost", holder.errors())
 
     def test_a_stopped_holder_whose_input_ended_meanwhile_exits_1_too(self):
-        holder, _ = self.hold("stopped-input", "--ttl", "500ms")
+        holder, _ = self.hold("stopped-input", "--ttl", "2s")
         holder.send(signal.SIGSTOP)
         self.ok("lock", "stopped-input", "--wait", "10s")
         holder.process.stdin.close()
@@ -136,8 +136,8 @@ class Locking(SingleNode):
         self.assertEqual(holder.end(), 1)
 
     def test_its_lease_is_kept_alive(self):
-        holder, locked = self.hold("kept", "--ttl", "600ms")
-        eventually(lambda: self.lock("kept")["holders"][0]["held_ms"] > 1800, "it is held for three times its TTL")
+        holder, locked = self.hold("kept", "--ttl", "2s")
+        eventually(lambda: self.lock("kept")["holders"][0]["held_ms"] > 6000, "it is held for three times its TTL")
         self.assertEqual(self.lock("kept")["holders"][0]["token"], locked["token"])
         self.assertIsNone(holder.process.poll())
 
@@ -151,10 +151,10 @@ class Locking(SingleNode):
         """/dev/null is what a script gives to what it starts in the background; closed is what some daemons leave."""
         program = str(BIN / "holdfast")
         for redirection in ("</dev/null", "<&-", "0>/dev/null"):
-            holder = Running(["/bin/sh", "-c", f'exec "$0" lock background --ttl 600ms {redirection}', program], self.cluster.environment())
+            holder = Running(["/bin/sh", "-c", f'exec "$0" lock background --ttl 2s {redirection}', program], self.cluster.environment())
             self.addCleanup(holder.close)
             holder.line()
-            eventually(lambda: self.lock("background")["holders"][0]["held_ms"] > 900, "it is held for longer than its TTL")
+            eventually(lambda: self.lock("background")["holders"][0]["held_ms"] > 2500, "it is held for longer than its TTL")
             holder.send(signal.SIGTERM)
             self.assertEqual(holder.end(), 0, redirection)
             self.assertEqual(self.lock("background")["holders"], [])

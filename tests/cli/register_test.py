@@ -33,7 +33,7 @@ class Register(SingleNode):
 
     def test_it_stays_registered_until_a_signal(self):
         for number in (signal.SIGTERM, signal.SIGINT):
-            running = self.register("alone", "--ttl", "600ms")
+            running = self.register("alone", "--ttl", "2s")
             lease = running.json()["lease"]
             samples = [self.ok("lease", "show", lease)["remaining_ms"]]
 
@@ -79,7 +79,7 @@ class Register(SingleNode):
         self.assertEqual(self.instances("command"), [])
 
     def test_a_command_outlives_a_lost_lease_and_is_registered_again(self):
-        running = self.register("lost", "--ttl", "900ms", "--", "sh", "-c", "read line; exit 5", stdin=subprocess.PIPE)
+        running = self.register("lost", "--ttl", "2s", "--", "sh", "-c", "read line; exit 5", stdin=subprocess.PIPE)
         lease = running.json()["lease"]
         self.ok("lease", "revoke", lease)
         eventually(lambda: [one["lease"] for one in self.ok("resolve", "lost")["instances"]] not in ([], [lease]),
@@ -101,7 +101,7 @@ class Register(SingleNode):
             self.assertEqual(self.instances(name), [])
 
     def test_a_command_outlives_the_wrapper_that_is_killed(self):
-        running = self.register("orphan", "--ttl", "700ms", "--", "sh", "-c", "echo $$; exec sleep 1000")
+        running = self.register("orphan", "--ttl", "2s", "--", "sh", "-c", "echo $$; exec sleep 1000")
         running.line()
         service = int(running.line())
         self.addCleanup(os.kill, service, signal.SIGKILL)
@@ -110,7 +110,7 @@ class Register(SingleNode):
         os.kill(service, 0)
 
     def test_alone_it_registers_anew_after_a_lost_lease(self):
-        running = self.register("anew", "--ttl", "900ms")
+        running = self.register("anew", "--ttl", "2s")
         lease = running.json()["lease"]
         self.ok("lease", "revoke", lease)
         eventually(lambda: [one["lease"] for one in self.ok("resolve", "anew")["instances"]] not in ([], [lease]),
@@ -120,7 +120,7 @@ class Register(SingleNode):
         self.assertEqual(self.instances("anew"), [])
 
     def test_a_killed_one_disappears_with_its_lease(self):
-        running = self.register("killed", "--ttl", "700ms")
+        running = self.register("killed", "--ttl", "2s")
         running.line()
         running.send(signal.SIGKILL)
         eventually(lambda: self.instances("killed") == [], "the instance is gone")
@@ -180,7 +180,7 @@ class Starting(SingleNode):
             self.assertGreater(time.monotonic() - began, least)
 
     def test_a_second_start_that_fails_leaves_the_first_listed_and_both_are_told(self):
-        first, port = self.register("twice", "--no-wait", "--ttl", "1s"), self.port
+        first, port = self.register("twice", "--no-wait", "--ttl", "2s"), self.port
         second = self.register("twice", command=("false",))
         self.assertEqual(second.end(), 1)
         self.assertIn(f"another process with the same ID, at 127.0.0.1:{port}", second.errors())
@@ -194,7 +194,7 @@ class BeforeTheRegistry(unittest.TestCase):
         cluster = Cluster(members=1, **how)
         self.addCleanup(cluster.close)
         cluster.variables = {}
-        running = cluster.spawn("register", "web", "--id", "1", "--address", "127.0.0.1:1", "--timeout", "500ms", "--ttl", "1s", "--",
+        running = cluster.spawn("register", "web", "--id", "1", "--address", "127.0.0.1:1", "--timeout", "500ms", "--ttl", "2s", "--",
                                 "sh", "-c", "echo started; read line; exit 5", stdin=subprocess.PIPE)
         self.assertEqual(running.line(), "started")
         cluster.start("n1")
@@ -220,7 +220,7 @@ class Operated(SingleNode):
     """What an operator says of an instance holds, whatever its process does."""
 
     def register(self, *words):
-        running = self.spawn("register", "web", "--id", "one", "--address", "127.0.0.1:80", "--ttl", "600ms", *words)
+        running = self.spawn("register", "web", "--id", "one", "--address", "127.0.0.1:80", "--ttl", "2s", *words)
         return running, running.json()["lease"]
 
     def listed(self, *words):
@@ -295,7 +295,7 @@ class Operated(SingleNode):
         eventually(lambda: self.listed() == [lease], "the first is listed again")
 
 
-TTL = 1.0
+TTL = 2.0
 
 
 class Outage(SingleNode):

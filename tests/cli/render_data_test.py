@@ -7,7 +7,7 @@ import subprocess
 from unittest import mock
 
 from cluster import eventually, free_ports
-from proxies import HAPROXY, NGINX
+from proxies import HAPROXY, NGINX, needs_haproxy, needs_nginx
 from render_test import DOLLARS, HOSTILE, LINES, InFolder
 
 # This generator uses the parser of EnvironmentFile=, and needs no running systemd.
@@ -15,6 +15,7 @@ SYSTEMD_GENERATOR = "/usr/lib/systemd/user-environment-generators/30-systemd-env
 
 
 class UseCases(InFolder):
+    @needs_haproxy
     def test_haproxy_routes_to_every_service_with_a_tag(self):
         self.register("shop", "s1", "--tag", "http", "--tag", "admin", address="127.0.0.1:81")
         self.register("shop", "s2", "--tag", "http", "--meta", "canary=false", address="127.0.0.1:82")
@@ -48,6 +49,7 @@ class UseCases(InFolder):
             "server shop0 127.0.0.1:81", "server shop1 127.0.0.1:82", "server shop2 127.0.0.1:83 backup"])
         subprocess.run([HAPROXY, "-q", "-c", "-f", self.file], check=True)
 
+    @needs_nginx
     def test_nginx_has_a_virtual_host_for_each_json_key(self):
         self.register("api", "a1", address="127.0.0.1:81")
         self.register("api", "a2", "--health", "warning", address="127.0.0.1:82")

@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 
 from cluster import eventually, free_ports
-from proxies import EXAMPLES, HAPROXY, NGINX, get, start_program
+from proxies import EXAMPLES, HAPROXY, NGINX, get, needs_haproxy, needs_nginx, start_program
 from single_node import SingleNode
 
 HOSTILE = [b"plain", b"two words", b'"; } x {', b"'; x '", b"back\\slash\\", b"\\n\\x41", b"#comment", b"tab\there", b"<b>&amp;",
@@ -122,6 +122,7 @@ class Escaping(InFolder):
         for index, value in enumerate(values):
             self.assertEqual([get(port, f"/{place}{index}")[1] for place in "bds"], [value, b"<" + value + b">", b"<" + value + b">"])
 
+    @needs_nginx
     def test_nginx_reads_the_value_that_was_put(self):
         values = HOSTILE + LINES + NOT_UTF8 + [b""]
         self.put_all("nginx/", values)
@@ -136,6 +137,7 @@ class Escaping(InFolder):
         start_program(self.stack, NGINX, "-e", "stderr", "-p", self.dir, "-c", self.file, "-g", "daemon off;")
         self.assert_served(port, values)
 
+    @needs_haproxy
     def test_haproxy_reads_the_value_that_was_put(self):
         values = HOSTILE + DOLLARS + NOT_UTF8
         self.put_all("haproxy/", values)
@@ -187,6 +189,8 @@ class Escaping(InFolder):
                 self.assert_refused(self.once(line.replace("X", "{{key unfit}}"), syntax=syntax), 1, "was not updated", "{{key unfit}}", why)
                 self.assertEqual(self.file.read_text(), "old")
 
+    @needs_haproxy
+    @needs_nginx
     def test_the_examples_take_any_weight_id_and_kind_of_address(self):
         self.register("web", "a b'\"; }", "--weight", "0", address="[::1]:80")
         for weight in ("0", "100000"):

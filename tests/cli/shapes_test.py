@@ -138,17 +138,17 @@ class Leases(SingleNode):
         self.assertIn(lease, refused.err.decode())
 
     def test_keep_alive_renews_until_a_signal(self):
-        lease = self.ok("lease", "grant", "600ms")["lease"]
+        lease = self.ok("lease", "grant", "3s")["lease"]
         keeper = self.spawn("lease", "keep-alive", lease)
         for _ in range(6):  # twice the TTL
-            self.assertEqual(keeper.json(), {"lease": lease, "ttl_ms": 600})
+            self.assertEqual(keeper.json(), {"lease": lease, "ttl_ms": 3000})
         self.assertEqual(self.run_cli("lease", "show", lease).status, 0)
         keeper.process.terminate()
         self.assertEqual(keeper.end(), 0)
         eventually(lambda: self.run_cli("lease", "show", lease).status == 1, "the lease ends without renewals")
 
     def test_keep_alive_of_a_lease_that_is_revoked_exits_1(self):
-        lease = self.ok("lease", "grant", "600ms")["lease"]
+        lease = self.ok("lease", "grant", "3s")["lease"]
         keeper = self.spawn("lease", "keep-alive", lease)
         keeper.line()
         self.ok("lease", "revoke", lease)

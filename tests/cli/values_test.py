@@ -79,9 +79,9 @@ class LongRange(SingleNode):
             cls.cluster.ok("put", key, "--file", path)
 
     def test_it_takes_little_memory_and_any_time_and_shows_one_revision(self):
-        reader = self.spawn("get", "long/", "--prefix", options=("--timeout", "1s"))
+        reader = self.spawn("get", "long/", "--prefix", options=("--timeout", "3s"))
         keys = [reader.line()[:8] for _ in range(100)]
-        self.ok("put", "long/999", "late", "--lease", self.ok("lease", "grant", "1500ms")["lease"])
+        self.ok("put", "long/999", "late", "--lease", self.ok("lease", "grant", "3500ms")["lease"])
         keys += [reader.line()[:8] for _ in range(5)]
         eventually(lambda: self.run_cli("get", "long/999").status == 1, "more than the timeout has passed")
         self.ok("put", "long/999", "later")

@@ -5,7 +5,7 @@ import time
 import unittest
 
 import bulk
-from cluster import Cluster, eventually
+from cluster import STABLE_LEADER, Cluster, eventually
 from restore_test import Restored, Source
 
 POOL = concurrent.futures.ThreadPoolExecutor(8)
@@ -55,7 +55,7 @@ class Client(unittest.TestCase):
 class OnAFollower(Client):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster())
+        cls.cluster = cls.enterClassContext(Cluster(options=STABLE_LEADER))
         leader = cls.cluster.leader()
         cls.endpoint = cls.cluster.endpoint(next(name for name in ("n1", "n2") if name != leader))
 

@@ -3,6 +3,7 @@
 Nothing here waits for a fixed time: everything polls for a condition, with a deadline. Ports come from the kernel.
 The environment says where the programs are: HOLDFAST_BIN.
 """
+import contextlib
 import json
 import os
 import pathlib
@@ -17,6 +18,8 @@ import time
 BIN = pathlib.Path(os.environ["HOLDFAST_BIN"])
 # A machine that builds beside the test is slow, and a test that fails because of that says nothing.
 PATIENCE = 15.0
+# Server options for a test that relies on the members' roles. A short stall of the leader then causes no election.
+STABLE_LEADER = ("--election-timeout", "2s")
 KEPT = []  # the sockets of free_ports()
 
 
@@ -50,7 +53,10 @@ def free_ports(count):
 
 def connections(pid, ports):
     """The TCP connections that the process has to `ports` (name: port). Returns: the kernel's number of each socket, and the name."""
-    sockets = {str(path.readlink()) for path in pathlib.Path(f"/proc/{pid}/fd").iterdir()}
+    sockets = set()
+    for path in pathlib.Path(f"/proc/{pid}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):  # The process may close a descriptor at any time.
+            sockets.add(str(path.readlink()))
     found = {}
     for line in pathlib.Path("/proc/net/tcp").read_text(encoding="ascii").splitlines()[1:]:
         words = line.split()
@@ -120,8 +126,9 @@ class Running:
         return 128 - status if status < 0 else status
 
     def errors(self):
-        self.error_file.seek(0)
-        return self.error_file.read().decode(errors="replace")
+        # The process shares the file's offset. After a seek, it would overwrite its earlier output.
+        descriptor = self.error_file.fileno()
+        return os.pread(descriptor, os.fstat(descriptor).st_size, 0).decode(errors="replace")
 
     def close(self):
         if self.process.poll() is None:

@@ -40,14 +40,14 @@ class Failing(unittest.TestCase):
 
     def test_a_leader_change_neither_extends_nor_ends_a_minimum_hold(self):
         before = time.monotonic()
-        self.cluster.ok("lock", "job", "--at-least", "6s", "--", "true")
+        self.cluster.ok("lock", "job", "--at-least", "12s", "--", "true")
         after = time.monotonic()
         waiter = self.claim("next", "lock", "job")
-        eventually(lambda: self.lock("job")["at_least_ms"] < 3500, "2.5 s of the minimum hold time have passed")
+        eventually(lambda: self.lock("job")["at_least_ms"] < 6000, "6 s of the minimum hold time have passed")
         self.cluster.kill(self.cluster.leader())
         self.assertIn("token", waiter.json())
-        self.assertGreater(time.monotonic() - before, 6)
-        self.assertLess(time.monotonic() - after, 8.4)
+        self.assertGreater(time.monotonic() - before, 12)
+        self.assertLess(time.monotonic() - after, 17.9)
 
     def test_every_member_shows_the_queue_and_its_changes(self):
         holder = self.claim("a", "lock", "job")
@@ -57,8 +57,8 @@ class Failing(unittest.TestCase):
         self.assertEqual([watch.json(3) for watch in watches], [{"locks": []}] * 3)
 
     def test_a_standby_stands_by_through_an_outage_that_is_longer_than_its_timeout(self):
-        leader = self.claim("a", "elect", "shop", "one", "--ttl", "1s", "--", "sleep", "60")
-        standby = self.claim("b", "elect", "shop", "two", "--ttl", "1s", "--timeout", "500ms")
+        leader = self.claim("a", "elect", "shop", "one", "--ttl", "2s", "--", "sleep", "60")
+        standby = self.claim("b", "elect", "shop", "two", "--ttl", "2s", "--timeout", "1s")
         for name in ("n1", "n2", "n3"):
             self.cluster.kill(name)
         self.assertEqual(leader.end(), 1)

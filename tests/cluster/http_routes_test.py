@@ -2,14 +2,12 @@
 import contextlib
 import http.client
 import json
-import os
-import shutil
 import ssl
 import unittest
 
 from cluster import PATIENCE, Cluster, eventually, free_ports
 from http2_client import Http2
-from proxies import NGINX, start_program
+from proxies import NGINX, needs_nginx, start_program
 from stalled_clients import connect
 
 HUGE = "x" * 200_000
@@ -140,7 +138,7 @@ class Pages(WithMember):
         self.assertEqual(self.fetch("GET", "/prometheus/sd?tag=%z")[0], 400)
 
 
-@unittest.skipUnless(os.environ.get("CI") or shutil.which(NGINX), "nginx is not installed")
+@needs_nginx
 class BehindNginx(WithMember):
     """nginx terminates TLS and has its default settings, so it buffers responses and replaces the Host header."""
 

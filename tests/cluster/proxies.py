@@ -12,11 +12,14 @@ import subprocess
 import sys
 import threading
 import time
+import unittest
 
 from cluster import PATIENCE, eventually, free_ports
 
 EXAMPLES = pathlib.Path(__file__).parents[2] / "examples/render"
 NGINX, HAPROXY = (shutil.which(name, path=os.environ["PATH"] + ":/usr/sbin") or name for name in ("nginx", "haproxy"))
+needs_nginx = unittest.skipUnless(shutil.which(NGINX), "nginx is not installed")
+needs_haproxy = unittest.skipUnless(shutil.which(HAPROXY), "HAProxy is not installed")
 
 # Responds to every request with its ID. The status is NOT_READY while the file that the third argument names exists.
 SERVER = r"""

@@ -82,7 +82,7 @@ class Scripts(unittest.TestCase):
         environment = cluster.environment() | {"HOLDFAST_BIN": str(pathlib.Path(cluster.server_words("n1")[0]).parent)}
         folder = cluster.dir / "local"
         # Two ports in a row for each member: below those that the kernel gives away.
-        base = 20000 + cluster.client_ports["n1"] % 10000
+        base = 23000 + cluster.client_ports["n1"] % 9000
 
         def run(*words):
             done = subprocess.run([script, *words, "--dir", folder], env=environment, capture_output=True, text=True,

@@ -21,7 +21,9 @@ def check_no_secret_is_shown(cluster):
         with request(cluster.endpoint(name), "/metrics") as answer:
             cluster.check_no_secret(answer.read(), f"the metrics of {name}")
         cluster.check_no_secret(pathlib.Path(f"/proc/{cluster.servers[name].pid}/cmdline").read_bytes(), "a command line")
-        for path in (cluster.dir / name).glob("*.db*"):
+        databases = list((cluster.dir / name).glob("*.db*"))
+        assert databases, f"{name} has no databases"
+        for path in databases:
             cluster.check_no_secret(path.read_bytes(), path)
 
 

@@ -13,7 +13,7 @@ import time
 import unittest
 import urllib.parse
 
-from cluster import PATIENCE, eventually
+from cluster import PATIENCE, eventually, free_ports
 from with_users import WithUsers
 
 
@@ -209,7 +209,7 @@ class Target(http.server.ThreadingHTTPServer):
             pass
 
     def __init__(self, host="127.0.0.1", body=b"", port=0):
-        super().__init__((host, port), self.Handler)
+        super().__init__((host, port or free_ports(1)[0]), self.Handler)
         self.status, self.body, self.requests = 200, body, []
         self.host, self.port = self.server_address
         self.address = f"{self.host}:{self.port}"

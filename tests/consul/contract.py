@@ -5,7 +5,7 @@ import time
 import unittest
 import uuid
 
-from cluster import PATIENCE, eventually
+from cluster import PATIENCE, STABLE_LEADER, eventually
 from consul_api import ConsulCluster, in_background
 from programs import real_consul
 
@@ -19,8 +19,7 @@ def servers():
     unittest.addModuleCleanup(servers.cache_clear)
     if AGAINST_CONSUL:
         return dict.fromkeys(("leader", "follower"), unittest.enterModuleContext(real_consul()))
-    # The long election timeout keeps the roles stable on a busy machine.
-    cluster = unittest.enterModuleContext(ConsulCluster(options=("--election-timeout", "2s")))
+    cluster = unittest.enterModuleContext(ConsulCluster(options=STABLE_LEADER))
     return {"leader": cluster.api(cluster.leader()), "follower": cluster.api(cluster.follower())}
 
 

@@ -13,7 +13,7 @@ import time
 import unittest
 from unittest import mock
 
-from cluster import BIN, eventually
+from cluster import BIN, STABLE_LEADER, eventually, free_ports
 from consul_api import ClusterTest, ConsulCluster
 
 try:
@@ -55,7 +55,8 @@ class Instance(http.server.ThreadingHTTPServer):
             pass
 
     def __init__(self, host=CLIENT, port=0, context=None):
-        super().__init__((host, port), self.Handler)
+        # A reserved port is free on every loopback address, and stays free after stop().
+        super().__init__((host, port or free_ports(1)[0]), self.Handler)
         if context:
             self.socket = context.wrap_socket(self.socket, server_side=True)
         self.status, self.body, self.redirects, self.drops = 200, BODY, {}, lambda _: False
@@ -111,6 +112,11 @@ class Probes(ClusterTest):
         self.client = self.api.at(CLIENT)
         self.instance = self.enterContext(Instance())
 
+    def tearDown(self):
+        """The cluster is shared, so a remaining check would run during later tests."""
+        for service_id in self.client.read("agent/services"):
+            self.client.deregister(service_id)
+
 
 class Results(Probes):
     def test_the_http_status_decides(self):
@@ -125,12 +131,12 @@ class Results(Probes):
             self.client.await_check(check, "passing")
         self.instance.stop()
         for check in checks:
-            self.client.await_check(check, "critical", "connection refused", limit=5)
+            self.client.await_check(check, "critical", "connection refused")
 
     def test_a_check_runs_immediately_after_it_is_registered_or_redefined(self):
         for path in ("/first", "/second"):
             self.client.register("prompt", Check={"HTTP": f"http://{self.instance.address}{path}", "Interval": "1h"})
-            self.client.await_check("service:prompt", "passing", path, limit=5)
+            self.client.await_check("service:prompt", "passing", path)
         self.assertEqual([request.path for request in self.instance.requests], ["/first", "/second"])
 
     def test_a_deregistered_check_stops(self):
@@ -212,8 +218,9 @@ class Requests(Probes):
         self.assertIn("event=check_changed", shown)
         self.assertNotIn("hunter2", shown)
         self.assertNotIn("confidential", shown)
-        for path in (self.cluster.dir / "n1").rglob("*"):
-            self.assertFalse(path.is_file() and BODY in path.read_bytes(), path)
+        stored = [path.read_bytes() for path in (self.cluster.dir / "n1").rglob("*") if path.is_file()]
+        self.assertTrue(any(check.encode() in content for content in stored))
+        self.assertFalse(any(BODY in content for content in stored))
 
     def test_proxy_variables_are_ignored(self):
         with Instance(OTHER) as proxy:
@@ -334,7 +341,7 @@ class Tls(unittest.TestCase):
 
 class Members(unittest.TestCase):
     def setUp(self):
-        self.cluster = self.enterContext(ConsulCluster(3))
+        self.cluster = self.enterContext(ConsulCluster(3, options=STABLE_LEADER))
 
     def test_another_member_tries_before_a_check_turns_critical(self):
         client = self.cluster.api(source=CLIENT)

@@ -269,6 +269,9 @@ def breaches(root):
 
 
 def main():
+    if not pathlib.Path("README.md").exists():
+        print("README.md not found: run links.py at the top of the repository")
+        return 1
     found = list(breaches(pathlib.Path.cwd()))
     for breach in found:
         print(breach)
