@@ -51,6 +51,10 @@ macro(holdfast_package component name section description)
     install(FILES debian/copyright ${doc})
   endif()
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs ${doc})
+  foreach(sdk cpp go java js python)
+    install(FILES ${PROJECT_SOURCE_DIR}/client/${sdk}/README.md DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/${name}/client/${sdk}
+            COMPONENT ${component} EXCLUDE_FROM_ALL)
+  endforeach()
 endmacro()
 
 holdfast_package(server holdfast-server net "The Holdfast server, holdfastd, and its systemd unit. It runs as a single node\nor as a member of a highly available cluster, and also serves the etcd v3 API.")

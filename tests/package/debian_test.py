@@ -59,7 +59,8 @@ class Contents(unittest.TestCase):
     def test_every_package_includes_the_manual(self):
         for name in ("holdfast-server", "holdfast", "libholdfast-dev"):
             manual = self.unpack(name) / "usr/share/doc" / name
-            for page in [TREE / "README.md", *TREE.glob("docs/**/*.md")]:
+            guides = [TREE / "client" / sdk / "README.md" for sdk in ("cpp", "go", "java", "js", "python")]
+            for page in [TREE / "README.md", *guides, *TREE.glob("docs/**/*.md")]:
                 self.assertTrue((manual / page.relative_to(TREE)).exists(), page)
 
 
