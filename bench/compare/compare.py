@@ -11,6 +11,7 @@ import subprocess
 import sys
 from typing import Callable
 
+from chart import bar_chart
 from clusters import KINDS, Cluster, Etcd, Failed, exit_on_sigterm
 
 TREE = pathlib.Path(__file__).resolve().parents[2]
@@ -26,6 +27,8 @@ LOADS: dict[str, list[object]] = {
 }
 FIGURES = {"rate": "per second", "p99_us": "p99 us", "cpu_s_per_100k": "servers' CPU s for 100,000"}
 
+TITLES = {"holdfast": "Holdfast, native API", "holdfast-tls": "Holdfast, TLS", "holdfast-as-etcd": "Holdfast, etcd API", "etcd": "etcd"}
+CHART_TITLE = "Operations per second on three members (higher is better)"
 # By service, load and figure: a value for each round.
 Measured = dict[str, dict[str, dict[str, list[float]]]]
 
@@ -59,6 +62,29 @@ def table(measured: Measured) -> str:
     return "\n".join(lines)
 
 
+def median_by_title(measured: Measured, load: str, figure: str) -> dict[str, float]:
+    """Rounds to three significant digits, because further digits are noise."""
+    return {TITLES[service]: float(f"{statistics.median(loads[load][figure]):.3g}") for service, loads in measured.items()}
+
+
+def chart(measured: Measured) -> str:
+    return bar_chart(CHART_TITLE, {load.capitalize(): median_by_title(measured, load, "rate") for load in LOADS})
+
+
+def summary(measured: Measured) -> str:
+    """Returns the table that accompanies the chart in the manual."""
+    def row(title: str, load: str, figure: str, decimals: int = 0, unit: int = 1) -> str:
+        cells = [f"{median / unit:,.{decimals}f}" for median in median_by_title(measured, load, figure).values()]
+        return f"| {title} | {' | '.join(cells)} |"
+
+    return "\n".join([
+        f"| Measurement | {' | '.join(TITLES[service] for service in measured)} |",
+        "|---" * (len(measured) + 1) + "|",
+        *(row(load.capitalize().replace(",", " per second,"), load, "rate") for load in LOADS),
+        row("p99 write latency in ms, 64 in flight", "writes, 64 in flight", "p99_us", decimals=1, unit=1000),
+        row("Server CPU seconds per 100,000 writes, 1000 in flight", "writes, 1000 in flight", "cpu_s_per_100k", decimals=1)])
+
+
 def find_etcd(program: str) -> tuple[str, str]:
     """Returns the absolute path and the version of the etcd server. Raises Failed if `program` is not an etcd server."""
     found = shutil.which(program)
@@ -83,7 +109,11 @@ def main() -> int:
     parser.add_argument("--scratch", type=pathlib.Path, default=pathlib.Path("/var/tmp"),
                         help="directory for the servers' data, on a real disk (default: %(default)s)")
     parser.add_argument("--json", action="store_true", help="print the values of all rounds instead of a table")
+    parser.add_argument("--chart", type=pathlib.Path, metavar="FILE",
+                        help="write an SVG chart of the rates to FILE, and print the manual's shorter table")
     options = parser.parse_args()
+    if options.chart and (options.chart.is_dir() or not os.access(options.chart.parent, os.W_OK)):
+        parser.error(f"--chart {options.chart}: name a file in a writable directory")
     services = options.services.split(",")
     if unknown := set(services) - set(KINDS):
         parser.error(f"unknown service {', '.join(sorted(unknown))}: use {', '.join(KINDS)}")
@@ -99,10 +129,12 @@ def main() -> int:
             for service in services:
                 with kinds[service](options.bin.resolve(), options.scratch) as cluster:
                     measure(cluster, options.seconds, measured)
+        print(json.dumps(measured) if options.json else summary(measured) if options.chart else table(measured))
+        if options.chart:
+            options.chart.write_text(chart(measured), encoding="utf-8")
     except (Failed, OSError) as error:
         print(f"compare.py: {error}", file=sys.stderr)
         return 1
-    print(json.dumps(measured) if options.json else table(measured))
     return 0
 
 
