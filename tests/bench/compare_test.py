@@ -6,12 +6,14 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from xml.etree import ElementTree
 
 from cluster import BIN
 
 COMPARE = pathlib.Path(__file__).resolve().parents[2] / "bench/compare"
 sys.path.insert(0, str(COMPARE))
 
+import chart  # noqa: E402
 import clusters  # noqa: E402
 import compare  # noqa: E402
 import growth  # noqa: E402
@@ -49,6 +51,42 @@ class Tables(unittest.TestCase):
         self.assertIn("| 1,000 | 2,000 | 10.0 |", growth.table({1000: rounds}))
 
 
+def bars(svg):
+    return ElementTree.fromstring(svg).findall("{*}rect[@class='bar']")
+
+
+def labels(svg):
+    return [text.text for text in ElementTree.fromstring(svg).findall("{*}text")]
+
+
+class Charts(unittest.TestCase):
+    def test_bars_share_one_scale_and_each_system_keeps_its_color(self):
+        svg = chart.bar_chart("a < b", {"get": {"a": 4000, "b": 1000}, "put & get": {"b": 2000}})
+        self.assertEqual([float(bar.get("width")) / chart.LONGEST_BAR for bar in bars(svg)], [1, 0.25, 0.5])
+        self.assertEqual([chart.COLORS.index(bar.get("fill")) for bar in bars(svg)], [0, 1, 1])
+        self.assertEqual(labels(svg), ["a < b", "a", "b", "get", "4,000", "1,000", "put & get", "2,000"])
+
+    def test_the_chart_and_its_table_show_rounded_medians_of_every_service(self):
+        loads = {name: {"rate": [100, 90_000, 12_345], "p99_us": [2500], "cpu_s_per_100k": [4.0]} for name in compare.LOADS}
+        measured = dict.fromkeys(clusters.KINDS, loads)
+        self.assertEqual(labels(compare.chart(measured)).count("12,300"), len(measured) * len(loads))
+        self.assertIn("| Writes per second, 1 in flight | 12,300 |", compare.summary(measured))
+        self.assertIn("| p99 write latency in ms, 64 in flight | 2.5 |", compare.summary(measured))
+
+    def test_the_manual_has_the_same_rates_in_its_chart_and_its_table(self):
+        docs = COMPARE.parents[1] / "docs"
+        rows = [line for line in (docs / "reference/performance.md").read_text().splitlines() if " per second, " in line and line[0] == "|"]
+        rates = [cell.strip() for row in rows for cell in row.split("|")[2:] if cell.strip()]
+        self.assertEqual(len(rows), len(compare.LOADS))
+        self.assertEqual([label for label in labels((docs / "images/etcd-comparison.svg").read_text()) if label[0].isdigit()], rates)
+
+    def test_a_missing_directory_is_rejected_before_the_first_round(self):
+        done = subprocess.run([sys.executable, "-B", COMPARE / "compare.py", "--chart", COMPARE / "missing/chart.svg"],
+                              capture_output=True, text=True, timeout=60, check=False)
+        self.assertEqual(done.returncode, 2)
+        self.assertIn("writable directory", done.stderr)
+
+
 class Runs(unittest.TestCase):
     def check(self, service, *options, cwd=None):
         measured = run("compare.py", "--services", service, "--rounds", "1", "--seconds", "0.2", *options, cwd=cwd)
@@ -57,7 +95,9 @@ class Runs(unittest.TestCase):
             self.assertGreater(figures["rate"][0], 0, name)
 
     def test_a_comparison_measures_every_load(self):
-        self.check("holdfast")
+        with tempfile.TemporaryDirectory() as directory:
+            self.check("holdfast", "--chart", "chart.svg", cwd=directory)
+            self.assertEqual(len(bars(pathlib.Path(directory, "chart.svg").read_text())), len(compare.LOADS))
 
     def test_a_comparison_measures_every_load_with_tls(self):
         self.check("holdfast-tls")

@@ -11,7 +11,6 @@ from pages_test import examples
 from single_node import SingleNode
 
 PROGRAM = re.compile(r"```python\n(.*?)```", re.S)
-BLOCK = re.compile(r"```.*?```", re.S)
 PAGE = pathlib.Path(__file__).parents[2] / "docs" / "reference/http.md"
 # Times, ids of clusters and epochs are other ones each time.
 VARYING = re.compile(r'"?\b\d{10,}\b"?')
@@ -27,7 +26,7 @@ class HttpPage(SingleNode):
         self.environment = os.environ | {"LC_ALL": "C.UTF-8"}
 
     def test_every_command_prints_what_the_page_says(self):
-        found = examples(BLOCK.sub("", self.page))
+        found = examples(self.page.split("## Event streams\n")[0])
         self.assertGreater(len(found), 8)
         for command, output in found:
             with self.subTest(command):

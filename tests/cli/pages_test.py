@@ -9,6 +9,7 @@ from cluster import BIN, Running
 from single_node import SingleNode
 
 DOCS = pathlib.Path(__file__).parents[2] / "docs"
+FENCED = re.compile(r"```.*?```", re.S)
 # What is another one each time.
 VARYING = re.compile(r"\b\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC +[\d.]+[smhd]\b|\b[0-9a-f]{16}\b")
 
@@ -16,7 +17,7 @@ VARYING = re.compile(r"\b\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC +[\d.]+[smhd]\b|\b[0
 def examples(page):
     """The commands of its indented blocks, as "$ COMMAND" begins them, each with the lines that follow. Returns: [(command, output)]."""
     found = []
-    lines = [line[4:] for line in page.splitlines() if line.startswith("    ")]
+    lines = [line[4:] for line in FENCED.sub("", page).splitlines() if line.startswith("    ")]
     while lines:
         command = lines.pop(0)
         assert command.startswith("$ "), f"{command} belongs to no command"

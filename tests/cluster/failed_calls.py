@@ -1,4 +1,4 @@
-"""Counts the calls that fail through haproxy, nginx and the library's resolver while things go wrong: the table of docs/reference/performance.md.
+"""Counts the calls that fail through haproxy, nginx and the library's resolver while things go wrong: see docs/reference/performance.md.
 
     HOLDFAST_BIN=build/release/bin python3 -B tests/cluster/failed_calls.py
 

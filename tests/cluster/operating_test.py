@@ -12,6 +12,7 @@ import unittest
 from cluster import BIN, PATIENCE, eventually, free_ports
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "operating/runbook.md"
+DEPLOYING = PAGE.with_name("deploying.md")
 
 
 class Machines:
@@ -98,20 +99,20 @@ def changed(options, more):
     """The lines of a file after the page has changed some: `join` takes the place of the list of founders."""
     names = {line.split(" = ")[0] for line in more}
     if "join" in names:
-        options = [line for line in options if not re.match(r"n\d|\[", line)]
-    return [*more, *(line for line in options if line.split(" = ")[0] not in names)]
+        names.add("cluster")
+    return [*(line for line in options if line.split(" = ")[0] not in names), *more]  # appended, as a reader would
 
 
 def named(options, name):
     """The page's first file, which is n1's, as another machine has it."""
-    return [line if re.match(r"n\d", line) else line.replace("n1", name) for line in options]
+    return [line if line.startswith("cluster =") else line.replace("n1", name) for line in options]
 
 
 class Operating(unittest.TestCase):
     def test_every_command_of_the_run_book_does_what_it_says(self):
         machines = Machines()
         self.addCleanup(machines.close)
-        (_, first), *rest = steps(PAGE.read_text())
+        (_, first), *rest = steps(DEPLOYING.read_text() + PAGE.read_text())
         for name in ("n1", "n2", "n3", "n4"):
             machines.write_file(name, named(first, name))
         for what, content in rest:
@@ -140,9 +141,9 @@ class Operating(unittest.TestCase):
         if command == "holdfast member list" and "n1-new" in machines.ports:
             eventually(lambda: str(machines.port("n1-new", "2380")) in members(), "n1's new address is on record")
             self.assertEqual(voters(), ["n1", "n2", "n4"])
-        elif command == "holdfast health" and machines.files["n1"][0].startswith("restore"):
+        elif command == "holdfast health" and machines.files["n1"][-1].startswith("restore"):
             self.assertEqual(voters(), ["n1", "n2", "n3"])
-        elif command == "holdfast health" and machines.files["n1"][0].startswith("force-new-cluster"):
+        elif command == "holdfast health" and machines.files["n1"][-1].startswith("force-new-cluster"):
             self.assertEqual(voters(), ["n1"])
         else:
             return

@@ -98,6 +98,28 @@ class Disks(unittest.TestCase):
             cluster.await_ready(member)
             self.assertEqual(cluster.ok("get", "k")["entries"][0]["value"], "after")
 
+    def leave_a_write_only_on_an_absent_member(self, cluster):
+        """Sets up the runbook's example: n1 has the write and is down, n2 is rolled back, and n3 missed the write."""
+        def write_without_n3():
+            cluster.stop("n1")  # The next write needs n2 and n3, so n3 learns of n2's latest start.
+            cluster.ok("put", "k", "before", options=("--timeout", "15s"))
+            cluster.start("n1")
+            cluster.await_ready("n1")
+            cluster.ok("put", "k", "before", options=("--timeout", "15s"))
+            cluster.stop("n3")
+            cluster.ok("put", "k", "after", options=("--timeout", "15s"))
+            cluster.kill("n1")
+        self.put_back(cluster, "n2", write_without_n3)
+        cluster.start("n3")
+        cluster.start("n2")
+        eventually(lambda: cluster.condition("older_copy", "n2"), "the rollback is detected")
+
+    def test_starting_the_absent_member_keeps_a_write_that_an_older_copy_forgot(self):
+        with Operated() as cluster:
+            self.leave_a_write_only_on_an_absent_member(cluster)
+            cluster.start("n1")
+            self.assertEqual(cluster.ok("get", "k", options=("--timeout", "15s"))["entries"][0]["value"], "after")
+
     def put_back(self, cluster, member, change):
         """Leaves the member stopped, with its data as it was before `change()`."""
         cluster.stop(member)
@@ -149,6 +171,28 @@ class Grown(Changing):
 
     def stop(self, name):
         assert self.kill(name, signal.SIGTERM) == 0, self.log(name)
+
+    def leave_a_write_only_on_an_absent_member(self, cluster):
+        """Sets up the runbook's example: n1 has the write and is down, n2 is rolled back, and n3 missed the write."""
+        def write_without_n3():
+            cluster.stop("n1")  # The next write needs n2 and n3, so n3 learns of n2's latest start.
+            cluster.ok("put", "k", "before", options=("--timeout", "15s"))
+            cluster.start("n1")
+            cluster.await_ready("n1")
+            cluster.ok("put", "k", "before", options=("--timeout", "15s"))
+            cluster.stop("n3")
+            cluster.ok("put", "k", "after", options=("--timeout", "15s"))
+            cluster.kill("n1")
+        self.put_back(cluster, "n2", write_without_n3)
+        cluster.start("n3")
+        cluster.start("n2")
+        eventually(lambda: cluster.condition("older_copy", "n2"), "the rollback is detected")
+
+    def test_starting_the_absent_member_keeps_a_write_that_an_older_copy_forgot(self):
+        with Operated() as cluster:
+            self.leave_a_write_only_on_an_absent_member(cluster)
+            cluster.start("n1")
+            self.assertEqual(cluster.ok("get", "k", options=("--timeout", "15s"))["entries"][0]["value"], "after")
 
     def put_back(self):
         """Leaves n1 stopped, with the copy."""

@@ -37,7 +37,7 @@ class Moving(unittest.TestCase):
 
     def follow(self, title):
         """Runs the commands of a section. Returns: their outputs."""
-        commands = re.findall(r"(?m)^    \$ (.*)", PAGE.split(f"## {title}\n")[1].split("\n## ")[0])
+        commands = re.findall(r"(?m)^    \$ (.*)", PAGE.split(f"## {title}\n")[1].split("\n##")[0])
         self.assertTrue(commands, title)
         environment = self.cluster.environment()
         environment["PATH"] = f"{BIN}:{pathlib.Path(conda_program('consul')).parent}:{environment['PATH']}"

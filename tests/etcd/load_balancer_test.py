@@ -1,4 +1,4 @@
-"""Debian's HAProxy before three members, with the configuration that docs/reference/http.md shows: etcd's clients and pages go through one port."""
+"""Debian's HAProxy before three members, configured as in docs/operating/deploying.md: etcd's clients and pages go through one port."""
 import json
 import os
 import pathlib
@@ -15,7 +15,7 @@ from cluster import Cluster, eventually, free_ports
 from etcdctl import ENVIRONMENT, PATIENTLY
 from kubernetes import PATIENCE_SECONDS, keys
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/http.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/operating/deploying.md"
 HAPROXY = shutil.which("haproxy", path="/usr/sbin:" + os.environ["PATH"])
 READERS = 4
 

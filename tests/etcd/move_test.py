@@ -38,7 +38,7 @@ class Moving(unittest.TestCase):
         self.addCleanup(self.machines.close)
         self.mirror = None
         self.login = []
-        self.first_file = steps(operating_test.PAGE.read_text())[0][1]
+        self.first_file = steps(operating_test.DEPLOYING.read_text())[0][1]
         for name in ("n1", "n2", "n3", "n4"):
             self.machines.write_file(name, named(self.first_file, name))
         for name in ("n1", "n2", "n3"):
@@ -163,7 +163,7 @@ class Moving(unittest.TestCase):
         self.etcdctl("n1", "get", "dir/new", f"--rev={before}", error=COMPACTED)
 
     def check_backup_restores_keys_and_users(self):
-        options = [line for line in named(self.first_file, "n5") if not line.startswith(("n", "["))]
+        options = [line for line in named(self.first_file, "n5") if not line.startswith(("name =", "cluster ="))]
         saved = self.machines.dir / "etcdctl.backup"
         self.machines.write_file("n5", ['name = "n5"', f'restore = "{saved}"', *options])
         self.machines.service("n5", "start")

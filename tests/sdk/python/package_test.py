@@ -64,6 +64,12 @@ class Package(SdkCase):
         outputs = [self.run_program(example.replace("127.0.0.1:2379", self.endpoint)) for example in EXAMPLES]
         self.assertEqual(outputs, ["1 True 4\n8081\n", "deployed\n", "the loss was reported\n"])
 
+    def test_the_examples_in_the_guides_print_what_their_comments_state(self):
+        for guide in ("keys", "locks", "services"):
+            with self.subTest(guide):
+                (example,) = re.findall(r"```python\n(.*?)```", (ROOT / f"docs/guides/{guide}.md").read_text(), re.S)
+                self.assertEqual(self.run_program(example), re.search(r"# prints (.*\n)", example)[1])
+
     def test_the_top_level_readme_shows_code_that_tests_run(self):
         blocks = dict(re.findall(r"```(python|go|java|ts)\n(.*?)```", (ROOT / "README.md").read_text(), re.S))
         self.assertEqual(blocks["python"], EXAMPLES[0])
