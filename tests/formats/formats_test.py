@@ -6,6 +6,7 @@ import signal
 import tarfile
 import unittest
 
+import consul_data
 import stored
 from cluster import BIN, Cluster, eventually
 
@@ -41,6 +42,9 @@ class Opened(Cluster):
         self.start("n1")
         self.await_ready("n1")
 
+    def consul(self):
+        return consul_data.client(self.endpoint("n1"), self.expected["root_token"])
+
     def has_risen(self):
         """Has the feature level become the highest that this version supports?"""
         found = re.findall(r"event=feature_level level=(\d+) announced=(\d+)", self.log("n1"))
@@ -68,6 +72,9 @@ class Formats(unittest.TestCase):
 
                 cluster.restart(signal.SIGTERM)
                 self.check_goes_on(cluster)
+                if cluster.expected["feature_level"] >= consul_data.FEATURE_LEVEL:
+                    consul_data.check_unchanged(cluster.consul(), cluster.expected["consul"])
+                    consul_data.check_behavior(cluster.consul())
                 if cluster.expected["feature_level"] >= THIRD_RELEASE:
                     self.check_lock_modes(cluster)
                     self.check_health_checks(cluster)
