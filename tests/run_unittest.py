@@ -29,7 +29,7 @@ class CountingResult(unittest.TextTestResult):
 
 def record_thread_failures() -> list[str]:
     """unittest ignores an exception that ends a thread. Daemon threads are exempt, because they may outlive their servers."""
-    failures = []
+    failures: list[str] = []
 
     def record(failure: threading.ExceptHookArgs) -> None:
         print_traceback(failure)

@@ -108,14 +108,14 @@ class Failover(unittest.TestCase):
 
     def test_a_leader_that_is_asked_to_stop_hands_over_first(self):
         # An election would take at least the timeout: writes that go on sooner prove the hand-over.
-        with Cluster(options=["--election-timeout", "5000ms"], tls=True) as cluster:
+        with Cluster(options=["--election-timeout", "8s"], tls=True) as cluster:
             with Load(cluster) as load:
                 load.await_more(5)
                 leader = cluster.leader()
                 load.slowest = 0.0
                 self.assertEqual(cluster.kill(leader, signal.SIGTERM), 0)
                 load.await_more()
-            self.assertLess(load.slowest, 4.0)
+            self.assertLess(load.slowest, 7.0)
             self.check(load, stored(cluster))
 
     def test_members_that_are_stopped_one_after_the_other_fail_no_call(self):

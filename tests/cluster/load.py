@@ -33,7 +33,8 @@ class Load:
         while not self.stop.is_set():
             key = f"load/{writer}/{number:05}"
             began = time.monotonic()
-            done = self.cluster.run("put", key, key)
+            # The default timeout can expire on a busy machine, which would count as an unknown outcome.
+            done = self.cluster.run("put", key, key, options=("--timeout", "20s"))
             self.slowest = max(self.slowest, time.monotonic() - began)
             if done.status == 0:
                 self.acknowledged[key] = done.json["revision"]

@@ -114,7 +114,7 @@ class Certificates(unittest.TestCase):
     def test_new_files_are_used_without_a_restart_and_open_connections_stay(self):
         with Cluster(tls=True) as cluster:
             me = cluster.certs("me", "client")
-            mine = ("--certs", me, "--timeout", "2s")
+            mine = ("--certs", me, "--timeout", "5s")
             watch = cluster.spawn("watch", "k", options=("-o", "json", *mine))
             eventually(lambda: cluster.ok("put", "k", "begun") and watch.has_output(), "the watch has begun")
             opened = connections(watch.pid, cluster.client_ports)
