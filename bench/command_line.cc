@@ -57,8 +57,12 @@ void add_tls_options(CLI::App& app, client::TlsOptions& tls) {
   using Use = client::TlsOptions::Use;
   const std::map<std::string, Use> uses = {
       {"off", Use::kOff}, {"optional", Use::kOptional}, {"required", Use::kRequired}};
-  app.add_option("--tls", tls.use, "Whether to use TLS: off, optional or required")
-      ->transform(CLI::CheckedTransformer(uses))
+  // CLI11 2.4 ignores a variable that an option's validator rejects, so a typo would turn TLS off.
+  const auto set_use = [&tls, to_number = CLI::CheckedTransformer(uses)](std::string text) {
+    if (const std::string why = to_number(text); !why.empty()) throw CLI::ValidationError("--tls", why);
+    tls.use = static_cast<Use>(std::stoi(text));
+  };
+  app.add_option_function<std::string>("--tls", set_use, "Whether to use TLS: off, optional or required")
       ->envname("HOLDFAST_TLS");
   const auto add_file = [&app](const char* name, std::string& file, const char* variable,
                                const char* description) {

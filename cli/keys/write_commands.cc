@@ -204,9 +204,10 @@ void add_put_command(CLI::App& app, Chosen& chosen) {
   auto arguments = std::make_shared<PutArguments>();
   CLI::App* command = app.add_subcommand("put", "Set a key to a value, or set several keys atomically");
   command->add_option("KEY", arguments->key)->required();
-  // The words as they are: CLI11 would make a list of "[a,b]".
-  const auto take = [arguments](const CLI::results_t& words) {
-    arguments->words = words;
+  // Uses the unprocessed words. CLI11 would split "[a,b]" into a list, and CLI11 2.4 adds a marker after
+  // "{}".
+  const auto take = [arguments, command](const CLI::results_t&) {
+    arguments->words = command->get_option("VALUE")->results();
     return true;
   };
   CLI::Option* value =

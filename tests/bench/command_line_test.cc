@@ -1,5 +1,6 @@
 #include "bench/command_line.h"
 
+#include <cstdlib>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,14 @@ TEST_CASE("options may come before or after the operation") {
     CHECK(line->load.rate == 5.0);
     CHECK(line->json);
   }
+}
+
+TEST_CASE("an invalid HOLDFAST_TLS is rejected instead of turning TLS off") {
+  setenv("HOLDFAST_TLS", "requierd", 1);
+  CHECK_FALSE(read({"put"}));
+  setenv("HOLDFAST_TLS", "required", 1);
+  CHECK(read({"put"}));
+  unsetenv("HOLDFAST_TLS");
 }
 
 TEST_CASE("a watch has one writer unless another number was given") {
