@@ -109,11 +109,14 @@ kj::Promise<void> Http2Request::run(const net::HttpHead& head) {
     if (error_format_of(address_) == ErrorFormat::kCoded) return reject(kLargeHeaders, kHeadersTooLarge);
     return send_answer(*this, headers_, kLargeHeaders, "");
   }
-  for (const net::HttpField& field : head.fields()) {
-    if (!field.name.starts_with(':')) headers_.add(copy(field.name), copy(field.value));
-  }
-  const std::string_view authority = head.find(":authority");
-  if (!authority.empty()) headers_.set(kj::HttpHeaderId::HOST, copy(authority));
+  const auto invalid = kj::runCatchingExceptions([&] {
+    for (const net::HttpField& field : head.fields()) {
+      if (!field.name.starts_with(':')) headers_.add(copy(field.name), copy(field.value));
+    }
+    const std::string_view authority = head.find(":authority");
+    if (!authority.empty()) headers_.set(kj::HttpHeaderId::HOST, copy(authority));
+  });
+  KJ_IF_MAYBE (why, invalid) return reject(400, why->getDescription().cStr());
   has_end_ = !takes_stream(path_of(address_));
   is_held_back_ = Routes::asks_to_continue(headers_);
   const std::string_view length = head.find("content-length");
@@ -154,7 +157,7 @@ kj::Promise<void> Http2Request::reject(unsigned status, std::string_view why) {
 
 kj::Promise<void> Http2Request::fail(const kj::Exception& why) {
   if (!has_answered_ && why.getType() != kj::Exception::Type::DISCONNECTED) {
-    return reject(status_of(why), why.getDescription().cStr());
+    return reject(routes_.status_of(why), why.getDescription().cStr());
   }
   breaks_off_ = true;
   return kj::READY_NOW;

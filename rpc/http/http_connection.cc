@@ -42,10 +42,16 @@ class Http1Requests::UnderWay final : public kj::AsyncInputStream, public kj::Ht
   kj::Promise<std::size_t> tryRead(void* buffer, std::size_t least, std::size_t most) override {
     if (std::exchange(is_held_back_, false)) requests_.stream_.write_now("HTTP/1.1 100 Continue\r\n\r\n");
     requests_.is_reading_body_ = !is_message_stream_;
-    return body_.tryRead(buffer, least, most).then([this, least](std::size_t bytes) {
-      if (bytes < least || is_message_stream_) end_of_body();
-      return bytes;
-    });
+    return body_.tryRead(buffer, least, most)
+        .then(
+            [this, least](std::size_t bytes) {
+              if (bytes < least || is_message_stream_) end_of_body();
+              return bytes;
+            },
+            [this](kj::Exception&& exception) -> std::size_t {
+              requests_.is_body_malformed_ = exception.getType() == kj::Exception::Type::FAILED;
+              kj::throwFatalException(kj::mv(exception));
+            });
   }
   kj::Maybe<std::uint64_t> tryGetLength() override { return body_.tryGetLength(); }
 
@@ -85,6 +91,7 @@ kj::Promise<void> Http1Requests::request(kj::HttpMethod verb, kj::StringPtr url,
                                          Response& response) {
   if (is_closing_) return KJ_EXCEPTION(DISCONNECTED, "a request after the last one");
   is_closing_ = says(headers, kj::HttpHeaderId::CONNECTION, "close") || stream_.is_http_1_0();
+  is_routed_ = true;
   auto under_way = kj::heap<UnderWay>(*this, url, headers, body, response);
   // Two lengths: another server on the way may have gone by the other one.
   if (headers.get(kj::HttpHeaderId::TRANSFER_ENCODING) != nullptr &&
@@ -96,7 +103,17 @@ kj::Promise<void> Http1Requests::request(kj::HttpMethod verb, kj::StringPtr url,
   }
   if (has_client_ended_) start_grace_period();
   auto answered = routes_.request(verb, url, headers, *under_way, *under_way);
-  return answered.then([this] { stream_.finish_request(); }).attach(kj::mv(under_way));
+  return answered
+      .then([this] {
+        is_routed_ = false;
+        stream_.finish_request();
+      })
+      .attach(kj::mv(under_way));
+}
+
+unsigned Http1Requests::status_of(const kj::Exception& exception) const {
+  // KJ rejects an invalid Content-Length or Transfer-Encoding before it calls request().
+  return !is_routed_ || is_body_malformed_ ? 400 : routes_.status_of(exception);
 }
 
 void Http1Requests::client_ended() {
@@ -181,6 +198,14 @@ class HttpConnection::Impl final : private kj::HttpServerErrorHandler,
 
   ErrorFormat error_format() const { return error_format_of(stream_.oldest_target()); }
 
+  kj::Promise<void> reject(kj::HttpService::Response& response, unsigned status, kj::StringPtr why) {
+    // KJ 1.x parses CONNECT, and fails in ways that depend on the headers. No route supports that method.
+    if (stream_.oldest_request_line().starts_with("CONNECT")) {
+      return send_rejection(response, client_.headers, error_format(), 501, "Unrecognized request method.");
+    }
+    return send_rejection(response, client_.headers, error_format(), status, why.cStr());
+  }
+
   void ended(const std::optional<Error>& why) {
     requests_.client_ended();
     client_.gone.fire();
@@ -214,18 +239,18 @@ class HttpConnection::Impl final : private kj::HttpServerErrorHandler,
   // --- kj::HttpServerErrorHandler, kj::HttpServerCallbacks, kj::TaskSet::ErrorHandler
   kj::Promise<void> handleClientProtocolError(kj::HttpHeaders::ProtocolError error,
                                               kj::HttpService::Response& response) override {
-    return send_rejection(response, client_.headers, error_format(), error.statusCode,
-                          error.description.cStr());
+    return reject(response, error.statusCode, error.description);
   }
   kj::Promise<void> handleApplicationError(kj::Exception exception,
                                            kj::Maybe<kj::HttpService::Response&> response) override {
     if (exception.getType() == kj::Exception::Type::DISCONNECTED) return kj::READY_NOW;
-    const unsigned status = status_of(exception);
     KJ_IF_MAYBE (answer, response) {
-      return send_rejection(*answer, client_.headers, error_format(), status,
-                            exception.getDescription().cStr());
+      return reject(*answer, requests_.status_of(exception), exception.getDescription());
     }
-    if (status == kLargeHeaders) stream_.write_now(raw_rejection(error_format(), status, kHeadersTooLarge));
+    // KJ offers no response until it has read the headers, and only their size can make that read fail.
+    if (!requests_.is_routed() && !stream_.oldest_request_line().empty()) {
+      stream_.write_now(raw_rejection(error_format(), kLargeHeaders, kHeadersTooLarge));
+    }
     return kj::READY_NOW;  // an answer that was begun breaks off
   }
   kj::Promise<void> handleNoResponse(kj::HttpService::Response& response) override {

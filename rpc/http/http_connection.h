@@ -37,6 +37,10 @@ class Http1Requests final : public kj::HttpService {
   bool owes_answer() const { return is_answering_ && !is_streaming_; }
   /// The current request has had no effect and no response, because its body is still arriving.
   bool is_reading_body() const { return is_reading_body_; }
+  /// The routes have received the current request, and have not completed it successfully.
+  bool is_routed() const { return is_routed_; }
+  /// The response status for the current request, which has failed with `exception`.
+  unsigned status_of(const kj::Exception& exception) const;
 
  private:
   class UnderWay;
@@ -52,6 +56,8 @@ class Http1Requests final : public kj::HttpService {
   bool has_client_ended_ = false;
   bool is_closing_ = false;
   bool is_answering_ = false;
+  bool is_routed_ = false;
+  bool is_body_malformed_ = false;
   bool is_reading_body_ = false;
   bool is_streaming_ = false;  // the answer under way has no length
 };

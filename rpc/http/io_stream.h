@@ -40,6 +40,7 @@ class IoStream final : public kj::AsyncIoStream, private net::ByteStream::Handle
 
   /// See RequestFraming.
   std::string_view oldest_target() const { return framing_.oldest_target(); }
+  std::string_view oldest_request_line() const { return framing_.oldest_request_line(); }
   void finish_request() { framing_.finish_request(); }
 
   /// False if the client has sent anything after the current request.

@@ -68,9 +68,13 @@ void RequestFraming::pass(std::string_view bytes, std::string& out) {
   }
 }
 
-std::string_view RequestFraming::oldest_target() const {
+std::string_view RequestFraming::oldest_request_line() const {
   if (request_lines_.empty()) return {};
-  std::string_view line = request_lines_.front();
+  return request_lines_.front();
+}
+
+std::string_view RequestFraming::oldest_target() const {
+  std::string_view line = oldest_request_line();
   line.remove_prefix(std::min(line.size(), line.find_first_not_of(" \t", line.find_first_of(" \t"))));
   return line.substr(0, line.find_first_of(" \t\r"));
 }

@@ -18,6 +18,8 @@ class RequestFraming {
   /// The start of the target of the oldest unfinished request, for errors that occur before KJ has parsed the
   /// request. Empty if no such request has arrived.
   std::string_view oldest_target() const;
+  /// The start of the first line of the same request.
+  std::string_view oldest_request_line() const;
   void finish_request();
   /// Exactly one request is unfinished, it has arrived completely, and nothing has arrived after it.
   bool is_after_only_request() const { return at_ == At::kStart && request_lines_.size() == 1; }

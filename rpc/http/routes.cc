@@ -44,13 +44,15 @@ std::optional<std::string_view> value_of(const kj::HttpHeaders& headers, kj::Htt
   return std::nullopt;
 }
 
-/// A request body that must arrive within kBodyTime.
+/// A request body that must arrive within kBodyTime. Otherwise the read fails and sets `is_late`.
 class TimedBody final : public kj::AsyncInputStream {
  public:
-  TimedBody(kj::AsyncInputStream& body, kj::Timer& timer) : body_(body), timer_(timer) {}
+  TimedBody(kj::AsyncInputStream& body, kj::Timer& timer, bool& is_late)
+      : body_(body), timer_(timer), is_late_(is_late) {}
 
   kj::Promise<std::size_t> tryRead(void* buffer, std::size_t least, std::size_t most) override {
-    auto late = timer_.atTime(deadline_).then([]() -> kj::Promise<std::size_t> {
+    auto late = timer_.atTime(deadline_).then([this]() -> kj::Promise<std::size_t> {
+      is_late_ = true;
       return kj::Exception(kj::Exception::Type::FAILED, __FILE__, __LINE__, kj::heapString(kLateBody.data()));
     });
     return body_.tryRead(buffer, least, most).exclusiveJoin(kj::mv(late));
@@ -60,6 +62,7 @@ class TimedBody final : public kj::AsyncInputStream {
  private:
   kj::AsyncInputStream& body_;
   kj::Timer& timer_;
+  bool& is_late_;
   const kj::TimePoint deadline_ = timer_.now() + kBodyTime;
 };
 
@@ -121,10 +124,10 @@ kj::Promise<void> check_and_serve(Client& client, const Route& route, const Http
 /// Owns everything that an HttpRequest refers to.
 struct RoutedRequest {
   RoutedRequest(kj::Timer& timer, kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
-                kj::AsyncInputStream& body)
+                kj::AsyncInputStream& body, bool& is_body_late)
       : address(normal_address({url.begin(), url.size()})),
         route(find_route(verb, path_of(address))),
-        timed_body(body, timer),
+        timed_body(body, timer, is_body_late),
         request{verb,
                 path_of(address),
                 query_of(address),
@@ -149,20 +152,16 @@ bool Routes::asks_to_continue(const kj::HttpHeaders& headers) {
 
 kj::Promise<void> Routes::request(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
                                   kj::AsyncInputStream& body, Response& response) {
-  auto routed = kj::heap<RoutedRequest>(client_.timer, verb, url, headers, body);
+  is_body_late_ = false;
+  auto routed = kj::heap<RoutedRequest>(client_.timer, verb, url, headers, body, is_body_late_);
   if (find_header(headers, "X-Holdfast-Console")) routed->filter = kj::heap<WithoutBasicChallenge>(response);
   Response& out = routed->filter ? *routed->filter : response;
   auto served = check_and_serve(client_, routed->route, routed->request, out);
   return served.attach(kj::mv(routed));
 }
 
-unsigned status_of(const kj::Exception& exception) {
-  const std::string_view file = exception.getFile();
-  const std::string_view what = exception.getDescription().cStr();
-  if (what == kLateBody) return 408;
-  // KJ's parser throws what is wrong with a request once it has read the first line.
-  if (file.ends_with("http.c++"))
-    return what.find("headers too large") != std::string_view::npos ? kLargeHeaders : 400;
+unsigned Routes::status_of(const kj::Exception& exception) const {
+  if (is_body_late_) return 408;
   if (exception.getType() == kj::Exception::Type::OVERLOADED) return 503;
   return exception.getType() == kj::Exception::Type::UNIMPLEMENTED ? 501 : 500;
 }

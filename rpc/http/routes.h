@@ -8,7 +8,7 @@
 
 namespace holdfast::rpc::http {
 
-/// What status_of() says when a request was not read because of its headers.
+/// The status of a request whose headers exceed the size limit.
 constexpr unsigned kLargeHeaders = 431;
 constexpr std::string_view kHeadersTooLarge = "the request's headers are too large";
 /// Sent with status 503 when a partly received request is rejected to free memory.
@@ -32,12 +32,12 @@ class Routes final : public kj::HttpService {
 
   kj::Promise<void> request(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
                             kj::AsyncInputStream& body, Response& response) override;
+  /// The response status for the latest request, which has failed with `exception`.
+  unsigned status_of(const kj::Exception& exception) const;
 
  private:
   Client& client_;
+  bool is_body_late_ = false;
 };
-
-/// What tells the caller why its request failed.
-unsigned status_of(const kj::Exception& exception);
 
 }  // namespace holdfast::rpc::http

@@ -98,9 +98,18 @@ TEST_CASE("what is no request, or too large, is refused with a reason") {
   Cluster cluster;
   HttpPort port(cluster, cluster.leader());
   HttpClient client(cluster, port);
+  const bool is_first_request = GENERATE(true, false);
+  if (!is_first_request) REQUIRE(client.get("/version").status == 200);
   std::string request;
   unsigned status = 0;
   SECTION("no method") { request = "FETCH / HTTP/1.1\r\n\r\n", status = 501; }
+  SECTION("CONNECT") { request = "CONNECT a:1 HTTP/1.1\r\n\r\n", status = 501; }
+  SECTION("CONNECT with a body") {
+    request = "CONNECT a:1 HTTP/1.1\r\nContent-Length: 1\r\n\r\na", status = 501;
+  }
+  SECTION("an unknown encoding whose name resembles another error") {
+    request = "POST /v3/kv/put HTTP/1.1\r\nTransfer-Encoding: headers too large\r\n\r\n", status = 400;
+  }
   SECTION("no header") { request = "GET / HTTP/1.1\r\nnonsense\r\n\r\n", status = 400; }
   SECTION("two lengths") {
     request = "POST /v3/kv/put HTTP/1.1\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n";
@@ -122,6 +131,16 @@ TEST_CASE("what is no request, or too large, is refused with a reason") {
   CHECK(refused.head.find("Connection: close") != std::string::npos);
   CHECK(refused.json().at("error").is_string());
   CHECK(client.wait_for_end());
+}
+
+TEST_CASE("a malformed body that the route does not read causes no second response") {
+  Cluster cluster;
+  HttpPort port(cluster, cluster.leader());
+  HttpClient client(cluster, port);
+  client.send("GET /version HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n");
+  CHECK(client.answer().status == 200);
+  CHECK(client.wait_for_end());
+  CHECK(client.incoming.empty());
 }
 
 TEST_CASE("a chunked body is read up to its bound") {
