@@ -12,6 +12,7 @@
 #include <string>
 #include <utility>
 
+#include "net/capnp/compatibility.h"
 #include "net/resolve.h"
 #include "net/tls_stream.h"
 #include "tls/failure.h"
@@ -243,8 +244,8 @@ class PromisedConnection {
 
 kj::Promise<kj::Own<MessageStream>> connect(EventLoop& loop, const Endpoint& endpoint, milliseconds timeout,
                                             const Encryption& encryption, FramedStreamOptions options) {
-  return kj::newAdaptedPromise<kj::Own<MessageStream>, PromisedConnection>(loop, endpoint, timeout,
-                                                                           encryption, options);
+  return new_adapted_promise<kj::Own<MessageStream>, PromisedConnection>(loop, endpoint, timeout, encryption,
+                                                                         options);
 }
 
 }  // namespace holdfast::net

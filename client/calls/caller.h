@@ -13,6 +13,7 @@
 #include "client/calls/stamps.h"
 #include "client/link/channel.h"
 #include "net/alarm.h"
+#include "net/capnp/compatibility.h"
 #include "net/event_loop.h"
 
 namespace holdfast::sdk {
@@ -30,7 +31,8 @@ class Caller final : private kj::TaskSet::ErrorHandler {
   /// Errors: what the service answered; kUnavailable, kUnknown.
   template <typename T, typename Ask>
   kj::Promise<Result<T>> call(Request request, Ask ask) {
-    return kj::newAdaptedPromise<Result<T>, PromisedCall<T, Ask>>(*this, std::move(request), std::move(ask));
+    return net::new_adapted_promise<Result<T>, PromisedCall<T, Ask>>(*this, std::move(request),
+                                                                     std::move(ask));
   }
 
  private:

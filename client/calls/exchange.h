@@ -9,6 +9,7 @@
 #include "base/callback.h"
 #include "base/result.h"
 #include "client/calls/wire.h"
+#include "net/capnp/compatibility.h"
 #include "net/capnp/direct_client.h"
 
 namespace holdfast::sdk {
@@ -80,7 +81,7 @@ class PromisedExchange final : private net::DirectQuestion::Listener {
 template <typename T>
 kj::Promise<Result<T>> send(Exchange<T> exchange) {
   return kj::evalNow(
-      [&] { return kj::newAdaptedPromise<Result<T>, PromisedExchange<T>>(std::move(exchange)); });
+      [&] { return net::new_adapted_promise<Result<T>, PromisedExchange<T>>(std::move(exchange)); });
 }
 
 }  // namespace holdfast::sdk

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "client/calls/config_requests.h"
 #include "client/calls/errors.h"
+#include "net/capnp/compatibility.h"
 #include "net/capnp/direct_host.h"
 
 namespace holdfast::sdk {
@@ -32,7 +33,8 @@ std::size_t weight_of(const client::KeyValue& entry) { return entry.key.size() +
 
 }  // namespace
 
-class ConfigWatch::Receiver final : public schema::Config::Watcher::Server {
+/// The member cancels its pending call when the watch ends.
+class ConfigWatch::Receiver final : public net::CancellableServer<schema::Config::Watcher> {
  public:
   explicit Receiver(std::shared_ptr<Tie> tie) : tie_(std::move(tie)) {}
 
@@ -40,8 +42,6 @@ class ConfigWatch::Receiver final : public schema::Config::Watcher::Server {
     if (tie_->watch == nullptr) {
       return kj::READY_NOW;
     }
-    // The member may take its call back when the watch ends.
-    context.allowCancellation();
     return tie_->watch->receive(context.getParams());
   }
   kj::Promise<void> ended(EndedContext context) override {

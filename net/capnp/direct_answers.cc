@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "net/capnp/compatibility.h"
 #include "net/capnp/direct_host.h"
 
 namespace holdfast::net {
@@ -45,7 +46,7 @@ struct DirectAnswers::EmptyReturn {
 
 /// One call, until its caller has finished it.
 class DirectAnswers::Call final : public DirectCall,
-                                  public capnp::CallContextHook,
+                                  public CallContextHookBase,
                                   public kj::Refcounted,
                                   private DirectParty::Waiter {
  public:
@@ -120,7 +121,6 @@ class DirectAnswers::Call final : public DirectCall,
     return reply_->results.emplace(reply_->held.imbue(content));
   }
   kj::Own<capnp::CallContextHook> addRef() override { return kj::addRef(*this); }
-  void allowCancellation() override {}
   // Nobody is told that what its results hold could be called before it has come.
   void setPipeline(kj::Own<capnp::PipelineHook>&&) override {}
   kj::Promise<void> tailCall(kj::Own<capnp::RequestHook>&&) override { KJ_UNIMPLEMENTED("tail call"); }
@@ -275,7 +275,7 @@ bool DirectAnswers::take_call(Message& message, protocol::Call::Reader call) {
       const std::uint64_t interface_id = call.getInterfaceId();
       const std::uint16_t method = call.getMethodId();
       if (!host.server) {
-        return callee->call(interface_id, method, context.addRef()).promise.attach(kj::mv(callee));
+        return start_call(*callee, interface_id, method, context.addRef()).promise.attach(kj::mv(callee));
       }
       const capnp::CallContext<capnp::AnyPointer, capnp::AnyPointer> typed(context);
       return host.server->dispatchCall(interface_id, method, typed).promise.attach(kj::mv(callee));

@@ -5,6 +5,8 @@
 
 #include <utility>
 
+#include "net/capnp/compatibility.h"
+
 namespace holdfast::net {
 
 SentCall::SentCall(Sent sent) : sent_(std::move(sent)) { sent_.party->expect(sent_.question, *this); }
@@ -111,7 +113,7 @@ class PromisedAnswer final : private SentCall {
 
 constexpr char kRequestBrand = 0;
 
-class Request final : public capnp::RequestHook {
+class Request final : public RequestHookBase {
  public:
   Request(DirectParty& party, std::uint64_t words)
       : party_(kj::addRef(party)),
@@ -186,7 +188,7 @@ SentCall::Sent DirectClient::send(capnp::RequestHook& request) {
   return static_cast<Request&>(request).transmit();
 }
 
-capnp::Request<capnp::AnyPointer, capnp::AnyPointer> DirectClient::newCall(
+capnp::Request<capnp::AnyPointer, capnp::AnyPointer> DirectClient::new_request(
     std::uint64_t interface_id, std::uint16_t method, kj::Maybe<capnp::MessageSize> size_hint) {
   std::uint64_t words = kShortMessageWords;
   KJ_IF_MAYBE (hint, size_hint) {
@@ -197,10 +199,10 @@ capnp::Request<capnp::AnyPointer, capnp::AnyPointer> DirectClient::newCall(
   return {params, kj::mv(request)};
 }
 
-capnp::ClientHook::VoidPromiseAndPipeline DirectClient::call(std::uint64_t interface_id, std::uint16_t method,
-                                                             kj::Own<capnp::CallContextHook>&& context) {
+capnp::ClientHook::VoidPromiseAndPipeline DirectClient::start_call(
+    std::uint64_t interface_id, std::uint16_t method, kj::Own<capnp::CallContextHook>&& context) {
   const auto params = context->getParams();
-  auto request = newCall(interface_id, method, params.targetSize());
+  auto request = new_request(interface_id, method, params.targetSize());
   request.set(params);
   context->releaseParams();
   return context->directTailCall(capnp::RequestHook::from(kj::mv(request)));

@@ -5,6 +5,7 @@
 
 #include <vector>
 
+#include "net/capnp/compatibility.h"
 #include "net/capnp/direct_party.h"
 
 namespace holdfast::net {
@@ -78,7 +79,7 @@ struct CallTarget {
 
 /// A capability of the peer's that is called without the RPC system. One that was given is given back when
 /// this goes. What its calls return may hold capabilities, but nothing can be called before it has come.
-class DirectClient final : public capnp::ClientHook, public kj::Refcounted {
+class DirectClient final : public ClientHookBase, public kj::Refcounted {
  public:
   /// Of an import, it is one reference.
   DirectClient(DirectParty& party, CallTarget callee) : party_(kj::addRef(party)), callee_(callee) {}
@@ -95,10 +96,10 @@ class DirectClient final : public capnp::ClientHook, public kj::Refcounted {
   DirectParty& party() { return *party_; }
   CallTarget callee() const { return callee_; }
 
-  capnp::Request<capnp::AnyPointer, capnp::AnyPointer> newCall(
+  capnp::Request<capnp::AnyPointer, capnp::AnyPointer> new_request(
       std::uint64_t interface_id, std::uint16_t method, kj::Maybe<capnp::MessageSize> size_hint) override;
-  VoidPromiseAndPipeline call(std::uint64_t interface_id, std::uint16_t method,
-                              kj::Own<capnp::CallContextHook>&& context) override;
+  VoidPromiseAndPipeline start_call(std::uint64_t interface_id, std::uint16_t method,
+                                    kj::Own<capnp::CallContextHook>&& context) override;
   kj::Maybe<capnp::ClientHook&> getResolved() override { return nullptr; }
   kj::Maybe<kj::Promise<kj::Own<capnp::ClientHook>>> whenMoreResolved() override { return nullptr; }
   kj::Own<capnp::ClientHook> addRef() override { return kj::addRef(*this); }

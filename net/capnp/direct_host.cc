@@ -2,26 +2,28 @@
 
 #include <kj/refcount.h>
 
+#include "net/capnp/compatibility.h"
+
 namespace holdfast::net {
 namespace {
 
 constexpr char kHostBrand = 0;
 
 /// The library's own kind of capability, and whose it is.
-class Host final : public capnp::ClientHook, public kj::Refcounted {
+class Host final : public ClientHookBase, public kj::Refcounted {
  public:
   Host(kj::Own<capnp::Capability::Server> server, Hosted hosted)
       : hosted_(hosted), local_(capnp::ClientHook::from(capnp::Capability::Client(kj::mv(server)))) {}
 
   const Hosted& what() const { return hosted_; }
 
-  capnp::Request<capnp::AnyPointer, capnp::AnyPointer> newCall(
+  capnp::Request<capnp::AnyPointer, capnp::AnyPointer> new_request(
       std::uint64_t interface_id, std::uint16_t method, kj::Maybe<capnp::MessageSize> size_hint) override {
-    return local_->newCall(interface_id, method, size_hint);
+    return net::new_request(capnp::Capability::Client(local_->addRef()), interface_id, method, size_hint);
   }
-  VoidPromiseAndPipeline call(std::uint64_t interface_id, std::uint16_t method,
-                              kj::Own<capnp::CallContextHook>&& context) override {
-    return local_->call(interface_id, method, kj::mv(context));
+  VoidPromiseAndPipeline start_call(std::uint64_t interface_id, std::uint16_t method,
+                                    kj::Own<capnp::CallContextHook>&& context) override {
+    return net::start_call(*local_, interface_id, method, kj::mv(context));
   }
   kj::Maybe<capnp::ClientHook&> getResolved() override { return nullptr; }
   kj::Maybe<kj::Promise<kj::Own<capnp::ClientHook>>> whenMoreResolved() override { return nullptr; }

@@ -5,6 +5,8 @@
 
 #include <utility>
 
+#include "net/capnp/compatibility.h"
+
 namespace holdfast::net {
 namespace {
 
@@ -128,7 +130,7 @@ kj::Promise<Received> MessageStream::Impl::receive(capnp::ReaderOptions options)
     }
   }
   options_ = options;
-  auto promise = kj::newAdaptedPromise<Received, Reader>(reader_);
+  auto promise = new_adapted_promise<Received, Reader>(reader_);
   read_on();
   return promise;
 }

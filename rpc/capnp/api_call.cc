@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "base/limits.h"
+#include "net/capnp/compatibility.h"
 
 namespace holdfast::rpc {
 
@@ -78,7 +79,7 @@ bool is_worth_delaying(const Answer& answer, capnp::MessageSize size) {
 }  // namespace
 
 kj::Promise<Result<Answer>> ask(ServiceContext& context, Request request, const CallOptions& options) {
-  return kj::newAdaptedPromise<Result<Answer>, AskedCall>(context, std::move(request), options);
+  return net::new_adapted_promise<Result<Answer>, AskedCall>(context, std::move(request), options);
 }
 
 ApiCall::ApiCall(kj::PromiseFulfiller<void>& fulfiller, net::DirectCall* direct, ClientConnection& connection,
@@ -120,9 +121,8 @@ kj::Promise<void> answer(ClientConnection& connection, Reach reach, const ApiMet
   options.reach = reach;
   context.releaseParams();
   if (!direct) {
-    context.allowCancellation();
-    return kj::newAdaptedPromise<void, PromisedCall>(connection, method, *std::move(request), options,
-                                                     context);
+    return net::new_adapted_promise<void, PromisedCall>(connection, method, *std::move(request), options,
+                                                        context);
   }
   auto call = kj::heap<ApiCall>(*direct, direct, connection, method, *std::move(request), options, context);
   ApiCall& kept = *call;

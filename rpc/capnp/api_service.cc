@@ -3,6 +3,7 @@
 #include <map>
 #include <utility>
 
+#include "net/capnp/compatibility.h"
 #include "rpc/capnp/api_call.h"
 #include "schema/method.h"
 
@@ -95,7 +96,7 @@ class DirectServices final : public net::Services {
 capnp::Capability::Server::DispatchCallResult ApiService::dispatchCall(std::uint64_t interface_id,
                                                                        std::uint16_t method,
                                                                        RawContext context) {
-  return {dispatch(interface_id, method, context, nullptr), false};
+  return net::allow_cancellation(context, {dispatch(interface_id, method, context, nullptr), false});
 }
 
 kj::Promise<void> ApiService::dispatch_direct(std::uint64_t interface_id, std::uint16_t method,

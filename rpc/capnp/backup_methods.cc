@@ -7,6 +7,7 @@
 
 #include "base/callback.h"
 #include "base/limits.h"
+#include "net/capnp/compatibility.h"
 #include "rpc/capnp/api_call.h"
 #include "rpc/capnp/client_connection.h"
 #include "schema/fields.h"
@@ -36,7 +37,7 @@ Awaited<T> make_awaited() {
 constexpr int kMostReads = 16;
 
 /// The file is there until this is dropped, or the connection has ended.
-class BackupReader final : public schema::Cluster::File::Server {
+class BackupReader final : public net::CancellableServer<schema::Cluster::File> {
  public:
   explicit BackupReader(std::shared_ptr<const Backup> backup) : backup_(std::move(backup)) {}
 
@@ -67,7 +68,6 @@ class BackupReader final : public schema::Cluster::File::Server {
 /// Never passed on: the caller gets the state of the member it is connected to.
 kj::Promise<void> answer_backup(ClientConnection& connection, RawContext context) {
   using Results = schema::Cluster::BackupResults;
-  context.allowCancellation();
   const auto params = context.getParams().getAs<schema::Cluster::BackupParams>();
   const CallOptions options = options_of(connection, params.getCall());
   return ask(connection.context, MakeBackup{params.getSerializable()}, options)

@@ -3,6 +3,7 @@
 #include <kj/debug.h>
 
 #include "base/limits.h"
+#include "net/capnp/compatibility.h"
 #include "rpc/capnp/conversions.h"
 #include "rpc/wire_size.h"
 #include "schema/api.capnp.h"
@@ -74,14 +75,13 @@ LocalWatcher* LocalWatcher::of(capnp::Capability::Client capability) {
 
 const void* LocalWatcher::getBrand() { return &kLocalWatcherBrand; }
 
-capnp::Request<capnp::AnyPointer, capnp::AnyPointer> LocalWatcher::newCall(
+capnp::Request<capnp::AnyPointer, capnp::AnyPointer> LocalWatcher::new_request(
     std::uint64_t /*interface_id*/, std::uint16_t /*method*/, kj::Maybe<capnp::MessageSize> /*size*/) {
   KJ_UNIMPLEMENTED("a local watcher receives events only through send()");
 }
 
-capnp::ClientHook::VoidPromiseAndPipeline LocalWatcher::call(std::uint64_t /*interface_id*/,
-                                                             std::uint16_t /*method*/,
-                                                             kj::Own<capnp::CallContextHook>&& /*context*/) {
+capnp::ClientHook::VoidPromiseAndPipeline LocalWatcher::start_call(
+    std::uint64_t /*interface_id*/, std::uint16_t /*method*/, kj::Own<capnp::CallContextHook>&& /*context*/) {
   KJ_UNIMPLEMENTED("a local watcher receives events only through send()");
 }
 

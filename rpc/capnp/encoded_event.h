@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "net/capnp/call_pipeline.h"
+#include "net/capnp/compatibility.h"
 #include "rpc/events/event_cache.h"
 #include "rpc/events/sliced_output.h"
 
@@ -32,7 +33,7 @@ std::shared_ptr<EncodedEvent> encode_event(KeyEvents& events, std::size_t first)
 std::shared_ptr<EncodedEvent> encode_event(InstanceEvents& events);
 
 /// A watcher capability inside this process. It receives the shared event instead of a call with a copy.
-class LocalWatcher : public capnp::ClientHook, public kj::Refcounted {
+class LocalWatcher : public net::ClientHookBase, public kj::Refcounted {
  public:
   /// Returns: null if the capability is not a LocalWatcher.
   static LocalWatcher* of(capnp::Capability::Client capability);
@@ -48,11 +49,10 @@ class LocalWatcher : public capnp::ClientHook, public kj::Refcounted {
   virtual std::shared_ptr<node::WatchGroup> group() const { return nullptr; }
 
  private:
-  capnp::Request<capnp::AnyPointer, capnp::AnyPointer> newCall(std::uint64_t interface_id,
-                                                               std::uint16_t method,
-                                                               kj::Maybe<capnp::MessageSize> size) override;
-  VoidPromiseAndPipeline call(std::uint64_t interface_id, std::uint16_t method,
-                              kj::Own<capnp::CallContextHook>&& context) override;
+  capnp::Request<capnp::AnyPointer, capnp::AnyPointer> new_request(
+      std::uint64_t interface_id, std::uint16_t method, kj::Maybe<capnp::MessageSize> size) override;
+  VoidPromiseAndPipeline start_call(std::uint64_t interface_id, std::uint16_t method,
+                                    kj::Own<capnp::CallContextHook>&& context) override;
   kj::Maybe<capnp::ClientHook&> getResolved() override { return nullptr; }
   kj::Maybe<kj::Promise<kj::Own<capnp::ClientHook>>> whenMoreResolved() override { return nullptr; }
   kj::Own<capnp::ClientHook> addRef() override { return kj::addRef(*this); }

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "net/capnp/compatibility.h"
 #include "net/connect.h"
 #include "rpc/capnp/member_messages.h"
 #include "schema/member_call.capnp.h"
@@ -143,7 +144,7 @@ class MemberClients::PassedCall final : public Waiting {
     sent_ = clients_.here_.service(to_.id, to_.client_endpoint, method_.interface_id)
                 .then([this, request, options](capnp::Capability::Client service) {
                   is_sent_ = true;
-                  auto call = service.typelessRequest(method_.interface_id, method_.number, nullptr);
+                  auto call = net::new_request(service, method_.interface_id, method_.number, nullptr);
                   method_.write(request, options, call);
                   return call.send();
                 })

@@ -11,6 +11,7 @@
 
 #include "base/digest.h"
 #include "net/capnp/call_pipeline.h"
+#include "net/capnp/compatibility.h"
 #include "rpc/capnp/api_call.h"
 #include "rpc/capnp/api_method.h"
 #include "rpc/capnp/client_connection.h"
@@ -233,7 +234,7 @@ void WatcherCalls::call(const std::shared_ptr<EncodedEvent>& event) {
   if (line_) return line_->call(call);
   if (local_) return calls_.add(local_->send(event).then([this] { listener_.answered(nullptr, {}); }));
   const auto params = call.params().asReader();
-  auto request = watcher_.typelessRequest(call.interface_id(), call.method(), params.targetSize());
+  auto request = net::new_request(watcher_, call.interface_id(), call.method(), params.targetSize());
   request.set(params);
   calls_.add(request.send().then([this](auto&&) { listener_.answered(nullptr, {}); }));
 }
@@ -351,7 +352,6 @@ kj::Promise<void> open_watch(ClientConnection& connection, RawContext context, W
 }  // namespace
 
 kj::Promise<void> watch_config(ClientConnection& connection, RawContext context) {
-  context.allowCancellation();
   const auto params = context.getParams().getAs<ConfigParams>();
   WatchKeys asked{read_watch(params, Revision(params.getStartRevision()))};
   if (const LocalWatcher* const local = LocalWatcher::of(params.getWatcher()))

@@ -7,12 +7,13 @@
 #include <utility>
 
 #include "base/file_digest.h"
+#include "net/capnp/compatibility.h"
 #include "tests/client/fake_service.h"
 
 namespace holdfast::fake {
 
 /// A backup of whatever the world has for one. It counts in World::backups until it is dropped.
-class FileServer final : public schema::Cluster::File::Server {
+class FileServer final : public net::CancellableServer<schema::Cluster::File> {
  public:
   explicit FileServer(Service::Visit visit) : visit_(std::move(visit)) { ++visit_.world().backups; }
   ~FileServer() noexcept(false) { --visit_.world().backups; }
@@ -25,7 +26,6 @@ class FileServer final : public schema::Cluster::File::Server {
   }
 
   kj::Promise<void> read(ReadContext context) override {
-    context.allowCancellation();
     return visit_.run(
         "file.read",
         [this, context]() mutable -> kj::Promise<void> {

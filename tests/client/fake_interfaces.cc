@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "net/capnp/compatibility.h"
 #include "tests/client/fake_backup.h"
 #include "tests/client/fake_config.h"
 #include "tests/client/fake_watch.h"
@@ -24,7 +25,6 @@ void refuse(Context& context, const Error& error) {
 /// Runs a call whose results have an outcome.
 template <typename Context, typename Serve>
 kj::Promise<void> run(const Service::Visit& visit, const char* method, Context context, Serve serve) {
-  context.allowCancellation();
   return visit.run(
       method, [context, serve]() mutable -> kj::Promise<void> { return serve(context); },
       [context](Errc code) mutable {
@@ -40,7 +40,7 @@ class HandleServer final : public schema::Handle::Server {
   kj::Promise<void> work_;
 };
 
-class LeasesServer final : public schema::Leases::Server {
+class LeasesServer final : public net::CancellableServer<schema::Leases> {
  public:
   explicit LeasesServer(Service::Visit visit) : visit_(std::move(visit)) {}
 
@@ -116,7 +116,7 @@ class LeasesServer final : public schema::Leases::Server {
   const Service::Visit visit_;
 };
 
-class ConfigServer final : public schema::Config::Server {
+class ConfigServer final : public net::CancellableServer<schema::Config> {
  public:
   explicit ConfigServer(Service::Visit visit) : visit_(std::move(visit)) {}
 
@@ -229,7 +229,7 @@ class ConfigServer final : public schema::Config::Server {
   const Service::Visit visit_;
 };
 
-class RegistryServer final : public schema::Registry::Server {
+class RegistryServer final : public net::CancellableServer<schema::Registry> {
  public:
   explicit RegistryServer(Service::Visit visit) : visit_(std::move(visit)) {}
 
@@ -368,7 +368,7 @@ class RegistryServer final : public schema::Registry::Server {
   const Service::Visit visit_;
 };
 
-class LocksServer final : public schema::Locks::Server {
+class LocksServer final : public net::CancellableServer<schema::Locks> {
  public:
   explicit LocksServer(Service::Visit visit) : visit_(std::move(visit)) {}
 
@@ -467,7 +467,7 @@ class LocksServer final : public schema::Locks::Server {
   const Service::Visit visit_;
 };
 
-class ClusterServer final : public schema::Cluster::Server {
+class ClusterServer final : public net::CancellableServer<schema::Cluster> {
  public:
   explicit ClusterServer(Service::Visit visit) : visit_(std::move(visit)) {}
 
@@ -497,7 +497,6 @@ class ClusterServer final : public schema::Cluster::Server {
         [](Errc) {});
   }
   kj::Promise<void> endpoints(EndpointsContext context) override {
-    context.allowCancellation();
     return visit_.run(
         "cluster.endpoints", [visit = visit_, context]() mutable { return tell_endpoints(visit, context); },
         [](Errc) {});

@@ -7,6 +7,7 @@
 #include "net/capnp/direct_host.h"
 #include "schema/method.h"
 
+#include "net/capnp/compatibility.h"
 #include "tests/catch.h"
 #include "tests/net/echo_rpc.h"
 
@@ -25,7 +26,7 @@ struct Heard {
   Parked* parked = nullptr;  // where its calls wait, if they do
 };
 
-class Listening final : public Watcher::Server {
+class Listening final : public CancellableServer<Watcher> {
  public:
   explicit Listening(Heard& heard) : heard_(heard) {}
   ~Listening() noexcept(false) { ++heard_.gone; }
@@ -34,7 +35,6 @@ class Listening final : public Watcher::Server {
     heard_.changes += static_cast<int>(context.getParams().getChanges().size());
     if (heard_.fails) return KJ_EXCEPTION(OVERLOADED, "no more");
     if (!heard_.parked) return kj::READY_NOW;
-    context.allowCancellation();
     auto parked = kj::newPromiseAndFulfiller<void>();
     heard_.parked->push_back(kj::mv(parked.fulfiller));
     return kj::mv(parked.promise);
@@ -181,6 +181,23 @@ TEST_CASE("a dropped handle takes back the call under way and lets go of the wat
   run_until(rpc.loop, [&] { return !parked[0]->isWaiting(); });
   run_until(rpc.loop, [&] { return heard.gone == 1; });
   for (int i = 0; i < 10; ++i) wait_for(rpc.loop, rpc.get(1).ignoreResult());
+}
+
+TEST_CASE("a direct call to an ordinary capability is cancelled by its caller and by a disconnect") {
+  Heard heard;
+  Rpc rpc(Route::kDirectBoth);
+  rpc.connect_client();
+  Parked parked;
+  heard.parked = &parked;
+  auto request = rpc.config->watchRequest();
+  request.setWatcher(kj::heap<Listening>(heard));  // without host(), like the file of a backup
+  const auto opened = wait_for(rpc.loop, kj::Promise<Watching>(request.send()));
+  rpc.calls.watched->line->call(*telling(1));
+  run_until(rpc.loop, [&] { return parked.size() == 1; });
+  REQUIRE(parked[0]->isWaiting());
+  SECTION("the caller drops the call") { rpc.calls.watched->line.reset(); }
+  SECTION("the caller disconnects") { rpc.server = nullptr; }
+  run_until(rpc.loop, [&] { return !parked[0]->isWaiting(); });
 }
 
 TEST_CASE("what a watcher throws is what its caller is told") {

@@ -10,6 +10,7 @@
 
 #include "net/capnp/call_pipeline.h"
 
+#include "net/capnp/compatibility.h"
 #include "tests/catch.h"
 #include "tests/net/loopback.h"
 
@@ -50,7 +51,7 @@ class EchoHandle final : public schema::Handle::Server {
 };
 
 /// Answers get() with as many bytes as the limit says; parks put() until told; keeps the watcher of watch().
-class EchoConfig final : public schema::Config::Server {
+class EchoConfig final : public CancellableServer<schema::Config> {
  public:
   struct Calls {
     int gets = 0;
@@ -70,9 +71,8 @@ class EchoConfig final : public schema::Config::Server {
     range.initEntries(1)[0].initValue(static_cast<unsigned>(size));
     return kj::READY_NOW;
   }
-  kj::Promise<void> put(PutContext context) override {
+  kj::Promise<void> put(PutContext) override {
     ++calls_.puts;
-    context.allowCancellation();
     auto parked = kj::newPromiseAndFulfiller<void>();
     calls_.parked.push_back(kj::mv(parked.fulfiller));
     return parked.promise.attach(kj::defer([&calls = calls_] { ++calls.puts_over; }));

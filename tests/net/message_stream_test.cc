@@ -249,6 +249,12 @@ TEST_CASE("promises may be dropped while they wait, and the stream goes on") {
   CHECK(value_size(*receive(pair.loop, *pair.far)) == 20);
 }
 
+TEST_CASE("a second concurrent read fails without aborting the process") {
+  StreamPair pair;
+  auto first = pair.far->receive({});
+  CHECK_THROWS_WITH(wait_for(pair.loop, pair.far->receive({})), Catch::Contains("one read at a time"));
+}
+
 TEST_CASE("a stream may be destroyed while a read and what it sends wait") {
   StreamPair pair;
   auto read = pair.near->receive({});

@@ -1,4 +1,6 @@
 #include "base/limits.h"
+#include "net/capnp/compatibility.h"
+#include "schema/method.h"
 #include "tests/catch.h"
 #include "tests/rpc/calls.h"
 
@@ -63,6 +65,48 @@ TEST_CASE("the file of a backup is removed when the client disconnects") {
     CHECK(member.backups.last == 1);
     CHECK(cluster.run_until([&] { return member.backups.files.empty(); }));
   }
+}
+
+TEST_CASE("a pending read of a backup is cancelled when the client drops it or disconnects") {
+  Cluster cluster;
+  Member& member = cluster.leader();
+  auto holdfast = cluster.connect(member);
+  const bool uses_rpc_system = GENERATE(false, true);
+  if (uses_rpc_system) holdfast = holdfast.hereRequest().send().getHoldfast();
+  auto file = cluster.call(backup_request(holdfast, true)).getOutcome().getOk().getFile();
+  member.backups.hold = true;
+  auto read = read_request(kj::mv(file), 0, 10).send().ignoreResult();
+  REQUIRE(cluster.run_until([&] { return !member.backups.waiting_reads.empty(); }));
+  REQUIRE(member.backups.files.size() == 1);
+  SECTION("the client drops the read") { read = nullptr; }
+  SECTION("the client disconnects") { cluster.close_connection(0); }
+  CHECK(cluster.run_until([&] { return member.backups.files.empty(); }));
+}
+
+TEST_CASE("a pending API call is cancelled when the client drops it") {
+  /// The member holds this capability for as long as it holds the call's parameters.
+  class Marker final : public schema::Handle::Server {};
+  bool is_released = false;
+  Cluster cluster;
+  Member& member = cluster.leader();
+  auto holdfast = cluster.connect(member);
+  const bool uses_rpc_system = GENERATE(false, true);
+  if (uses_rpc_system) holdfast = holdfast.hereRequest().send().getHoldfast();
+  member.backups.hold = true;
+  auto request =
+      net::new_request(holdfast.clusterRequest().send().getCluster(), capnp::typeId<schema::Cluster>(),
+                       schema::method_number<schema::Cluster>("backup"), nullptr);
+  // The marker is in a field that the method does not have, and that the member therefore ignores.
+  auto params = request.initAsAnyStruct(8, 8);
+  params.as<schema::Cluster::BackupParams>().initCall().setTimeoutMs(60'000);
+  params.getPointerSection()[7].setAs<schema::Handle>(
+      kj::heap<Marker>().attach(kj::defer([&] { is_released = true; })));
+  auto pending = request.send().ignoreResult();
+  REQUIRE(cluster.run_until([&] { return !member.backups.waiting.empty(); }));
+  cluster.run_for(milliseconds(20));
+  REQUIRE_FALSE(is_released);
+  pending = nullptr;
+  CHECK(cluster.run_until([&] { return is_released; }));
 }
 
 TEST_CASE("without a quorum only a serializable backup is made") {

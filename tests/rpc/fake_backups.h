@@ -19,6 +19,7 @@ class FakeBackups final : public node::Backups {
   }
   void read(std::uint64_t id, std::uint64_t offset, std::size_t most_bytes,
             Callback<void(Result<Blob>)> done) override {
+    if (hold) return waiting_reads.push_back(std::move(done));
     const auto file = files.find(id);
     if (file == files.end()) return done(fail(Errc::kInvalidArgument, "it was released"));
     done(Blob(file->second.substr(offset, most_bytes)));
@@ -35,6 +36,7 @@ class FakeBackups final : public node::Backups {
   bool hold = false;
   std::string content = "a backup's pages";
   std::vector<Callback<void(Result<node::BackupFile>)>> waiting;
+  std::vector<Callback<void(Result<Blob>)>> waiting_reads;
   std::map<std::uint64_t, std::string> files;
   std::uint64_t last = 0;
 };

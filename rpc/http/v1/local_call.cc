@@ -2,6 +2,7 @@
 
 #include <kj/debug.h>
 
+#include "net/capnp/compatibility.h"
 #include "rpc/capnp/api_call.h"
 #include "rpc/capnp/api_service.h"
 
@@ -9,7 +10,9 @@ namespace holdfast::rpc::http {
 namespace {
 
 /// Holds the parameters and the results of one call.
-class LocalContext final : public capnp::CallContextHook, public capnp::ResponseHook, public kj::Refcounted {
+class LocalContext final : public net::CallContextHookBase,
+                           public capnp::ResponseHook,
+                           public kj::Refcounted {
  public:
   explicit LocalContext(kj::Own<capnp::MallocMessageBuilder> params) : params_(kj::mv(params)) {}
 
@@ -22,7 +25,6 @@ class LocalContext final : public capnp::CallContextHook, public capnp::Response
     }
     return results_->getRoot<capnp::AnyPointer>();
   }
-  void allowCancellation() override {}
   kj::Own<capnp::CallContextHook> addRef() override { return kj::addRef(*this); }
 
   // The call layer uses neither pipelines nor tail calls.
@@ -54,7 +56,7 @@ kj::Promise<capnp::Response<capnp::DynamicStruct>> call_locally(ClientConnection
   const ApiMethod* const found =
       find_method(method.getContainingInterface().getProto().getId(), method.getOrdinal());
   if (found == nullptr || found->local != nullptr) {
-    // These methods do not use the call layer, and may rely on the capability to defer their cancellation.
+    // The parameters and results of these methods contain capabilities, which LocalContext does not support.
     const auto from = params->getRoot<capnp::DynamicStruct>(method.getParamType()).asReader();
     auto request = service_of(connection, method).newRequest(method, from.totalSize());
     for (const auto field : method.getParamType().getFields()) {
