@@ -79,6 +79,8 @@ class DirectAnswers::Call final : public DirectCall,
     new_return().setCanceled();
     leave();
   }
+  /// The task may hold a reference to this call, which would keep both alive after the connection is closed.
+  void cancel_task() { task_ = nullptr; }
   void keep(kj::Own<void> work) override { work_ = kj::mv(work); }
   bool has_room() const override { return party_.has_room(); }
   void when_room(Callback<void()> then) override {
@@ -304,6 +306,9 @@ void DirectAnswers::forget_returned() { returned_.clear(); }
 
 void DirectAnswers::cancel() {
   auto calls = std::exchange(calls_, {});
+  for (auto& [question, call] : calls) {
+    if (call.get() != nullptr) call->cancel_task();
+  }
   calls.clear();
   returned_.clear();
   given_.clear();
