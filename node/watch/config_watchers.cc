@@ -31,12 +31,14 @@ bool lacks_previous(const ConfigWatchOptions& wanted, const config::Change& chan
 
 /// A cluster that was founded with a backup goes on so far above it, in an epoch of its own. What was seen in
 /// between was another cluster's. Ref: docs/internals/decisions/0053-restoring.md
-bool may_be_another_clusters(Revision seen, const state::Epochs& epochs) {
+bool may_be_another_clusters(Revision seen, const state::Machine& machine) {
   constexpr std::uint64_t kFarAbove = std::uint64_t{1} << 32;
+  const state::Epochs& epochs = machine.epochs();
   const auto behind = epochs.all().upper_bound(seen);
   if (behind == epochs.all().begin()) return true;  // that epoch was forgotten
-  return behind != epochs.all().end() &&
-         behind->first.value() - std::prev(behind)->first.value() >= kFarAbove;
+  // A restored cluster starts its first epoch only with its first write.
+  const Revision end = behind == epochs.all().end() ? machine.revision().next() : behind->first;
+  return end.value() - std::prev(behind)->first.value() >= kFarAbove;
 }
 
 }  // namespace
@@ -233,7 +235,7 @@ bool ConfigWatchers::is_over(Watcher& watcher) const {
 /// trace.
 bool ConfigWatchers::pass_over_compacted(Watcher& watcher) const {
   const config::KeyRange& range = watcher.wanted.range;
-  if (!range.is_one_key() || may_be_another_clusters(watcher.next, machine_.epochs())) return false;
+  if (!range.is_one_key() || may_be_another_clusters(watcher.next, machine_)) return false;
   std::vector<config::PastKey> found;
   machine_.config().find_at(range, watcher.next, 1, 1, found);
   if (found.empty()) return false;

@@ -146,7 +146,9 @@ TEST_CASE_METHOD(Restored, "watchers of revisions that the cluster never had are
     int told = 0;
   } sink;
   const Revision future(node->machine().revision().value() + 1000);
-  const WatchId watch = node->watches().open_config({config::KeyRange::prefix("/"), future}, sink);
+  const bool is_one_key = GENERATE(false, true);
+  const auto range = is_one_key ? config::KeyRange::one("/a") : config::KeyRange::prefix("/");
+  const WatchId watch = node->watches().open_config({range, future}, sink);
   pass(*node, seconds(4));
   const ConfigBatch batch = node->watches().take_config(watch, 1 << 20);
   REQUIRE(batch.ended);
