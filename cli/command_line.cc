@@ -30,7 +30,7 @@ namespace holdfast::cli {
 namespace {
 
 /// As on a command line. Returns: nullopt for what no option takes.
-std::optional<std::string> to_text(const toml::node& node) {
+std::optional<std::string> format_text(const toml::node& node) {
   if (const auto* text = node.as_string()) return text->get();
   if (const auto* number = node.as_integer()) return std::to_string(number->get());
   if (const auto* boolean = node.as_boolean()) return std::string(boolean->get() ? "true" : "false");
@@ -72,7 +72,7 @@ void read_options_file(CLI::App& app, const std::string& option, const std::stri
     const std::string name(key.str());
     CLI::Option* const target = find_option(app, key, option);
     if (target == nullptr) refuse(": unknown option '" + abbreviated(name) + "'; see holdfast --help");
-    const auto text = to_text(value);
+    const auto text = format_text(value);
     if (!text) refuse(": " + name + " must be a quoted string, an integer, a boolean or an array of strings");
     if (target->count() > 0) continue;
     try {

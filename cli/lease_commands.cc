@@ -98,7 +98,7 @@ int revoke(Context& context, const LeaseArguments& arguments) {
   return kDone;
 }
 
-std::string to_text(const client::LeaseInfo& lease) {
+std::string format_text(const client::LeaseInfo& lease) {
   std::string text = "lease " + lease_text(lease.lease) + ": " + about(lease.remaining) + " of " +
                      duration_text(lease.ttl) + " left\n";
   for (const std::string& name : lease.attached) text += "  " + printable(name) + "\n";
@@ -109,7 +109,7 @@ int show(Context& context, const LeaseArguments& arguments) {
   client::Client client = context.connect();
   const auto lease = client.show_lease(arguments.lease);
   if (!lease) return fail(lease.error());
-  context.output.show([&] { return to_text(*lease); },
+  context.output.show([&] { return format_text(*lease); },
                       [&] {
                         Json json = time_left(*lease);
                         json["attached"] = lease->attached;
@@ -118,7 +118,7 @@ int show(Context& context, const LeaseArguments& arguments) {
   return kDone;
 }
 
-std::string to_text(const std::vector<client::LeaseInfo>& leases) {
+std::string format_text(const std::vector<client::LeaseInfo>& leases) {
   Table table({"LEASE", "TTL", "LEFT"});
   for (const client::LeaseInfo& lease : leases) {
     table.add({lease_text(lease.lease), duration_text(lease.ttl), about(lease.remaining)});
@@ -131,7 +131,7 @@ int list_leases(Context& context, const NoArguments&) {
   const auto leases = client.list_leases();
   if (!leases) return fail(leases.error());
   // What is attached is shown lease by lease: a list of all leases with all they hold has no bound.
-  context.output.show([&] { return to_text(*leases); },
+  context.output.show([&] { return format_text(*leases); },
                       [&] {
                         return Json{{"leases", list_json(*leases, time_left)}};
                       });

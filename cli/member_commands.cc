@@ -11,7 +11,7 @@ namespace holdfast::cli {
 
 namespace {
 
-std::string to_text(const client::Membership& membership) {
+std::string format_text(const client::Membership& membership) {
   Table table({"MEMBER", "ROLE", "PEER", "ENDPOINT", "BEHIND"});
   for (const client::Participant& member : membership.members) {
     const std::uint64_t behind = membership.last_index - std::min(member.match_index, membership.last_index);
@@ -22,7 +22,7 @@ std::string to_text(const client::Membership& membership) {
   return table.text();
 }
 
-Json to_json(const client::Membership& membership) {
+Json format_json(const client::Membership& membership) {
   Json json;
   json["cluster_id"] = id_text(membership.cluster_id);
   json["leader"] = membership.leader;
@@ -45,7 +45,7 @@ int list_members(Context& context, const NoArguments&) {
   client::Client client = context.connect();
   const auto found = client.members();
   if (!found) return fail(found.error());
-  context.output.show([&] { return to_text(*found); }, [&] { return to_json(*found); });
+  context.output.show([&] { return format_text(*found); }, [&] { return format_json(*found); });
   return kDone;
 }
 

@@ -37,12 +37,12 @@ constexpr Unit kUnits[] = {{" ms millisecond milliseconds ", milliseconds(1)},
                            {" w week weeks ", std::chrono::hours(7 * 24)}};
 
 constexpr std::string_view kDigits = "0123456789";
-constexpr std::string_view kLetters = "abcdefghijklmnopqrstuvwxyz";
+constexpr std::string_view kUnitLetters = "abcdefghijklmnopqrstuvwxyz";
 
 /// The text from the left to the right.
-class Reader {
+class TimeReader {
  public:
-  explicit Reader(std::string_view text) : rest_(text) {}
+  explicit TimeReader(std::string_view text) : rest_(text) {}
 
   bool is_at_end() const { return rest_.empty(); }
   bool take(char expected) {
@@ -76,14 +76,14 @@ class Reader {
 
 /// "2 hours ago", "1h 30m", "90s".
 std::optional<milliseconds> read_age(std::string_view text) {
-  Reader reader(text);
+  TimeReader reader(text);
   milliseconds sum{0};
   bool has_any = false;
   while (true) {
     reader.take_blanks();
     const std::string_view digits = reader.take_all_of(kDigits);
     reader.take_blanks();
-    const std::string_view word = reader.take_all_of(kLetters);
+    const std::string_view word = reader.take_all_of(kUnitLetters);
     if (digits.empty() && (word == "ago" || word.empty()))
       return has_any && reader.is_at_end() ? std::optional(sum) : std::nullopt;
     const auto* const unit = std::find_if(std::begin(kUnits), std::end(kUnits), [&](const Unit& one) {
@@ -100,7 +100,7 @@ std::optional<milliseconds> read_age(std::string_view text) {
 
 /// "@1767225600.412": as JSON output has times.
 std::optional<Moment> read_unix_time(std::string_view text) {
-  Reader reader(text);
+  TimeReader reader(text);
   if (!reader.take('@')) return std::nullopt;
   const std::string_view digits = reader.take_all_of(kDigits);
   std::string fraction = reader.take('.') ? std::string(reader.take_all_of(kDigits)) : "999";
@@ -113,7 +113,7 @@ std::optional<Moment> read_unix_time(std::string_view text) {
 }
 
 /// "12:00", "12:00:03", "12:00:03.5".
-std::optional<milliseconds> read_time_of_day(Reader& reader) {
+std::optional<milliseconds> read_time_of_day(TimeReader& reader) {
   const auto hour = reader.take_digits(2);
   const auto minute = reader.take(':') ? reader.take_digits(2) : std::nullopt;
   if (!hour || !minute || *hour > 23 || *minute > 59) return std::nullopt;
@@ -130,12 +130,12 @@ std::optional<milliseconds> read_time_of_day(Reader& reader) {
 
 /// "Z", "UTC", "GMT", "+02:00", "+0200", "+02", or nothing, which leaves `ahead` as it is. Returns: false for
 /// anything else.
-bool read_zone(Reader& reader, std::optional<seconds>& ahead) {
+bool read_zone(TimeReader& reader, std::optional<seconds>& ahead) {
   reader.take_blanks();
   if (reader.is_at_end()) return true;
   const bool is_ahead = reader.take('+');
   if (!is_ahead && !reader.take('-')) {
-    const std::string_view name = reader.take_all_of(kLetters);
+    const std::string_view name = reader.take_all_of(kUnitLetters);
     ahead = seconds(0);
     return (name == "z" || name == "utc" || name == "gmt") && reader.is_at_end();
   }
@@ -147,7 +147,7 @@ bool read_zone(Reader& reader, std::optional<seconds>& ahead) {
   return true;
 }
 
-std::optional<std::chrono::sys_days> read_date(Reader& reader) {
+std::optional<std::chrono::sys_days> read_date(TimeReader& reader) {
   const auto year = reader.take_digits(4);
   const auto month = reader.take('-') ? reader.take_digits(2) : std::nullopt;
   const auto day = reader.take('-') ? reader.take_digits(2) : std::nullopt;
@@ -160,7 +160,7 @@ std::optional<std::chrono::sys_days> read_date(Reader& reader) {
 
 /// What a calendar and a clock show: a date, a time, or both.
 std::optional<Moment> read_calendar(std::string_view text, Moment now, const LocalOffset& offset) {
-  Reader reader(text);
+  TimeReader reader(text);
   std::chrono::sys_days day;
   milliseconds time{0};
   if (text.size() > 2 && text[2] == ':') {

@@ -224,7 +224,7 @@ Json check_json(const client::HealthCheck& check) {
   return json;
 }
 
-Json to_json(const client::Instance& instance) {
+Json format_json(const client::Instance& instance) {
   Json json;
   json["id"] = instance.id;
   json["address"] = instance.address;
@@ -262,7 +262,7 @@ std::string health_cell(const client::Instance& instance) {
   return text + (instance.maintenance ? ", in maintenance" : "") + (instance.removed ? ", removed" : "");
 }
 
-std::string to_text(const std::string& service, const Instances& instances) {
+std::string format_text(const std::string& service, const Instances& instances) {
   if (instances.empty()) return printable(service) + " has no matching instances\n";
   using One = const client::Instance&;
   struct Column {
@@ -301,13 +301,13 @@ std::string to_text(const std::string& service, const Instances& instances) {
 }
 
 void show(Context& context, const std::string& service, const std::vector<client::Instance>& instances) {
-  context.output.show(
-      [&] { return to_text(service, instances); },
-      [&] {
-        return Json{
-            {"service", service},
-            {"instances", list_json(instances, [](const client::Instance& one) { return to_json(one); })}};
-      });
+  context.output.show([&] { return format_text(service, instances); },
+                      [&] {
+                        return Json{{"service", service},
+                                    {"instances", list_json(instances, [](const client::Instance& one) {
+                                       return format_json(one);
+                                     })}};
+                      });
 }
 
 /// Of the instances that were asked for: all, or with --one or --routable those that get calls and pass its
@@ -378,7 +378,7 @@ int show_one(Context& context, const ResolveArguments& arguments, const Instance
   context.output.show(
       [&] { return printable(endpoint) + "\n"; },
       [&] {
-        return Json{{"service", arguments.service}, {"endpoint", endpoint}, {"instance", to_json(drawn)}};
+        return Json{{"service", arguments.service}, {"endpoint", endpoint}, {"instance", format_json(drawn)}};
       });
   return kDone;
 }

@@ -15,7 +15,7 @@ namespace holdfast::cli {
 
 namespace {
 
-Json to_json(const std::string& file, const client::BackupInfo& backup) {
+Json format_json(const std::string& file, const client::BackupInfo& backup) {
   Json json;
   set_bytes(json, "file", file);
   json["bytes"] = backup.bytes;
@@ -31,7 +31,7 @@ void show_saved(Context& context, const std::string& file, const client::BackupI
         return file + ": " + size_text(backup.bytes) + ", revision " + std::to_string(backup.revision) +
                ", digest " + backup.digest + "\n";
       },
-      [&] { return to_json(file, backup); });
+      [&] { return format_json(file, backup); });
 }
 
 struct SaveArguments {
@@ -87,7 +87,7 @@ std::string time_text(std::uint64_t unix_seconds) {
   return std::string(text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S UTC", &time));
 }
 
-std::string to_text(const storage::BackupFacts& backup) {
+std::string format_text(const storage::BackupFacts& backup) {
   Table table({"MADE", "REVISION", "KEYS", "LEASES", "INSTANCES", "LOCKS", "SIZE", "DIGEST"});
   table.add({time_text(backup.made), std::to_string(backup.revision.value()), std::to_string(backup.keys),
              std::to_string(backup.leases), std::to_string(backup.instances), std::to_string(backup.locks),
@@ -95,9 +95,9 @@ std::string to_text(const storage::BackupFacts& backup) {
   return table.text();
 }
 
-Json to_json(const std::string& file, const storage::BackupFacts& backup) {
+Json format_json(const std::string& file, const storage::BackupFacts& backup) {
   Json json =
-      to_json(file, client::BackupInfo{backup.size, backup.revision.value(), backup.digest, backup.made});
+      format_json(file, client::BackupInfo{backup.size, backup.revision.value(), backup.digest, backup.made});
   json["feature_level"] = backup.feature_level;
   json["keys"] = backup.keys;
   json["leases"] = backup.leases;
@@ -116,7 +116,8 @@ int show(Context& context, const ShowArguments& arguments) {
     complain(facts.error().message);
     return kRefused;
   }
-  context.output.show([&] { return to_text(*facts); }, [&] { return to_json(arguments.file, *facts); });
+  context.output.show([&] { return format_text(*facts); },
+                      [&] { return format_json(arguments.file, *facts); });
   return kDone;
 }
 

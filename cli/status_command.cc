@@ -78,7 +78,7 @@ std::string condition_text(bool healthy, const std::vector<client::Condition>& c
   return joined(parts, "; ");
 }
 
-std::string to_text(const client::ClusterStatus& status) {
+std::string format_text(const client::ClusterStatus& status) {
   Table table({"MEMBER", "ROLE", "ENDPOINT", "TERM", "COMMIT", "APPLIED", "CONDITION"});
   for (const client::MemberInfo& member : status.members) {
     // A member that did not answer said none of the rest.
@@ -103,7 +103,7 @@ Json conditions_json(const std::vector<client::Condition>& conditions) {
   return json;
 }
 
-Json to_json(const client::StorageUse& use) {
+Json format_json(const client::StorageUse& use) {
   Json json;
   json["log"] = use.log;
   json["history"] = use.history;
@@ -112,7 +112,7 @@ Json to_json(const client::StorageUse& use) {
   return json;
 }
 
-Json to_json(const client::MemoryUse& use) {
+Json format_json(const client::MemoryUse& use) {
   Json json;
   json["state"] = use.state;
   json["quota"] = use.quota;
@@ -149,7 +149,7 @@ std::string auth_text(const client::ClusterStatus& status) {
   return text;
 }
 
-Json to_json(const client::ClusterStatus& status) {
+Json format_json(const client::ClusterStatus& status) {
   Json json;
   json["cluster_id"] = id_text(status.cluster_id);
   json["leader"] = status.leader;
@@ -165,8 +165,8 @@ Json to_json(const client::ClusterStatus& status) {
     one["applied_index"] = member.applied_index;
     one["healthy"] = member.healthy;
     one["conditions"] = conditions_json(member.conditions);
-    one["storage"] = member.storage ? to_json(*member.storage) : Json();
-    one["memory"] = member.memory ? to_json(*member.memory) : Json();
+    one["storage"] = member.storage ? format_json(*member.storage) : Json();
+    one["memory"] = member.memory ? format_json(*member.memory) : Json();
     one["checks_members"] = member.checks_members;
     one["would_refuse"] = member.would_refuse;
     const bool has_version = !member.version.empty();
@@ -184,7 +184,8 @@ int status(Context& context, const NoArguments&) {
   client::Client client = context.connect();
   const auto found = client.status();
   if (!found) return fail(found.error());
-  context.output.show([&] { return to_text(*found) + auth_text(*found); }, [&] { return to_json(*found); });
+  context.output.show([&] { return format_text(*found) + auth_text(*found); },
+                      [&] { return format_json(*found); });
   return kDone;
 }
 
@@ -192,7 +193,7 @@ struct HealthArguments {
   bool alive = false;
 };
 
-std::string to_text(const std::vector<client::EndpointHealth>& endpoints) {
+std::string format_text(const std::vector<client::EndpointHealth>& endpoints) {
   Table table({"ENDPOINT", "MEMBER", "CONDITION"});
   for (const client::EndpointHealth& endpoint : endpoints) {
     table.add(
@@ -201,7 +202,7 @@ std::string to_text(const std::vector<client::EndpointHealth>& endpoints) {
   return table.text();
 }
 
-Json to_json(const std::vector<client::EndpointHealth>& endpoints) {
+Json format_json(const std::vector<client::EndpointHealth>& endpoints) {
   Json json;
   json["healthy"] =
       std::all_of(endpoints.begin(), endpoints.end(), [](const auto& endpoint) { return endpoint.healthy; });
@@ -220,7 +221,7 @@ int health(Context& context, const HealthArguments& arguments) {
   client::Client client = context.connect();
   const auto asked = client.health({arguments.alive});
   if (!asked) return fail(asked.error());
-  context.output.show([&] { return to_text(*asked); }, [&] { return to_json(*asked); });
+  context.output.show([&] { return format_text(*asked); }, [&] { return format_json(*asked); });
   const bool healthy =
       std::all_of(asked->begin(), asked->end(), [](const auto& endpoint) { return endpoint.healthy; });
   return healthy ? kDone : kUnavailable;

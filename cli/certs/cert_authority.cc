@@ -28,7 +28,7 @@ constexpr const char* kList = "crl.pem";
 constexpr const char* kIssued = "issued.pem";
 
 /// A text of certificates as tls/ has written it, one by one.
-std::vector<std::string> split(const std::string& text) {
+std::vector<std::string> split_certificates(const std::string& text) {
   const std::string end = "-----END CERTIFICATE-----\n";
   std::vector<std::string> parts;
   std::size_t begins = 0;
@@ -54,7 +54,7 @@ Result<std::vector<IssuedCertificate>> read_issued(const fs::path& path) {
     return invalid(printable(path.string()) + " " + too_large(kIssuedLimit));
   const std::string text = std::move(bytes).value_or("");
   const auto facts = tls::read_certificates(text);
-  const std::vector<std::string> texts = split(text);
+  const std::vector<std::string> texts = split_certificates(text);
   if (!facts || texts.size() != facts->size()) {
     return invalid(printable(path.string()) + " is corrupt; restore it from a backup" +
                    (facts ? "" : ": " + facts.error().message));

@@ -57,7 +57,7 @@ std::string_view word_for(CertificateInfo::State state) {
   return "unknown";
 }
 
-Json to_json(const CertificateInfo& certificate) {
+Json format_json(const CertificateInfo& certificate) {
   Json json;
   json["name"] = certificate.name;
   json["kind"] = word_for(certificate.kind);
@@ -68,7 +68,7 @@ Json to_json(const CertificateInfo& certificate) {
   return json;
 }
 
-std::string to_text(const IssuedDirectory& issued) {
+std::string format_text(const IssuedDirectory& issued) {
   const CertificateInfo& certificate = issued.certificate;
   const bool is_member = certificate.kind == CertificateInfo::Kind::kMember;
   const std::string& directory = issued.directory;
@@ -89,7 +89,7 @@ std::string to_text(const IssuedDirectory& issued) {
   return text + "\nUse it with\n  holdfast --certs " + directory + " status\n";
 }
 
-std::string to_text(const Revocation& revocation) {
+std::string format_text(const Revocation& revocation) {
   std::string text = revocation.certificate.name + ": revoked\n";
   if (revocation.directories.empty()) return text;
   return text +
@@ -98,7 +98,7 @@ std::string to_text(const Revocation& revocation) {
          "\nRevoking a certificate does not close existing connections.\n";
 }
 
-std::string to_text(const std::vector<CertificateInfo>& certificates) {
+std::string format_text(const std::vector<CertificateInfo>& certificates) {
   Table table({"NAME", "KIND", "STATE", "ENDS", "DAYS", "HOSTS"});
   for (const CertificateInfo& certificate : certificates) {
     std::string state(word_for(certificate.state));
@@ -110,24 +110,24 @@ std::string to_text(const std::vector<CertificateInfo>& certificates) {
   return table.text();
 }
 
-Json to_json(const IssuedDirectory& issued) {
-  Json json = to_json(issued.certificate);
+Json format_json(const IssuedDirectory& issued) {
+  Json json = format_json(issued.certificate);
   set_bytes(json, "directory", issued.directory);
   json["renewed"] = issued.renewed;
   return json;
 }
 
-Json to_json(const Revocation& revocation) {
-  Json json = to_json(revocation.certificate);
+Json format_json(const Revocation& revocation) {
+  Json json = format_json(revocation.certificate);
   json["copy"] = revocation.directories;
   return json;
 }
 
-Json to_json(const std::vector<CertificateInfo>& certificates) {
+Json format_json(const std::vector<CertificateInfo>& certificates) {
   Json json;
   json["certificates"] = Json::array();
   for (const CertificateInfo& certificate : certificates)
-    json["certificates"].push_back(to_json(certificate));
+    json["certificates"].push_back(format_json(certificate));
   return json;
 }
 
@@ -182,7 +182,7 @@ int issue(Context& context, const CertArguments& arguments, bool serves) {
   const auto issued =
       directory.issue({arguments.name, arguments.hosts, serves}, static_cast<std::int64_t>(arguments.days));
   if (!issued) return fail(issued.error());
-  context.output.show([&] { return to_text(*issued); }, [&] { return to_json(*issued); });
+  context.output.show([&] { return format_text(*issued); }, [&] { return format_json(*issued); });
   return kDone;
 }
 
@@ -198,7 +198,7 @@ int revoke(Context& context, const CertArguments& arguments) {
   if (auto opened = directory.open(CertDirectory::Missing::kRefuse); !opened) return fail(opened.error());
   const auto revocation = directory.revoke(arguments.name);
   if (!revocation) return fail(revocation.error());
-  context.output.show([&] { return to_text(*revocation); }, [&] { return to_json(*revocation); });
+  context.output.show([&] { return format_text(*revocation); }, [&] { return format_json(*revocation); });
   return kDone;
 }
 
@@ -223,7 +223,7 @@ int list(Context& context, const CertArguments& arguments) {
   CertDirectory directory(arguments.directory, unix_now());
   if (auto opened = directory.open(CertDirectory::Missing::kRefuse); !opened) return fail(opened.error());
   const std::vector<CertificateInfo> certificates = directory.certificates();
-  context.output.show([&] { return to_text(certificates); }, [&] { return to_json(certificates); });
+  context.output.show([&] { return format_text(certificates); }, [&] { return format_json(certificates); });
   for (const CertificateInfo& certificate : certificates) warn(certificate, arguments.directory);
   return kDone;
 }

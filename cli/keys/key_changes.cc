@@ -111,7 +111,7 @@ std::optional<Version> version_of(const client::KeyValue* entry) {
   return entry == nullptr ? std::nullopt : std::optional(Version{entry->value, entry->lease, entry->flags});
 }
 
-std::string value_text(const std::string& value) {
+std::string changed_value_text(const std::string& value) {
   if (value.size() <= kShownBytes || is_plain_text(value)) return exact(value);
   return "(" + size_text(value.size()) + " that are not text)";
 }
@@ -142,7 +142,7 @@ std::string lines_of(const KeyChange& change) {
   std::string text;
   for (const auto& [mark, version] : {std::pair("- ", &change.before), {"+ ", &change.after}}) {
     if (!*version) continue;
-    text += mark + key_text(change.key) + " = " + value_text((*version)->value);
+    text += mark + key_text(change.key) + " = " + changed_value_text((*version)->value);
     if (!same_lease)
       text += (*version)->lease ? "  (lease " + lease_text((*version)->lease) + ")" : "  (no lease)";
     if (!same_flags) text += "  (flags " + std::to_string((*version)->flags) + ")";

@@ -28,6 +28,11 @@ class Values(SingleNode):
         self.assert_refused(self.run_cli("put", "f", "--file", "/dev/zero"), 2, "/dev/zero", "12 MiB")
         self.assert_refused(self.run_cli("put", "f", "--file", "/nowhere"), 2, "/nowhere", "No such file")
 
+    def test_a_listing_prints_empty_and_binary_values_completely(self):
+        self.ok("put", "listed/a", "")
+        self.ok("put", "listed/b", "--file", self.file(b"\xff" * 100))
+        self.assertEqual(self.text("get", "listed/", "--prefix"), b'listed/a = \nlisted/b = "' + b"\\xff" * 100 + b'"\n')
+
     def test_a_dash_is_a_value_and_pointed_out_where_something_is_piped_in(self):
         with self.file(b"meant").open() as source:
             self.assert_refused(self.run_cli("put", "dash", "-", stdin=source), 0, "--file -")

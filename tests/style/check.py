@@ -240,25 +240,36 @@ def headers(root):
                 yield f"{relative}: its own header comes first"
 
 
+def signature(name, parameters):
+    """Treats parameter types that convert to each other as equal."""
+    types = re.sub(r"\s*\b\w+(?: = [^,]*)?(?=,|$)", "", " ".join(parameters.split()))
+    types = re.sub(r"\bconst |&|\bstd::", "", types)
+    types = re.sub(r"\b(?:string_view\b|string\b|char\*|(?:fs|filesystem)::path\b)", "text", types)
+    types = re.sub(r"\b(?:u?int\d+_t|size_t|int|unsigned|long|double)\b", "number", types)
+    return f"{name}({types})"
+
+
 def shared_names(root):
-    """Where the sources of a folder are compiled as one (CMAKE_UNITY_BUILD), their unnamed namespaces are one, too."""
+    """A unity build joins the unnamed namespaces of a module. A call can then silently resolve to another file's function."""
     unnamed = re.compile(r"^namespace \{\n(.*?)^\}  // namespace$", re.S | re.M)
     constant_or_type = re.compile(r"^(?:constexpr|const)\b[^=({]*?\b(k[A-Z]\w*)\b|^(?:struct|class|enum class|enum) (\w+)[^;]*$", re.M)
-    function = re.compile(r"^(?! |template|constexpr k)[\w:<>,*& ]+?(?<!:)\b(\w+)\(([^{;]*)\)[^{;]*\{", re.M)
+    function = re.compile(r"^(?! |template|constexpr k)[\w:<>,*& ]+?(?<![:<])\b(\w+)\(([^{;]*)\)[^{;]*\{", re.M)
     defined = {}
     for path in sources(root):
         relative = path.relative_to(root)
         if path.suffix != ".cc" or relative.name.endswith("_test.cc"):
             continue
-        names = set()
-        for block in unnamed.findall(path.read_text()):
-            names |= {constant or kind for constant, kind in constant_or_type.findall(block)}
-            names |= {name + "(" + re.sub(r"\s*\b\w+(?=,|$)", "", " ".join(parameters.split())) + ")"
-                      for name, parameters in function.findall(block)}
-        for name in sorted(names):
-            other = defined.setdefault((relative.parent, name), relative.name)
-            if other != relative.name:
-                yield f"{relative}: {other} has a {name}, too"
+        text = path.read_text()
+        private = "".join(unnamed.findall(text))
+        names = {signature(*found): False for found in function.findall(text)}
+        names |= {signature(*found): True for found in function.findall(private)}
+        names |= {constant or kind: True for constant, kind in constant_or_type.findall(private)}
+        namespace = tuple(re.findall(r"^namespace ([\w:]+) \{", text, re.M)[:1])
+        unit = relative.parent if relative.parts[0] in ("tests", "examples", "bench") else relative.parts[0]
+        for name, is_private in sorted(names.items()):
+            other, other_is_private = defined.setdefault((unit, namespace, name), (relative, is_private))
+            if other != relative and (is_private or other_is_private):
+                yield f"{relative}: {other} also defines {name}"
 
 
 def log_events(root):

@@ -101,7 +101,10 @@ class Rules(unittest.TestCase):
             self.assertTrue(self.breaches(check.shared_names, {"raft/a.cc": source % one, "raft/b.cc": source % other}), one)
             self.assertFalse(self.breaches(check.shared_names, {"raft/a.cc": source % one, "node/b.cc": source % other}), one)
         self.assertFalse(self.breaches(check.shared_names, {"raft/a.cc": source % "int f(int a) { return a; }",
-                                                            "raft/b.cc": source % "int f(long a) { return 1; }"}))
+                                                            "raft/b.cc": source % "int f(Term a) { return 1; }"}))
+        for other in (source % "int f(std::string_view a) { return 2; }", "int f(const char* a) { return 2; }\n"):
+            self.assertTrue(self.breaches(check.shared_names, {"cli/a/a.cc": source % "int f(const std::string& a) { return 1; }",
+                                                               "cli/b/b.cc": other}), other)
 
     def test_a_protocol_that_asks_the_node_itself_is_seen(self):
         line = "return context.node.leader();\n"
