@@ -5,6 +5,7 @@
 
 Exit status: 0 if the cases passed, 77 if all were skipped, and 1 if one failed or there are none.
 """
+import faulthandler
 import os
 import sys
 import threading
@@ -45,6 +46,7 @@ def main(names: list[str]) -> int:
         return 2
     # Replaces this script's folder, whose subfolders would be importable under names such as `consul` and `rpc`.
     sys.path[0] = os.getcwd()
+    faulthandler.enable()
     thread_failures = record_thread_failures()
     suite = unittest.TestSuite()
     skips = []

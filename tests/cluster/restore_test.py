@@ -99,11 +99,11 @@ class Backups(unittest.TestCase):
             source.save()
             numbers = []
             for _ in range(2):
-                second = int(time.time())
                 with Restored(source.backup) as restored:
                     for number in range(3):
                         numbers.append(restored.ok("put", "k", str(number))["revision"])
                         numbers.append(restored.spawn("lock", "other", "--", "true").json()["token"])
+                second = int(time.time())
                 eventually(lambda: int(time.time()) > second, "the clock has gone on by a second")
             revisions, tokens = numbers[::2], numbers[1::2]
             self.assertEqual(len(set(revisions)), len(revisions))

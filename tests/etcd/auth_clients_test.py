@@ -7,9 +7,9 @@ import subprocess
 import sys
 import unittest
 
-import etcd3
 import grpc
 
+import python_etcd3
 import servers
 from certificates_test import AUTHORITY, LEAF, Maker
 from cluster import BIN, Running, eventually
@@ -109,9 +109,8 @@ class Clients:
     # --- python3-etcd3 ------------------------------------------------------------------------------------------------
 
     def python_client(self, name, **login):
-        host, port = self.cluster.clients[0].split(":")
         files = dict(zip(("ca_cert", "cert_cert", "cert_key"), self.cluster.files(name)))
-        return etcd3.client(host, int(port), timeout=PATIENCE_SECONDS, **files, **login)
+        return self.enterContext(python_etcd3.connect(self.cluster.clients[0], PATIENCE_SECONDS, **files, **login))
 
     def assert_refused(self, code, text, call, *arguments, **more):
         with self.assertRaises(grpc.RpcError) as refused:

@@ -10,6 +10,7 @@ import unittest
 
 import etcd3
 
+import python_etcd3
 from cluster import BIN, eventually
 from servers import three_members
 
@@ -22,10 +23,7 @@ class Client(unittest.TestCase):
         stack = contextlib.ExitStack()
         cls.addClassCleanup(stack.close)
         cls.cluster = stack.enter_context(three_members(BIN))
-        cls.clients = []
-        for address in cls.cluster.clients:
-            host, port = address.split(":")
-            cls.clients.append(etcd3.client(host, int(port), timeout=PATIENCE_SECONDS))  # closing one breaks its thread for watches
+        cls.clients = [stack.enter_context(python_etcd3.connect(address, PATIENCE_SECONDS)) for address in cls.cluster.clients]
 
     def setUp(self):
         self.etcd, self.second, self.third = self.clients

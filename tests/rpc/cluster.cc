@@ -56,8 +56,7 @@ void Member::come_back() {
   }
 }
 
-Cluster::Cluster(std::size_t count, Calls calls, const rpc::RequestLimits& limits,
-                 milliseconds election_timeout) {
+Cluster::Cluster(std::size_t count, Calls calls, const rpc::RequestLimits& limits) {
   raft::Restored restored;
   for (std::size_t number = 1; number <= count; ++number) {
     members.push_back(std::make_unique<Member>(*this, number));
@@ -68,7 +67,8 @@ Cluster::Cluster(std::size_t count, Calls calls, const rpc::RequestLimits& limit
     node::Options options;
     options.wall_clock = [] { return WallTime(1'700'000'000'000); };  // it stands still
     options.raft.self = member->id;
-    options.raft.election_timeout = election_timeout;
+    // A pause of the test process on a busy machine must not cause an election.
+    options.raft.election_timeout = milliseconds(1000);
     options.raft.heartbeat_interval = milliseconds(20);
     options.raft.commit_news_delay = milliseconds(5);
     options.raft.seed = member->id.value();

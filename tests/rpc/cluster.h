@@ -73,10 +73,9 @@ class Member final : public node::Transport {
 class Cluster {
  public:
   enum class Calls { kBetweenMembers, kAsClients };
-  static constexpr milliseconds kElectionTimeout{100};
 
   explicit Cluster(std::size_t members = 1, Calls calls = Calls::kBetweenMembers,
-                   const rpc::RequestLimits& limits = {}, milliseconds election_timeout = kElectionTimeout);
+                   const rpc::RequestLimits& limits = {});
   ~Cluster() noexcept(false);
 
   /// A new connection to the member. It lives as long as the cluster.

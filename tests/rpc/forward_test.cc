@@ -109,8 +109,7 @@ TEST_CASE("a follower reads by itself what every acknowledged write left, and pa
 }
 
 TEST_CASE("a follower that cannot reach the leader where clients do tells the caller, and the log once") {
-  // A pause of the test process must not cause an election, because a new leader would be reachable.
-  Cluster cluster(3, Cluster::Calls::kAsClients, {}, /*election_timeout=*/std::chrono::seconds(1));
+  Cluster cluster(3, Cluster::Calls::kAsClients);
   Member& leader = cluster.leader();
   auto config = cluster.connect(cluster.follower()).configRequest().send().getConfig();
   leader.listener.reset();

@@ -29,8 +29,7 @@ Result<void> release(Locker& locker, const std::string& lock, std::uint64_t toke
 
 /// Three members, of which the leader has granted a lock; and a lease that may want it, too.
 struct Contest {
-  explicit Contest(milliseconds election_timeout = Cluster::kElectionTimeout)
-      : cluster(3, Cluster::Calls::kBetweenMembers, {}, election_timeout) {
+  Contest() : cluster(3) {
     auto granted = cluster.call(acquire_request(holder.locks, "deploy", first, false));
     token = granted.getOutcome().getOk().getToken();
   }
@@ -42,11 +41,6 @@ struct Contest {
   const LeaseId first = grant(cluster, holder.leases, milliseconds(60'000));
   const LeaseId second = grant(cluster, holder.leases, milliseconds(60'000));
   std::uint64_t token = 0;
-};
-
-/// For a test that cuts the leader off. A pause of the test process must not make the leader step down.
-struct ContestWithStableLeader : Contest {
-  ContestWithStableLeader() : Contest(std::chrono::seconds(1)) {}
 };
 
 }  // namespace
@@ -188,7 +182,7 @@ TEST_CASE_METHOD(Contest,
   CHECK(lock().queue.size() == 1);
 }
 
-TEST_CASE_METHOD(ContestWithStableLeader,
+TEST_CASE_METHOD(Contest,
                  "a client that leaves before its acquire is committed leaves a claim and nothing else") {
   const std::uint64_t before = leader.node->held().proposals_taken;
   {

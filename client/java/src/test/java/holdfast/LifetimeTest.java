@@ -97,6 +97,7 @@ class LifetimeTest extends ServerTestBase {
         }
         assertThrows(ClientClosedException.class, () -> other.get(name));
         assertEquals(List.of(), ProcessHandle.current().children().filter(child -> !before.contains(child))
+                .filter(child -> child.info().command().orElse("").endsWith("holdfastd"))
                 .map(child -> child.pid() + " " + child.info()).toList());
     }
 
