@@ -153,7 +153,7 @@ class Files(Case):
 
     def test_the_program_prints_each_breach_with_its_line(self):
         def run(text):
-            with tree({"A.md": text}) as root:
+            with tree({"README.md": "", "A.md": text}) as root:
                 done = subprocess.run([sys.executable, pathlib.Path(links.__file__).resolve()], cwd=root, capture_output=True, text=True)
             return done.returncode, done.stdout.splitlines()
 

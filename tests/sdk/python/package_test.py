@@ -7,7 +7,7 @@ import subprocess
 import sys
 import tempfile
 
-from sdk_case import ROOT, SDK, SdkCase
+from sdk_case import ROOT, SDK, SdkCase, holdfast
 
 EXAMPLES = re.findall(r"```python\n(.*?)```", (SDK / "README.md").read_text(), re.S)
 PIP = ["-m", "pip", "--isolated", "--disable-pip-version-check", "--no-cache-dir"]
@@ -66,7 +66,8 @@ class Package(SdkCase):
 
     def test_the_examples_in_the_guides_print_what_their_comments_state(self):
         for guide in ("keys", "locks", "services"):
-            with self.subTest(guide):
+            with self.subTest(guide), holdfast.testing.start_server() as server:
+                self.endpoint = server.endpoints[0]  # The comments assume an empty cluster.
                 (example,) = re.findall(r"```python\n(.*?)```", (ROOT / f"docs/guides/{guide}.md").read_text(), re.S)
                 self.assertEqual(self.run_program(example), re.search(r"# prints (.*\n)", example)[1])
 

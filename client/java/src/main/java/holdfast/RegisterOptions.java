@@ -2,7 +2,7 @@ package holdfast;
 
 import java.time.Duration;
 
-/** The immutable options of a registration. Each method returns a changed copy. See docs/guides/services.md. */
+/** Immutable registration options. Each method returns a changed copy. See docs/guides/services.md. */
 public final class RegisterOptions {
     private static final RegisterOptions DEFAULTS =
             new RegisterOptions(Leases.DEFAULT_TTL_MILLIS, Json.object()).health(Health.PASSING);

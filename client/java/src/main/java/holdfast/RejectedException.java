@@ -15,7 +15,7 @@ public final class RejectedException extends HoldfastException {
         this.detail = detail;
     }
 
-    /** Returns a code from docs/reference/errors.md, such as {@code revision_mismatch} or {@code unavailable}. */
+    /** Returns a code from docs/reference/errors.md, such as {@code revision_mismatch}. */
     public String code() {
         return code;
     }
