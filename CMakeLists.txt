@@ -11,7 +11,6 @@ include(cmake/LibraryDependencies.cmake)
 # Inside another project (FetchContent, add_subdirectory) there is holdfast::client, and nothing else.
 if(NOT PROJECT_IS_TOP_LEVEL)
   set(CMAKE_UNITY_BUILD ON)
-  set(CMAKE_DISABLE_PRECOMPILE_HEADERS ON)
   include(cmake/Module.cmake)
   foreach(folder base schema tls net client)
     add_subdirectory(${folder} EXCLUDE_FROM_ALL)
@@ -23,12 +22,11 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 
 option(HOLDFAST_TESTS "Build the tests" ON)
-option(HOLDFAST_CLANG_PASS "Let clang read every file as a test: the same under every preset, so once is enough" ON)
 option(HOLDFAST_MIMALLOC "Programs allocate with mimalloc; not under sanitizers, which bring their own allocator" ON)
 option(HOLDFAST_CONSOLE "Build the web console, which needs npm, and embed it in holdfastd" ON)
 option(HOLDFAST_FUZZ "Build the fuzzers: clang, preset fuzz" OFF)
 
-option(CMAKE_UNITY_BUILD "Compile the sources of a folder as one unit, which takes a third of the CPU time" ON)
+option(CMAKE_UNITY_BUILD "Compile the sources of a module as one unit, which takes much less CPU time" ON)
 
 include(cmake/Dependencies.cmake)
 include(cmake/Module.cmake)

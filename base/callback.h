@@ -20,7 +20,8 @@ class Callback<R(Args...)> {
   template <typename F>
   requires(!std::same_as<std::remove_cvref_t<F>, Callback> && std::invocable<F&, Args...>)
       Callback(F&& function)
-      : call_(std::make_unique<Holder<std::decay_t<F>>>(std::forward<F>(function))) {}
+      // make_unique would instantiate a unique_ptr for every lambda, which slows the build.
+      : call_(new Holder<std::decay_t<F>>(std::forward<F>(function))) {}
 
   explicit operator bool() const { return call_ != nullptr; }
   R operator()(Args... args) {

@@ -1,4 +1,4 @@
-holdfast_module(bench EXCLUDE main.cc LINK holdfast_base holdfast_schema holdfast_net holdfast_client
+holdfast_module(bench PRECOMPILED network EXCLUDE main.cc LINK holdfast_base holdfast_schema holdfast_net holdfast_client
                 CLI11::CLI11 nlohmann_json::nlohmann_json)
 add_executable(holdfast-bench main.cc)
 target_link_libraries(holdfast-bench PRIVATE holdfast_allocator holdfast_bench holdfast_warnings)

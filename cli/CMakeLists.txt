@@ -1,10 +1,10 @@
 if(NOT TARGET holdfast_client)
   return()
 endif()
-holdfast_module(cli EXCLUDE main.cc LINK holdfast_client holdfast_storage holdfast_tls CLI11::CLI11 nlohmann_json::nlohmann_json
-                tomlplusplus::tomlplusplus PRECOMPILE <CLI/CLI.hpp> <nlohmann/json.hpp>)
+holdfast_module(cli LARGE EXCLUDE main.cc LINK holdfast_client holdfast_storage holdfast_tls CLI11::CLI11 nlohmann_json::nlohmann_json
+                tomlplusplus::tomlplusplus)
 target_compile_definitions(holdfast_cli PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
-# The commands wait for the network, and -O1 compiles them in two thirds of the time.
+# The commands wait for the network, and -O1 compiles them faster.
 target_compile_options(holdfast_cli PRIVATE $<$<CONFIG:Release>:-O1>)
 
 add_executable(holdfast main.cc)

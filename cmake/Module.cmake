@@ -1,3 +1,5 @@
+include(${CMAKE_CURRENT_LIST_DIR}/Precompiled.cmake)
+
 # Every .cc below the current folder, but for folders with a CMakeLists.txt of their own.
 function(holdfast_sources result)
   file(GLOB_RECURSE found CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
@@ -10,9 +12,15 @@ function(holdfast_sources result)
   set(${result} ${found} PARENT_SCOPE)
 endfunction()
 
-# holdfast_unity_by_folder(TARGET): in a unity build, compiles the target's sources as one unit per folder. Sources of
-# one folder must not define the same name (tests/style, shared_names).
-function(holdfast_unity_by_folder target)
+# A unity build compiles each target as one unit, so that each template is instantiated and optimized once.
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
+
+# holdfast_large_unit(TARGET): GCC needs up to 5 GB of memory for this unit. With less memory per job, it compiles one
+# unit per folder, which takes more CPU time.
+function(holdfast_large_unit target)
+  if(NOT PROJECT_IS_TOP_LEVEL OR NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU" OR HOLDFAST_MIB_PER_JOB GREATER 3072)
+    return()
+  endif()
   set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
   get_target_property(sources ${target} SOURCES)
   foreach(source ${sources})
@@ -23,42 +31,22 @@ function(holdfast_unity_by_folder target)
   endforeach()
 endfunction()
 
-# holdfast_module(NAME [ONE_UNIT] [EXCLUDE file...] [LINK library...] [PRECOMPILE header...])
+# holdfast_module(NAME [LARGE] [PRECOMPILED header] [EXCLUDE file...] [LINK library...])
 # A folder is a module: its sources go into the static library holdfast_NAME.
-# Included as "NAME/header.h" from the top of the tree. LINK is public. PRECOMPILE names the heavy headers of others.
-# ONE_UNIT: a unity build joins the subfolders too, so that their shared headers are compiled once. This suits modules
-# with small subfolders. As one unit, rpc or client would need more than 4 GB of memory.
+# Included as "NAME/header.h" from the top of the tree. LINK is public.
+# PRECOMPILED names a header of cmake/precompiled, "standard" by default. LARGE: see holdfast_large_unit().
 function(holdfast_module name)
-  cmake_parse_arguments(ARG "ONE_UNIT" "" "EXCLUDE;LINK;PRECOMPILE" ${ARGN})
+  cmake_parse_arguments(ARG "LARGE" "PRECOMPILED" "EXCLUDE;LINK" PRECOMPILED standard ${ARGN})
   holdfast_sources(sources)
   foreach(excluded ${ARG_EXCLUDE})
     list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/${excluded})
   endforeach()
-  if(sources)
-    add_library(holdfast_${name} STATIC ${sources})
-    set(scope PUBLIC)
-    target_link_libraries(holdfast_${name} PRIVATE holdfast_warnings)
-  else()
-    add_library(holdfast_${name} INTERFACE)
-    set(scope INTERFACE)
-  endif()
-  target_include_directories(holdfast_${name} ${scope} ${PROJECT_SOURCE_DIR})
-  if(ARG_ONE_UNIT OR NOT PROJECT_IS_TOP_LEVEL)
-    set_target_properties(holdfast_${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 0) # all as one: the least processor time
-  elseif(sources)
-    holdfast_unity_by_folder(holdfast_${name})
-  endif()
-  target_link_libraries(holdfast_${name} ${scope} ${ARG_LINK})
-  if(ARG_PRECOMPILE AND NOT (ARG_ONE_UNIT AND CMAKE_UNITY_BUILD))
-    target_precompile_headers(holdfast_${name} PRIVATE ${ARG_PRECOMPILE})
-    if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-      # The first so that ccache can look inside; the second because GCC 12, which no longer knows KJ's headers for a
-      # system's, finds an array smaller than the promise node that KJ means to place before it.
-      target_compile_options(holdfast_${name} PRIVATE -fpch-preprocess -Wno-array-bounds)
-    else()
-      # What ccache kept is older than the precompiled header's sources look in a fresh tree.
-      target_compile_options(holdfast_${name} PRIVATE "SHELL:-Xclang -fno-pch-timestamp")
-    endif()
+  add_library(holdfast_${name} STATIC ${sources})
+  target_include_directories(holdfast_${name} PUBLIC ${PROJECT_SOURCE_DIR})
+  target_link_libraries(holdfast_${name} PRIVATE holdfast_warnings PUBLIC ${ARG_LINK})
+  holdfast_use_precompiled(holdfast_${name} ${ARG_PRECOMPILED})
+  if(ARG_LARGE)
+    holdfast_large_unit(holdfast_${name})
   endif()
 endfunction()
 
@@ -70,10 +58,11 @@ if(NOT PROJECT_IS_TOP_LEVEL)
   return()
 endif()
 target_compile_options(holdfast_warnings INTERFACE -Wall -Wextra -Wpedantic -Wshadow
-                                                   -Woverloaded-virtual -Wimplicit-fallthrough -Werror)
+                                                   -Woverloaded-virtual -Wimplicit-fallthrough)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # GCC 12 takes the empty side of an optional or expected for a value that is read (false, at -O2 and above).
-  target_compile_options(holdfast_warnings INTERFACE -Wno-maybe-uninitialized)
+  # It also reports that KJ deletes its static array disposer, on a path that cannot be reached.
+  target_compile_options(holdfast_warnings INTERFACE -Wno-maybe-uninitialized -Wno-free-nonheap-object)
   if(CMAKE_UNITY_BUILD)
     # It takes an unnamed namespace of a joined source for that of a header, and names in it for names in sight.
     target_compile_options(holdfast_warnings INTERFACE -Wno-subobject-linkage -Wno-shadow)

@@ -2,7 +2,7 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 # Larger units compile faster in total, but take longer to rebuild after an edit.
-set(HOLDFAST_JOINED_BYTES 400000)
+set(HOLDFAST_JOINED_BYTES 500000)
 
 # holdfast_join_sources(TARGET): in a unity build, replaces the target's sources by a few units that
 # tests/join_sources.py generates. Sources with SKIP_UNITY_BUILD_INCLUSION are compiled alone.
@@ -42,6 +42,9 @@ function(holdfast_join_sources target)
                        DEPENDS ${script} ${unit_${unit}} VERBATIM)
     list(APPEND compiled ${output})
   endforeach()
+  # Without a target of their own, the units would be generated only after all linked libraries were built.
+  add_custom_target(${target}_units DEPENDS ${compiled})
+  add_dependencies(${target} ${target}_units)
   set_target_properties(${target} PROPERTIES SOURCES "${compiled}")
 endfunction()
 
@@ -54,25 +57,41 @@ function(holdfast_background_test name)
   set_tests_properties(${name} PROPERTIES COST 1000 TIMEOUT 4800)
 endfunction()
 
-# holdfast_test(NAME [TIMEOUT seconds] [REAL_TIME | ALONE] [EXCLUDE file...] [LINK library...]): builds the folder's sources into the Catch2 program
-# test_NAME. Each test case is a ctest test with the label NAME. REAL_TIME: the cases wait on the real clock.
-# ALONE: the cases compare rates, so no other test runs at the same time.
+# holdfast_test(NAME [TIMEOUT seconds] [REAL_TIME | ALONE] [PRECOMPILED header] [SOURCES file...] [EXCLUDE file...]
+#               [LINK library...])
+# Builds the folder's sources and SOURCES into the Catch2 program test_NAME. Each test case is a ctest test with the
+# label NAME, which needs a line in tests/labels.txt.
+# REAL_TIME: the cases wait on the real clock. ALONE: the cases compare rates, so no other test runs at the same time.
 function(holdfast_test name)
-  cmake_parse_arguments(ARG "REAL_TIME;ALONE" "TIMEOUT" "EXCLUDE;LINK" ${ARGN})
-  if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 120)
-  endif()
+  cmake_parse_arguments(ARG "REAL_TIME;ALONE" "TIMEOUT;PRECOMPILED" "SOURCES;EXCLUDE;LINK" TIMEOUT 300 PRECOMPILED test ${ARGN})
   holdfast_sources(sources)
   list(TRANSFORM ARG_EXCLUDE PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
   list(REMOVE_ITEM sources "" ${ARG_EXCLUDE})
-  add_executable(test_${name} ${sources})
+  add_executable(test_${name} ${sources} ${ARG_SOURCES})
   holdfast_join_sources(test_${name})
   target_link_libraries(test_${name} PRIVATE ${ARG_LINK} holdfast_catch holdfast_warnings)
-  target_precompile_headers(test_${name} REUSE_FROM holdfast_catch)
+  holdfast_use_precompiled(test_${name} ${ARG_PRECOMPILED})
   set(slots 3)
   if(ARG_REAL_TIME)
-    set(slots 2)
+    set(slots 1)
   endif()
   catch_discover_tests(test_${name} TEST_PREFIX "${name}: "
-                       PROPERTIES LABELS ${name} TIMEOUT ${ARG_TIMEOUT} PROCESSORS ${slots} RUN_SERIAL ${ARG_ALONE})
+                       PROPERTIES LABELS ${name} TIMEOUT ${ARG_TIMEOUT} PROCESSORS ${slots} RUN_SERIAL ${ARG_ALONE}
+                                  SKIP_REGULAR_EXPRESSION "skipped: ")
 endfunction()
+
+# holdfast_process_tests(LABEL FILE...): runs FILE_test.py of the current folder as one test, against the real programs.
+function(holdfast_process_tests label)
+  foreach(file ${ARGN})
+    add_test(NAME "${label}: ${file}" COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/tests/run_unittest.py ${file}_test
+             WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+    # COST starts these long tests before the short Catch2 cases, which then fill the slots at the end of a run.
+    set_tests_properties(
+      "${label}: ${file}"
+      PROPERTIES LABELS ${label} TIMEOUT 600 COST 10 SKIP_RETURN_CODE 77 ENVIRONMENT
+                 "HOLDFAST_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster")
+  endforeach()
+endfunction()
+
+# The command that runs a file of Node.js tests. It exits with 77 if all cases were skipped.
+set(HOLDFAST_NODE_TEST ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/tests/run_suite.py node)

@@ -1,1 +1,1 @@
-holdfast_module(node ONE_UNIT LINK holdfast_base holdfast_raft holdfast_state)
+holdfast_module(node LINK holdfast_base holdfast_raft holdfast_state)

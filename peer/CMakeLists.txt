@@ -1,1 +1,1 @@
-holdfast_module(peer LINK holdfast_base holdfast_schema holdfast_net holdfast_raft)
+holdfast_module(peer PRECOMPILED network LINK holdfast_base holdfast_schema holdfast_net holdfast_raft)

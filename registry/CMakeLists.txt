@@ -1,1 +1,1 @@
-holdfast_module(registry ONE_UNIT LINK holdfast_base)
+holdfast_module(registry LINK holdfast_base)

@@ -1,1 +1,1 @@
-holdfast_module(state ONE_UNIT LINK holdfast_base holdfast_schema holdfast_lease holdfast_lock holdfast_registry holdfast_config holdfast_auth)
+holdfast_module(state LINK holdfast_base holdfast_schema holdfast_lease holdfast_lock holdfast_registry holdfast_config holdfast_auth)

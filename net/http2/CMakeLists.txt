@@ -1,2 +1,2 @@
-#Apart from net, which the installed library has : its users need no nghttp2.
-holdfast_module(net_http2 LINK holdfast_net holdfast_nghttp2)
+# Separate from net, which is part of the installed library, so that the library does not depend on nghttp2.
+holdfast_module(net_http2 PRECOMPILED network LINK holdfast_net holdfast_nghttp2)

@@ -1,1 +1,1 @@
-holdfast_module(rpc_dns LINK holdfast_rpc holdfast_ldns)
+holdfast_module(rpc_dns PRECOMPILED calls LINK holdfast_rpc holdfast_ldns)

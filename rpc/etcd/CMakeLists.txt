@@ -20,7 +20,9 @@ add_custom_command(
 add_library(holdfast_etcd_api STATIC ${sources} ${headers})
 set_target_properties(holdfast_etcd_api PROPERTIES UNITY_BUILD OFF) # generated sources share names
 target_include_directories(holdfast_etcd_api SYSTEM PUBLIC ${generated})
+holdfast_precompiled_header(protobuf)
+holdfast_use_precompiled(holdfast_etcd_api protobuf)
+target_compile_options(holdfast_etcd_api PRIVATE -w)
 target_link_libraries(holdfast_etcd_api PUBLIC holdfast_protobuf)
 
-holdfast_module(rpc_etcd ONE_UNIT LINK holdfast_rpc holdfast_etcd_api holdfast_net_http2
-                PRECOMPILE <google/protobuf/message.h> <rpc/methods.h> <rpc/etcd/api/keys.pb.h>)
+holdfast_module(rpc_etcd PRECOMPILED calls LINK holdfast_rpc holdfast_etcd_api holdfast_net_http2)

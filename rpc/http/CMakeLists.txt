@@ -1,7 +1,4 @@
-holdfast_module(rpc_http ONE_UNIT LINK holdfast_rpc_etcd nlohmann_json::nlohmann_json CapnProto::kj-http holdfast_prometheus
-                PRECOMPILE <google/protobuf/message.h> <kj/compat/http.h> <rpc/methods.h> <schema/api.capnp.h>)
-# GCC 12 reports that KJ deletes its static array disposer, on a path that cannot be reached.
-target_compile_options(holdfast_rpc_http PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-free-nonheap-object>)
+holdfast_module(rpc_http PRECOMPILED calls LINK holdfast_rpc_etcd nlohmann_json::nlohmann_json CapnProto::kj-http holdfast_prometheus)
 
 # openapi.json is built from the schemas' comments, which the generated C++ code does not contain.
 set(schemas ${PROJECT_SOURCE_DIR}/schema/api.capnp ${PROJECT_SOURCE_DIR}/schema/streams.capnp)

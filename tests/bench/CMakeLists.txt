@@ -1,5 +1,2 @@
 holdfast_test(bench LINK holdfast_bench)
-if(TARGET holdfast AND TARGET holdfastd)
-  include(${CMAKE_SOURCE_DIR}/tests/cluster/process_test.cmake)
-  holdfast_process_tests(bench operations compare interference sdks)
-endif()
+holdfast_process_tests(bench operations compare interference sdks)

@@ -174,7 +174,7 @@ TEST_CASE(
     } else if (stale_rows.walking() && random.below(3) == 0) {
       for (auto& [key_taken, row] : config.table.take_rows(1 + random.below(10))) {
         checkpoint.erase(key_taken);
-        if (row) checkpoint.emplace(key_taken, Row{*row, {}});
+        if (row) checkpoint.emplace(key_taken, config::Row{*row, {}});
       }
     }
     if (random.below(50) == 0) {

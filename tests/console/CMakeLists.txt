@@ -9,21 +9,21 @@ add_test(NAME "console: install the test tools"
          COMMAND ${CMAKE_COMMAND} -DSOURCE=${console} -DMODULES=${modules} -P ${PROJECT_SOURCE_DIR}/cmake/NpmInstall.cmake)
 set_tests_properties("console: install the test tools" PROPERTIES LABELS console FIXTURES_SETUP console_modules TIMEOUT 600)
 
-# holdfast_console_test(NAME SCRIPT [argument...]): runs a script with Node.js. It takes two slots, because it computes.
+# holdfast_console_test(NAME COMMAND...): the test takes two slots, because it computes.
 function(holdfast_console_test name)
-  add_test(NAME "console: ${name}" COMMAND node ${ARGN})
+  add_test(NAME "console: ${name}" COMMAND ${ARGN})
   set_tests_properties("console: ${name}" PROPERTIES LABELS console FIXTURES_REQUIRED console_modules TIMEOUT 600 PROCESSORS 2
                        ENVIRONMENT "HOLDFAST_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};HOLDFAST_NPM_DIR=${modules}")
 endfunction()
 
-holdfast_console_test("types and lint" ${console}/check.mjs ${modules} $<TARGET_FILE:holdfastd>)
+holdfast_console_test("types and lint" node ${console}/check.mjs ${modules} $<TARGET_FILE:holdfastd>)
 
 # Each file holds one of two locks, so at most two browsers run at a time.
 file(GLOB files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.mjs)
 set(lock 0)
 foreach(file ${files})
   string(REGEX REPLACE ".*/(.*)_test.mjs" "\\1" name ${file})
-  holdfast_console_test(${name} ${file})
-  set_tests_properties("console: ${name}" PROPERTIES RESOURCE_LOCK browser_${lock})
+  holdfast_console_test(${name} ${HOLDFAST_NODE_TEST} ${file})
+  set_tests_properties("console: ${name}" PROPERTIES SKIP_RETURN_CODE 77 COST 20 RESOURCE_LOCK browser_${lock})
   math(EXPR lock "1 - ${lock}")
 endforeach()

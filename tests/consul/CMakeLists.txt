@@ -1,7 +1,3 @@
-if(NOT TARGET holdfast OR NOT TARGET holdfastd)
-  return()
-endif()
-include(${CMAKE_SOURCE_DIR}/tests/cluster/process_test.cmake)
 # python3-consul and Patroni are installed for Debian's Python.
 set(Python3_EXECUTABLE /usr/bin/python3)
 

@@ -1,7 +1,3 @@
-if(NOT TARGET holdfastd OR NOT TARGET holdfast-bench)
-  return()
-endif()
-include(${CMAKE_SOURCE_DIR}/tests/cluster/process_test.cmake)
 holdfast_process_tests(cost count)
 
 # What people run is what is counted: not what nobody optimised, or what a sanitizer wrote into it.

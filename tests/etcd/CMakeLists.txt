@@ -1,13 +1,10 @@
-if(NOT TARGET holdfastd OR NOT TARGET holdfast)
-  return()
-endif()
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 add_executable(etcd_comparison_client ${sources})
 holdfast_join_sources(etcd_comparison_client)
 target_include_directories(etcd_comparison_client PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(etcd_comparison_client PRIVATE holdfast_client nlohmann_json::nlohmann_json holdfast_warnings)
+holdfast_use_precompiled(etcd_comparison_client program)
 
-include(${CMAKE_SOURCE_DIR}/tests/cluster/process_test.cmake)
 holdfast_process_tests(etcd compare)
 
 # The clients are Debian's, for Debian's Python. Messages of etcd's API are made for it from ours.

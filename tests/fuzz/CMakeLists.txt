@@ -1,15 +1,7 @@
 # The targets with a driver that needs no libFuzzer: it replays corpora and regressions, in every build.
 set(fault_vfs ${CMAKE_SOURCE_DIR}/tests/storage/fault_vfs.cc ${CMAKE_SOURCE_DIR}/tests/storage/faulty_disk.cc)
-set(targets server_under_fire.cc machine_check.cc peer_frame.cc rpc_stream.cc grpc_stream.cc http_stream.cc
-            etcd_methods.cc apply.cc snapshot_rows.cc wal_scan.cc dns_query.cc ${fault_vfs})
-set(modules holdfast_peer holdfast_rpc holdfast_rpc_dns holdfast_rpc_etcd holdfast_server holdfast_state holdfast_storage)
-
-add_executable(test_fuzz replay_test.cc ${targets})
-holdfast_join_sources(test_fuzz)
+holdfast_test(fuzz PRECOMPILED test_calls SOURCES ${fault_vfs} EXCLUDE libfuzzer_entry.cc LINK holdfast_server)
 target_compile_definitions(test_fuzz PRIVATE HOLDFAST_FUZZ_INPUTS="${CMAKE_CURRENT_SOURCE_DIR}")
-target_link_libraries(test_fuzz PRIVATE ${modules} holdfast_catch holdfast_warnings)
-target_precompile_headers(test_fuzz REUSE_FROM holdfast_catch)
-catch_discover_tests(test_fuzz TEST_PREFIX "fuzz: " PROPERTIES LABELS fuzz TIMEOUT 120)
 
 # The fuzzers themselves: clang only, and everything they link has to be compiled for it (preset fuzz). Each links
 # no more than its target needs.

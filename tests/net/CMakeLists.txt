@@ -1,1 +1,1 @@
-holdfast_test(net REAL_TIME LINK holdfast_net holdfast_schema)
+holdfast_test(net REAL_TIME PRECOMPILED test_network LINK holdfast_net holdfast_schema)

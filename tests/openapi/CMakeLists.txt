@@ -1,6 +1,2 @@
-if(NOT TARGET holdfast OR NOT TARGET holdfastd)
-  return()
-endif()
-include(${CMAKE_SOURCE_DIR}/tests/cluster/process_test.cmake)
 holdfast_process_tests(openapi document requests tools)
 set_property(TEST "openapi: tools" APPEND PROPERTY ENVIRONMENT "HOLDFAST_NPM_DIR=${CMAKE_CURRENT_BINARY_DIR}/npm")

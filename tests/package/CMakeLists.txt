@@ -10,8 +10,7 @@ set_tests_properties("package: an external project finds, builds and runs agains
                      PROPERTIES LABELS package TIMEOUT 300)
 
 if(CMAKE_BUILD_TYPE STREQUAL Release)
-  include(${CMAKE_SOURCE_DIR}/tests/cluster/process_test.cmake)
   holdfast_process_tests(package console_build)
   holdfast_process_tests(package fetch debian)
-  set_tests_properties("package: fetch" "package: debian" PROPERTIES TIMEOUT 3000 COST 800 SKIP_REGULAR_EXPRESSION "OK \\(skipped")
+  set_tests_properties("package: fetch" "package: debian" PROPERTIES TIMEOUT 3000 COST 800)
 endif()

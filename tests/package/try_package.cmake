@@ -1,3 +1,5 @@
+cmake_minimum_required(VERSION 3.25)
+
 function(run)
   execute_process(COMMAND ${ARGN} RESULT_VARIABLE status OUTPUT_VARIABLE output ERROR_VARIABLE output)
   if(NOT status EQUAL 0)
@@ -10,6 +12,9 @@ run(${CMAKE_COMMAND} --install ${BUILD} --component sdk --prefix ${WORK}/prefix)
 
 # Nothing of the inside gets out.
 file(GLOB_RECURSE installed RELATIVE ${WORK}/prefix ${WORK}/prefix/*.h)
+if(NOT "include/holdfast/client.h" IN_LIST installed)
+  message(FATAL_ERROR "holdfast/client.h was not installed")
+endif()
 foreach(header ${installed})
   if(NOT header MATCHES "^include/holdfast/[a-z_]+\\.h$")
     message(FATAL_ERROR "${header} was installed")

@@ -1,1 +1,1 @@
-holdfast_test(peer REAL_TIME LINK holdfast_peer)
+holdfast_test(peer REAL_TIME PRECOMPILED test_network LINK holdfast_peer)

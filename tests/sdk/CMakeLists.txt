@@ -2,10 +2,6 @@ foreach(language python go cpp java js)
   add_subdirectory(${language})
 endforeach()
 
-if(NOT TARGET holdfastd OR NOT TARGET holdfast)
-  return()
-endif()
-include(${CMAKE_SOURCE_DIR}/tests/cluster/process_test.cmake)
 # The Python SDK needs h11, which Debian installs for its own Python.
 set(Python3_EXECUTABLE /usr/bin/python3)
 

@@ -1,1 +1,1 @@
-holdfast_test(streams REAL_TIME LINK holdfast_test_cluster)
+holdfast_test(streams REAL_TIME PRECOMPILED test_calls LINK holdfast_test_cluster)

@@ -9,13 +9,13 @@ foreach(rule include_edges sizes banned_words folder_readmes headers shared_name
         python_lint shell_lint)
   holdfast_style_test(${rule} ${python} tests/style/check.py ${rule})
 endforeach()
-holdfast_style_test(links ${python} tests/style/links.py)
+holdfast_style_test(manual_links ${python} tests/style/links.py)
 
 # The rules themselves can fail.
-holdfast_style_test("the rules see what they forbid" ${python} tests/style/check_test.py)
-holdfast_style_test("broken links are found" ${python} tests/style/links_test.py)
+holdfast_process_tests(style check links report scripts)
 
-if(HOLDFAST_CLANG_PASS)
+# The result does not depend on the preset.
+if(CMAKE_BUILD_TYPE STREQUAL Release)
   holdfast_style_test("clang takes every file" nice -n 19 ${python} tests/style/clang_pass.py ${CMAKE_BINARY_DIR})
   holdfast_background_test("style: clang takes every file")
 endif()

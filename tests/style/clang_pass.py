@@ -27,14 +27,14 @@ FLAGS = ["-std=c++20", "-Wall", "-Wextra", "-Werror", "-Wno-pragma-once-outside-
 # What a folder's own build defines.
 DEFINED = {
     "tests/sim": ["-DHOLDFAST_SIMULATION", '-DHOLDFAST_SOURCE_DIR=""', '-DHOLDFAST_SIM_PROGRAM=""', '-DHOLDFASTD_PROGRAM=""',
-                  '-DHOLDFAST_PROGRAM=""', "-DHOLDFAST_SIM_SEEDS=1", "-DHOLDFAST_SIM_SEEDED_BUGS=1"],
+                  '-DHOLDFAST_PROGRAM=""', "-DHOLDFAST_SIM_SEEDS=1"],
     "tests/fuzz": ["-DHOLDFAST_FUZZ_TARGET=peer_frame", '-DHOLDFAST_FUZZ_INPUTS=""'],
 }
 LEFT_OUT = re.compile(r"/package/")
 OWN_INCLUDE = re.compile(r'^#include (?:"|<(?=holdfast/))([^>"]+)', re.M)
 BATCH_BYTES = 1_200_000
-# The private functions of cli/ would hide those of cli/keys, and the headers of tests/storage reuse names of other tests.
-OWN_BATCHES = ("cli/keys", "tests/storage")
+# The headers of tests/storage reuse names of other tests.
+OWN_BATCHES = ("tests/storage",)
 CHECKED_ALONE = 25  # how many of the most recently changed sources
 
 
@@ -45,6 +45,11 @@ def definitions(name):
 def kind_of(folder):
     """Only folders of the same kind share a batch."""
     return folder.startswith("tests"), definitions(folder), folder if folder in OWN_BATCHES else ""
+
+
+def failure(run):
+    """Also reports a tool that was killed before it printed anything."""
+    return (run.stderr or f"{run.args[0]} exited with status {run.returncode}\n") if run.returncode else ""
 
 
 class Tree:
@@ -111,6 +116,8 @@ class Clang:
         flags = [*self.flags, *definitions(batch[0])]
         if tidy:  # not with the precompiled header: clang-tidy would look at all that is in it
             words = [*self.tidy, source, "--", *flags]
+        elif batch == ["tests/catch_main.cc"]:  # It configures Catch2, which the precompiled header has already included.
+            return self.read_alone(batch[0])
         else:
             words = ["clang++", *flags, "-fsyntax-only", "-include-pch", self.precompiled, source]
         run = subprocess.run(words, capture_output=True, text=True)
@@ -123,17 +130,19 @@ class Clang:
             rest = [name for name in batch if name not in faulty]
             parts = [rest, *([name] for name in faulty)] if faulty else [batch[:len(batch) // 2], batch[len(batch) // 2:]]
             return "".join(self.read(tidy, part) for part in parts if part)
-        return said or (run.stderr if run.returncode else "")
+        return said or failure(run)
 
     def read_alone(self, name):
         """Without the precompiled header, which would hide a missing #include of a library's header."""
-        return subprocess.run(["clang++", *self.flags, *definitions(name), "-fsyntax-only", self.root / name],
-                              capture_output=True, text=True).stderr
+        return failure(subprocess.run(["clang++", *self.flags, *definitions(name), "-fsyntax-only", self.root / name],
+                                      capture_output=True, text=True))
 
 
 def read_all(root, build, prefixes=()):
     """Returns: what clang has to say of all files whose names begin with one of the prefixes, if there are any."""
     tree = Tree(root, prefixes)
+    if not tree.wanted:
+        return f"no C++ file in {root} was selected\n"
     clang = Clang(root, build, tree)
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         precompiled = pool.submit(clang.precompile)

@@ -1,1 +1,1 @@
-holdfast_test(rpc_dns LINK holdfast_rpc_dns)
+holdfast_test(rpc_dns PRECOMPILED test_calls LINK holdfast_rpc_dns)

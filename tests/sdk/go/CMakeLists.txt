@@ -1,8 +1,4 @@
 # The tests run the Go toolchain themselves, so that the build does not need Go.
-if(NOT TARGET holdfastd OR NOT TARGET holdfast)
-  return()
-endif()
-
 set(names)
 foreach(check build test vet staticcheck gofmt)
   add_test(NAME "sdk go: ${check}" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check.sh ${check})
@@ -11,4 +7,4 @@ endforeach()
 set_tests_properties(${names} PROPERTIES LABELS sdk TIMEOUT 900 ENVIRONMENT
                                          "HOLDFAST_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 set_tests_properties("sdk go: build" PROPERTIES FIXTURES_SETUP sdk_go)
-set_tests_properties("sdk go: test" PROPERTIES FIXTURES_REQUIRED sdk_go)
+set_tests_properties("sdk go: test" PROPERTIES FIXTURES_REQUIRED sdk_go SKIP_RETURN_CODE 77)

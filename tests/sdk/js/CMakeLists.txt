@@ -1,6 +1,3 @@
-if(NOT TARGET holdfastd)
-  return()
-endif()
 set(build ${CMAKE_BINARY_DIR}/sdk/js)
 
 add_test(NAME "sdk js only: build" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/build.sh ${build})
@@ -9,7 +6,7 @@ set_tests_properties("sdk js only: build" PROPERTIES LABELS sdk FIXTURES_SETUP s
 file(GLOB files RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *_test.mjs)
 foreach(file ${files})
   string(REPLACE "_test.mjs" "" name ${file})
-  add_test(NAME "sdk js only: ${name}" COMMAND node ${build}/app/${file})
-  set_tests_properties("sdk js only: ${name}" PROPERTIES LABELS sdk FIXTURES_REQUIRED sdk_js TIMEOUT 600
+  add_test(NAME "sdk js only: ${name}" COMMAND ${HOLDFAST_NODE_TEST} ${build}/app/${file})
+  set_tests_properties("sdk js only: ${name}" PROPERTIES LABELS sdk FIXTURES_REQUIRED sdk_js TIMEOUT 600 SKIP_RETURN_CODE 77
                        ENVIRONMENT "HOLDFAST_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 endforeach()

@@ -1,7 +1,3 @@
-if(NOT TARGET holdfastd)
-  return()
-endif()
-include(${CMAKE_SOURCE_DIR}/tests/cluster/process_test.cmake)
 # Debian installs h11, setuptools, gevent and gunicorn for its own Python.
 set(Python3_EXECUTABLE /usr/bin/python3)
 

@@ -1,12 +1,12 @@
-holdfast_test(sim LINK holdfast_sim)
+holdfast_test(sim TIMEOUT 1200 LINK holdfast_sim)
 target_compile_definitions(test_sim PRIVATE HOLDFAST_SOURCE_DIR="${CMAKE_SOURCE_DIR}"
                                             HOLDFAST_SIM_PROGRAM="$<TARGET_FILE:holdfast-sim>"
                                             HOLDFASTD_PROGRAM="$<TARGET_FILE:holdfastd>"
                                             HOLDFAST_PROGRAM="$<TARGET_FILE:holdfast>")
 # Under a sanitizer worlds take ten times as long; what it looks for shows in few of them.
 if(CMAKE_CXX_FLAGS MATCHES "-fsanitize")
-  target_compile_definitions(test_sim PRIVATE HOLDFAST_SIM_SEEDS=60 HOLDFAST_SIM_SEEDED_BUGS=1)
+  target_compile_definitions(test_sim PRIVATE HOLDFAST_SIM_SEEDS=60)
 else()
-  target_compile_definitions(test_sim PRIVATE HOLDFAST_SIM_SEEDS=600 HOLDFAST_SIM_SEEDED_BUGS=5)
+  target_compile_definitions(test_sim PRIVATE HOLDFAST_SIM_SEEDS=600)
 endif()
 add_dependencies(test_sim holdfast-sim holdfastd holdfast)

@@ -1,0 +1,5 @@
+// Catch2 and calls.h.
+#pragma once
+
+#include "cmake/precompiled/calls.h"
+#include "tests/catch.h"

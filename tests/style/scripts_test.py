@@ -1,0 +1,107 @@
+"""scripts/test and scripts/deps, with stand-ins for apt, systemd, CMake and ctest."""
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+TREE = pathlib.Path(__file__).resolve().parents[2]
+REAL_PROGRAMS = "awk bash cat chmod dirname echo env fold grep mkdir mktemp nproc rm sed sort tail tee touch xargs".split()
+STAND_INS = {
+    "id": "echo 0",
+    "cmake": "",
+    "systemctl": "",
+    "dpkg-query": '[ -e "$DPKG_ROOT/installed/${!#}" ] && echo installed',
+    "apt-get": """[[ $* == *" install "* ]] || exit 0
+        "$DPKG_ROOT/usr/sbin/policy-rc.d"; echo "policy $?" >>"$DPKG_ROOT/calls"
+        for word; do touch "$DPKG_ROOT/installed/$word"; done; exit "${APT_STATUS:-0}" """,
+    "ctest": """mkdir -p build/release/Testing
+        [ -z "$RESULT" ] || echo "<testsuite>$RESULT</testsuite>" >build/release/Testing/results.xml; exit "${CTEST_STATUS:-0}" """,
+}
+PASSED = '<testcase name="a" status="run"/>'
+SKIPPED = '<testcase name="b" status="notrun"><skipped message="SKIP_RETURN_CODE=77"/><system-out>skipped: c: why</system-out></testcase>'
+
+
+class Scripts(unittest.TestCase):
+    def setUp(self):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for folder in ("bin", "installed", "tests", "usr/sbin"):
+            (self.root / folder).mkdir(parents=True)
+        shutil.copytree(TREE / "scripts", self.root / "scripts")
+        for name in ("labels.txt", "report.py", "expected_skips.txt"):
+            shutil.copy(TREE / "tests" / name, self.root / "tests")
+        for name in REAL_PROGRAMS:
+            (self.root / "bin" / name).symlink_to(shutil.which(name))
+        (self.root / "bin/python3").symlink_to(sys.executable)
+        for name, body in STAND_INS.items():
+            (self.root / "bin" / name).write_text(f'#!/bin/bash\necho {name} "$*" >>"$DPKG_ROOT/calls"\n{body}\n')
+            (self.root / "bin" / name).chmod(0o755)
+
+    def script(self, command, status=0, **variables):
+        (self.root / "calls").write_text("")
+        environment = {"PATH": self.root / "bin", "DPKG_ROOT": self.root, "RESULT": PASSED} | variables
+        done = subprocess.run(f"scripts/{command}".split(), cwd=self.root, env=environment, capture_output=True, text=True, timeout=120)
+        self.assertEqual(done.returncode, status, done)
+        return done.stdout + done.stderr
+
+    def calls(self, program):
+        return re.findall(f"^{program} (.*)", (self.root / "calls").read_text(), re.M)
+
+    def installed(self):
+        return {path.name for path in (self.root / "installed").iterdir()}
+
+    def test_a_label_installs_and_builds_only_what_it_needs(self):
+        self.script("test -L raft")
+        self.assertRegex(self.calls("cmake")[-1], "--target test_raft$")
+        self.assertEqual(self.installed() & {"catch2", "curl", "npm", "nginx"}, {"catch2"})
+
+    def test_the_main_tier_needs_no_other_toolchain_or_server(self):
+        self.script("deps")
+        self.assertNotIn("catch2", self.installed())
+        self.script("test")
+        self.assertNotRegex(" ".join(self.installed()), "golang|jdk|chromium|nginx|etcd")
+
+    def test_the_tiers_complement_each_other(self):
+        self.script("test")
+        main = self.calls("ctest")[0].partition("--label-regex ")[2]
+        self.assertRegex("raft", main)
+        self.assertNotRegex("rpc_etcd", main)
+        self.script("test --extended")
+        self.assertEqual(self.calls("ctest")[0].partition("--label-exclude ")[2], main)
+        self.script("test --all")
+        self.assertNotRegex(self.calls("ctest")[0], "--label-(regex|exclude)")
+
+    def test_an_unknown_label_fails_before_anything_is_installed(self):
+        self.assertRegex(self.script("test -L typo", 2), 'no test label matches "typo".* raft ')
+        self.assertEqual(self.installed(), set())
+
+    def test_a_failure_is_not_retried(self):
+        self.script("test -L raft", 1, CTEST_STATUS="8", RESULT='<testcase name="a" status="fail"/>')
+        self.assertEqual(len(self.calls("ctest")), 1)
+
+    def test_the_results_of_an_earlier_run_do_not_count(self):
+        self.script("test -L raft")
+        self.assertIn("no tests were run", self.script("test -L raft", 1, RESULT=""))
+
+    def test_an_unexpected_skip_fails_only_a_strict_run(self):
+        self.assertIn("b: c: why", self.script("test -L raft", RESULT=PASSED + SKIPPED))
+        self.script("test -L raft", 1, RESULT=PASSED + SKIPPED, HOLDFAST_STRICT="1")
+
+    def test_only_newly_installed_services_are_disabled(self):
+        (self.root / "installed/nginx").touch()
+        self.assertIn("disabled the newly installed service etcd", self.script("deps --tests"))
+        self.assertEqual(self.calls("systemctl"), [f"disable {name}" for name in ("etcd", "haproxy", "patroni", "prometheus")])
+        self.assertEqual(self.calls("policy"), ["101"])
+        self.assertEqual(list((self.root / "usr/sbin").iterdir()), [])
+        self.assertEqual(self.script("deps --tests"), "")
+
+    def test_a_failed_installation_disables_its_services_too(self):
+        self.script("deps --peers", 1, APT_STATUS="100")
+        self.assertEqual(self.calls("systemctl"), ["disable etcd"])
+
+    def test_without_apt_the_libraries_are_listed_and_cmake_runs(self):
+        (self.root / "bin/apt-get").unlink()
+        self.assertIn("libcapnp-dev", self.script("test -L raft"))
+        self.assertEqual(self.calls("cmake")[0], "--preset release")
