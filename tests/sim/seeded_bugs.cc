@@ -187,18 +187,22 @@ const SeededBug* find_seeded_bug(std::string_view name) {
 SeededBugSwitch::SeededBugSwitch(std::string_view name) { seeded_bug::active = seeded_bug::id(name); }
 SeededBugSwitch::~SeededBugSwitch() { seeded_bug::active = 0; }
 
+std::optional<Kill> try_seed(const SeededBug& seeded_bug, std::uint64_t seed) {
+  WorldResult broken;
+  {
+    SeededBugSwitch on(seeded_bug.name);
+    broken = World(seed, draw_options(seed)).run();
+  }
+  if (!broken.failure || broken.failure->invariant == Invariant::kAssertion) return std::nullopt;
+  // Without the seeded bug the seed must be clean, or it proves nothing about the seeded bug.
+  if (World(seed, draw_options(seed)).run().failure) return std::nullopt;
+  return Kill{seed, broken.failure->invariant, broken.failure->what};
+}
+
 std::optional<Kill> hunt(const SeededBug& seeded_bug) {
   const std::uint64_t end = seeded_bug.first_seed + seeded_bug.most_seeds;
   for (std::uint64_t seed = seeded_bug.first_seed; seed < end; ++seed) {
-    WorldResult broken;
-    {
-      SeededBugSwitch on(seeded_bug.name);
-      broken = World(seed, draw_options(seed)).run();
-    }
-    if (!broken.failure || broken.failure->invariant == Invariant::kAssertion) continue;
-    // Without the seeded bug the seed must be clean, or it proves nothing about the seeded bug.
-    if (World(seed, draw_options(seed)).run().failure) continue;
-    return Kill{seed, broken.failure->invariant, broken.failure->what};
+    if (auto kill = try_seed(seeded_bug, seed)) return kill;
   }
   return std::nullopt;
 }

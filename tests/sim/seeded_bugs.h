@@ -43,5 +43,7 @@ struct Kill {
 /// which it keeps without the seeded bug. That the code itself notices, by an INVARIANT, is not enough: a
 /// mistake in an assertion must not hide one in a promise.
 std::optional<Kill> hunt(const SeededBug& seeded_bug);
+/// Like hunt(), for a single seed.
+std::optional<Kill> try_seed(const SeededBug& seeded_bug, std::uint64_t seed);
 
 }  // namespace holdfast::sim

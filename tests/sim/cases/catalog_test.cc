@@ -1,7 +1,6 @@
 #include <string>
 
 #include "tests/catch.h"
-#include "tests/sim/seeded_bugs.h"
 #include "tests/sim/world.h"
 
 namespace holdfast::sim {
@@ -24,17 +23,6 @@ TEST_CASE("no world with a catalog violates an invariant") {
   }
   CHECK(figures[static_cast<std::size_t>(Figure::kCheckpoint)] >= kLeast);
   CHECK(figures[static_cast<std::size_t>(Figure::kRestored)] >= kLeast);
-}
-
-TEST_CASE("every seeded bug of the catalog is found") {
-  std::size_t hunted = 0;
-  for (const SeededBug& seeded_bug : seeded_bugs()) {
-    if (seeded_bug.first_seed != kFirstCatalogSeed) continue;
-    INFO("seeded bug " << seeded_bug.name << ": " << seeded_bug.story);
-    CHECK(hunt(seeded_bug).has_value());
-    ++hunted;
-  }
-  CHECK(hunted > 0);
 }
 
 }  // namespace

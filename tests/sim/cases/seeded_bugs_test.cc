@@ -1,6 +1,7 @@
 #include <filesystem>
 #include <fstream>
 #include <iterator>
+#include <map>
 #include <regex>
 #include <set>
 #include <string>
@@ -39,18 +40,26 @@ TEST_CASE("every seeded bug has its hooks, and every hook its seeded bug") {
   CHECK(listed == hooks());
 }
 
-TEST_CASE("the seeded bugs that are quickly found are killed") {
-  // All of them: holdfast-sim --seeded bugs.
-  constexpr std::size_t kFew = HOLDFAST_SIM_SEEDED_BUGS;
-  constexpr std::uint64_t kQuick = 100;
-  std::size_t killed = 0;
+std::map<std::string, std::uint64_t> pinned_seeds() {
+  std::ifstream file(fs::path(HOLDFAST_SOURCE_DIR) / "tests/sim/pinned_seeds.txt");
+  std::map<std::string, std::uint64_t> seeds;
+  for (std::string name; file >> name;) file >> seeds[name];
+  return seeds;
+}
+
+TEST_CASE("every seeded bug is found") {
+  const auto pinned = pinned_seeds();
+  INFO("tests/sim/pin-seeds updates the pinned seeds");
+  CHECK(pinned.size() == seeded_bugs().size());
   for (const SeededBug& seeded_bug : seeded_bugs()) {
-    if (seeded_bug.most_seeds > kQuick || killed == kFew) continue;
     INFO("seeded bug " << seeded_bug.name << ": " << seeded_bug.story);
+    const auto seed = pinned.find(std::string(seeded_bug.name));
+    REQUIRE(seed != pinned.end());
+    if (try_seed(seeded_bug, seed->second)) continue;
+    // A change to the simulated code can change what happens in the world of a seed.
+    WARN("the pinned seed of " << seeded_bug.name << " is outdated, which makes this test slow");
     CHECK(hunt(seeded_bug).has_value());
-    ++killed;
   }
-  CHECK(killed > 0);
 }
 
 /// What is compiled into a program.
