@@ -70,10 +70,10 @@ class Verdict(unittest.TestCase):
         self.assertEqual(status, 0)
         self.assertIn("keep that with", said)
 
-    def test_another_compiler_s_figures_are_not_compared(self):
+    def test_the_baseline_applies_to_another_compiler(self):
         with mock.patch.object(count, "compiler", lambda: "clang 9"):
-            status, said = self.run_main()
-        self.assertEqual(status, count.SKIPPED)
+            status, said = self.run_main(counts=[(1300, 500)] * 3)
+        self.assertEqual(status, 1)
         self.assertIn("GCC 1", said)
         self.assertIn("clang 9", said)
 
