@@ -35,7 +35,7 @@ OWN_INCLUDE = re.compile(r'^#include (?:"|<(?=holdfast/))([^>"]+)', re.M)
 BATCH_BYTES = 1_200_000
 # The headers of tests/storage reuse names of other tests.
 OWN_BATCHES = ("tests/storage",)
-CHECKED_ALONE = 25  # how many of the most recently changed sources
+CHECKED_ALONE = 25  # how many of the most recently changed sources, and of the headers
 
 
 def definitions(name):
@@ -81,12 +81,12 @@ class Tree:
             size += added
         return batches
 
-    def recently_changed(self):
-        """The sources that were changed last, uncommitted changes first. Empty outside a git checkout."""
+    def recently_changed(self, candidates):
+        """The candidates that were changed last, uncommitted changes first. Empty outside a git checkout."""
         names = []
         for words in (["ls-files", "--modified", "--others", "--exclude-standard"], ["log", "--max-count=100", "--name-only", "--format="]):
             names += subprocess.run(["git", *words], cwd=self.root, capture_output=True, text=True).stdout.splitlines()
-        return [name for name in dict.fromkeys(names) if name.endswith(".cc") and name in self.wanted][:CHECKED_ALONE]
+        return [name for name in dict.fromkeys(names) if name in candidates][:CHECKED_ALONE]
 
     def lone_headers(self):
         """Headers that none of our files includes before other headers of ours: nothing else shows that they include all they need."""
@@ -148,9 +148,10 @@ def read_all(root, build, prefixes=()):
         precompiled = pool.submit(clang.precompile)
         runs = [pool.submit(clang.read, True, batch) for batch in tree.batches(tidy=True)]
         precompiled.result()
-        plain = tree.batches(tidy=False) + [[header] for header in tree.lone_headers()]
+        headers, sources = tree.lone_headers(), [name for name in tree.wanted if name.endswith(".cc")]
+        plain = tree.batches(tidy=False) + [[header] for header in tree.recently_changed(headers) or headers[:CHECKED_ALONE]]
         runs += [pool.submit(clang.read, False, batch) for batch in plain]
-        runs += [pool.submit(clang.read_alone, name) for name in tree.recently_changed()]
+        runs += [pool.submit(clang.read_alone, name) for name in tree.recently_changed(sources)]
     return "".join(dict.fromkeys(run.result() for run in runs))
 
 
