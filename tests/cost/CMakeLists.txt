@@ -9,5 +9,5 @@ add_test(NAME "cost: a put and a get take no more instructions than they did"
          COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/count.py ${skipped})
 set_tests_properties(
   "cost: a put and a get take no more instructions than they did"
-  PROPERTIES LABELS cost TIMEOUT 450 RUN_SERIAL ON SKIP_RETURN_CODE 77
+  PROPERTIES LABELS cost TIMEOUT 900 RUN_SERIAL ON SKIP_RETURN_CODE 77
              ENVIRONMENT "HOLDFAST_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")

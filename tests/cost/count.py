@@ -15,6 +15,7 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import statistics
 import subprocess
 import sys
@@ -25,7 +26,7 @@ os.environ.setdefault("HOLDFAST_BIN", str(TOP / "build" / "release" / "bin"))
 sys.path.insert(0, str(HERE.parent / "cluster"))
 
 from cluster import BIN, eventually  # noqa: E402 (it reads HOLDFAST_BIN)
-from with_users import WithUsers  # noqa: E402
+from with_users import WithUsers, bearer, request  # noqa: E402
 
 BASELINE = HERE / "baseline.json"
 RENEW = "tests/cost/count.py --renew"
@@ -57,6 +58,7 @@ class CountedCluster(WithUsers):
     """Three members, each under valgrind. Any may lead."""
 
     counting = False
+    as_root = None
 
     def __init__(self, members, users=False, options=()):
         super().__init__(members, options=options)
@@ -83,6 +85,7 @@ class CountedCluster(WithUsers):
         self.ok("role", "grant", "shared", "read", "keys:/all/", "services:")
         self.ok("user", "grant", "writer", "shared")
         self.enable()
+        self.as_root = bearer(pathlib.Path(self.variables["HOLDFAST_TOKEN_FILE"]))
         self.variables = {"HOLDFAST_TOKEN_FILE": str(self.log_in("writer"))}
 
     def server_words(self, name):
@@ -91,9 +94,9 @@ class CountedCluster(WithUsers):
         # Few heartbeats, and no elections but the first, which n1 repeats if several stood in it: the slower the machine, the
         # more of them there would be to count.
         patience = "3s" if name == "n1" else "60s"
-        # The only checkpoint is the one at shutdown. Each periodic checkpoint would add 4% to a put.
+        # The only checkpoint is at the end of a run. Each periodic checkpoint would add 4% to a put.
         return ["valgrind", "--tool=callgrind", "--callgrind-out-file=/dev/null", *super().server_words(name),
-                "--election-timeout", patience, "--heartbeat-interval", "500ms", "--checkpoint-interval", "1h"]
+                "--election-timeout", patience, "--heartbeat-interval", "500ms", "--checkpoint-interval", "1h", "--slow", "1m"]
 
     def await_ready(self, name):
         def ready():
@@ -112,9 +115,16 @@ class CountedCluster(WithUsers):
         assert done.returncode == 0, done
 
     def instructions(self):
-        """Ends the members. Returns: what each of them has executed from its start to its end, by name."""
+        """Ends the members. Returns: what each of them has executed from its start to its end, by name.
+
+        A graceful shutdown would make the count depend on the machine, because it has a time limit for its checkpoint."""
+        for name in self.names:
+            # The read waits for the last write. The second checkpoint writes the keys that the first one has left.
+            for method, body in (("kv/range", {"key": "AA=="}), ("maintenance/defragment", {}), ("maintenance/defragment", {})):
+                with request(self.endpoint(name), f"/v3/{method}", body, self.as_root) as response:
+                    assert response.status == 200, response.read()
         for server in self.servers.values():
-            server.terminate()
+            server.send_signal(signal.SIGALRM)  # fatal, but unlike SIGKILL it lets valgrind report
         for server in self.servers.values():
             server.wait(60)
         return {name: int(re.search(r"Collected : (\d+)", self.log(name)).group(1)) for name in self.names}
@@ -136,8 +146,8 @@ def run(loads, users=False, options=()):
 
 
 def count():
-    """Returns: the instructions per operation. A run with only one burst is subtracted from each run, which removes the cost of startup,
-    shutdown and the first burst. Users change that cost, so they have their own short run."""
+    """Returns: the instructions per operation. A run with only one burst is subtracted from each run, which removes the cost of startup
+    and the first burst. Users change that cost, so they have their own short run."""
     first, puts, gets = ("put", BURST), ("put", PUTS), ("get", GETS)
     # One after the other: members that wait for a core tear their bursts, and miss their timeouts.
     bare, written, read, by_user = run([first]), run([first, puts]), run([first, gets]), run([first, puts], users=True)
