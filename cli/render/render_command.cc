@@ -356,8 +356,8 @@ void add_render_command(CLI::App& app, Chosen& chosen) {
       "The --check and --reload commands run in /bin/sh. The --check command finds the path of the new file "
       "in $HOLDFAST_CANDIDATE. While it runs, FILE still has the old content.");
   command
-      ->add_option("TEMPLATE:FILE", arguments->pairs,
-                   "Template and the file to write. With --once, a FILE of - is standard output")
+      ->add_option("TARGET", arguments->pairs,
+                   "TEMPLATE:FILE. Renders TEMPLATE into FILE. With --once, a FILE of - is standard output")
       ->required();
   command->add_option("--reload", arguments->reload, "Command to run after files are replaced")
       ->type_name("COMMAND");
