@@ -27,6 +27,8 @@ find_program(HOLDFAST_CCACHE ccache)
 if(HOLDFAST_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_CURRENT_LIST_DIR}/ccache.sh ${HOLDFAST_CCACHE} ${PROJECT_SOURCE_DIR})
 endif()
+# With relative paths in __FILE__, clones in different directories share the cache.
+add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 # GCC spends a seventh of its time on garbage collection. Postponing it takes up to a third more memory, so it is
 # postponed only if each of Ninja's jobs can have 3 GiB.
 cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)

@@ -16,6 +16,10 @@ function(holdfast_precompiled_header name)
     # ccache needs -fpch-preprocess, and -Wpedantic changes a predefined macro.
     # GCC does not treat precompiled KJ headers as system headers, and warns about them.
     target_compile_options(${target} PUBLIC ${ARG_OPTIONS} -fpch-preprocess -Wpedantic -Wno-array-bounds)
+    if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13 AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+      # -O2 implies these options, so targets with a lower level could not use the header without them.
+      target_compile_options(${target} PUBLIC -munroll-only-small-loops -mvzeroupper)
+    endif()
   else()
     target_compile_options(${target} PUBLIC ${ARG_OPTIONS} "SHELL:-Xclang -fno-pch-timestamp")
   endif()
