@@ -30,13 +30,16 @@ constexpr milliseconds kMaxHandlerTime{2};
 // faster than KJ runs them, and every request waits behind the backlog.
 constexpr milliseconds kCatchUpTime{8};
 
-// Static objects are destroyed in reverse order of construction. asio's error categories must outlive a
+// Static objects are destroyed in reverse order of construction. The libraries' static objects must outlive a
 // global Client, whose event loop runs until its destructor ends, so they are constructed before all globals.
-[[gnu::constructor(101)]] void construct_error_categories() {
+[[gnu::constructor(101)]] void construct_library_statics() {
   asio::error::get_system_category();
   asio::error::get_netdb_category();
   asio::error::get_addrinfo_category();
   asio::error::get_misc_category();
+  // KJ 1.x has one static node for each of these promises.
+  const kj::Promise<void> promises[] = {kj::NEVER_DONE, kj::READY_NOW, kj::evalLater([] {}),
+                                        kj::evalLast([] {})};
 }
 
 kj::TimePoint steady_now() {
