@@ -11,7 +11,7 @@ import time
 import unittest
 
 from bulk import grant_leases
-from cluster import Cluster, eventually, has_sanitizer
+from cluster import BIN, Cluster, eventually, has_sanitizer
 from http2_client import Http2
 from stalled_clients import connect, http1_request
 
@@ -133,11 +133,13 @@ class Waiting(unittest.TestCase):
         self.assertEqual({self.client.json(stream)["entries"][0]["value"] for stream in streams[1::2]}, {"green"})
 
     @unittest.skipIf(has_sanitizer(), "a sanitizer adds memory to every allocation")
-    def test_a_parked_poll_takes_about_16_kib_at_most(self):
+    def test_a_parked_poll_takes_its_documented_memory(self):
+        # KJ 1.x allocates at least 1 KiB for each chain of promises.
+        kib = 16 if b"libkj-async-0." in (BIN / "holdfastd").read_bytes() else 22
         for path in self.polls:
             with self.subTest(path):
                 before = self.resident_kib()
                 for _ in range(POLLS):
                     self.park(path)
                 self.cluster.ok("get", "color")
-                self.assertLess((self.resident_kib() - before) / POLLS, 18)  # the margin is for memory that does not grow per poll
+                self.assertLess((self.resident_kib() - before) / POLLS, kib + 2)  # the margin is for memory that does not grow per poll
