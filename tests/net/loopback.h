@@ -28,7 +28,8 @@ constexpr milliseconds kSoon{5000};  // a bound that only a broken test reaches
 
 /// Runs the loop until `done` says so; fails the test if it never does.
 inline void run_until(EventLoop& loop, const std::function<bool()>& done) {
-  const Instant give_up = loop.now() + kSoon;
+  // Some tests need seconds of CPU time under the sanitizers, and other tests run alongside them.
+  const Instant give_up = loop.now() + std::chrono::minutes(1);
   while (!done()) {
     if (loop.now() > give_up) {
       FAIL("what the test waits for never came");
