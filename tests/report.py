@@ -15,6 +15,8 @@ from xml.etree import ElementTree
 
 EXPECTED_SKIPS = pathlib.Path(__file__).with_name("expected_skips.txt")
 FAILURE_OUTPUT = re.compile(r": FAILED:$|^FAILED \(|^SUMMARY: \w+Sanitizer", re.M)
+FAILURE_START = re.compile(r": FAILED:$|^(FAIL|ERROR): |ERROR: \w+Sanitizer")
+EXCERPT_LINES = 18
 TRUNCATED_OUTPUT = "test output was removed since it exceeds the threshold"
 
 
@@ -22,6 +24,7 @@ class Test(NamedTuple):
     name: str
     result: str  # passed, failed or skipped
     skips: list[str]  # "TEST: CASE: REASON" for each skipped case
+    output: str
 
 
 def result_of(test: ElementTree.Element, output: str) -> str:
@@ -46,7 +49,7 @@ def read_test(test: ElementTree.Element) -> Test:
     if result == "passed" and TRUNCATED_OUTPUT in output:
         skips.append("ctest truncated the output, which may hide skipped cases: raise --test-output-size-passed")
     own_case = name.partition(": ")[2] + ": "  # A Catch2 test is already named after its only case.
-    return Test(name, result, [f"{name}: {skip.removeprefix(own_case)}" for skip in dict.fromkeys(skips)])
+    return Test(name, result, [f"{name}: {skip.removeprefix(own_case)}" for skip in dict.fromkeys(skips)], output)
 
 
 def unexpected(skips: list[str], expected: pathlib.Path) -> list[str]:
@@ -57,6 +60,15 @@ def unexpected(skips: list[str], expected: pathlib.Path) -> list[str]:
 def print_list(title: str, lines: list[str]) -> None:
     if lines:
         print(f"{title}:", *sorted(lines), sep="\n  ", end="\n\n")
+
+
+def print_failures(tests: list[Test]) -> None:
+    """Repeats the cause of the first failures, because a CI system may show only the end of a long log."""
+    for test in [test for test in tests if test.result == "failed"][:3]:
+        lines = [line[:200] for line in test.output.splitlines() if line.strip()]
+        start = next((at for at, line in enumerate(lines) if FAILURE_START.search(line)), -EXCERPT_LINES)
+        if lines:
+            print(f"From the output of {test.name}:", *lines[start:][:EXCERPT_LINES], sep="\n  ", end="\n\n")
 
 
 def main() -> int:
@@ -82,6 +94,7 @@ def main() -> int:
 
     print_list("Skipped tests", [skip for test in tests if test.result == "skipped" for skip in test.skips])
     print_list("Skipped cases of tests that ran", [skip for test in tests if test.result != "skipped" for skip in test.skips])
+    print_failures(tests)
     print_list("Failed tests", [test.name for test in tests if test.result == "failed"])
     print_list("Errors", errors)
     counts = collections.Counter(test.result for test in tests)
