@@ -11,3 +11,8 @@ if(CMAKE_BINARY_DIR STREQUAL "${CMAKE_SOURCE_DIR}/build/release")
   add_test(NAME "cluster: quickstart" COMMAND ${CMAKE_SOURCE_DIR}/scripts/quickstart)
   set_tests_properties("cluster: quickstart" PROPERTIES LABELS cluster TIMEOUT 180 RUN_SERIAL ON)
 endif()
+
+add_library(fault_shim MODULE fault_shim.cc)
+set_target_properties(fault_shim PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+target_compile_options(fault_shim PRIVATE -fno-sanitize=all -fvisibility=default)
+target_link_options(fault_shim PRIVATE -fno-sanitize=all)

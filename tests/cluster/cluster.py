@@ -216,6 +216,9 @@ class Cluster:
             words += ["--cluster", members, "--cluster-token", self.token]
         return [str(word) for word in words]
 
+    def server_environment(self, name):
+        return os.environ
+
     def log_path(self, name):
         return self.dir / f"{name}.log"
 
@@ -226,7 +229,8 @@ class Cluster:
     def start(self, name):
         """Starts a member with the options it always has; its log begins anew."""
         with open(self.log_path(name), "wb") as log:
-            self.servers[name] = subprocess.Popen(self.server_words(name), stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.servers[name] = subprocess.Popen(self.server_words(name), stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                                  env=self.server_environment(name))
 
     def await_ready(self, name):
         def ready():

@@ -26,6 +26,7 @@ os.environ.setdefault("HOLDFAST_BIN", str(TOP / "build" / "release" / "bin"))
 sys.path.insert(0, str(HERE.parent / "cluster"))
 
 from cluster import BIN, eventually  # noqa: E402 (it reads HOLDFAST_BIN)
+from faults import Faulty  # noqa: E402
 from with_users import WithUsers, bearer, request  # noqa: E402
 
 BASELINE = HERE / "baseline.json"
@@ -54,7 +55,7 @@ class Cannot(Exception):
     """There is nothing to compare, and why."""
 
 
-class CountedCluster(WithUsers):
+class CountedCluster(WithUsers, Faulty):
     """Three members, each under valgrind. Any may lead."""
 
     counting = False
@@ -76,7 +77,16 @@ class CountedCluster(WithUsers):
         for server in self.servers.values():
             server.wait(60)
         self.counting = True
-        return super().__enter__()
+        super().__enter__()
+        self.on_all_members("kv/range", {"key": "AA=="})
+        # Under valgrind, the event loop's time limits would split the bursts, more often on a slower machine.
+        self.slow_down_time()
+        return self
+
+    def on_all_members(self, method, body):
+        for name in self.names:
+            with request(self.endpoint(name), f"/v3/{method}", body, self.as_root) as response:
+                assert response.status == 200, response.read()
 
     def log_in_writer(self):
         """A usual user: not root, with two roles, and the right that it needs is not its first."""
@@ -110,7 +120,7 @@ class CountedCluster(WithUsers):
 
     def load(self, leader, operation, total):
         command = [BIN / "holdfast-bench", operation, "--endpoints", self.endpoint(leader), "--connections", "1",
-                   "--in-flight", str(BURST), "--total", str(total)]
+                   "--in-flight", str(BURST), "--bursts", "--total", str(total)]
         done = subprocess.run(command, capture_output=True, timeout=120, check=False, env=self.environment())
         assert done.returncode == 0, done
 
@@ -118,11 +128,9 @@ class CountedCluster(WithUsers):
         """Ends the members. Returns: what each of them has executed from its start to its end, by name.
 
         A graceful shutdown would make the count depend on the machine, because it has a time limit for its checkpoint."""
-        for name in self.names:
-            # The read waits for the last write. The second checkpoint writes the keys that the first one has left.
-            for method, body in (("kv/range", {"key": "AA=="}), ("maintenance/defragment", {}), ("maintenance/defragment", {})):
-                with request(self.endpoint(name), f"/v3/{method}", body, self.as_root) as response:
-                    assert response.status == 200, response.read()
+        self.on_all_members("kv/range", {"key": "AA=="})  # waits for the last write
+        for _ in range(2):  # The second checkpoint writes the keys that the first one has left.
+            self.on_all_members("maintenance/defragment", {})
         for server in self.servers.values():
             server.send_signal(signal.SIGALRM)  # fatal, but unlike SIGKILL it lets valgrind report
         for server in self.servers.values():
@@ -226,9 +234,7 @@ def compare():
         again = count()
         counted = {name: min(counted[name], again[name]) for name in counted}
         lines, grown = verdict(baseline["instructions"], counted)
-        if costly:
-            # The machine's speed drifts, so one low count of a plain put must not outweigh a later measurement.
-            feature_lines, costly = min(map(verdict_on_features, (counted, again)), key=lambda result: len(result[1]))
+        feature_lines, costly = verdict_on_features(counted)
     print(*lines, *feature_lines, *costly, sep="\n")
     print(f"a lock and unlock costs {lock_in_puts(counted):.2f} puts, and the limit is {LOCK_IN_PUTS}")
     if grown:

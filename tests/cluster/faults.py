@@ -1,0 +1,39 @@
+"""Members with slow disks and wrong clocks. fault_shim.cc implements the faults."""
+import os
+import struct
+import time
+
+from cluster import BIN, Cluster
+
+FIELDS = ("sync_time", "wall_offset", "slow_since")
+HUNG = 3600  # the time of a sync that does not return during a test
+
+
+class Faulty(Cluster):
+    def fault_file(self, name):
+        path = self.dir / f"{name}.faults"
+        if not path.exists():
+            path.write_bytes(bytes(8 * len(FIELDS)))
+        return path
+
+    def server_environment(self, name):
+        return os.environ | {"LD_PRELOAD": str(BIN / "libfault_shim.so"), "FAULT_FILE": str(self.fault_file(name)),
+                             "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+
+    def set_fault(self, field, seconds, names):
+        """Without names, the fault applies to all members."""
+        for name in names or self.names:
+            with open(self.fault_file(name), "r+b") as file:
+                os.pwrite(file.fileno(), struct.pack("q", round(seconds * 1e9)), 8 * FIELDS.index(field))
+
+    def set_sync_time(self, seconds, *names):
+        self.set_fault("sync_time", seconds, names)
+
+    def set_clock_offset(self, seconds, *names):
+        self.set_fault("wall_offset", seconds, names)
+
+    def slow_down_time(self):
+        """The change starts in the future, because a member must never see its monotonic clock go back."""
+        lead = 0.3
+        self.set_fault("slow_since", time.monotonic() + lead, ())
+        time.sleep(lead)
