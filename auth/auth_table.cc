@@ -290,6 +290,23 @@ void AuthTable::forget_ended_tokens(WallTime now) {
   }
 }
 
+void AuthTable::correct_time(WallTime wrong, WallTime right, ClusterTime now) {
+  const milliseconds error = wrong - right;
+  const std::vector tokens(by_expiry_.begin(), by_expiry_.end());
+  for (const auto& [ends, hash] : tokens) {
+    AccessToken token = tokens_.at(hash);
+    if (token.ends_cluster == ClusterTime(0)) {
+      // Without a record of its TTL, a token is attributed to the time that its expiry is closer to.
+      if (ends < right + error / 2) continue;
+      token.ends -= error;
+    } else {
+      token.ends = right + (token.ends_cluster - now);
+      if (ends <= token.ends + kMaxClockSkew) continue;
+    }
+    ends <= wrong ? end_token(hash) : add_token(hash, token);
+  }
+}
+
 void AuthTable::load(Mode mode, std::uint64_t revision) {
   mode_ = mode;
   revision_ = revision;

@@ -61,11 +61,16 @@ struct User {
 
 using Rights = std::vector<Right>;  ///< of a role: sorted, one for each range
 
+/// Wall clocks that differ by no more than this agree.
+constexpr milliseconds kMaxClockSkew{2000};
+
 /// What stands for a user in calls. It is kept by its hash.
 struct AccessToken {
   UserId user;
   LeaseId lease = {};  ///< of a login, which ends with it
   WallTime ends{0};    ///< of one without a lease
+  /// The same in cluster time, which never runs fast and so limits the remaining time. Zero: not known.
+  ClusterTime ends_cluster{0};
 };
 
 class AuthTable {
@@ -90,6 +95,9 @@ class AuthTable {
   Result<void> revoke_token(const std::string& user, std::string_view id);
   void end_lease(LeaseId lease);
   void forget_ended_tokens(WallTime now);
+  /// The wall time goes back from `wrong` to `right`. Shortens the tokens that were issued at a wrong time,
+  /// and removes those among them that had expired.
+  void correct_time(WallTime wrong, WallTime right, ClusterTime now);
 
   Mode mode() const { return mode_; }
   /// Grows with every Change.

@@ -57,6 +57,26 @@ groups:
           summary: "{{ $labels.instance }} has dropped lines of its audit log"
           description: "The member's log line with event=audit_log_dropping has the reason."
 
+      - alert: HoldfastLogLinesDropped
+        expr: increase(holdfast_log_dropped_lines_total{job="holdfast"}[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has dropped lines of its server log; check the log collector"
+
+      - alert: HoldfastStorageDamaged
+        expr: holdfast_storage_damaged{job="holdfast"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "the {{ $labels.kind }} of {{ $labels.instance }} is damaged"
+          description: "The member may be unable to restart. docs/operating/runbook.md explains how to recover."
+
+      - alert: HoldfastClockSkew
+        expr: abs(holdfast_clock_skew_seconds{job="holdfast"}) > 2
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
+
       - alert: HoldfastDiskFillsUp
         expr: |
           etcd_mvcc_db_total_size_in_bytes{job="holdfast"} > 0.9 * etcd_server_quota_backend_bytes{job="holdfast"}

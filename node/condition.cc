@@ -1,11 +1,12 @@
 #include "node/condition.h"
+#include "base/text.h"
 
 namespace holdfast::node {
 
 namespace {
 
-// A member that was started, or is under heavy load, catches up within moments.
-constexpr Duration kTolerableLag = std::chrono::seconds(3);
+// On slow disks, an entry waits for the sync in progress and then for its own.
+constexpr Duration kTolerableLag = std::chrono::seconds(5);
 
 std::string seconds(Duration time) {
   return std::to_string(std::chrono::duration_cast<std::chrono::seconds>(time).count()) + " s";
@@ -16,7 +17,7 @@ std::string entries(std::uint64_t count) {
 }
 
 Condition no_leader(const Facts& facts) {
-  std::string reason = "has had no leader for " + seconds(*facts.leaderless);
+  std::string reason = "has had no leader for " + seconds(*facts.freshness.leaderless);
   if (facts.others > 0) {
     reason += "; it can reach " + std::to_string(facts.reached) + " of " + std::to_string(facts.others) +
               " other members";
@@ -52,6 +53,17 @@ std::string older_copy_reason(bool is_only_voter) {
          "has that write";
 }
 
+std::string in_doubt_reason(const Facts& facts) {
+  const std::string awaited = facts.unsurveyed_voters.empty() ? "the member with the newest log"
+                                                              : joined(facts.unsurveyed_voters, ", ");
+  return "the last write to its log was torn or damaged, so it may have forgotten an acknowledged write; it "
+         "waits for a leader or for " +
+         awaited +
+         "; start all absent members, and upgrade those older than 0.5.0. If a member is permanently lost, "
+         "start this member once with "
+         "--accept-older-copy, which can erase that write";
+}
+
 std::vector<Condition> conditions_of(const Facts& facts) {
   std::vector<Condition> found;
   if (facts.stopping) found.push_back({"stopping", "is shutting down"});
@@ -68,23 +80,25 @@ std::vector<Condition> conditions_of(const Facts& facts) {
   if (facts.rolled_back) {
     found.push_back({std::string(kOlderCopy), older_copy_reason(facts.is_only_voter)});
   }
-  if (facts.leaderless && facts.has_membership) found.push_back(no_leader(facts));
+  if (facts.in_doubt) found.push_back({"in_doubt", in_doubt_reason(facts)});
+  if (facts.freshness.leaderless && facts.has_membership) found.push_back(no_leader(facts));
   if (facts.space.left != raft::DiskSpace::kEnough) {
     found.push_back(
         {"short_of_space", "rejects writes: only " + std::to_string(facts.space.free_bytes >> 20) +
                                " MiB are free on its data disk, and it needs " +
                                std::to_string(facts.space.threshold_bytes >> 20) + " MiB; free some space"});
   }
-  if (facts.backlog > 0 && facts.backlog_age > kTolerableLag) {
-    if (facts.leads) {
-      found.push_back({"stalled", "is the leader but has committed nothing for " +
-                                      seconds(facts.backlog_age) +
-                                      "; a majority of the members has yet to persist " +
-                                      entries(facts.backlog) + " of its log"});
-    } else {
-      found.push_back({"behind", "lags " + seconds(facts.backlog_age) + " behind the leader, by " +
-                                     entries(facts.backlog)});
-    }
+  if (facts.leads && facts.backlog > 0 && facts.backlog_age > kTolerableLag) {
+    found.push_back({"stalled", "is the leader but has committed nothing for " + seconds(facts.backlog_age) +
+                                    "; a majority of the members has yet to persist " +
+                                    entries(facts.backlog) + " of its log"});
+  }
+  if (!facts.freshness.leaderless && !facts.freshness.has_caught_up) {
+    found.push_back({"behind", "has not caught up with the cluster since it started " +
+                                   seconds(facts.freshness.age) + " ago"});
+  } else if (!facts.freshness.leaderless && facts.freshness.is_behind) {
+    found.push_back({"behind", "was last known to be current " + seconds(facts.freshness.age) +
+                                   " ago; check its disk and its connections to the other members"});
   }
   if (facts.disputed) {
     found.push_back({"state_disputed",

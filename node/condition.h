@@ -8,6 +8,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "node/freshness.h"
 #include "node/ports/storage_use.h"
 
 /// What keeps a member from doing its part, decided from facts alone.
@@ -28,13 +29,15 @@ struct Facts {
   bool has_membership = true;  ///< it was founded, or a member of its cluster has reached it
   bool is_member = true;       ///< its membership names it
   std::vector<std::string> awaited_founders = {};  ///< by name: a new cluster waits for them to be new, too
-  bool rolled_back = false;            ///< its data is an older copy of itself, and has not caught up yet
-  bool is_only_voter = false;          ///< by its own log
-  std::optional<Duration> leaderless;  ///< it has heard of no leader for so long
-  std::size_t others = 0;              ///< members besides this one
-  std::size_t reached = 0;             ///< of these, those that it can send to
+  bool rolled_back = false;    ///< its data is an older copy of itself, and has not caught up yet
+  bool is_only_voter = false;  ///< by its own log
+  bool in_doubt = false;       ///< see raft/doubt.h
+  std::vector<std::string> unsurveyed_voters = {};  ///< by name
+  Freshness freshness = {Duration(0), true, false, std::nullopt};
+  std::size_t others = 0;   ///< members besides this one
+  std::size_t reached = 0;  ///< of these, those that it can send to
   bool leads = false;
-  std::uint64_t backlog = 0;  ///< entries that wait here to be applied; at a leader also to be committed
+  std::uint64_t backlog = 0;  ///< a leader's entries that wait to be committed and applied
   Duration backlog_age{0};    ///< how long the oldest of them has waited
   bool disputed = false;      ///< its state differs from others', and no majority has either
   Space space;
@@ -47,6 +50,8 @@ std::vector<Condition> conditions_of(const Facts& facts);
 
 /// For people: what becomes of a member whose data is an older copy, and what helps if nothing does.
 std::string older_copy_reason(bool is_only_voter);
+/// The same for a member in doubt.
+std::string in_doubt_reason(const Facts& facts);
 
 /// How long a member has lagged: the time since it had last applied all that it knew of.
 class Backlog {

@@ -26,8 +26,7 @@ Driver::Driver(const raft::Options& options, raft::Restored restored, Ports port
 ///   if
 ///      it led.
 ///   5. Answers to "do I still lead" come before the entries that they wait for.
-///   6. Committed entries are applied in slices; none waits for the own disk unless a checkpoint is due.
-///   Those
+///   6. Committed entries are applied in slices; none waits for the own disk. Those
 ///      that come along with something to persist, as a follower's do, let the disk begin with that first.
 ///   7. Checkpoints that travel come last: they only ever lead to further inputs.
 void Driver::carry_out(raft::Output output) {
@@ -118,10 +117,7 @@ void Driver::post_slice(void (Loop::*later)(Callback<void()>)) {
   }));
 }
 
-bool Driver::may_apply_next() const {
-  return !held_ && !committed_.empty() &&
-         (!only_durable_ || committed_.front().index <= core_.status().durable);
-}
+bool Driver::may_apply_next() const { return !held_ && !committed_.empty(); }
 
 raft::Output Driver::step(raft::Input input) { return core_.step(ports_.loop.now(), std::move(input)); }
 
@@ -212,11 +208,6 @@ void Driver::send(MemberId to, raft::Body body) {
 
 void Driver::hold_applying(bool on) {
   held_ = on;
-  post_slice();
-}
-
-void Driver::apply_only_durable(bool on) {
-  only_durable_ = on;
   post_slice();
 }
 

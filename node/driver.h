@@ -79,8 +79,6 @@ class Driver {
   /// Also tells the log store. Does nothing if it was compacted further already.
   void compact(Index through);
 
-  /// While on, only entries that are durable in the own log are applied: a checkpoint waits for that.
-  void apply_only_durable(bool on);
   /// While on, nothing is applied: the machine is about to be another.
   void hold_applying(bool on);
 
@@ -105,8 +103,10 @@ class Driver {
   }
   std::vector<raft::FollowerStatus> followers() const { return core_.followers(); }
   std::vector<MemberId> awaited_founders() const { return core_.awaited_founders(); }
+  std::vector<MemberId> unsurveyed_voters() const { return core_.unsurveyed_voters(); }
   /// What a checkpoint at that index stands for; nothing if it lies below the log.
   std::optional<raft::Snapshot> snapshot_at(Index index) const;
+  std::optional<Term> term_at(Index index) const { return core_.term_at(index); }
   Index held_by_all() const { return core_.held_by_all(); }
   std::size_t log_bytes() const { return core_.log_bytes(); }
   Index compaction_point(std::size_t bytes, Index limit) const {
@@ -136,7 +136,6 @@ class Driver {
   raft::Core core_;
   std::deque<raft::Entry> committed_;  // not yet applied
   LogTimes log_times_;
-  bool only_durable_ = false;
   bool held_ = false;
   bool applying_ = false;
   bool slice_posted_ = false;

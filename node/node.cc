@@ -60,7 +60,8 @@ WallTime Node::wall_time() const { return impl_->wall_time(); }
 raft::Status Node::status() const { return impl_->status(); }
 const raft::Membership& Node::membership() const { return impl_->membership(); }
 std::optional<LeaderInfo> Node::leader() const { return impl_->leader(); }
-std::optional<Duration> Node::leaderless() const { return impl_->leaderless(); }
+Freshness Node::freshness() const { return impl_->freshness(); }
+milliseconds Node::clock_skew() const { return impl_->clock_skew(); }
 std::vector<std::string> Node::awaited_founders() const { return impl_->awaited_founders(); }
 std::vector<raft::FollowerStatus> Node::followers() const { return impl_->followers(); }
 bool Node::is_leader() const { return impl_->is_leader(); }

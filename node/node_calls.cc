@@ -104,7 +104,8 @@ void Node::Impl::linearizable_read(Duration timeout, Reads::Ready ready) {
   if (HOLDFAST_SEEDED_BUG(read_without_asking) && is_serving_leader_) return ready({});
   if (stopping_) return ready(fail(stopping_error()));
   const bool can_ask = machine_->feature_level() >= state::level::kFollowersRead;
-  if (!is_leader() && (!can_ask || !known_leader_ || leader_is_silent())) return ready(fail(not_leader()));
+  if (!is_leader() && (!can_ask || !contact_.leader() || leader_is_silent()))
+    return ready(fail(not_leader()));
   reads_.add(deadline_of(timeout), std::move(ready));
   post_flush();
   settle();
@@ -155,8 +156,7 @@ void Node::Impl::when_leader_known(Duration timeout, LeaderWaiters::Done done) {
 /// It may only be slow, and elections wait longer; but what is passed on to it now may wait for nothing, and
 /// then its caller cannot know what became of it. Whoever waits here learns of the next leader at once.
 bool Node::Impl::leader_is_silent() const {
-  return known_leader_ != options_.raft.self &&
-         now() - leader_heard_ > kSilentHeartbeats * options_.raft.heartbeat_interval;
+  return contact_.silence(now()) > kSilentHeartbeats * options_.raft.heartbeat_interval;
 }
 
 void Node::Impl::tell_leader() {
@@ -192,8 +192,8 @@ ClusterTime Node::Impl::cluster_time() const {
 }
 
 WallTime Node::Impl::wall_time() const {
-  const bool has_one = options_.wall_clock && machine_->feature_level() >= state::level::kSecondRelease;
-  return has_one ? options_.wall_clock() : WallTime(0);
+  return machine_->feature_level() >= state::level::kSecondRelease ? wall_clock_.at(ports_.loop.recent())
+                                                                   : WallTime(0);
 }
 
 void Node::Impl::write_checkpoint(Callback<void()> durable) {
@@ -256,17 +256,6 @@ Held Node::Impl::held() const {
   return held;
 }
 
-Index Node::Impl::last_known() const {
-  return is_leader() ? driver_.status().last : std::max(leader_commit_, machine_->applied());
-}
-
-/// A leader that is known and silent counts once an election is due.
-std::optional<Duration> Node::Impl::leaderless() const {
-  if (!known_leader_) return now() - leaderless_since_;
-  const Duration silent = known_leader_ == options_.raft.self ? Duration(0) : now() - leader_heard_;
-  return silent > options_.raft.election_timeout ? std::optional(silent) : std::nullopt;
-}
-
 Facts Node::Impl::facts() const {
   const raft::Membership& membership = driver_.membership();
   const std::vector<MemberId> everybody = raft::all_members(membership);
@@ -278,14 +267,16 @@ Facts Node::Impl::facts() const {
   facts.rolled_back = driver_.status().rolled_back;
   facts.is_only_voter = !membership.is_joint() && membership.voters.size() == 1 &&
                         raft::is_voter(membership, options_.raft.self);
-  facts.leaderless = leaderless();
+  facts.in_doubt = driver_.status().in_doubt;
+  facts.unsurveyed_voters = names(driver_.unsurveyed_voters());
+  facts.freshness = freshness();
   for (const MemberId member : everybody) {
     if (member == options_.raft.self) continue;
     ++facts.others;
     if (reaches(member)) ++facts.reached;
   }
   facts.leads = is_leader();
-  facts.backlog = last_known().value() - machine_->applied().value();
+  facts.backlog = driver_.status().last.value() - machine_->applied().value();
   facts.backlog_age = backlog_.age(machine_->applied(), now());
   facts.disputed = disputed_ && disputed_ == comparison_.own().index;
   facts.space = space_;

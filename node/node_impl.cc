@@ -88,9 +88,13 @@ Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
       announced_level_(options_.hold_feature_level ? state::held_level(machine->feature_level())
                                                    : options_.feature_level),
       machine_(std::move(machine)),
+      wall_clock_(
+          options_, *machine_, ports.logging,
+          [this]() -> const raft::Membership& { return driver_.membership(); },
+          [this](MemberId to, raft::ClockReading reading) { driver_.send(to, reading); }),
       proposals_([this](const std::vector<LeaseId>& leases) { ends_decided(leases); }, options_.bounds),
       memory_(options_.name, options_.bounds.memory, *machine_, ports.logging),
-      first_commands_(*machine_, proposals_, options_.raft.seed, options_.wall_clock),
+      first_commands_(*machine_, proposals_, options_.raft.seed, [this] { return wall_clock_.at(now()); }),
       keep_alives_(lease_clock_, counters_.leases_renewed),
       duties_(
           *machine_, lease_clock_, cluster_clock_,
@@ -98,7 +102,7 @@ Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
           [this](state::Operation operation, Callback<void()> settled) {
             propose_duty(std::move(operation), std::move(settled));
           },
-          options_.history, options_.wall_clock),
+          options_.history, [this] { return wall_clock_.at(now()); }),
       founding_wait_(duties_),
       watches_(*machine_, ports.checkpoint_store, ports.loop, options_.bounds),
       past_reads_(*machine_, ports.checkpoint_store, ports.loop),
@@ -132,7 +136,7 @@ void Node::Impl::log_feature_level() {
 
 void Node::Impl::start() {
   started_ = true;
-  leaderless_since_ = now();
+  contact_.start(now());
   log_feature_level();
   checkpointer_.start();
   past_reads_.index().start();
@@ -145,6 +149,12 @@ void Node::Impl::on_alarm() {
   driver_.tick_if_due();
   proposals_.expire(now());
   reads_.expire(now());
+  if (is_leader()) contact_.heard(now());
+  if (is_leader() && !driver_.status().own_term_committed) contact_.leader_is_starting(now());
+  if (next_probe() <= now()) driver_.confirm_leadership(reads_.ask(now()));
+  wall_clock_.run(now());
+  if (const auto right = may_do_duties() ? wall_clock_.take_correction(now()) : std::nullopt)
+    propose_duty(state::CorrectWallTime{*right}, [] {});
   if (reads_.can_ask(now())) post_flush();
   keep_alives_.expire(now());
   leader_waiters_.expire(now());
@@ -154,18 +164,20 @@ void Node::Impl::on_alarm() {
   if (retries_flush()) post_flush();
   check_memory();
   if (sender_.due() <= now()) look_at_followers();
+  hand_over_for_damage();
   if (hand_over_again_ <= now()) hand_over_for_space();
   tell_why_it_waits();
   if (std::min(handing_over_until_, answering_until_) <= now()) finish_stopping();
-  if (founding_wait_.expire(now()) && may_read()) reads_.applied(machine_->applied());
+  if (founding_wait_.expire(now())) serve_reads();
   settle();
 }
 
 void Node::Impl::receive(raft::Message message) {
-  if (message.from == known_leader_) {
-    leader_heard_ = now();
+  if (const auto* reading = std::get_if<raft::ClockReading>(&message.body))
+    return wall_clock_.receive(message.from, *reading, now());
+  if (message.from == contact_.leader()) {
+    contact_.heard(now());
     if (const auto* append = std::get_if<raft::AppendEntries>(&message.body)) {
-      leader_commit_ = append->commit;
       // The leader treats dropped entries as lost, and sends them again after a heartbeat.
       if (!append->entries.empty() &&
           is_log_full(checkpointer_, driver_, options_.bounds, machine_->applied()))
@@ -175,6 +187,10 @@ void Node::Impl::receive(raft::Message message) {
   if (const auto* digest = std::get_if<raft::StateDigest>(&message.body)) {
     return digest_received(message.from, *digest);
   }
+  if (const auto* append = std::get_if<raft::AppendEntries>(&message.body);
+      append && message.term >= term_ &&
+      driver_.term_at(append->commit).value_or(message.term) < message.term)
+    contact_.leader_is_starting(now());
   driver_.receive(std::move(message));
   tell_leader();
   // An acknowledgement may be what a checkpoint was sent for.
@@ -189,6 +205,7 @@ void Node::Impl::peer_connected(MemberId member, std::string client_endpoint, ra
   duties_.member_reached(member, std::move(client_endpoint), feature_level);
   driver_.peer_connected(member, std::move(info));
   sender_.connected(now(), member);
+  wall_clock_.peer_connected(member, feature_level, now());
   tell_leader();
   settle();
 }
@@ -196,6 +213,7 @@ void Node::Impl::peer_connected(MemberId member, std::string client_endpoint, ra
 void Node::Impl::peer_lost(MemberId member) {
   reached_.erase(member);
   duties_.member_lost(member);
+  wall_clock_.peer_lost(member);
   driver_.peer_lost(member);
   settle();
 }
@@ -211,13 +229,12 @@ void Node::Impl::role_changed(const raft::RoleChanged& change) {
   if (led && (!leads || change.term != term_)) stop_leading();
   role_ = change.role;
   term_ = change.term;
-  if (known_leader_ && !change.leader) leaderless_since_ = now();
   if (change.leader && change.leader != last_leader_) {
     last_leader_ = change.leader;
     counters_.leader_changes.add();
   }
-  known_leader_ = change.leader;
-  leader_heard_ = now();
+  contact_.leader_changed(change.leader, now());
+  if (leads) contact_.leader_is_starting(now());
   tell_leader();
   if (stopping_ && led && !leads) {
     ports_.loop.post(lifetime_.guard([this] { answer_the_last(); }));
@@ -226,7 +243,7 @@ void Node::Impl::role_changed(const raft::RoleChanged& change) {
 
 void Node::Impl::leadership_confirmed(std::uint64_t id, Index read_index) {
   reads_.confirmed(now(), id, read_index);
-  if (may_read()) reads_.applied(machine_->applied());
+  serve_reads();
   if (reads_.can_ask(now())) post_flush();
 }
 
@@ -236,6 +253,18 @@ bool Node::Impl::may_read() const {
   if (machine_->backup_made() != 0 && !HOLDFAST_SEEDED_BUG(read_the_state_of_a_backup)) return false;
   if (is_founding()) return false;
   return is_serving_leader_ || role_ != raft::Role::kLeader || HOLDFAST_SEEDED_BUG(read_before_the_no_op);
+}
+
+void Node::Impl::serve_reads() {
+  if (!may_read()) return;
+  if (const std::optional<Instant> asked_at = reads_.applied(machine_->applied()))
+    contact_.caught_up(*asked_at);
+}
+
+Instant Node::Impl::next_probe() const {
+  const Instant idle_since = reads_.idle_since();
+  if (idle_since == kNever || !contact_.leader() || stopping_) return kNever;
+  return idle_since + contact_.probe_interval();
 }
 
 Duration Node::Impl::time_to_apply(const raft::Entry& entry) {
@@ -337,7 +366,7 @@ void Node::Impl::publish(const std::vector<state::Event>& events) {
 }
 
 void Node::Impl::slice_applied(Instant begun) {
-  if (may_read()) reads_.applied(machine_->applied());
+  serve_reads();
   tell_leader();
   settle();
   if (ports_.loop.recent() - begun > kSlowApply) counters_.slow_applies.add();
@@ -356,9 +385,10 @@ void Node::Impl::ends_decided(const std::vector<LeaseId>& leases) {
 
 void Node::Impl::settle() {
   if (!started_) return;
-  membership_calls_.look(driver_.status());
+  const raft::Status status = driver_.status();
+  membership_calls_.look(status);
   const Instant at = now();
-  backlog_.look(machine_->applied(), last_known(), at);
+  backlog_.look(machine_->applied(), is_leader() ? status.last : machine_->applied(), at);
   if (may_do_duties()) duties_.run(at);
   past_reads_.index().run();
   if (answering_until_ != kNever && !proposals_.anybody_waits()) finish_stopping();
@@ -366,7 +396,7 @@ void Node::Impl::settle() {
   for (Instant other :
        {proposals_.due(), reads_.due(), keep_alives_.due(), leader_waiters_.due(), watches_.due(),
         membership_calls_.due(), sender_.due(), hand_over_again_, handing_over_until_, answering_until_,
-        founding_wait_.due(), stopping_ ? kNever : checkpointer_.due(),
+        founding_wait_.due(), next_probe(), wall_clock_.due(), stopping_ ? kNever : checkpointer_.due(),
         may_do_duties() ? duties_.due() : kNever, retries_flush() ? now() + kAgain : kNever}) {
     due = std::min(due, other);
   }

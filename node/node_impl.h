@@ -1,10 +1,5 @@
 #pragma once
 
-#include <memory>
-#include <optional>
-#include <string>
-#include <vector>
-
 #include "node/checkpoint/checkpointer.h"
 #include "node/checkpoint/snapshot_receiver.h"
 #include "node/checkpoint/snapshot_sender.h"
@@ -19,6 +14,7 @@
 #include "node/proposals.h"
 #include "node/reads.h"
 #include "node/state_comparison.h"
+#include "node/wall_clock.h"
 
 namespace holdfast::node {
 
@@ -61,9 +57,10 @@ class Node::Impl final : public DriverListener {
   raft::Status status() const { return driver_.status(); }
   const raft::Membership& membership() const { return driver_.membership(); }
   std::vector<raft::FollowerStatus> followers() const { return driver_.followers(); }
-  std::vector<std::string> awaited_founders() const;
+  std::vector<std::string> awaited_founders() const { return names(driver_.awaited_founders()); }
   HistoryLimits history_limits() const { return limits_of(options_.history, *machine_); }
-  std::optional<Duration> leaderless() const;
+  Freshness freshness() const { return contact_.freshness(now()); }
+  milliseconds clock_skew() const { return wall_clock_.skew(); }
   Held held() const;
   MemoryStatus memory() const { return memory_.status(); }
   const Counters& counters() const { return counters_; }
@@ -112,6 +109,7 @@ class Node::Impl final : public DriverListener {
   void give_up_install(const Error* why);
 
   void look_at_followers();
+  void hand_over_for_damage();
   void tell_why_it_waits();
   void log_feature_level();  // if it has changed
 
@@ -123,6 +121,8 @@ class Node::Impl final : public DriverListener {
 
   /// Whether a read may be served once its read index is applied. A new leader applies its no-op first.
   bool may_read() const;
+  void serve_reads();
+  Instant next_probe() const;  ///< of the freshness
   /// Runs `ready` once this member is known to have led since the call, and has applied what was committed
   /// then. For calls in no hurry. `weight`: see Reads::add_deferrable().
   void when_confirmed_with_others(Duration timeout, std::size_t weight, Reads::Ready ready);
@@ -134,7 +134,6 @@ class Node::Impl final : public DriverListener {
   void flush();
   bool retries_flush() const { return is_serving_leader_ && (first_commands_.pressing() || flush_delayed_); }
   bool leader_is_silent() const;
-  Index last_known() const;  ///< the last entry that is to be applied here, as far as is known
   void tell_leader();
   void answer_the_last();
   void finish_stopping();
@@ -145,6 +144,7 @@ class Node::Impl final : public DriverListener {
   Error not_leader() const;
   static Error stopping_error();
   std::string name_of(MemberId member) const;
+  std::vector<std::string> names(const std::vector<MemberId>& members) const;
 
   // Constant after construction.
   const Options options_;
@@ -156,6 +156,7 @@ class Node::Impl final : public DriverListener {
   std::unique_ptr<state::Machine> machine_;
   LeaseClock lease_clock_;
   ClusterClock cluster_clock_;
+  WallClock wall_clock_;
   Proposals proposals_;
   MemoryQuota memory_;
   FirstCommands first_commands_;
@@ -177,12 +178,11 @@ class Node::Impl final : public DriverListener {
 
   raft::Role role_ = raft::Role::kFollower;
   Term term_;
-  MemberId known_leader_, last_leader_;          // the last one stays while none is known
-  Instant leader_heard_{}, leaderless_since_{};  // the second counts while no leader is known
-  Index leader_commit_;                          // as the last leader said
+  LeaderContact contact_{options_.raft.self, options_.raft.election_timeout};
+  MemberId last_leader_;  // stays while none is known
   Backlog backlog_;
   bool started_ = false, stopping_ = false, is_serving_leader_ = false;
-  bool flush_posted_ = false, flush_delayed_ = false, told_rolled_back_ = false;
+  bool flush_posted_ = false, flush_delayed_ = false, told_rolled_back_ = false, told_doubt_ = false;
   std::string told_members_, told_founders_;  // what the log said last of who takes part, and is awaited
   Space space_;
   Instant hand_over_again_ = kNever;  // while space is low and this member leads

@@ -52,10 +52,10 @@ void Node::Impl::diverged() {
   options_.diverged(error);
 }
 
-std::vector<std::string> Node::Impl::awaited_founders() const {
-  std::vector<std::string> names;
-  for (const MemberId founder : driver_.awaited_founders()) names.push_back(name_of(founder));
-  return names;
+std::vector<std::string> Node::Impl::names(const std::vector<MemberId>& members) const {
+  std::vector<std::string> found;
+  for (const MemberId member : members) found.push_back(name_of(member));
+  return found;
 }
 
 /// Once it has lasted for an election timeout, and when it changes.
@@ -71,7 +71,15 @@ void Node::Impl::tell_why_it_waits() {
           "missing members. If you use --cluster, you can also restart all members with a list that omits "
           "them"}});
   }
-  const bool rolled_back = driver_.status().rolled_back;
+  const raft::Status status = driver_.status();
+  if (status.in_doubt != std::exchange(told_doubt_, status.in_doubt)) {
+    if (status.in_doubt) {
+      ports_.logging.write(LogLevel::kWarn, "in_doubt", {{"explanation", in_doubt_reason(facts())}});
+    } else {
+      ports_.logging.write(LogLevel::kInfo, "doubt_settled", {{"index", status.last}, {"term", status.term}});
+    }
+  }
+  const bool rolled_back = status.rolled_back;
   if (rolled_back == std::exchange(told_rolled_back_, rolled_back)) return;
   if (rolled_back) {
     ports_.logging.write(LogLevel::kError, "older_copy",

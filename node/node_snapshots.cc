@@ -1,7 +1,9 @@
 #include <memory>
 #include <utility>
 
+#include <algorithm>
 #include "base/check.h"
+#include "base/seeded_bug.h"
 #include "node/node_impl.h"
 
 /// How another member's checkpoint takes the place of this one's state:
@@ -89,7 +91,7 @@ void Node::Impl::installed(const raft::Snapshot& snapshot, state::Machine& fresh
   grants_.fail_all(not_leader());
   driver_.installed(snapshot);
   driver_.hold_applying(false);
-  if (may_read()) reads_.applied(machine_->applied());
+  serve_reads();
   tell_leader();
 }
 
@@ -100,6 +102,22 @@ void Node::Impl::give_up_install(const Error* why) {
   receiver_.given_up(why != nullptr);
   checkpointer_.resume();
   driver_.hold_applying(false);
+}
+
+void Node::Impl::hand_over_for_damage() {
+  if (!sender_.needs_other_sender(now()) || HOLDFAST_SEEDED_BUG(damaged_sender_keeps_leading)) return;
+  // In a ring by ID, so that the leadership reaches an intact member even if several are damaged.
+  std::vector<raft::FollowerStatus> followers = driver_.followers();
+  std::ranges::sort(followers, {},
+                    [this](const auto& each) { return std::pair(each.id < options_.raft.self, each.id); });
+  for (const raft::FollowerStatus& follower : followers) {
+    const bool is_current = follower.match >= driver_.status().commit &&
+                            now() - follower.last_heard < options_.raft.election_timeout;
+    // The core rejects a transfer to a learner.
+    if (!is_current || !driver_.transfer_leadership(follower.id)) continue;
+    sender_.yielded(now());
+    return ports_.logging.write(LogLevel::kWarn, "transfer_for_damage", {{"to", name_of(follower.id)}});
+  }
 }
 
 }  // namespace holdfast::node

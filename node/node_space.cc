@@ -128,7 +128,7 @@ std::optional<Error> Node::Impl::why_no_space(const state::Operation& operation,
 }
 
 void Node::Impl::check_memory() {
-  memory_.log_changes();
+  memory_.review();
   const bool has_too_much_history = memory_.has_too_much_history();
   PastIndex& index = past_reads_.index();
   if (has_too_much_history || memory_.is_low()) index.trim_now();

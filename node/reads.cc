@@ -20,7 +20,6 @@ void Reads::add_deferrable(Instant deadline, std::size_t weight, Ready ready) {
 }
 
 std::uint64_t Reads::ask(Instant now) {
-  INVARIANT(can_ask(now), "a question without anybody who waits for its answer");
   asked_.push_back({++last_id_, now, std::exchange(waiting_, {})});
   urgent_ = false;
   gathered_ = 0;
@@ -33,36 +32,39 @@ Instant Reads::due() const {
   return wait_for_time ? std::min(earliest_.due(), ask_from()) : earliest_.due();
 }
 
-std::optional<std::vector<Reads::Read>> Reads::answered(Instant now, std::uint64_t id) {
+std::optional<Reads::Question> Reads::answered(Instant now, std::uint64_t id) {
   const auto question =
       std::find_if(asked_.begin(), asked_.end(), [id](const Question& asked) { return asked.id == id; });
   if (question == asked_.end()) return std::nullopt;
   slow_ += now - question->asked_at >= kSlow;
-  std::vector<Read> reads = std::move(question->reads);
+  Question found = std::move(*question);
   asked_.erase(question);
-  return reads;
+  return found;
 }
 
 void Reads::confirmed(Instant now, std::uint64_t id, Index read_index) {
-  auto reads = answered(now, id);
-  if (!reads) return;
+  auto question = answered(now, id);
+  if (!question) return;
   if (!confirmed_.empty()) read_index = std::max(read_index, confirmed_.back().read_index);
-  confirmed_.push_back({read_index, *std::move(reads)});
+  confirmed_.push_back({read_index, question->asked_at, std::move(question->reads)});
 }
 
 void Reads::unconfirmed(Instant now, std::uint64_t id, const Error& why) {
-  auto reads = answered(now, id);
-  if (!reads) return;
-  failed_ += reads->size();
-  for (Read& read : *reads) read.ready(fail(why));
+  auto question = answered(now, id);
+  if (!question) return;
+  failed_ += question->reads.size();
+  for (Read& read : question->reads) read.ready(fail(why));
 }
 
-void Reads::applied(Index applied) {
+std::optional<Instant> Reads::applied(Index applied) {
+  std::optional<Instant> asked_at;
   while (!confirmed_.empty() && confirmed_.front().read_index <= applied) {
     Batch batch = std::move(confirmed_.front());
     confirmed_.pop_front();
+    asked_at = batch.asked_at;
     for (Read& read : batch.reads) read.ready({});
   }
+  return asked_at;
 }
 
 void Reads::expire(Instant now) {
@@ -72,6 +74,11 @@ void Reads::expire(Instant now) {
   for (Question& question : asked_) take_overdue(question.reads, now, overdue);
   take_overdue(waiting_, now, overdue);
   for (Batch& batch : confirmed_) take_overdue(batch.reads, now, overdue);
+  // A member that applies nothing would collect empty batches. The oldest batch stays to measure freshness.
+  if (!confirmed_.empty()) {
+    const auto is_empty = [](const Batch& batch) { return batch.reads.empty(); };
+    confirmed_.erase(std::remove_if(confirmed_.begin() + 1, confirmed_.end(), is_empty), confirmed_.end());
+  }
   failed_ += overdue.size();
   for (Ready& ready : overdue) {
     ready(fail(Errc::kUnavailable,

@@ -41,14 +41,17 @@ class Reads {
 
   /// There are some to ask for, and it is time.
   bool can_ask(Instant now) const { return !waiting_.empty() && now >= ask_from(); }
-  /// Returns: the id to ask under. Requires: can_ask().
+  /// Returns: the id to ask under. Without waiting reads, the question only measures freshness.
   std::uint64_t ask(Instant now);
   /// The answers. One to a question that is not out any more is ignored.
   void confirmed(Instant now, std::uint64_t id, Index read_index);
   void unconfirmed(Instant now, std::uint64_t id, const Error& why);
 
   /// Everything up to `applied` can be seen: runs those that waited for it.
-  void applied(Index applied);
+  /// Returns: when the newest question was asked whose index has now become visible, if there is one.
+  std::optional<Instant> applied(Index applied);
+  /// When the last question was asked, or kNever while a question waits for its answer or for its index.
+  Instant idle_since() const { return asked_.empty() && confirmed_.empty() ? asked_at_ : kNever; }
   /// Those whose time is over are told kUnavailable.
   void expire(Instant now);
   void fail_all(const Error& why);
@@ -66,6 +69,7 @@ class Reads {
   };
   struct Batch {
     Index read_index;
+    Instant asked_at;
     std::vector<Read> reads;
   };
   struct Question {
@@ -73,8 +77,8 @@ class Reads {
     Instant asked_at;
     std::vector<Read> reads;
   };
-  /// Returns: those that it was asked for; nothing if it is not out.
-  std::optional<std::vector<Read>> answered(Instant now, std::uint64_t id);
+  /// Returns: the question; nothing if it is not out.
+  std::optional<Question> answered(Instant now, std::uint64_t id);
   void take_overdue(std::vector<Read>& from, Instant now, std::vector<Ready>& overdue);
   bool pressing() const { return urgent_ || gathered_ >= kGatheredWeight; }
   Instant ask_from() const {

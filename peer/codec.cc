@@ -76,6 +76,11 @@ std::size_t body_words(const raft::Body& body) {
                  [](const raft::InstallReply&) { return words_of<schema::InstallReply>(); },
                  [](const raft::ReadIndexRequest&) { return words_of<schema::ReadIndexRequest>(); },
                  [](const raft::ReadIndexReply&) { return words_of<schema::ReadIndexReply>(); },
+                 [](const raft::SurveyRequest&) { return words_of<schema::RequestVote>(); },
+                 [](const raft::SurveyReply& reply) {
+                   return words_of<schema::SurveyReply>() + reply.voters.size();
+                 },
+                 [](const raft::ClockReading&) { return words_of<schema::ClockReading>(); },
                  [](const raft::StateDigest&) { return words_of<schema::StateDigest>(); }},
       body);
 }
@@ -137,6 +142,30 @@ void fill(schema::RaftMessage::Builder out, const raft::AppendReply& reply) {
   body.setHintTerm(reply.hint_term.value());
   body.setRound(reply.round);
   body.setSpace(static_cast<std::uint8_t>(reply.space));
+  body.setInDoubt(reply.in_doubt);
+}
+
+void fill(schema::RaftMessage::Builder out, const raft::SurveyRequest& request) {
+  auto body = out.initRequestVote();
+  body.setPreVote(true);
+  body.setSurvey(true);
+  body.setSurveyNonce(request.nonce);
+}
+
+void fill(schema::RaftMessage::Builder out, const raft::SurveyReply& reply) {
+  auto body = out.initSurveyReply();
+  body.setNonce(reply.nonce);
+  body.setTerm(reply.term.value());
+  body.setLastTerm(reply.last_term.value());
+  body.setLastIndex(reply.last_index.value());
+  auto voters = body.initVoters(static_cast<unsigned>(reply.voters.size()));
+  for (unsigned i = 0; i < voters.size(); ++i) voters.set(i, reply.voters[i].value());
+}
+
+void fill(schema::RaftMessage::Builder out, const raft::ClockReading& reading) {
+  auto body = out.initClockReading();
+  body.setAskedAt(reading.asked_at);
+  body.setWallMs(reading.wall_ms);
 }
 
 void fill(schema::RaftMessage::Builder out, const raft::TimeoutNow&) { out.setTimeoutNow(); }
@@ -244,20 +273,30 @@ raft::InstallSnapshot read_install(schema::InstallSnapshot::Reader in) {
   return install;
 }
 
+raft::Body read_vote_request(schema::RequestVote::Reader in) {
+  if (in.getSurvey()) return raft::SurveyRequest{in.getSurveyNonce()};
+  return raft::RequestVote{in.getPreVote(),
+                           in.getTransfer(),
+                           Index(in.getLastIndex()),
+                           Term(in.getLastTerm()),
+                           tame(in.getRecordedDataId(), limits::kMaxNameBytes),
+                           raft::RunId(in.getRecordedRun()),
+                           in.getRecordedRolledBack()};
+}
+
+raft::SurveyReply read_survey_reply(schema::SurveyReply::Reader in) {
+  std::vector<MemberId> voters;
+  for (const std::uint64_t id : in.getVoters()) voters.emplace_back(id);
+  return {in.getNonce(), Term(in.getTerm()), Term(in.getLastTerm()), Index(in.getLastIndex()),
+          std::move(voters)};
+}
+
 Result<Decoded> read_message(schema::RaftMessage::Reader in) {
   raft::Message message{MemberId(in.getFrom()), MemberId(in.getTo()), Term(in.getTerm()), {}};
   switch (in.which()) {
-    case schema::RaftMessage::REQUEST_VOTE: {
-      auto body = in.getRequestVote();
-      message.body = raft::RequestVote{body.getPreVote(),
-                                       body.getTransfer(),
-                                       Index(body.getLastIndex()),
-                                       Term(body.getLastTerm()),
-                                       tame(body.getRecordedDataId(), limits::kMaxNameBytes),
-                                       raft::RunId(body.getRecordedRun()),
-                                       body.getRecordedRolledBack()};
+    case schema::RaftMessage::REQUEST_VOTE:
+      message.body = read_vote_request(in.getRequestVote());
       break;
-    }
     case schema::RaftMessage::VOTE_REPLY: {
       auto body = in.getVoteReply();
       message.body = raft::VoteReply{body.getPreVote(), body.getGranted(),
@@ -274,9 +313,9 @@ Result<Decoded> read_message(schema::RaftMessage::Reader in) {
     }
     case schema::RaftMessage::APPEND_REPLY: {
       auto body = in.getAppendReply();
-      message.body =
-          raft::AppendReply{body.getAccepted(),       Index(body.getIndex()), Index(body.getHintIndex()),
-                            Term(body.getHintTerm()), body.getRound(),        space_of(body.getSpace())};
+      message.body = raft::AppendReply{
+          body.getAccepted(), Index(body.getIndex()),    Index(body.getHintIndex()), Term(body.getHintTerm()),
+          body.getRound(),    space_of(body.getSpace()), body.getInDoubt()};
       break;
     }
     case schema::RaftMessage::TIMEOUT_NOW:
@@ -303,6 +342,13 @@ Result<Decoded> read_message(schema::RaftMessage::Reader in) {
       message.body = raft::StateDigest{Index(body.getIndex()), body.getDigest(), body.getAnswer()};
       break;
     }
+    case schema::RaftMessage::SURVEY_REPLY:
+      if (in.getSurveyReply().getVoters().size() > 2 * raft::kMaxVoters) return bad("too many voters");
+      message.body = read_survey_reply(in.getSurveyReply());
+      break;
+    case schema::RaftMessage::CLOCK_READING:
+      message.body = raft::ClockReading{in.getClockReading().getAskedAt(), in.getClockReading().getWallMs()};
+      break;
     default:
       return bad("unknown message type");
   }

@@ -8,6 +8,7 @@
 #include "base/seeded_bug.h"
 #include "raft/data_ids.h"
 #include "raft/disk_space.h"
+#include "raft/doubt.h"
 #include "raft/election.h"
 #include "raft/founding.h"
 #include "raft/lone_voter.h"
@@ -57,7 +58,7 @@ void propose(Replica& replica, std::vector<Blob> commands) {
 }
 
 void persisted(Replica& replica, std::uint64_t sequence) {
-  replica.persistence.persisted(sequence);
+  replica.persistence.persisted(sequence, replica.now);
   record_own_vote(replica);
   if (!replica.is_leader()) return;
   advance_commit(replica);
@@ -158,6 +159,7 @@ Status Core::status() const {
   status.last_term = replica_->log.last_term();
   status.durable = replica_->persistence.durable();
   status.rolled_back = is_rolled_back(*replica_) || is_outgrown(*replica_);
+  status.in_doubt = replica_->hard_state.in_doubt;
   status.unwritten = is_unwritten(*replica_);
   status.late_heartbeats = replica_->late_heartbeats;
   if (const Leader* leader = replica_->leading()) {
@@ -181,6 +183,8 @@ std::vector<FollowerStatus> Core::followers() const {
 }
 
 std::vector<MemberId> Core::awaited_founders() const { return raft::awaited_founders(*replica_); }
+std::vector<MemberId> Core::unsurveyed_voters() const { return raft::unsurveyed_voters(*replica_); }
+
 DiskSpace Core::disk_space() const { return raft::disk_space(*replica_); }
 
 const Membership& Core::membership() const { return replica_->membership(); }

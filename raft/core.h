@@ -84,6 +84,7 @@ struct Status {
   bool transferring = false;
   /// Its data is an older copy, as another member's log showed; it does not stand until it has caught up.
   bool rolled_back = false;
+  bool in_doubt = false;  ///< see doubt.h
   /// It was named as a founder, and nothing was written to its log yet.
   bool unwritten = false;
   std::uint64_t late_heartbeats = 0;  ///< as a leader, since it started: they left an interval late or more
@@ -111,6 +112,8 @@ class Core {
   Term term() const;
   /// The founders who have not said that they are new, while this member waits for them to begin a cluster.
   std::vector<MemberId> awaited_founders() const;
+  /// The voters whose replies a member in doubt is waiting for.
+  std::vector<MemberId> unsurveyed_voters() const;
   /// A leader's view of the others, in the order of the membership; empty on any other member.
   std::vector<FollowerStatus> followers() const;
   /// What can be committed now, going by the disks: a leader's own, and those of a majority. Another member's

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/seeded_bug.h"
+#include "raft/doubt.h"
 #include "raft/founding.h"
 #include "raft/lone_voter.h"
 #include "raft/older_copies.h"
@@ -52,17 +53,19 @@ bool counts(const Replica& replica, MemberId id) {
   if (record && record->rolled_back) return false;
   if (id == replica.options.self) return own_data_is_recorded(replica);
   const Progress* progress = replica.follower(id);
+  if (progress && progress->in_doubt) return false;
   return record && !record->data_id.empty() && (!progress || !progress->run || progress->run == record->run);
 }
 
 bool may_help(const Replica& replica, const RequestVote& request) {
   if (is_rolled_back(replica) || shows_older_copy(replica, request)) return false;
+  if (!covers_doubt(replica, request.last_term, request.last_index)) return false;
   return own_data_is_recorded(replica) || request.recorded_data_id == replica.options.info.data_id ||
          (begins_alike(replica, request) && may_found(replica)) || HOLDFAST_SEEDED_BUG(wiped_disk_votes);
 }
 
 bool may_stand(const Replica& replica) {
-  return !is_rolled_back(replica) && !is_outgrown(replica) &&
+  return !is_rolled_back(replica) && !is_outgrown(replica) && !replica.hard_state.in_doubt &&
          (own_data_is_recorded(replica) || may_found(replica));
 }
 

@@ -6,6 +6,7 @@
 #include "raft/long_work.h"
 #include "raft/outbox.h"
 #include "raft/role.h"
+#include "raft/slow_disks.h"
 
 namespace holdfast::raft {
 
@@ -86,8 +87,9 @@ void record_vote(Replica& replica, MemberId from, bool granted) {
 }
 
 void record_own_vote(Replica& replica) {
-  if (std::holds_alternative<Candidate>(replica.role) && replica.persistence.hard_state_durable())
-    record_vote(replica, replica.options.self, true);
+  if (!std::holds_alternative<Candidate>(replica.role) || !replica.persistence.hard_state_durable()) return;
+  allow_time_for_votes(replica);
+  record_vote(replica, replica.options.self, true);
 }
 
 bool leader_is_live(const Replica& replica) {

@@ -15,6 +15,7 @@ bool follow(Replica& replica, MemberId from) {
   replica.heard_from_leader = replica.now;
   replica.has_known_leader = true;
   replica.suspects = false;
+  replica.failed_elections = 0;
   postpone_election(replica);
   ask_again(replica);
   return true;

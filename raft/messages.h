@@ -64,6 +64,7 @@ struct AppendReply {
   Term hint_term;
   std::uint64_t round = 0;               ///< echoed
   DiskSpace space = DiskSpace::kEnough;  ///< of the sender
+  bool in_doubt = false;                 ///< the sender counts toward no quorum; see doubt.h
   friend bool operator==(const AppendReply&, const AppendReply&) = default;
 };
 
@@ -111,8 +112,31 @@ struct StateDigest {
   friend bool operator==(const StateDigest&, const StateDigest&) = default;
 };
 
+/// A member in doubt asks a voter how far its term and log have come. See doubt.h.
+struct SurveyRequest {
+  std::uint64_t nonce = 0;  ///< differs at each start of the sender
+  friend bool operator==(const SurveyRequest&, const SurveyRequest&) = default;
+};
+
+struct SurveyReply {
+  std::uint64_t nonce = 0;
+  Term term;
+  Term last_term;
+  Index last_index;
+  std::vector<MemberId> voters;  ///< according to the sender's log
+  friend bool operator==(const SurveyReply&, const SurveyReply&) = default;
+};
+
+/// Members compare their wall clocks. The node sends and receives this message, and the core ignores it.
+struct ClockReading {
+  std::uint64_t asked_at = 0;  ///< by the monotonic clock of the member that asks; the reply repeats it
+  std::uint64_t wall_ms = 0;   ///< zero in a request
+  friend bool operator==(const ClockReading&, const ClockReading&) = default;
+};
+
 using Body = std::variant<RequestVote, VoteReply, AppendEntries, AppendReply, TimeoutNow, InstallSnapshot,
-                          InstallReply, ReadIndexRequest, ReadIndexReply, StateDigest>;
+                          InstallReply, ReadIndexRequest, ReadIndexReply, StateDigest, SurveyRequest,
+                          SurveyReply, ClockReading>;
 
 struct Message {
   MemberId from;

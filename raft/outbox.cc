@@ -1,6 +1,7 @@
 #include "raft/outbox.h"
 
 #include <utility>
+#include "raft/doubt.h"
 
 namespace holdfast::raft {
 
@@ -31,6 +32,12 @@ void hand_out_writes(Replica& replica) {
   replica.output.persist = std::move(persist);
 }
 
+void report_doubt(std::vector<Message>& messages) {
+  for (Message& message : messages) {
+    if (auto* const reply = std::get_if<AppendReply>(&message.body)) reply->in_doubt = true;
+  }
+}
+
 void hand_out_committed(Replica& replica) {
   replica.output.committed = replica.log.slice(replica.handed_out.next(), replica.commit);
   replica.handed_out = replica.commit;
@@ -39,6 +46,10 @@ void hand_out_committed(Replica& replica) {
 }  // namespace
 
 Output finish(Replica& replica) {
+  if (has_unbounded_doubt(replica)) {
+    report_doubt(replica.output.send);
+    report_doubt(replica.then_send);
+  }
   hand_out_writes(replica);
   hand_out_committed(replica);
   return std::exchange(replica.output, Output());

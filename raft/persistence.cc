@@ -14,11 +14,12 @@ std::uint64_t Persistence::begin(Index last, bool hard_state, Instant now) {
   return last_sequence_;
 }
 
-void Persistence::persisted(std::uint64_t sequence) {
+void Persistence::persisted(std::uint64_t sequence, Instant now) {
   INVARIANT(sequence <= last_sequence_, "a write became durable that was never handed out");
   durable_sequence_ = std::max(durable_sequence_, sequence);
   while (!under_way_.empty() && under_way_.front().sequence <= sequence) {
     durable_ = std::max(durable_, under_way_.front().last);
+    last_write_time_ = now - under_way_.front().since;
     under_way_.pop_front();
   }
 }

@@ -22,7 +22,7 @@ class Persistence {
   /// A write was handed out that ends the stored log at `last`. Returns: its sequence.
   std::uint64_t begin(Index last, bool hard_state, Instant now);
   /// The write `sequence` and all before it are durable. Requires: it was handed out.
-  void persisted(std::uint64_t sequence);
+  void persisted(std::uint64_t sequence, Instant now);
   /// The log in memory was cut behind `last`.
   void truncated(Index last);
   /// A checkpoint took the log's place, durably, and the log begins behind `index`. What is still under way
@@ -34,6 +34,8 @@ class Persistence {
   Index handed_out() const { return handed_out_; }
   /// When the oldest write was handed out that is still under way.
   std::optional<Instant> waiting_since() const;
+  /// How long the last completed write took, including its wait for earlier writes.
+  Duration last_write_time() const { return last_write_time_; }
   bool hard_state_durable() const { return hard_state_sequence_ <= durable_sequence_; }
 
  private:
@@ -46,6 +48,7 @@ class Persistence {
   std::deque<Write> under_way_;
   Index durable_;
   Index handed_out_;
+  Duration last_write_time_{0};
   std::uint64_t last_sequence_ = 0;
   std::uint64_t durable_sequence_ = 0;
   std::uint64_t hard_state_sequence_ = 0;  // the latest write that carried one

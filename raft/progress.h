@@ -3,9 +3,32 @@
 #include <deque>
 #include <optional>
 
+#include <algorithm>
 #include "raft/core.h"
 
 namespace holdfast::raft {
+
+/// Measures how long a follower takes to store and acknowledge entries, one message at a time.
+class AppendTimer {
+ public:
+  void sent(Index last, Instant now) {
+    if (timed_) return;
+    timed_ = last;
+    sent_at_ = now;
+  }
+  void acknowledged(Index match, Instant now) {
+    if (!timed_ || match < timed_) return;
+    timed_ = {};
+    last_ = now - sent_at_;
+  }
+  /// The last measurement, or the current one if it has already taken longer.
+  Duration latency(Instant now) const { return timed_ ? std::max(last_, now - sent_at_) : last_; }
+
+ private:
+  Index timed_;
+  Instant sent_at_;
+  Duration last_{0};
+};
 
 /// A leader's view of one other member. `match` < `next` always: nothing that the member is known to have is
 /// sent again.
@@ -55,6 +78,8 @@ class Progress {
   RunId run;                             ///< its newest start that this leader was connected to
   std::uint64_t match_round = 0;         ///< the leader's newest round when `match` last rose
   bool has_lost_entries = false;         ///< which it had acknowledged; until that is on record
+  bool in_doubt = false;                 ///< as it last reported; see doubt.h
+  AppendTimer append_timer;
 
  private:
   Pace pace_ = Pace::kProbe;

@@ -5,6 +5,7 @@
 
 #include "base/seeded_bug.h"
 #include "raft/data_ids.h"
+#include "raft/doubt.h"
 #include "raft/outbox.h"
 #include "raft/replica.h"
 #include "raft/replication.h"
@@ -77,7 +78,8 @@ void ask_leader(Replica& replica, std::uint64_t id) {
 
 void confirm_leadership(Replica& replica, std::uint64_t id) {
   if (Leader* leader = replica.leading()) return leader->reads.ask({replica.options.self, id});
-  if (!replica.leader) return replica.output.unconfirmed.push_back(id);
+  // The leader counts a request as a confirmation.
+  if (!replica.leader || has_unbounded_doubt(replica)) return replica.output.unconfirmed.push_back(id);
   auto& follower = std::get<Follower>(replica.role);
   follower.questions.push_back(id);
   follower.asked_at = replica.now;

@@ -1,6 +1,7 @@
 #include "raft/receive.h"
 
 #include "raft/data_ids.h"
+#include "raft/doubt.h"
 #include "raft/election.h"
 #include "raft/outbox.h"
 #include "raft/overloaded.h"
@@ -72,7 +73,8 @@ bool settle_term(Replica& replica, const Message& message) {
 
 void receive(Replica& replica, const Message& message) {
   const MemberId from = message.from;
-  if (!is_heard(replica, message) || !well_formed(message) || !settle_term(replica, message)) return;
+  if (!is_heard(replica, message) || !well_formed(message)) return;
+  if (receive_survey(replica, message) || !settle_term(replica, message)) return;
   std::visit(Overloaded{
                  [&](const RequestVote& body) { receive_request_vote(replica, from, message.term, body); },
                  [&](const VoteReply& body) { receive_vote_reply(replica, from, message.term, body); },
@@ -84,6 +86,9 @@ void receive(Replica& replica, const Message& message) {
                  [&](const ReadIndexRequest& body) { receive_read_index_request(replica, from, body); },
                  [&](const ReadIndexReply& body) { receive_read_index_reply(replica, from, body); },
                  [](const StateDigest&) {},  // the node's
+                 [](const ClockReading&) {},
+                 [](const SurveyRequest&) {},  // handled above
+                 [](const SurveyReply&) {},
              },
              message.body);
 }

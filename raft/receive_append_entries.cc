@@ -3,11 +3,13 @@
 
 #include "base/seeded_bug.h"
 #include "raft/disk_space.h"
+#include "raft/doubt.h"
 #include "raft/follow.h"
 #include "raft/lone_voter.h"
 #include "raft/outbox.h"
 #include "raft/receive.h"
 #include "raft/replication.h"
+#include "raft/slow_disks.h"
 
 namespace holdfast::raft {
 
@@ -79,6 +81,9 @@ void receive_append_entries(Replica& replica, MemberId from, const AppendEntries
   const Index known = HOLDFAST_SEEDED_BUG(commit_beyond_what_matches) ? replica.log.last_index() : matching;
   commit_up_to(replica, std::min(append.commit, known));
   replica.held_by_all = std::max(replica.held_by_all, std::min(append.held_by_all, matching));
+  if (replica.hard_state.in_doubt && matching >= append.commit) caught_up_with_leader(replica);
+  // The acknowledgement waits for the disk, but a new leader needs a quorum within an election timeout.
+  if (is_storing_vote(replica)) answer_only(replica, from, append);
   acknowledge(replica, from, matching, append.round);
 }
 

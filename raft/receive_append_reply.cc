@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include <utility>
 #include "raft/older_copies.h"
 #include "raft/receive.h"
 #include "raft/replication.h"
@@ -26,11 +27,12 @@ void receive_append_reply(Replica& replica, MemberId from, const AppendReply& re
   progress.last_heard = replica.now;
   progress.has_answered = true;
   progress.space = reply.space;
+  if (std::exchange(progress.in_doubt, reply.in_doubt) && !reply.in_doubt) advance_commit(replica);
   progress.confirmed_round = std::max(progress.confirmed_round, reply.round);
   if (!reply.accepted) {
     if (has_lost_entry(replica, progress, reply)) {
       progress.forget();
-      progress.has_lost_entries = true;
+      progress.has_lost_entries |= !reply.in_doubt;
       replica.leading()->records_due = true;
     }
     if (reply.index) progress.rejected(reply.index, retry_after(replica.log, reply));
@@ -39,6 +41,7 @@ void receive_append_reply(Replica& replica, MemberId from, const AppendReply& re
   const bool is_news = progress.accepted(reply.index, replica.log.base_index());
   if (is_news) {
     progress.owes_since = replica.now;
+    progress.append_timer.acknowledged(progress.match(), replica.now);
     progress.match_round = replica.last_round;
   }
   if (progress.match() == replica.log.last_index()) progress.owes_since.reset();

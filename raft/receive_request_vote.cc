@@ -6,6 +6,7 @@
 #include "raft/outbox.h"
 #include "raft/receive.h"
 #include "raft/role.h"
+#include "raft/slow_disks.h"
 
 namespace holdfast::raft {
 
@@ -21,8 +22,9 @@ bool deserves_vote(Replica& replica, const RequestVote& request) {
 
 /// Would this member vote so, if it came to it? Changes no vote, and nothing of it lasts.
 void answer_pre_vote(Replica& replica, MemberId from, Term term, const RequestVote& question) {
-  const bool grant =
-      term > replica.hard_state.term && !leader_is_live(replica) && deserves_vote(replica, question);
+  const bool grant = term > replica.hard_state.term && !leader_is_live(replica) &&
+                     deserves_vote(replica, question) && !awaits_slow_election(replica);
+  if (grant) allow_time_for_votes(replica);
   // Granted, it echoes the term asked for, which is how the asker knows what the answer belongs to. Refused,
   // it carries this member's own, in case that is news.
   if (grant)

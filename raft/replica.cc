@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/seeded_bug.h"
+#include "raft/doubt.h"
 #include "raft/role.h"
 
 namespace holdfast::raft {
@@ -33,6 +34,7 @@ Replica::Replica(const Options& given_options, Restored restored, Instant start)
             "a closed window never opens");
   INVARIANT(log.base_index() <= commit && commit <= log.last_index(), "the checkpoint is not of this log");
   INVARIANT(log.last_term() <= hard_state.term, "the log has entries of a term that was never entered");
+  review_doubt_at_start(*this);
   postpone_election(*this);
   // There is nobody to wait for, but perhaps somebody who knows of a cluster with this very member.
   const bool listens = !HOLDFAST_SEEDED_BUG(lone_copy_leads);

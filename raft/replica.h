@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include <utility>
 #include "base/random.h"
 #include "raft/core.h"
 #include "raft/log.h"
@@ -59,6 +60,14 @@ struct Connected {
   RunId on_record;  ///< its newest start on record here when it said so
 };
 
+/// What a member in doubt has learned from the other voters; see doubt.h.
+struct Survey {
+  std::map<MemberId, SurveyReply> replies;
+  bool is_second_round = false;
+  /// The last term and index of the newest log. Set once all voters have replied in the second round.
+  std::optional<std::pair<Term, Index>> newest;
+};
+
 /// Everything one member knows. The files beside this one are functions over it, one concept a file; only
 /// Core::step calls into them from outside, and it hands `output` to the driver when they are done.
 struct Replica {
@@ -97,6 +106,13 @@ struct Replica {
   bool suspects = false;
   /// All members are busy until about then; see long_work.h.
   Instant silent_until;
+
+  // See slow_disks.h.
+  int failed_elections = 0;  ///< since it last knew a leader, up to a limit
+  Instant votes_due;
+  std::optional<Term> waited_in;  ///< the term in which votes_due was set
+
+  Survey survey;
 
   /// What those who are connected say of themselves; see data_ids.h.
   std::map<MemberId, Connected> connected;

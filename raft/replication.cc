@@ -50,6 +50,7 @@ bool send_entries(Replica& replica, MemberId to, Progress& progress) {
     std::vector<Entry> entries = replica.log.read(progress.next(), replica.options.max_append_bytes);
     progress.entries_sent(previous + entries.size(), bytes_of(entries));
     if (!entries.empty() && !progress.owes_since) progress.owes_since = replica.now;
+    if (!entries.empty()) progress.append_timer.sent(entries.back().index, replica.now);
     send_append(replica, to, progress, previous, std::move(entries));
     sent = true;
   }

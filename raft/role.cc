@@ -9,13 +9,14 @@
 #include "raft/member_records.h"
 #include "raft/read_index.h"
 #include "raft/replication.h"
+#include "raft/slow_disks.h"
 
 namespace holdfast::raft {
 
 namespace {
 
 void enter_term(Replica& replica, Term term, MemberId voted_for) {
-  const HardState entered{term, voted_for};
+  const HardState entered{term, voted_for, replica.hard_state.in_doubt};
   replica.hard_state_changed |= replica.hard_state != entered;
   replica.hard_state = entered;
   replica.turned_commands_down = false;
@@ -56,7 +57,8 @@ bool is_needed(const Replica& replica) {
 
 bool may_campaign(const Replica& replica) {
   // A leader appends, and while a checkpoint is being installed nothing may be appended.
-  return is_needed(replica) && may_stand(replica) && !replica.installing && !disk_is_stalled(replica);
+  return is_needed(replica) && may_stand(replica) && !replica.installing && !disk_is_stalled(replica) &&
+         !is_storing_vote(replica);
 }
 
 void become_follower(Replica& replica, Term term, MemberId leader) {
@@ -88,6 +90,8 @@ void become_candidate(Replica& replica) {
   // long.
   if (std::exchange(replica.suspects, false))
     replica.election_deadline = replica.now + (replica.election_deadline - replica.now) / 4;
+  else
+    back_off(replica);
 }
 
 void become_leader(Replica& replica) {
@@ -103,6 +107,7 @@ void become_leader(Replica& replica) {
   replica.role = std::move(leader);
   replica.leader = replica.options.self;
   replica.has_known_leader = true;
+  replica.failed_elections = 0;
   replica.has_led_alone |= is_alone(replica);
   // In front of the no-op: the first entry of a cluster's log must say whose data counts, and this leader
   // knows it of all who elected it. So there is a majority on record wherever there is a log at all; members

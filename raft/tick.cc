@@ -3,10 +3,12 @@
 #include <algorithm>
 
 #include "raft/data_ids.h"
+#include "raft/doubt.h"
 #include "raft/election.h"
 #include "raft/long_work.h"
 #include "raft/membership_change.h"
 #include "raft/role.h"
+#include "raft/slow_disks.h"
 #include "raft/transfer.h"
 
 namespace holdfast::raft {
@@ -35,9 +37,7 @@ void tick_leader(Replica& replica) {
     // members that hear only this leader should be free to elect another. Ref: Diss. §6.2 (check quorum)
     if (replica.now - majority_heard(replica) >= replica.options.election_timeout)
       return become_follower(replica, replica.hard_state.term, MemberId());
-    // It cannot count itself, cannot vote, and would answer reads while others write at the pace of its disk.
-    // The only voter has nobody to make room for.
-    if (disk_is_stalled(replica) && !is_alone(replica)) return abdicate(replica);
+    if (const MemberId faster = faster_voter(replica)) return abdicate(replica, faster);
   }
   const Duration interval = replica.options.heartbeat_interval;
   replica.late_heartbeats += replica.now - leader.next_heartbeat >= interval;
@@ -61,6 +61,7 @@ void tick(Replica& replica) {
   if (replica.now < replica.election_deadline || expects_silence(replica)) return;
   if (may_campaign(replica)) return campaign(replica);
   forget_leader(replica);
+  survey_voters(replica);
 }
 
 Instant next_tick(const Replica& replica) {

@@ -15,21 +15,6 @@ bool may_take_over(const Replica& replica, MemberId id) {
          !shows_other_data(replica, id);
 }
 
-MemberId furthest_voter(const Replica& replica) {
-  MemberId best;
-  const Progress* furthest = nullptr;
-  for (const auto& [id, progress] : replica.leading()->followers) {
-    if (!may_take_over(replica, id)) continue;
-    // One that was silent for an election timeout is likely down, however complete its log.
-    if (replica.now - progress.last_heard >= replica.options.election_timeout) continue;
-    if (progress.space == DiskSpace::kNone) continue;  // it would refuse
-    if (furthest && progress.match() <= furthest->match()) continue;
-    best = id;
-    furthest = &progress;
-  }
-  return best;
-}
-
 std::optional<Error> why_no_transfer(const Replica& replica, MemberId to) {
   const Leader* leader = replica.leading();
   if (!leader) return Error{Errc::kNotLeader, "only the leader can transfer leadership"};
@@ -71,10 +56,23 @@ void advance_transfer(Replica& replica) {
   send(replica, leader.transfer->to, TimeoutNow());
 }
 
-void abdicate(Replica& replica) {
-  const MemberId to = furthest_voter(replica);
-  if (to) send(replica, to, TimeoutNow());
+void abdicate(Replica& replica, MemberId to) {
+  send(replica, to, TimeoutNow());
   become_follower(replica, replica.hard_state.term, MemberId());
+}
+
+bool is_ready_to_lead(const Replica& replica, MemberId id) {
+  const Progress* const progress = replica.follower(id);
+  return progress != nullptr && may_take_over(replica, id) && progress->space != DiskSpace::kNone &&
+         replica.now - progress->last_heard < replica.options.election_timeout;
+}
+
+MemberId furthest_voter(const Replica& replica, bool (*is_eligible)(const Replica&, MemberId)) {
+  MemberId best;
+  for (const auto& [id, progress] : replica.leading()->followers) {
+    if (is_eligible(replica, id) && (!best || progress.match() > replica.follower(best)->match())) best = id;
+  }
+  return best;
 }
 
 }  // namespace holdfast::raft

@@ -12,8 +12,14 @@ void begin_transfer(Replica& replica, MemberId to);
 /// Tells the target to campaign once it has the whole log; gives up if it is no voter any more. A leader that
 /// was removed begins to hand over, or steps down if there is nobody. Requires: the replica leads.
 void advance_transfer(Replica& replica);
-/// Steps down at once, and tells the voter that is furthest to campaign, so that nobody waits for a timeout.
-/// Requires: the replica leads.
-void abdicate(Replica& replica);
+/// Steps down immediately and instructs `to` to campaign, so that no member waits for a timeout.
+/// Requires: the replica leads, as for the functions below.
+void abdicate(Replica& replica, MemberId to);
+
+/// Whether the member is another voter that responds and has disk space.
+bool is_ready_to_lead(const Replica& replica, MemberId id);
+/// Returns: the eligible member with the longest log, or none.
+MemberId furthest_voter(const Replica& replica,
+                        bool (*is_eligible)(const Replica&, MemberId) = is_ready_to_lead);
 
 }  // namespace holdfast::raft

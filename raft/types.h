@@ -82,7 +82,8 @@ struct Snapshot {
 /// 2
 struct HardState {
   Term term;
-  MemberId voted_for;  ///< none if zero
+  MemberId voted_for;     ///< none if zero
+  bool in_doubt = false;  ///< the store has discarded a commit that may have been acknowledged; see doubt.h
 
   friend bool operator==(const HardState&, const HardState&) = default;
 };

@@ -164,6 +164,17 @@ Error not_leader_here(const node::Node& node) {
           {}};
 }
 
+/// A member that is behind can forward a read, but only a change that the member applies would end a wait.
+bool must_wait_elsewhere(const ServiceContext& context, const Request& request) {
+  return context.node.freshness().is_behind &&
+         !std::visit([](const auto& asked) { return is_serializable(asked); }, request);
+}
+
+Error behind_the_cluster() {
+  return {Errc::kUnavailable,
+          "this member is behind the cluster and cannot wait for changes; use another member"};
+}
+
 Error no_leader(const Error& last) {
   return {Errc::kUnavailable,
           "no leader accepted the request in time, and nothing was changed; last error: " + last.message,
@@ -404,6 +415,9 @@ void Call::ended_here(Result<Answer> answer) {
     }
     if (answer) context_.gate.filter(*options_.caller, user_, request_, *answer);
   }
+  const bool is_damaged_here = !answer && answer.error().code == Errc::kCorrupt;
+  if (is_damaged_here && tried_here_ && !context_.node.is_leader())
+    answer.error().code = Errc::kUnavailable;  // the next attempt goes to the leader
   if (!answer) return settle(std::move(answer.error()));
   finish(std::move(answer));
 }
@@ -451,6 +465,10 @@ bool Call::keeps_waiting(const Answer& answer) {
   const Duration left = times_.begun + wait.limit - context_.loop.now();
   if (next == AfterRead::kRespond || next == AfterRead::kCatchUp) return false;
   if (left <= Duration(0) || context_.parked.is_stopping()) return false;
+  if (must_wait_elsewhere(context_, request_)) {
+    finish(fail(behind_the_cluster()));
+    return true;
+  }
   times_.waits = true;
   // Thousands of reads can wake together. The high estimate lets other clients' cheap requests pass them.
   auto wake = guard(
@@ -465,6 +483,7 @@ bool Call::keeps_waiting(const Answer& answer) {
 
 void Call::read_again() {
   work_.reset();
+  if (must_wait_elsewhere(context_, request_)) return finish(fail(behind_the_cluster()));
   deadline_ = context_.loop.now() + options_.timeout;
   pause_ = kFirstPause;
   tried_here_ = is_sent_ = false;

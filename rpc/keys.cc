@@ -163,7 +163,7 @@ void FindRevision::start(ServiceContext& context, const CallOptions&, Duration w
             if (!confirmed) return pending.end(fail(std::move(confirmed.error())));
             read_past<state::Done>(std::move(pending), [this, &context](auto done) {
               return context.node.past_reads().find_revision(
-                  time, [done = std::move(done)](Result<Revision> found) mutable {
+                  time, context.wall_time(), [done = std::move(done)](Result<Revision> found) mutable {
                     if (!found) return done(fail(std::move(found.error())));
                     done(state::Done{*found});
                   });

@@ -35,6 +35,23 @@ std::optional<node::Condition> checks_not_allowed(const catalog::CatalogTable& t
   return node::Condition{"checks_not_allowed", std::to_string(count) + state + example};
 }
 
+/// The member keeps serving with these faults, so they do not make it unhealthy.
+void add_fault_warnings(const ServiceContext& context, std::vector<node::Condition>& warnings) {
+  const auto is_damaged = [](const node::WriteCounters* file) { return file != nullptr && file->is_damaged; };
+  if (is_damaged(context.data_directory.log) || is_damaged(context.data_directory.checkpoint)) {
+    warnings.push_back({"damaged",
+                        "a file in its data directory is damaged, and it may be unable to restart; see "
+                        "event=storage_damaged in its log, save a backup, and replace its data"});
+  }
+  if (const milliseconds skew = context.node.clock_skew(); std::chrono::abs(skew) > auth::kMaxClockSkew) {
+    const auto seconds = std::chrono::round<std::chrono::seconds>(std::chrono::abs(skew));
+    warnings.push_back(
+        {"clock_skew", "its clock is " + std::to_string(seconds.count()) +
+                           (skew > milliseconds(0) ? " s ahead of" : " s behind") +
+                           " the cluster's time, which it uses instead; check its time synchronization"});
+  }
+}
+
 }  // namespace
 
 std::vector<MemberStatus> silent_members(const ServiceContext& context) {
@@ -70,7 +87,8 @@ MemberStatus own_status(const ServiceContext& context) {
   status.last_term = raft.last_term;
   status.last = raft.last;
   status.answered = true;
-  status.leader = leader ? leader->name : std::string();
+  // Released clients move their watches away from a member that reports no leader.
+  if (leader && !context.node.freshness().is_behind) status.leader = leader->name;
   status.cluster = context.identity.cluster;
   status.conditions = context.node.conditions();
   for (const MemberId member : raft::all_members(context.node.membership())) {
@@ -95,6 +113,7 @@ MemberStatus own_status(const ServiceContext& context) {
   const node::MemoryStatus memory = context.node.memory();
   status.memory = {memory.limit_bytes, memory.quota_bytes, memory.use.total()};
   if (memory.warning) status.warnings.push_back(*memory.warning);
+  add_fault_warnings(context, status.warnings);
   if (context.node.is_leader()) {
     if (auto warning = checks_not_allowed(context.node.machine().catalog()))
       status.warnings.push_back(*std::move(warning));

@@ -161,6 +161,7 @@ struct ServiceContext {
   std::function<std::vector<BufferUse>()> buffer_use;       ///< empty: there are no budgets
   std::function<PeerAuthentication()> peer_authentication;  ///< empty: peers are not authenticated
   AuditLog* audit = nullptr;                                ///< null: there is no audit log
+  const Counter* dropped_log_lines = nullptr;               ///< of the server log
   ConsulSettings consul;
   ViewCache views{loop};
   Prober prober;  ///< empty: this member runs no checks

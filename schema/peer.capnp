@@ -88,6 +88,8 @@ struct RaftMessage {
     readIndexRequest @10 :ReadIndexRequest;
     readIndexReply @11 :ReadIndexReply;
     stateDigest @12 :StateDigest;  # only where the cluster's feature level is 5 or more
+    surveyReply @13 :SurveyReply;
+    clockReading @14 :ClockReading;  # only to members that announce feature level 11 or more
   }
 }
 struct RequestVote {
@@ -98,6 +100,8 @@ struct RequestVote {
   recordedDataId @4 :Text;         # what the sender's membership has as the receiver's; empty: nothing
   recordedRun @5 :UInt64;          # and as its newest start; 0: nothing
   recordedRolledBack @6 :Bool;
+  survey @7 :Bool;                 # requests a SurveyReply. Older versions see a pre-vote for an empty log
+  surveyNonce @8 :UInt64;
 }
 struct VoteReply {
   preVote @0 :Bool;
@@ -120,6 +124,7 @@ struct AppendReply {
   hintTerm @3 :UInt64;
   round @4 :UInt64;
   space @5 :UInt8 = 3;             # raft::DiskSpace of the sender; 3: enough
+  inDoubt @6 :Bool;                # the sender counts toward no quorum
 }
 struct LogEntry {
   term @0 :UInt64;
@@ -145,6 +150,8 @@ struct InstallReply {
 struct ReadIndexRequest { question @0 :UInt64; }
 struct ReadIndexReply { question @0 :UInt64; readIndex @1 :UInt64; }
 struct StateDigest { index @0 :UInt64; digest @1 :UInt64; answer @2 :Bool; }
+struct SurveyReply { nonce @0 :UInt64; term @1 :UInt64; lastTerm @2 :UInt64; lastIndex @3 :UInt64; voters @4 :List(UInt64); }
+struct ClockReading { askedAt @0 :UInt64; wallMs @1 :UInt64; }  # wallMs is 0 in a request
 
 # A Membership as the log and its database keep it. Durable: fields are only ever added.
 struct Membership {

@@ -1,20 +1,20 @@
 #include "server/audit_file.h"
 
 #include <fcntl.h>
-#include <poll.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
-#include <climits>
 #include <csignal>
 #include <fstream>
 #include <system_error>
 #include <utility>
 
+#include <optional>
 #include "server/start/write_backup.h"
+#include "server/write_lines.h"
 
 namespace holdfast::server {
 
@@ -25,13 +25,19 @@ constexpr milliseconds kBatchInterval{20};
 constexpr std::chrono::seconds kGapRetryInterval{1};
 constexpr std::chrono::seconds kCloseTimeout{2};
 
+/// The standard streams are sockets under systemd, and a socket cannot be opened by its path.
+std::optional<int> standard_stream(const std::filesystem::path& path) {
+  if (path == "/dev/stdout" || path == "/dev/fd/1" || path == "/proc/self/fd/1") return STDOUT_FILENO;
+  if (path == "/dev/stderr" || path == "/dev/fd/2" || path == "/proc/self/fd/2") return STDERR_FILENO;
+  return std::nullopt;
+}
+
 Result<kj::AutoCloseFd> open_for_append(const std::filesystem::path& path) {
-  // Standard output is a socket under systemd, and a socket cannot be opened by its path. O_NONBLOCK makes
-  // open() fail instead of waiting for the reader of a FIFO.
+  const std::optional<int> stream = standard_stream(path);
+  // O_NONBLOCK makes open() fail instead of waiting for the reader of a FIFO.
   const int file =
-      path == "/dev/stdout"
-          ? ::fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0)
-          : ::open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, 0600);
+      stream ? ::fcntl(*stream, F_DUPFD_CLOEXEC, 0)
+             : ::open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, 0600);
   if (file >= 0) return kj::AutoCloseFd(file);
   const int error = errno;
   return fail(Errc::kStorage,
@@ -43,34 +49,11 @@ Result<kj::AutoCloseFd> open_for_append(const std::filesystem::path& path) {
 /// A power failure can leave a file whose last line is incomplete.
 bool ends_with_partial_line(const std::filesystem::path& path) {
   std::error_code error;
-  if (path == "/dev/stdout" || !std::filesystem::is_regular_file(path, error)) return false;
+  if (standard_stream(path) || !std::filesystem::is_regular_file(path, error)) return false;
   std::ifstream file(path, std::ios::binary);
   char last = '\n';
   file.seekg(-1, std::ios::end).get(last);
   return last != '\n';
-}
-
-/// The first lines that a pipe accepts atomically, or the first line if that line is longer. The server log
-/// may share the pipe.
-std::string_view pipe_chunk(std::string_view lines) {
-  const std::size_t last = lines.rfind('\n', PIPE_BUF - 1);
-  return lines.substr(0, (last != std::string_view::npos ? last : lines.find('\n')) + 1);
-}
-
-/// Removes the bytes that were written from the front of `bytes`. Returns: zero, or the errno.
-int write_fully(int file, bool is_regular, std::string_view& bytes) {
-  while (!bytes.empty()) {
-    const std::string_view chunk = is_regular ? bytes : pipe_chunk(bytes);
-    if (const ssize_t written = ::write(file, chunk.data(), chunk.size()); written >= 0) {
-      bytes.remove_prefix(static_cast<std::size_t>(written));
-    } else if (errno == EAGAIN) {
-      pollfd writable{file, POLLOUT, 0};
-      ::poll(&writable, 1, -1);
-    } else if (errno != EINTR) {
-      return errno;
-    }
-  }
-  return 0;
 }
 
 }  // namespace
@@ -211,7 +194,7 @@ int AuditFile::append(std::string_view& lines) {
   if (lines.empty()) return 0;
   struct stat status = {};
   if (::fstat(file_, &status) != 0) return errno;
-  if (S_ISREG(status.st_mode) && status.st_nlink == 0 && path_ != "/dev/stdout") {
+  if (S_ISREG(status.st_mode) && status.st_nlink == 0 && !standard_stream(path_)) {
     // The file was deleted, so its lines would be lost without notice.
     auto file = open_for_append(path_);
     if (!file || ::fstat(*file, &status) != 0) return ENOENT;
@@ -219,10 +202,10 @@ int AuditFile::append(std::string_view& lines) {
   }
   const bool is_regular = S_ISREG(status.st_mode);
   std::string_view newline = has_partial_line_ ? "\n" : "";
-  if (const int error = write_fully(file_, is_regular, newline); error != 0) return error;
+  if (const int error = write_lines(file_, is_regular, newline); error != 0) return error;
 
   std::string_view unwritten = lines;
-  const int error = write_fully(file_, is_regular, unwritten);
+  const int error = write_lines(file_, is_regular, unwritten);
   const std::string_view written = lines.substr(0, lines.size() - unwritten.size());
   const std::size_t complete = written.rfind('\n') + 1;
   lines.remove_prefix(complete);

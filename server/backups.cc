@@ -51,6 +51,8 @@ class Backups::Backup final : private storage::WorkerDuty<Callback<void()>> {
   void break_off() { is_broken_off_.store(true, std::memory_order_relaxed); }
   bool is_broken_off() const { return is_broken_off_.load(std::memory_order_relaxed); }
 
+  bool is_retried = false;  ///< Thread: the loop's.
+
  private:
   void work(std::deque<Callback<void()>>& tasks) override {
     for (Callback<void()>& task : tasks) task();
@@ -83,6 +85,10 @@ void Backups::make(Callback<void(Result<node::BackupFile>)> done) {
     return directory_.checkpoint(storage::backup_file_name(number));
   };
   backups_.emplace(id, std::make_unique<Backup>(location(2 * id), location(2 * id + 1), std::move(done)));
+  checkpoint(id);
+}
+
+void Backups::checkpoint(std::uint64_t id) {
   node_.write_checkpoint(lifetime_.guard([this, id] { copy(id); }));
 }
 
@@ -122,6 +128,12 @@ void Backups::write(std::uint64_t id) {
 void Backups::made(std::uint64_t id, Result<node::BackupFile> file) {
   const auto found = backups_.find(id);
   if (file) return found->second->answer(std::move(file));
+  if (file.error().code == Errc::kCorrupt && !stopped_ && !std::exchange(found->second->is_retried, true)) {
+    // Once the store knows of the damage, the next checkpoint writes rows that do not depend on the history.
+    return checkpoints_.verify([post = post_, again = lifetime_.guard([this, id] {
+      checkpoint(id);
+    })](storage::CheckpointFiles&, const Result<void>&) mutable { post(std::move(again)); });
+  }
   const auto failed = std::move(found->second);
   backups_.erase(found);
   failed->answer(std::move(file));

@@ -41,6 +41,7 @@ class Backups final : public node::Backups {
 
  private:
   class Backup;
+  void checkpoint(std::uint64_t id);
   void copy(std::uint64_t id);
   void write(std::uint64_t id);
   void made(std::uint64_t id, Result<node::BackupFile> file);

@@ -2,10 +2,12 @@
 
 #include <spdlog/logger.h>
 #include <spdlog/pattern_formatter.h>
-#include <spdlog/sinks/stdout_sinks.h>
+#include <spdlog/sinks/base_sink.h>
+#include <unistd.h>
 
 #include <array>
 #include <cstdio>
+#include <mutex>
 
 namespace holdfast::server {
 
@@ -69,6 +71,21 @@ std::string word(std::string_view text) {
   return text.empty() ? "\"\"" : std::string(text);
 }
 
+class QueueSink final : public spdlog::sinks::base_sink<std::mutex> {
+ public:
+  explicit QueueSink(LogQueue& queue) : queue_(queue) {}
+
+ private:
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    queue_.add({line.data(), line.size()}, message.level >= spdlog::level::err);
+  }
+  void flush_() override {}
+
+  LogQueue& queue_;
+};
+
 }  // namespace
 
 std::string text_line(LogLevel level, std::string_view event, std::initializer_list<LogField> fields) {
@@ -90,14 +107,13 @@ std::string json_line(LogLevel level, std::string_view event, std::initializer_l
 
 Logging::Logging(LogLevel level, LogFormat format)
     : format_(format),
-      logger_(
-          std::make_shared<spdlog::logger>("holdfastd", std::make_shared<spdlog::sinks::stderr_sink_mt>())) {
+      queue_(STDERR_FILENO),
+      logger_(std::make_shared<spdlog::logger>("holdfastd", std::make_shared<QueueSink>(queue_))) {
   const std::string time = "%Y-%m-%dT%H:%M:%S.%eZ";
   logger_->set_formatter(std::make_unique<spdlog::pattern_formatter>(
       format == LogFormat::kText ? time + " %v" : "{\"time\":\"" + time + "\",%v",
       spdlog::pattern_time_type::utc));
   logger_->set_level(to_spdlog(level));
-  logger_->flush_on(spdlog::level::debug);
 }
 
 Logging::~Logging() = default;
@@ -105,9 +121,16 @@ Logging::~Logging() = default;
 void Logging::write(LogLevel level, std::string_view event, std::initializer_list<LogField> fields) {
   const auto spdlog_level = to_spdlog(level);
   if (!logger_->should_log(spdlog_level)) return;
+  if (const std::uint64_t gap = queue_.take_gap())
+    write(LogLevel::kError, "log_lines_dropped", {{"lines", gap}});
   logger_->log(spdlog_level,
                spdlog::string_view_t(format_ == LogFormat::kText ? text_line(level, event, fields)
                                                                  : json_line(level, event, fields)));
+}
+
+void Logging::exit(int status) {
+  queue_.flush();
+  _exit(status);
 }
 
 }  // namespace holdfast::server

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/logging.h"
+#include "server/log_queue.h"
 #include "server/options/options.h"
 
 namespace spdlog {
@@ -22,9 +23,15 @@ class Logging final : public LogSink {
   ~Logging() override;
 
   void write(LogLevel level, std::string_view event, std::initializer_list<LogField> fields) override;
+  /// Waits a bounded time for the queued lines.
+  void flush() { queue_.flush(); }
+  /// Ends the process without running destructors, after a flush().
+  [[noreturn]] void exit(int status);
+  const Counter& dropped_lines() const { return queue_.dropped(); }
 
  private:
   const LogFormat format_;
+  LogQueue queue_;
   // Owners: this alone; spdlog hands out loggers so.
   std::shared_ptr<spdlog::logger> logger_;
 };

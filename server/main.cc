@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <iostream>
 
+#include <kj/exception.h>
 #include "net/event_loop.h"
 #include "rpc/http/console.h"
 #include "server/audit_file.h"
@@ -29,13 +30,27 @@ std::optional<std::string> environment_variable(const std::string& name) {
 /// One line on stderr, for people or for what collects the log.
 int complain(const Error& error, int status, LogFormat format) {
   if (format == LogFormat::kText) {
-    std::cerr << "holdfastd: " << error.message << std::endl;
+    LogQueue(STDERR_FILENO).add("holdfastd: " + error.message + "\n", /*is_error=*/true);
   } else {
     Logging(LogLevel::kError, format)
         .write(LogLevel::kError, "not_started", {{"error", error.message}, {"exit_status", status}});
   }
   return status;
 }
+
+/// KJ would write its diagnostics directly to stderr, which can block the event loop.
+class LibraryLog final : private kj::ExceptionCallback {
+ public:
+  explicit LibraryLog(LogSink& logging) : logging_(logging) {}
+
+ private:
+  void logMessage(kj::LogSeverity, const char* file, int line, int /*depth*/, kj::String&& text) override {
+    logging_.write(LogLevel::kWarn, "library_message",
+                   {{"file", file}, {"line", line}, {"text", text.cStr()}});
+  }
+
+  LogSink& logging_;
+};
 
 int status_of(const Error& error) {
   if (error.code == Errc::kInvalidArgument) return kWrongOptions;
@@ -58,11 +73,14 @@ void wait_for_signal(asio::signal_set& signals, Server*& server, ServiceManager&
 
 int run(const Parsed& parsed) {
   const Options& options = parsed.options;
-  const auto not_started = [&](const Error& error) {
-    return complain(parsed.with_origins(error), status_of(error), options.log_format);
-  };
   exit_when_out_of_memory(options.log_format);
   Logging logging(options.log_level, options.log_format);
+  const LibraryLog library_log(logging);
+  const auto not_started = [&](const Error& error) {
+    logging.flush();
+    return complain(parsed.with_origins(error), status_of(error), options.log_format);
+  };
+
   net::EventLoop loop;
   asio::signal_set signals(loop.io(), SIGINT, SIGTERM);
   Server* running = nullptr;
@@ -100,7 +118,7 @@ int run(const Parsed& parsed) {
   const bool was_cut_short = running->was_cut_short();
   if (!was_cut_short) server->reset();  // before the audit log closes, because this ends the last calls
   const bool is_audit_blocked = audit_file && !audit_file->close();
-  if (was_cut_short || is_audit_blocked) _exit(status);
+  if (was_cut_short || is_audit_blocked) logging.exit(status);
   return status;
 }
 

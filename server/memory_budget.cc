@@ -37,21 +37,22 @@ std::uint64_t resource_limit(int resource) {
   return getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY ? limit.rlim_cur : 0;
 }
 
-/// Zero if the file is missing or contains "max".
-std::uint64_t read_number(const std::filesystem::path& file) {
+/// Reads the number that follows `label`. Zero if the file or the label is missing, or the value is "max".
+std::uint64_t read_number(const std::filesystem::path& file, std::string_view label) {
   const std::string text = read_file(file).value_or("");
   std::uint64_t number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number);
+  if (const std::size_t at = text.find(label); at != std::string::npos)
+    std::from_chars(text.data() + at + label.size(), text.data() + text.size(), number);
   return number;
 }
 
 /// A container may see only its own cgroup, at the mount point, so missing directories are skipped.
 std::uint64_t smallest_on_path(std::filesystem::path directory, const std::filesystem::path& group,
-                               const char* file) {
-  std::uint64_t limit = read_number(directory / file);
+                               const char* file, std::string_view label = "") {
+  std::uint64_t limit = read_number(directory / file, label);
   for (const std::filesystem::path& name : group.relative_path()) {
     directory /= name;
-    limit = tighter_limit(limit, read_number(directory / file));
+    limit = tighter_limit(limit, read_number(directory / file, label));
   }
   return limit;
 }
@@ -81,8 +82,13 @@ std::uint64_t read_cgroup_limit(const std::filesystem::path& root) {
        std::getline(lines, id, ':') && std::getline(lines, controllers, ':') && std::getline(lines, group);) {
     if (controllers.empty()) {
       limit = tighter_limit(limit, smallest_on_path(mount, group, "memory.max"));
+      // Above this limit, the kernel throttles the process until it nearly stops.
+      limit = tighter_limit(limit, smallest_on_path(mount, group, "memory.high"));
     } else if (("," + controllers + ",").find(",memory,") != std::string::npos) {
       limit = tighter_limit(limit, smallest_on_path(mount / "memory", group, "memory.limit_in_bytes"));
+      // This figure includes the ancestors that a container cannot see.
+      limit = tighter_limit(
+          limit, smallest_on_path(mount / "memory", group, "memory.stat", "hierarchical_memory_limit "));
     }
   }
   return limit;

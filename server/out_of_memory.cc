@@ -10,6 +10,7 @@
 #include <string>
 #include <tuple>
 
+#include <poll.h>
 #include "server/logging.h"
 
 // Null in a build without mimalloc.
@@ -39,7 +40,10 @@ void log_out_of_memory() {
   std::array<char, 640> line{};
   const int size = std::snprintf(line.data(), line.size(), "%s%s.%03ldZ%s\n", prepared_line.before_time,
                                  seconds.data(), now.tv_nsec / 1'000'000, prepared_line.after_time.data());
-  std::ignore = write(STDERR_FILENO, line.data(), static_cast<std::size_t>(size));
+  // A full pipe must not keep the process from ending.
+  pollfd log{STDERR_FILENO, POLLOUT, 0};
+  if (poll(&log, 1, 1000) != 0)
+    std::ignore = write(STDERR_FILENO, line.data(), static_cast<std::size_t>(size));
 }
 
 [[noreturn]] void log_and_exit() {

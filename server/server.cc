@@ -48,6 +48,11 @@ constexpr milliseconds kCommitNewsDelay{5};
 constexpr milliseconds kListenFirst{2000};
 
 constexpr milliseconds kTakenInWithin{2000};
+// How long event=ready waits for the first catch-up, so that a healthy member passes /readyz by then.
+constexpr milliseconds kFirstCatchUp{2000};
+constexpr milliseconds kCatchUpPoll{5};
+// A machine without a working hardware clock boots with an earlier date.
+constexpr std::chrono::sys_days kEarliestWallTime{std::chrono::year(2025) / 1 / 1};
 
 // When a joining member logs the voters that it is waiting for.
 constexpr milliseconds kFirstJoinReport{2000};
@@ -74,7 +79,7 @@ std::uint64_t random_seed() {
 }  // namespace
 
 Result<std::unique_ptr<Server>> Server::open(const Options& options, const PortEncryption& encryption,
-                                             net::EventLoop& loop, LogSink& logging,
+                                             net::EventLoop& loop, Logging& logging,
                                              Callback<void(int status)> ended) {
   std::unique_ptr<Server> server(new Server(options, encryption, loop, logging, std::move(ended)));
   storage::limit_page_caches(page_cache_bytes(server->memory_));
@@ -105,7 +110,7 @@ Result<std::unique_ptr<Server>> Server::open(const Options& options, const PortE
 }
 
 Server::Server(const Options& options, const PortEncryption& encryption, net::EventLoop& loop,
-               LogSink& logging, Callback<void(int)> ended)
+               Logging& logging, Callback<void(int)> ended)
     : options_(options),
       memory_(choose_memory_budget(options.max_memory, read_system_memory())),
       encryption_(encryption),
@@ -190,6 +195,12 @@ Result<void> Server::make_node() {
       begin(disk_, {transport_->endpoint().to_string(), peer_address()}, poster(), fatal_handler());
   if (!initial) return fail(initial.error());
   if (disk_.backup) tell_restored(*disk_.backup);
+  if (initial->restored.hard_state.in_doubt) {
+    logging_.write(LogLevel::kWarn, "last_write_discarded",
+                   {{"explanation",
+                     "the last write to the log is incomplete, which is normal after a power failure; "
+                     "otherwise the disk has damaged it, and it is lost unless another member has it"}});
+  }
   node::Options node_options;
   node_options.raft.self = disk_.identity.member;
   info_.data_id = disk_.identity.data_id;
@@ -213,8 +224,9 @@ Result<void> Server::make_node() {
   node_options.checkpoint_interval = options_.checkpoint_interval;
   apply_memory_budget(memory_, node_options);
   node_options.wall_clock = unix_time;
-  node_options.outdated = [](const Error&) { _exit(kCannotRun); };
-  node_options.diverged = [](const Error&) { _exit(kCannotRun); };
+  node_options.earliest_wall_time = kEarliestWallTime.time_since_epoch();
+  node_options.outdated = [this](const Error&) { logging_.exit(kCannotRun); };
+  node_options.diverged = [this](const Error&) { logging_.exit(kCannotRun); };
   node_options.state_differs = [this](const Error& error) { give_up_state(error); };
   node_ = std::make_unique<node::Node>(
       std::move(node_options),
@@ -246,6 +258,7 @@ void Server::make_api_server() {
   api_server_->context().peer_authentication = [this] {
     return peer_check_.result(api_server_->context().loop.now());
   };
+  api_server_->context().dropped_log_lines = &logging_.dropped_lines();
   api_server_->context().traffic = &transport_->traffic();
   api_server_->context().buffer_use = [this] { return buffer_budgets_.use(); };
   api_server_->context().consul = {.user = options_.consul.user,
@@ -286,7 +299,7 @@ storage::FatalHandler Server::fatal_handler() {
   return [&logging = logging_](const std::string& message) {
     logging.write(LogLevel::kError, "storage_failed", {{"error", message}});
     // At once, whatever else is under way: nothing further may be promised.
-    _exit(kDiskFailed);
+    logging.exit(kDiskFailed);
   };
 }
 
@@ -300,7 +313,7 @@ void Server::give_up_state(const Error& error) {
   const auto marked = disk_.directory->mark_unusable(reason);
   logging_.write(LogLevel::kError, "state_given_up",
                  {{"error", reason}, {"marked", marked ? "true" : marked.error().message}});
-  _exit(kWrongState);
+  logging_.exit(kWrongState);
 }
 
 void Server::start() {
@@ -399,9 +412,19 @@ void Server::tell_when_ready() {
       return loop_.post([this] { tell_when_ready(); });
     }
     ready_ = true;
-    logging_.write(LogLevel::kInfo, "ready",
-                   {{"name", name()}, {"endpoint", client_endpoint_}, {"leader", leader->name}});
+    log_ready(leader->name, loop_.now() + kFirstCatchUp);
   });
+}
+
+void Server::log_ready(const std::string& leader, Instant deadline) {
+  if (stopping_) return;
+  if (node_->freshness().has_caught_up || loop_.now() >= deadline) {
+    return logging_.write(LogLevel::kInfo, "ready",
+                          {{"name", name()}, {"endpoint", client_endpoint_}, {"leader", leader}});
+  }
+  tasks_.add(loop_.timer().afterDelay(net::to_kj(kCatchUpPoll)).then([this, leader, deadline] {
+    log_ready(leader, deadline);
+  }));
 }
 
 void Server::log_missing_voters(milliseconds delay) {

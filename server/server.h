@@ -22,6 +22,7 @@
 #include "server/dns_ports.h"
 #include "server/encryption.h"
 #include "server/listening.h"
+#include "server/logging.h"
 #include "server/loop.h"
 #include "server/memory_budget.h"
 #include "server/options/options.h"
@@ -54,7 +55,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   /// then destroys the server, outside of it.
   /// Errors: what keeps it from running, for one line on stderr.
   static Result<std::unique_ptr<Server>> open(const Options& options, const PortEncryption& encryption,
-                                              net::EventLoop& loop, LogSink& logging,
+                                              net::EventLoop& loop, Logging& logging,
                                               Callback<void(int status)> ended);
   /// Requires: not inside a handler or promise of the loop.
   ~Server() noexcept(false);
@@ -74,7 +75,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   node::Node& node() { return *node_; }
 
  private:
-  Server(const Options& options, const PortEncryption& encryption, net::EventLoop& loop, LogSink& logging,
+  Server(const Options& options, const PortEncryption& encryption, net::EventLoop& loop, Logging& logging,
          Callback<void(int)> ended);
 
   Result<void> take_ports();
@@ -91,6 +92,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   void accept(net::Socket socket);
   void accept_page_reader(net::Socket socket);
   void tell_when_ready();
+  void log_ready(const std::string& leader, Instant deadline);
   /// Until a joining member is ready, periodically logs the voters that it has no connection to.
   void log_missing_voters(milliseconds delay);
   /// Ends the process at once: readers here would get wrong answers.
@@ -109,7 +111,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   const MemoryBudget memory_;
   const PortEncryption encryption_;
   net::EventLoop& loop_;
-  LogSink& logging_;
+  Logging& logging_;
 
   // The loop's. In the order in which they lean on each other: destroyed from the last.
   Callback<void(int)> ended_;

@@ -94,7 +94,7 @@ StatusReport::StatusReport(net::EventLoop& loop, const node::Node& node, Service
 
 void StatusReport::look() {
   manager_.show(status());
-  if (!is_ready_ && (node_.leader() || loop_.now() >= patient_until_)) {
+  if (!is_ready_ && (node_.freshness().has_caught_up || loop_.now() >= patient_until_)) {
     is_ready_ = true;
     manager_.ready();
   }

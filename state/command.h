@@ -16,6 +16,7 @@
 #include "state/operations/change_catalog.h"
 #include "state/operations/compact_history.h"
 #include "state/operations/compare_states.h"
+#include "state/operations/correct_wall_time.h"
 #include "state/operations/delete.h"
 #include "state/operations/deregister_instance.h"
 #include "state/operations/downgrade.h"
@@ -49,7 +50,7 @@ using Operation =
                  AnnounceMember, RaiseFeatureLevel, CompareStates, BeginEpoch, CompactHistory, BeginRestored,
                  SetMaintenance, Transaction, auth::Change, AddToken, EndToken, Proclaim, AskToResign,
                  lock::Unlock, MarkInstance, ExpireChecks, lock::Downgrade, RevokeToken, ReplacePassword,
-                 ChangeCatalog, CreateSession, EditKeys>;
+                 ChangeCatalog, CreateSession, EditKeys, CorrectWallTime>;
 
 /// The client who asks for a command, from level::kUsers on. Its rights are checked when the command is
 /// applied.

@@ -31,10 +31,11 @@ constexpr std::uint16_t kLockNesting = kRouting;
 constexpr std::uint16_t kTokenRotation = kRouting;
 constexpr std::uint16_t kChangedBy = kRouting;  ///< keys record the user who changed them
 constexpr std::uint16_t kCatalog = kRouting;    ///< the catalog, sessions, and the extras of keys
+constexpr std::uint16_t kClocks = 11;  ///< members compare their clocks, and the wall time can be corrected
 }  // namespace level
 
 /// The highest level that this version understands.
-constexpr std::uint16_t kSupportedLevel = level::kRouting;
+constexpr std::uint16_t kSupportedLevel = level::kClocks;
 
 /// What a member announces that is to hold the cluster's level: the one that it found in its state when it
 /// started, so that the version that left it so can come back. No release knows less than the first.

@@ -128,6 +128,7 @@ class Machine {
     kAtIntervals,  ///< the machine is written to, and checkpoints are due by time
     kAtRest,       ///< nothing has changed for a while
     kLast,         ///< this checkpoint is the last: all of them, unless the stop would take long
+    kAll,          ///< the stored history is damaged, so no row may depend on it
   };
   /// Begins to bring them up, or goes on with it, if that pays now.
   /// Returns: whether take_config_rows() has something to do.

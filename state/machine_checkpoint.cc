@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/seeded_bug.h"
+#include "schema/fields.h"
 #include "state/catalog_codec.h"
 #include "state/machine_impl.h"
 #include "state/row_codec.h"
@@ -42,6 +43,7 @@ std::size_t least_lag(Machine::Walk walk, std::size_t rows) {
     case Machine::Walk::kAtRest:
       return rows / kRowsPerChangeAtRest;
     case Machine::Walk::kLast:
+    case Machine::Walk::kAll:
       break;
   }
   return 1;
@@ -152,6 +154,12 @@ Machine::Impl::Meta Machine::Impl::meta() const {
   }
   if (feature_level >= level::kUsers) {
     meta.insert({{"auth_mode", static_cast<std::uint64_t>(auth.mode())}, {"auth_revision", auth.revision()}});
+  }
+  if (wall_corrections.revision) {
+    meta.insert({{"corrected_revision", wall_corrections.revision.value()},
+                 {"corrected_newest_ms", count_of(wall_corrections.newest)},
+                 {"corrected_earliest_ms", count_of(wall_corrections.earliest)},
+                 {"corrected_replaced_ms", count_of(wall_corrections.replaced)}});
   }
   return meta;
 }
@@ -376,6 +384,9 @@ Result<void> Machine::Impl::finish_loading() {
   // A backup has no history.
   first_with_values = Revision(loaded_meta_["values_first_revision"]);
   wall_time = WallTime(static_cast<std::int64_t>(loaded_meta_["wall_time_ms"]));
+  wall_corrections = {
+      Revision(loaded_meta_["corrected_revision"]), time_of(loaded_meta_["corrected_newest_ms"]),
+      time_of(loaded_meta_["corrected_earliest_ms"]), time_of(loaded_meta_["corrected_replaced_ms"])};
   first_watchable = backup_made ? revision.next() : Revision(loaded_meta_["history_first_revision"]);
   history_needed = std::min(first_watchable, rows.next());
   time = ClusterTime(static_cast<std::int64_t>(loaded_meta_["cluster_time_ms"]));

@@ -248,7 +248,11 @@ std::vector<TableDescription> tables_of_later_levels() {
        level::kUsers},
       {"roles", {{"name", kText}, {"rights", kBytes}}, 1, level::kUsers},
       {"tokens",
-       {{"hash", kText}, {"user", kInteger}, {"lease", kInteger}, {"ends_ms", kInteger}},
+       {{"hash", kText},
+        {"user", kInteger},
+        {"lease", kInteger},
+        {"ends_ms", kInteger},
+        {"ends_cluster_ms", kInteger, level::kClocks}},
        1,
        level::kUsers},
       {"lock_runs",
@@ -400,7 +404,7 @@ void add_cells(Row& row, const auth::Rights& rights) {
   add(row, blob_of(message));
 }
 void add_cells(Row& row, const auth::AccessToken& token) {
-  add(row, cell(token.user.value()), cell(token.lease.value()), cell(token.ends));
+  add(row, cell(token.user.value()), cell(token.lease.value()), cell(token.ends), cell(token.ends_cluster));
 }
 
 const Cell* RowReader::next() {
@@ -571,7 +575,7 @@ auth::Rights read_role(RowReader& row) {
 }
 
 auth::AccessToken read_token(RowReader& row) {
-  return {UserId(row.number()), LeaseId(row.number()), row.time()};
+  return {UserId(row.number()), LeaseId(row.number()), row.time(), row.time()};
 }
 
 }  // namespace holdfast::state

@@ -21,6 +21,7 @@
 #include "state/feature_level.h"
 #include "state/history_marks.h"
 #include "state/sessions.h"
+#include "state/wall_corrections.h"
 
 namespace holdfast::state {
 
@@ -83,7 +84,8 @@ struct Tables {
   Index applied;  ///< the running command's
   UserId author;  ///< of the running command; zero: nobody who was logged in
   ClusterTime time{0};
-  WallTime wall_time{0};  ///< of the newest command; never goes back
+  WallTime wall_time{0};  ///< of the newest command; only CorrectWallTime sets it back
+  WallCorrections wall_corrections;
   Revision revision;
   lease::LeaseTable leases;
   config::ConfigTable config;

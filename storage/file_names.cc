@@ -53,7 +53,7 @@ std::string backup_file_name(std::uint64_t number) { return name(kBackup, number
 
 bool is_database_file(std::string_view name) {
   const std::string_view database = database_of(name);
-  return database == kLogFile || is_checkpoint(database);
+  return database == kLogFile || name == kDoubtFile || is_checkpoint(database);
 }
 
 void remove_strays(Files& files, const std::string& directory, const std::string& checkpoint_file) {

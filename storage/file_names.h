@@ -13,6 +13,7 @@ class Files;
 
 inline constexpr const char* kLogFile = "log.db";
 inline constexpr const char* kFirstCheckpointFile = "state.db";  ///< of a member that installed none yet
+inline constexpr const char* kDoubtFile = "in-doubt";            ///< see storage/log/doubt_file.h
 inline constexpr const char* kBallastFile = "ballast";
 inline constexpr const char* kReserveFile = "reserve";
 inline constexpr const char* kVacuumedFile = "vacuumed.db";  ///< a database that is being written anew

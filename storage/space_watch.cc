@@ -32,7 +32,8 @@ SpaceWatch::SpaceWatch(SpaceOptions options) : options_(std::move(options)) {
 Result<std::unique_ptr<SpaceWatch>> SpaceWatch::open(SpaceOptions options) {
   try {
     std::unique_ptr<SpaceWatch> watch(new SpaceWatch(std::move(options)));
-    if (watch->options_.files->free_bytes(watch->options_.directory) < kRoomToOpen) {
+    watch->free_bytes_ = watch->options_.files->free_bytes(watch->options_.directory);
+    if (watch->free_bytes_ < kRoomToOpen) {
       watch->give_up(watch->reserve_);
       watch->give_up(watch->ballast_);
     }
@@ -73,12 +74,8 @@ bool SpaceWatch::has_room_for_backups() const noexcept {
 }
 
 std::uint64_t SpaceWatch::room() const noexcept {
-  try {
-    const std::uint64_t free_bytes = options_.files->free_bytes(options_.directory);
-    return free_bytes - std::min(free_bytes, options_.threshold_bytes);
-  } catch (const StorageFailure&) {
-    return 0;
-  }
+  const std::uint64_t free_bytes = free_bytes_;
+  return free_bytes - std::min(free_bytes, options_.threshold_bytes);
 }
 
 bool SpaceWatch::has_free(std::uint64_t bytes) const noexcept {
@@ -128,6 +125,7 @@ bool SpaceWatch::hold_back(HeldBack& file) {
 }
 
 void SpaceWatch::set(DiskSpace left, std::uint64_t free_bytes) {
+  free_bytes_ = free_bytes;
   if (left == left_) return;
   left_ = left;
   if (!changed_) return;

@@ -64,7 +64,8 @@ class SpaceWatch {
   bool needs(std::uint64_t bytes) const;
   /// A backup ends before space becomes low. Thread: any.
   bool has_room_for_backups() const noexcept;
-  /// What can be written before space becomes low; 0 if the file system does not say. Thread: any.
+  /// What can be written before space becomes low, as of the last look(). It does not touch the file system,
+  /// which may hang. Thread: any.
   std::uint64_t room() const noexcept;
   /// A write of a checkpoint met one: space is low from the next look() on, until there was room for it.
   /// Nothing is given up.
@@ -98,6 +99,7 @@ class SpaceWatch {
   raft::DiskSpace left_ = raft::DiskSpace::kEnough;
   HeldBack reserve_;
   HeldBack ballast_;
+  std::atomic<std::uint64_t> free_bytes_ = 0;
   std::atomic<bool> checkpoint_waits_ = false;
   std::atomic<bool> reserve_wanted_ = false;
 };

@@ -82,10 +82,11 @@ void Checkpointer::begin() {
   using Walk = state::Machine::Walk;
   pace_.begun(loop_.now());
   const bool rests = machine_.applied() == checkpoint_index_;
-  const Walk walk = !finished_.empty() ? Walk::kLast
-                    : rests            ? Walk::kAtRest
-                    : pace_.is_heavy() ? Walk::kUnderLoad
-                                       : Walk::kAtIntervals;
+  const Walk walk = store_.is_damaged()  ? Walk::kAll
+                    : !finished_.empty() ? Walk::kLast
+                    : rests              ? Walk::kAtRest
+                    : pace_.is_heavy()   ? Walk::kUnderLoad
+                                         : Walk::kAtIntervals;
   if (machine_.walk_config(walk)) {
     state_ = State::kWalking;
     walked_ = walked_bytes_ = 0;
@@ -113,21 +114,18 @@ void Checkpointer::walk_slice() {
 
 void Checkpointer::wait_for_log() {
   state_ = State::kWaitingForLog;
-  driver_.apply_only_durable(!HOLDFAST_SEEDED_BUG(checkpoint_ahead_of_the_durable_log));
+  frozen_index_ = machine_.freeze();
+  pace_.frozen();
+  writing_ = std::exchange(wanted_, {});
+  finishing_ = std::exchange(finished_, {});
   go_on();
 }
 
 void Checkpointer::go_on() {
-  const bool early = HOLDFAST_SEEDED_BUG(checkpoint_ahead_of_the_durable_log);
-  if (state_ != State::kWaitingForLog || (driver_.status().durable < machine_.applied() && !early)) return;
-  frozen_index_ = machine_.freeze();
-  INVARIANT(early || frozen_index_ <= driver_.status().durable,
-            "a checkpoint above the durable log survives its own log");
-  pace_.frozen();
-  writing_ = std::exchange(wanted_, {});
-  finishing_ = std::exchange(finished_, {});
+  if (state_ != State::kWaitingForLog) return;
+  if (driver_.status().durable < frozen_index_ && !HOLDFAST_SEEDED_BUG(checkpoint_ahead_of_the_durable_log))
+    return;
   state_ = State::kTaking;
-  driver_.apply_only_durable(false);
   take_slice();
 }
 
@@ -156,6 +154,10 @@ void Checkpointer::checkpoint_durable() {
   logging_.write(LogLevel::kDebug, "image_written", {{"index", checkpoint_index_}});
   compact();
   drop_history();
+  if (store_.is_damaged() && machine_.is_walking_config()) {
+    // A backup cannot rely on the history to complete the rows.
+    for (auto& waiting : std::exchange(writing_, {})) wanted_.push_back(std::move(waiting));
+  }
   tell(writing_);
   if (machine_.is_walking_config() && !resting_) {
     finished_.insert(finished_.begin(), std::make_move_iterator(finishing_.begin()),

@@ -26,7 +26,7 @@
 /// the checkpoint's index is fixed: config/stale_row_tracker.h.
 ///
 /// A checkpoint never stands above what is durable in the own log: a crash would leave state without its log.
-/// While it waits for that, nothing that is not durable here is applied, so that the wait has an end.
+/// Its index is fixed before it waits for that, so a slow disk does not delay the entries that follow.
 ///
 /// While another member's checkpoint is being installed it rests: suspend() until resume() or replaced().
 namespace holdfast::node {

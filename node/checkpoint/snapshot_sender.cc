@@ -37,7 +37,7 @@ void SnapshotSender::run(Instant now, const std::vector<raft::FollowerStatus>& f
     }
   }
   release_if_idle();
-  if (std::exchange(make_failed_, false)) make_not_before_ = now + options_.patience / 4;
+  if (std::exchange(make_failed_, false)) make_not_before_ = now + options_.patience / (is_damaged_ ? 1 : 4);
   if (!transfers_.empty() && !file_ && !making_ && now >= make_not_before_) make(newest_checkpoint);
 }
 
@@ -151,12 +151,14 @@ std::optional<Index> SnapshotSender::needed() const {
 
 void SnapshotSender::make(Index newest_checkpoint) {
   making_ = true;
+  is_damaged_ = false;
   made_from_ = newest_checkpoint;
   store_.make(lifetime_.guard([this](Result<SnapshotFile> file) { made(std::move(file)); }));
 }
 
 void SnapshotSender::made(Result<SnapshotFile> file) {
   making_ = false;
+  is_damaged_ = !file && file.error().code == Errc::kCorrupt;
   if (!file) {
     make_failed_ = true;
     logging_.write(LogLevel::kWarn, "snapshot_not_made", {{"error", file.error().message}});

@@ -59,6 +59,12 @@ class SnapshotSender {
   /// Some followers need a checkpoint or are being sent one: run() is to be called by due().
   bool busy() const { return !transfers_.empty() || !resting_.empty() || waiting_; }
   Instant due() const;
+  /// Whether a follower needs a checkpoint that only another leader can send, because this one is damaged.
+  bool needs_other_sender(Instant now) const {
+    return is_damaged_ && !transfers_.empty() && now >= yield_from_;
+  }
+  /// Pauses needs_other_sender(), so that two damaged members do not keep exchanging the leadership.
+  void yielded(Instant now) { yield_from_ = now + options_.patience; }
   /// The log must not be compacted beyond this, or who is being served could not follow from there.
   std::optional<Index> needed() const;
 
@@ -102,6 +108,8 @@ class SnapshotSender {
   Instant next_look_ = kNever;
   bool making_ = false;
   bool make_failed_ = false;
+  bool is_damaged_ = false;  // according to the last attempt to make a copy
+  Instant yield_from_;
   Instant make_not_before_;
   Index made_from_;  // the newest checkpoint when the copy was asked for: it stands there or higher
   std::optional<SnapshotFile> file_;

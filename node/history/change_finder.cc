@@ -28,7 +28,8 @@ struct Search {
     const auto from = wanted.begin() + static_cast<std::ptrdiff_t>(next);
     const auto end =
         std::find_if(from, wanted.end(), [&row](const PastChange& change) { return change.at > row.last; });
-    auto picked = state::pick_history(row.changes, {from, end});
+    auto picked =
+        row.is_damaged() ? fail(damaged_history(row.first)) : state::pick_history(row.changes, {from, end});
     if (!picked) {
       outcome = fail(std::move(picked.error()));
       return {};
@@ -64,19 +65,46 @@ void ChangeFinder::find(std::vector<PastChange> wanted, Callback<void(Result<std
       });
 }
 
+Error ambiguous_time() {
+  return {Errc::kInvalidArgument,
+          "that time is ambiguous, because the cluster's clock was wrong and has been set back; find the "
+          "revision with \"holdfast history KEY\", and use it instead of the time"};
+}
+
+RevisionSearch::RevisionSearch(WallTime time, WallTime now, const state::Machine& machine)
+    : time_(time),
+      now_(now),
+      corrections_(machine.tables().wall_corrections),
+      first_(machine.first_known_change()),
+      end_(machine.history().first_in_memory()) {}
+
+bool RevisionSearch::is_later(const config::Change& change) const {
+  if (change.revision() <= corrections_.revision && time_ >= corrections_.newest) return false;
+  return change.time() > time_;
+}
+
+void RevisionSearch::found_later(const config::Change& change) {
+  // A change with a wrong time may really have been made before the wanted time.
+  const bool was_corrected =
+      change.revision() <= corrections_.revision && change.time() > corrections_.earliest;
+  is_ambiguous_ = was_corrected || (now_ > WallTime(0) && change.time() - 2 * auth::kMaxClockSkew > now_);
+}
+
 Revision RevisionSearch::look_at(const HistoryRow& row) {
   const Revision asked = middle();
   if (row.first >= end_) {
     end_ = asked;  // between the packs
     return middle();
   }
-  const auto changes = state::decode_history(row.changes);
+  const auto changes =
+      row.is_damaged() ? fail(damaged_history(row.first)) : state::decode_history(row.changes);
   if (!changes) {
     error_ = changes.error();
     return {};
   }
   const auto later = std::find_if(changes->begin(), changes->end(),
-                                  [this](const config::Change& change) { return change.time() > time_; });
+                                  [this](const config::Change& change) { return is_later(change); });
+  if (later != changes->end()) found_later(*later);
   if (later == changes->begin()) {
     end_ = std::min(asked, row.first);
   } else {
@@ -88,6 +116,7 @@ Revision RevisionSearch::look_at(const HistoryRow& row) {
 
 Result<std::optional<Revision>> RevisionSearch::result() const {
   if (error_) return fail(*error_);
+  if (is_ambiguous_) return fail(ambiguous_time());
   return found_;
 }
 

@@ -30,27 +30,37 @@ class ChangeFinder {
   CheckpointStore& store_;
 };
 
-/// Finds the last change that was made at a time or earlier among the packs of a history, by halving: the
-/// leaders' clock never goes back in it. Used by the store's thread.
+Error ambiguous_time();
+
+/// Finds the last change that was made at a time or earlier, by a binary search of the history's packs. The
+/// times in the history go back only at a correction. Used by the store's thread.
 class RevisionSearch {
  public:
-  /// Among the revisions from `first` on, below `end`.
-  RevisionSearch(WallTime time, Revision first, Revision end) : time_(time), first_(first), end_(end) {}
+  /// Among the changes that are not in memory.
+  RevisionSearch(WallTime time, WallTime now, const state::Machine& machine);
+
+  bool is_later(const config::Change& change) const;
+  /// Records the earliest change so far for which is_later() is true.
+  void found_later(const config::Change& change);
+  bool is_ambiguous() const { return is_ambiguous_; }
 
   /// As CheckpointStore::Visit; begin with middle().
   Revision look_at(const HistoryRow& row);
   Revision middle() const {
     return first_ < end_ ? first_ + (end_.value() - first_.value()) / 2 : Revision();
   }
-  /// None: all are later. Errors: kCorrupt.
+  /// None: all are later. Errors: kCorrupt; kInvalidArgument if the time is ambiguous.
   Result<std::optional<Revision>> result() const;
 
  private:
   const WallTime time_;
+  const WallTime now_;  // zero: not known
+  const state::WallCorrections corrections_;
   // What is not decided yet.
   Revision first_, end_;
   std::optional<Revision> found_;
   std::optional<Error> error_;
+  bool is_ambiguous_ = false;
 };
 
 }  // namespace holdfast::node

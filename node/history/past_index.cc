@@ -29,10 +29,15 @@ constexpr Duration kTrimsApart = PastIndex::kBetweenTrims;
 struct Loaded {
   std::vector<config::PastChange> changes;
   std::size_t bytes = 0;
-  Revision next;  // where to go on; none: at the end
+  Revision next;     // where to go on; none: at the end
+  Revision damaged;  // the last revision that could not be read
 
   /// As CheckpointStore::Visit.
   Revision look_at(const HistoryRow& row, Revision last) {
+    if (row.is_damaged()) {
+      damaged = row.last;
+      return next = row.last < last ? row.last.next() : Revision();
+    }
     auto listed = state::list_history(row.changes);
     INVARIANT(listed, "a pack of the history whose checksum is right cannot be read");
     std::move(listed->begin(), listed->end(), std::back_inserter(changes));
@@ -50,6 +55,7 @@ PastIndex::PastIndex(state::Machine& machine, CheckpointStore& store, Loop& loop
 void PastIndex::start() {
   ++exchanges_;
   pinned_.clear();
+  damaged_through_ = {};
   load_through_ = machine_.revision();
   recent_ = next_recent_ = load_through_.next();
   kept_from_ = first_known();
@@ -67,7 +73,9 @@ void PastIndex::load(Revision from) {
   store_.visit_history(
       from, [loaded, last = load_through_](const HistoryRow& row) { return loaded->look_at(row, last); },
       lifetime_.guard([this, loaded, exchanges = exchanges_] {
-        if (exchanges == exchanges_) add(std::move(loaded->changes), 0, loaded->next);
+        if (exchanges != exchanges_) return;
+        damaged_through_ = std::max(damaged_through_, loaded->damaged);
+        add(std::move(loaded->changes), 0, loaded->next);
       }));
 }
 
@@ -94,12 +102,17 @@ Result<void> PastIndex::check(Revision at) const {
   }
   const bool is_known = at == machine_.revision() || at.next() >= kept_from_;
   const bool is_current = machine_.feature_level() < state::level::kSecondRelease || machine_.is_readable(at);
-  if (is_known && (is_current || pinned_.contains(at))) return {};
+  if (is_known && (is_current || pinned_.contains(at))) return check_intact(at.next());
   return fail(Errc::kCompacted,
               "revision " + std::to_string(at.value()) +
                   " has been compacted; the oldest available revision is " +
                   std::to_string(machine_.first_readable().value()),
               machine_.first_readable());
+}
+
+Result<void> PastIndex::check_intact(Revision from) const {
+  if (from <= damaged_through_) return fail(damaged_history(damaged_through_));
+  return {};
 }
 
 void PastIndex::when_loaded(Revision at, Callback<void()> ready) {

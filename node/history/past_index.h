@@ -38,8 +38,10 @@ class PastIndex {
   /// The index contains no compacted changes.
   bool is_trimmed() const { return !trimming_ && kept_from_ >= first_known(); }
 
-  /// Errors: kCompacted, with the lowest revision that can be read; kFutureRevision.
+  /// Errors: kCompacted, with the lowest revision that can be read; kFutureRevision; kCorrupt.
   Result<void> check(Revision at) const;
+  /// Errors: kCorrupt if the index lacks changes from that revision on, because their pack is damaged.
+  Result<void> check_intact(Revision from) const;
   /// Runs `ready` once all changes after `at` are known, at once if they are.
   void when_loaded(Revision at, Callback<void()> ready);
   /// Somebody reads that revision, and is going to read on: it can be read for kPinned from here on.
@@ -60,6 +62,7 @@ class PastIndex {
   CheckpointStore& store_;
   Loop& loop_;
   Revision load_through_;  // changes up to here are in the history only
+  Revision damaged_through_;
   bool loading_ = false;
   std::uint64_t exchanges_ = 0;
   std::vector<Callback<void()>> waiting_;

@@ -157,7 +157,11 @@ void ChangesReading::find() {
     return was_on_last_page || change.at < first;
   });
   keep_newest();
-  if (!next) return fetch();
+  if (!next) {
+    const Revision oldest = found_.size() > wanted_.most ? found_.back().at : first;
+    if (auto intact = world_.index.check_intact(oldest); !intact) return finish(fail(intact.error()));
+    return fetch();
+  }
   rest_.begin = *std::move(next);
   post([this] { find(); });
 }

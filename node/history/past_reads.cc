@@ -32,7 +32,8 @@ PastReads::Reading PastReads::read(PastChanges wanted, Callback<void(Result<Chan
   return start<ChangesReading>({machine_, loop_, index_, finder_}, std::move(wanted), std::move(done));
 }
 
-PastReads::Reading PastReads::find_revision(WallTime time, Callback<void(Result<Revision>)> done) {
+PastReads::Reading PastReads::find_revision(WallTime time, WallTime now,
+                                            Callback<void(Result<Revision>)> done) {
   const auto tell = [this](std::optional<Revision> found) -> Result<Revision> {
     if (found && *found >= machine_.config_revision()) return machine_.revision();
     if (found && machine_.is_readable(*found)) return *found;
@@ -41,21 +42,27 @@ PastReads::Reading PastReads::find_revision(WallTime time, Callback<void(Result<
                     std::to_string(machine_.first_readable().value()),
                 machine_.first_readable());
   };
+  const state::WallCorrections& corrections = machine_.tables().wall_corrections;
+  // If the clock has returned to the replaced time, the correction itself may have come from a wrong clock.
+  const bool has_returned = corrections.revision >= machine_.first_watchable() && now >= corrections.replaced;
+  if (corrections.earliest <= time && time < (has_returned ? corrections.replaced : corrections.newest)) {
+    done(fail(ambiguous_time()));
+    return nullptr;
+  }
   if (time >= machine_.wall_time()) {
     done(machine_.revision());
     return nullptr;
   }
   const auto [first, last] = machine_.history().since(machine_.history().first_in_memory());
-  const auto later = std::upper_bound(first, last, time, [](WallTime wanted, const config::Change& change) {
-    return wanted < change.time();
-  });
+  // Owners: the caller, and the callbacks while the store has them.
+  auto search = std::make_shared<RevisionSearch>(time, now, machine_);
+  const auto later = std::partition_point(
+      first, last, [&search](const config::Change& change) { return !search->is_later(change); });
+  if (later != last) search->found_later(*later);
   if (later != first) {
-    done(tell(std::prev(later)->revision()));
+    done(search->is_ambiguous() ? fail(ambiguous_time()) : tell(std::prev(later)->revision()));
     return nullptr;
   }
-  // Owners: the caller, and the callbacks while the store has them.
-  auto search = std::make_shared<RevisionSearch>(time, machine_.first_known_change(),
-                                                 machine_.history().first_in_memory());
   if (!search->middle()) {
     done(tell(std::nullopt));
     return nullptr;

@@ -66,7 +66,7 @@ class PastReads {
   /// Errors: kCorrupt.
   Reading read(PastChanges wanted, Callback<void(Result<ChangesPage>)> done);
   /// The newest revision whose change was made at `time` or earlier. Errors: kCompacted, kCorrupt.
-  Reading find_revision(WallTime time, Callback<void(Result<Revision>)> done);
+  Reading find_revision(WallTime time, WallTime now, Callback<void(Result<Revision>)> done);
 
   PastIndex& index() { return index_; }
 

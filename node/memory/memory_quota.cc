@@ -21,6 +21,8 @@ constexpr std::uint64_t kRecoveredPercent = 75;
 constexpr std::uint64_t kOvershootPercent = 5;
 // Less history than this is not worth compacting.
 constexpr std::uint64_t kMinHistoryPercent = 3;
+constexpr std::uint64_t kLargeDeletePercent = 1;
+constexpr std::uint64_t kNearlyFullPercent = 95;
 constexpr std::uint64_t kMaxLockRecordPercent = 50;
 
 struct Threshold {
@@ -120,8 +122,16 @@ Result<void> MemoryQuota::check_lock_records(const lock::Acquire& acquire,
                   std::to_string(kShortLockNamesBytes) + " bytes, are rejected; raise --max-memory");
 }
 
-void MemoryQuota::log_changes() {
-  const std::uint64_t used = state::memory_use(machine_.tables()).total();
+void MemoryQuota::review() {
+  const state::MemoryUse use = state::memory_use(machine_.tables());
+  if (use.history < after_delete_.history / 2) after_delete_ = {};  // it was compacted
+  if (use.keys + percent(kLargeDeletePercent) < peak_key_bytes_) {
+    if (is_low_ || after_delete_.history > 0) after_delete_ = use;
+    peak_key_bytes_ = 0;
+  }
+  peak_key_bytes_ = std::max<std::uint64_t>(peak_key_bytes_, use.keys);
+
+  const std::uint64_t used = use.total();
   const bool is_low =
       smallest_.quota_bytes != 0 && used >= percent(is_low_ ? kRecoveredPercent : kWarningPercent);
   if (is_low == std::exchange(is_low_, is_low)) return;
@@ -132,8 +142,11 @@ void MemoryQuota::log_changes() {
 
 bool MemoryQuota::has_too_much_history() const {
   const state::MemoryUse use = state::memory_use(machine_.tables());
-  return smallest_.quota_bytes != 0 && use.history >= percent(kMinHistoryPercent) &&
-         use.total() + use.history >= smallest_.quota_bytes;
+  if (smallest_.quota_bytes == 0 || use.history < percent(kMinHistoryPercent)) return false;
+  if (after_delete_.history == 0) return use.total() + use.history >= smallest_.quota_bytes;
+  // The rows of deleted keys are freed only by discarding all history up to the delete.
+  return use.total() >= std::clamp<std::uint64_t>(after_delete_.total() + percent(kLargeDeletePercent),
+                                                  percent(kNearlyFullPercent), percent(100));
 }
 
 MemoryStatus MemoryQuota::status() const {

@@ -36,10 +36,11 @@ class MemoryQuota {
   /// Returns: how much the command may add to the state. Errors: kDiskFull; kOverloaded if `is_stalled`.
   Result<std::size_t> admit(const state::Command& command, std::size_t pending_bytes, bool is_stalled) const;
 
-  /// Logs when the warning begins and ends.
-  void log_changes();
+  /// Notices large deletes, and logs when the warning begins and ends.
+  void review();
   bool is_low() const { return is_low_; }
-  /// The history takes more than half of the memory that the rest of the state leaves free.
+  /// The history takes more than half of the memory that the rest of the state leaves free. The history of
+  /// a delete that has relieved the memory is spared until new data needs the room.
   bool has_too_much_history() const;
   MemoryStatus status() const;
 
@@ -57,7 +58,9 @@ class MemoryQuota {
   std::map<MemberId, MemoryLimit> others_;
   MemoryLimit smallest_;
   std::string smallest_member_;
-  bool is_low_ = false;  // as logged
+  bool is_low_ = false;               // as logged
+  std::uint64_t peak_key_bytes_ = 0;  // since the last large delete
+  state::MemoryUse after_delete_;     // zero unless the history of a large delete is being spared
 };
 
 }  // namespace holdfast::node

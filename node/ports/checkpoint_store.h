@@ -4,9 +4,11 @@
 #include <utility>
 #include <vector>
 
+#include <string>
 #include "base/blob.h"
 #include "base/callback.h"
 #include "base/ids.h"
+#include "base/result.h"
 #include "base/rows.h"
 
 namespace holdfast::node {
@@ -16,7 +18,15 @@ struct HistoryRow {
   Revision first;
   Revision last;
   Blob changes;
+
+  /// The store cannot read these revisions.
+  bool is_damaged() const { return changes.empty(); }
 };
+
+inline Error damaged_history(Revision at) {
+  return {Errc::kCorrupt, "the key history at revision " + std::to_string(at.value()) +
+                              " is damaged on this member; use another member, or a later revision"};
+}
 
 /// One that is to be written. Its bytes are made where they are written, on the store's thread: they need not
 /// exist for a whole checkpoint at once.
@@ -62,6 +72,9 @@ class CheckpointStore {
   /// No checkpoint that a start could find needs history below `first` any more: it may go, at leisure. What
   /// is below the row that holds `first` is not read again.
   virtual void drop_history(Revision first) = 0;
+
+  /// Whether part of the stored checkpoint is known to be unreadable.
+  virtual bool is_damaged() const { return false; }
 };
 
 }  // namespace holdfast::node

@@ -53,7 +53,7 @@ class SnapshotStore {
   /// Copies the newest durable image. Calls while a copy is being made share it, and so do later ones until
   /// there is a newer image. The log's term and membership at the copy's index are the caller's to know: it
   /// must not compact its log beyond the checkpoint at which it called before `done` has run.
-  /// Errors: kStorage (no space).
+  /// Errors: kStorage (no space); kCorrupt (the checkpoint is damaged).
   virtual void make(Callback<void(Result<SnapshotFile>)> done) = 0;
   /// Returns: at most `most_bytes` from `offset` on; empty at the end.
   /// Errors: kStorage if there is no copy at `index` (released).

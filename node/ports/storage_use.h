@@ -2,6 +2,7 @@
 
 #include <cstdint>
 
+#include <atomic>
 #include "base/counters.h"
 #include "raft/types.h"
 
@@ -20,8 +21,10 @@ struct StorageUse {
 
 /// What a store counts of its transactions. Thread: the store's adds.
 struct WriteCounters {
-  Durations commits;  ///< what the disk took for each
-  Counter bytes;      ///< of what was committed
+  Durations commits;      ///< what the disk took for each
+  Counter bytes;          ///< of what was committed
+  Counter verifications;  ///< passes over the file, whatever they found
+  std::atomic<bool> is_damaged = false;
 };
 
 /// How much room the file system of the data directory has. What watches it (storage, on the log's thread)

@@ -61,6 +61,10 @@ struct ConfigWatchers::Reading {
   /// Returns: where to read on; zero: not now.
   Revision look_at(const HistoryRow& row) {
     to_the_end = false;
+    if (row.is_damaged()) {
+      corrupt = damaged_history(row.first);
+      return {};
+    }
     const Result<std::vector<config::Change>> changes = state::decode_history(row.changes);
     if (!changes) {
       corrupt = changes.error();
@@ -352,6 +356,8 @@ void ConfigWatchers::checkpoint_read(WatchId id, Reading& reading) {
   watcher.queue = std::move(reading.found);
   watcher.next = reading.to_the_end ? std::max(reading.next, reading.covered) : reading.next;
   watcher.ended = std::move(reading.corrupt);
+  // This code makes clients resume on another member.
+  if (watcher.ended && machine_.members().size() > 1) watcher.ended->code = Errc::kUnavailable;
   if (reading.lacking) end_without_previous(watcher, reading.lacking);
   if (!watcher.queue.empty() || watcher.ended) {
     notify_(id);

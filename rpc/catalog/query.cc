@@ -138,7 +138,7 @@ Result<CatalogAnswer> QueryCatalog::look(ServiceContext& context, UserId user) c
              machine.auth().revision()};
   }
   entry.revision = machine.revision();
-  return CatalogAnswer{entry.view, machine.revision(), index, context.node.leaderless()};
+  return CatalogAnswer{entry.view, machine.revision(), index, context.node.freshness().leaderless};
 }
 
 }  // namespace holdfast::rpc

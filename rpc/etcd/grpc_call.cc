@@ -55,7 +55,8 @@ GrpcCall::GrpcCall(GrpcService& service, net::Http2Stream& stream, const Method&
       invocation_(invocation),
       counted_(invocation.context, method, invocation.timeout) {
   if (invocation.needs_leader && method.is_stream()) {
-    leader_guard_.emplace(invocation.context, [this] {
+    // Renewals are forwarded to the leader, so they also work on a member that is behind.
+    leader_guard_.emplace(invocation.context.cluster_monitor, method.name != "LeaseKeepAlive", [this] {
       work_.reset();
       end(refusals::kNoLeader.status());
     });

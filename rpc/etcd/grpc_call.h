@@ -14,9 +14,9 @@
 #include "rpc/etcd/grpc_service.h"
 #include "rpc/etcd/method.h"
 #include "rpc/etcd/range_body.h"
+#include "rpc/events/cluster_monitor.h"
 #include "rpc/events/event_share.h"
 #include "rpc/events/sliced_output.h"
-#include "rpc/leader_guard.h"
 
 namespace holdfast::rpc::etcd {
 
@@ -68,7 +68,7 @@ class GrpcCall final : public net::Http2Exchange, private Responder {
   const Method& method_;
   const Invocation invocation_;
   CountedCall counted_;
-  std::optional<LeaderGuard> leader_guard_;  // of a stream that needs a leader
+  std::optional<ClusterMonitor::Guard> leader_guard_;  // of a stream that needs a leader
   std::unique_ptr<Work> work_;
   std::string incoming_;
   std::size_t taken_ = 0;  // bytes of incoming_

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "rpc/etcd/grpc_call.h"
-#include "rpc/leader_guard.h"
+#include "rpc/events/cluster_monitor.h"
 
 namespace holdfast::rpc::etcd {
 namespace {

@@ -10,6 +10,8 @@ namespace holdfast::rpc {
 namespace {
 
 constexpr milliseconds kMonitorInterval{100};
+// Election timeouts in RequestLimits::leader_patience.
+constexpr int kTimeoutsInPatience = 3;
 // A member notices a silent leader after one election timeout. An election then has this long to succeed.
 constexpr milliseconds kElectionAllowance{1000};
 
@@ -22,20 +24,69 @@ bool is_same_entry(const MemberEntry& a, const MemberEntry& b) {
 ClusterMonitor::Observer::Observer(ClusterMonitor& monitor, node::FairTaskQueue::Owner connection,
                                    Callback<void()> changed)
     : monitor_(monitor), connection_(connection), changed_(std::move(changed)) {
-  if (!monitor_.next_poll_) monitor_.poll();
+  if (monitor_.observers_.empty()) {
+    monitor_.leaderless_since_.reset();
+    monitor_.is_leader_lost_ = false;
+    monitor_.update_leader(monitor_.context_.node.freshness());
+    monitor_.update_members();
+  }
+  monitor_.start();
   place_ = monitor_.observers_.insert(monitor_.observers_.end(), this);
 }
 
-void ClusterMonitor::poll() {
+ClusterMonitor::Guard::Guard(ClusterMonitor& monitor, bool reads_state, Callback<void()> lost)
+    : begun_(monitor.context_.loop.now()),
+      lost_(std::move(lost)),
+      list_(reads_state ? &monitor.reading_guards_ : &monitor.other_guards_),
+      place_(list_->insert(list_->end(), this)) {
+  monitor.start();
+}
+
+ClusterMonitor::Guard::~Guard() {
+  if (list_ != nullptr) list_->erase(place_);
+}
+
+bool lacks_leader(const ServiceContext& context) {
+  return !context.node.status().leader &&
+         context.node.freshness().leaderless >= context.limits.leader_patience / kTimeoutsInPatience;
+}
+
+void ClusterMonitor::start() {
+  if (next_poll_) return;
   next_poll_ = context_.loop.after(kMonitorInterval, [this] {
     // A timer must not be destroyed by its own task.
     context_.loop.post(lifetime_.guard([this] {
-      if (!observers_.empty()) return poll();
       next_poll_.reset();
-      leaderless_since_.reset();
+      poll();
+      if (!observers_.empty() || !reading_guards_.empty() || !other_guards_.empty() ||
+          !context_.parked.empty())
+        start();
     }));
   });
-  const bool leader_changed = update_leader();
+}
+
+void ClusterMonitor::end_guards(std::list<Guard*>& guards, Instant begun_until) {
+  while (!guards.empty() && guards.front()->begun_ <= begun_until) {
+    Guard& guard = *guards.front();
+    std::exchange(guard.list_, nullptr)->pop_front();
+    std::exchange(guard.lost_, {})();
+  }
+}
+
+void ClusterMonitor::poll() {
+  const node::Freshness freshness = context_.node.freshness();
+  context_.parked.update(freshness.is_behind || lacks_leader(context_));
+
+  const Instant now = context_.loop.now();
+  if (freshness.is_behind) end_guards(reading_guards_, now);
+  if (const Duration patience = context_.limits.leader_patience;
+      !context_.leader() && freshness.leaderless >= patience) {
+    end_guards(reading_guards_, now - patience);
+    end_guards(other_guards_, now - patience);
+  }
+
+  if (observers_.empty()) return;
+  const bool leader_changed = update_leader(freshness);
   if (!update_members() && !leader_changed) return;
   for (Observer* const observer : observers_) {
     context_.answers.add(observer->connection_, 1,
@@ -43,16 +94,18 @@ void ClusterMonitor::poll() {
   }
 }
 
-bool ClusterMonitor::update_leader() {
+bool ClusterMonitor::update_leader(const node::Freshness& freshness) {
   const Instant now = context_.loop.now();
-  const std::optional<Duration> leaderless = context_.node.leaderless();
+  const std::optional<Duration> leaderless = freshness.leaderless;
   if (!leaderless) {
     leaderless_since_.reset();
   } else if (!leaderless_since_) {
     // While a silent leader is still known, the election has not started yet.
     leaderless_since_ = context_.node.leader() ? now : now - *leaderless;
   }
-  const bool is_lost = leaderless_since_ && now - *leaderless_since_ >= kElectionAllowance;
+  // A leader alone does not make the data current again.
+  const bool is_lost = freshness.is_behind || (is_leader_lost_ && freshness.age >= kElectionAllowance) ||
+                       (leaderless_since_ && now - *leaderless_since_ >= kElectionAllowance);
   return std::exchange(is_leader_lost_, is_lost) != is_lost;
 }
 

@@ -8,14 +8,19 @@
 #include "base/callback.h"
 #include "base/time.h"
 #include "node/fair_task_queue.h"
+#include "node/freshness.h"
 #include "node/lifetime.h"
 #include "rpc/cluster.h"
 #include "rpc/loop.h"
 
 namespace holdfast::rpc {
 
-/// This member's view of the leader and the members, for streams that report changes. One timer serves all
-/// streams of the member, and runs only while there is an observer. Thread: the loop's.
+/// Whether the member has known no leader for an election timeout. An etcd follower trusts its old leader for
+/// as long, and most elections take milliseconds.
+bool lacks_leader(const ServiceContext& context);
+
+/// Reports changes of this member's freshness and of the membership to its streams and parked calls. One
+/// timer serves all of them, and runs only while there are any. Thread: the loop's.
 class ClusterMonitor {
  public:
   class Observer {
@@ -26,7 +31,7 @@ class ClusterMonitor {
     Observer(const Observer&) = delete;
     Observer& operator=(const Observer&) = delete;
 
-    /// True if the member has had no leader for longer than an ordinary election takes.
+    /// True if the member is behind, or has had no leader for longer than an ordinary election takes.
     bool is_leader_lost() const { return monitor_.is_leader_lost_; }
     /// Without log positions, which change with every write.
     const MemberList& members() const { return monitor_.members_; }
@@ -43,16 +48,40 @@ class ClusterMonitor {
     node::Lifetime lifetime_;
   };
 
+  /// Ends a stream whose client requires a leader, once the stream has been without one for
+  /// RequestLimits::leader_patience.
+  class Guard {
+   public:
+    /// `reads_state`: the stream also ends if the member is behind. `lost` runs at most once.
+    Guard(ClusterMonitor& monitor, bool reads_state, Callback<void()> lost);
+    ~Guard();
+    Guard(const Guard&) = delete;
+    Guard& operator=(const Guard&) = delete;
+
+   private:
+    friend ClusterMonitor;
+
+    const Instant begun_;
+    Callback<void()> lost_;
+    std::list<Guard*>* list_;  // null after lost_ has run
+    const std::list<Guard*>::iterator place_;
+  };
+
   explicit ClusterMonitor(ServiceContext& context) : context_(context) {}
+
+  /// Starts the timer unless it is running.
+  void start();
 
  private:
   void poll();
+  static void end_guards(std::list<Guard*>& guards, Instant begun_until);
   /// Both return true if the view has changed.
-  bool update_leader();
+  bool update_leader(const node::Freshness& freshness);
   bool update_members();
 
   ServiceContext& context_;
   std::list<Observer*> observers_;
+  std::list<Guard*> reading_guards_, other_guards_;  // the oldest first
   std::optional<Instant> leaderless_since_;
   bool is_leader_lost_ = false;
   MemberList members_;

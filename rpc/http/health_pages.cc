@@ -174,13 +174,13 @@ kj::Promise<void> serve_livez(Client& client, const HttpRequest& request, Respon
   return send_one_check(client, request, response, check);
 }
 
-/// Fails for every condition that `holdfast health` reports.
+/// Fails for the conditions that `holdfast health` reports, except for lag that the whole quorum shares.
 kj::Promise<void> serve_readyz(Client& client, const HttpRequest& request, Response& response) {
   if (const auto name = check_name(request)) return serve_readiness_check(client, request, response, *name);
   return current_health(client).then([&client, &request, &response](const Health& health) {
     std::vector<Check> checks{{"serializable_read", ""}};
     for (const node::Condition& condition : health.conditions) {
-      if (has_parameter(request, "exclude", condition.name)) continue;
+      if (condition.name == "stalled" || has_parameter(request, "exclude", condition.name)) continue;
       checks.push_back({condition.name, condition.reason});
     }
     if (has_parameter(request, "exclude", "linearizable_read")) {

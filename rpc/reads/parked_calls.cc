@@ -4,14 +4,11 @@
 #include <utility>
 
 #include "raft/quorum.h"
-#include "rpc/leader_guard.h"
 #include "rpc/service_context.h"
 
 namespace holdfast::rpc {
 
 namespace {
-
-constexpr milliseconds kParkedPollInterval{250};
 
 std::vector<std::string> announced_endpoints(const node::Node& node) {
   std::vector<std::string> endpoints;
@@ -58,7 +55,7 @@ struct ParkedCalls::Parked {
 
 ParkedCalls::Ticket ParkedCalls::await_change(const node::Subject& subject, Revision after, Duration limit,
                                               Callback<void()> wake) {
-  if (!next_poll_) poll();
+  context_.cluster_monitor.start();
   auto parked = std::make_shared<Parked>(context_.node.changes(), for_change_, std::move(wake));
   // The tracker collects its callbacks before it runs them, and an earlier callback may end this call.
   const auto wake_if_parked = [weak = std::weak_ptr(parked)] {
@@ -70,12 +67,12 @@ ParkedCalls::Ticket ParkedCalls::await_change(const node::Subject& subject, Revi
 }
 
 ParkedCalls::Ticket ParkedCalls::await_endpoints(Callback<void()> wake) {
-  if (!next_poll_) poll();
+  context_.cluster_monitor.start();
   return std::make_shared<Parked>(context_.node.changes(), for_endpoints_, std::move(wake));
 }
 
 const std::vector<std::string>& ParkedCalls::endpoints() {
-  if (!next_poll_) poll();
+  if (for_endpoints_.empty()) update_endpoints();
   return endpoints_;
 }
 
@@ -89,20 +86,12 @@ void ParkedCalls::wake_all(List& calls) {
   while (!calls.empty()) calls.front()->wake();
 }
 
-void ParkedCalls::schedule_poll() {
-  next_poll_ = context_.loop.after(kParkedPollInterval, [this] {
-    // A timer must not be destroyed by its own task.
-    context_.loop.post(lifetime_.guard([this] {
-      next_poll_.reset();
-      if (!for_change_.empty() || !for_endpoints_.empty()) poll();
-    }));
-  });
+void ParkedCalls::update(bool is_stale) {
+  if (!std::exchange(was_stale_, is_stale) && is_stale) wake_all(for_change_);
+  if (!for_endpoints_.empty()) update_endpoints();
 }
 
-void ParkedCalls::poll() {
-  schedule_poll();
-  const bool lacked_leader = std::exchange(lacked_leader_, lacks_leader(context_));
-  if (lacked_leader_ && !lacked_leader) wake_all(for_change_);
+void ParkedCalls::update_endpoints() {
   if (!context_.node.leader()) return;
   std::vector<std::string> announced = announced_endpoints(context_.node);
   if (announced == endpoints_) return;

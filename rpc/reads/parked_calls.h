@@ -28,8 +28,8 @@ class ParkedCalls {
   ParkedCalls& operator=(const ParkedCalls&) = delete;
 
   /// Runs `wake` once: when the subject changes above revision `after`, when `limit` has passed, or when this
-  /// member loses its leader or stops. Thousands of calls can wake together, so `wake` should only add a task
-  /// to the fair queue. Requires: !is_stopping().
+  /// member loses its leader, falls behind or stops. Thousands of calls can wake together, so `wake` should
+  /// only add a task to the fair queue. Requires: !is_stopping().
   [[nodiscard]] Ticket await_change(const node::Subject& subject, Revision after, Duration limit,
                                     Callback<void()> wake);
   /// Runs `wake` once: when endpoints() changes, or when this member stops. Requires: !is_stopping().
@@ -38,6 +38,11 @@ class ParkedCalls {
   /// The members' client endpoints, sorted and unique. Empty until a leader is known. The list is not updated
   /// without a leader, because a removed or partitioned member would direct clients to former members.
   const std::vector<std::string>& endpoints();
+
+  /// ClusterMonitor calls this for the two conditions that produce no events: the freshness and the
+  /// endpoints.
+  void update(bool is_stale);
+  bool empty() const { return for_change_.empty() && for_endpoints_.empty(); }
 
   /// Wakes all calls.
   void stop();
@@ -48,18 +53,14 @@ class ParkedCalls {
   using List = std::list<Parked*>;
 
   static void wake_all(List& calls);
-  void schedule_poll();
-  /// Checks the two conditions that produce no events: the leader and the endpoints.
-  void poll();
+  void update_endpoints();
 
   ServiceContext& context_;
   List for_change_;
   List for_endpoints_;
   std::vector<std::string> endpoints_;
-  bool lacked_leader_ = false;  // at the last poll
+  bool was_stale_ = false;  // at the last update
   bool is_stopping_ = false;
-  std::unique_ptr<Loop::Timer> next_poll_;  // set while calls are parked
-  node::Lifetime lifetime_;
 };
 
 }  // namespace holdfast::rpc

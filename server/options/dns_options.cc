@@ -57,7 +57,7 @@ Result<void> apply_dns_domain(const std::string& text, Options& options) {
 
 Result<void> apply_dns_udp_size(const std::string& text, Options& options) {
   constexpr std::size_t kMaxUdpPayloadBytes = 65'507;
-  const std::size_t bytes = parse_whole_number(text).value_or(parse_size(text).value_or(0));
+  const std::size_t bytes = parse_size(text).value_or(0);
   if (bytes < rpc::dns::kPlainDatagramBytes || bytes > kMaxUdpPayloadBytes) {
     return invalid_dns_value(text, "must be between " + std::to_string(rpc::dns::kPlainDatagramBytes) +
                                        " and " + std::to_string(kMaxUdpPayloadBytes) +

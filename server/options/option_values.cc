@@ -7,6 +7,8 @@
 #include <string_view>
 #include <utility>
 
+#include <cmath>
+#include "base/letter_case.h"
 #include "base/member_name.h"
 #include "base/read_file.h"
 #include "base/text.h"
@@ -355,7 +357,8 @@ std::vector<OptionValue> options_of_recovery() {
          return apply_switch(text, options.force_new_cluster);
        }},
       {"accept-older-copy", "",
-       "Let this member vote although its data directory was rolled back to an older copy. This can erase "
+       "Let this member vote although its data directory was rolled back to an older copy, or the last write "
+       "to its log is damaged. This can erase "
        "any write that it acknowledged after the copy was made, even if another member has that write. "
        "Start all absent members first. Use it for one start, and only if there is still no quorum",
        [](const std::string& text, Options& options) {
@@ -453,17 +456,24 @@ Result<milliseconds> parse_duration(const std::string& text) {
 
 Result<std::uint64_t> parse_size(const std::string& text) {
   constexpr std::pair<std::string_view, std::uint64_t> kUnits[] = {
-      {"B", 1},         {"kB", 1'000},    {"MB", 1'000'000},         {"GB", 1'000'000'000}, {"KiB", 1 << 10},
-      {"MiB", 1 << 20}, {"GiB", 1 << 30}, {"TB", 1'000'000'000'000}, {"TiB", 1ull << 40}};
-  std::uint64_t number = 0;
-  const auto [unit_begin, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  const std::string_view unit(unit_begin, static_cast<std::size_t>(text.data() + text.size() - unit_begin));
-  if (error == std::errc() && number == 0 && unit.empty()) return 0;
-  for (const auto& [name, bytes] : kUnits) {
-    if (error == std::errc() && unit == name && number <= kMostBytes / bytes) return number * bytes;
+      {"", 1},         {"k", 1'000},    {"m", 1'000'000}, {"g", 1'000'000'000}, {"t", 1'000'000'000'000},
+      {"ki", 1 << 10}, {"mi", 1 << 20}, {"gi", 1 << 30},  {"ti", 1ull << 40}};
+  const std::string_view digits = std::string_view(text).substr(0, text.find_first_not_of("0123456789."));
+  std::string unit = lower_case(text.substr(digits.size()));
+  if (unit.starts_with(' ')) unit.erase(0, 1);
+  if (unit.ends_with('b')) unit.pop_back();
+  long double number = 0;  // exact up to kMostBytes
+  const auto [end, error] = std::from_chars(digits.begin(), digits.end(), number);
+  const bool is_number = error == std::errc() && end == digits.end();
+  for (const auto& [name, factor] : kUnits) {
+    if (!is_number || unit != name || (factor == 1 && digits.find('.') != std::string_view::npos)) continue;
+    const long double bytes = std::round(number * static_cast<long double>(factor));
+    // Zero turns a limit off, so it must not result from rounding.
+    if (bytes <= kMostBytes && (bytes > 0 || number == 0)) return static_cast<std::uint64_t>(bytes);
   }
-  return fail(Errc::kInvalidArgument, "invalid size \"" + abbreviated(text) +
-                                          "\"; use a number and a unit, for example 512MiB, 1GiB or 10GB");
+  return fail(Errc::kInvalidArgument,
+              "invalid size \"" + abbreviated(text) +
+                  "\"; use bytes or a number with a unit, for example 512MiB, 1.5Gi or 10GB");
 }
 
 Result<std::vector<ClusterMember>> parse_cluster(const std::string& text) {

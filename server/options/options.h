@@ -142,7 +142,7 @@ LogFormat find_log_format(const std::vector<std::string>& arguments, const Envir
 
 /// Reads "1500ms", "10s", "2m" or "1h". Errors: kInvalidArgument.
 Result<milliseconds> parse_duration(const std::string& text);
-/// Reads "512MiB", "1GiB", "10GB" or "0": bytes. Errors: kInvalidArgument.
+/// Reads "512MiB", "1.5Gi", "10G" or "4096": bytes. Errors: kInvalidArgument.
 Result<std::uint64_t> parse_size(const std::string& text);
 /// Reads "n1=host:port,n2=host:port". Errors: kInvalidArgument.
 Result<std::vector<ClusterMember>> parse_cluster(const std::string& text);

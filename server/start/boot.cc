@@ -84,6 +84,7 @@ Result<Disk> open_disk(const Options& options, const AskCluster& ask, storage::P
                        storage::FatalHandler fatal, storage::RunnerFactory log_runner, LogSink& logging,
                        const DiscoverMembers& discover) {
   Disk disk;
+  disk.logging = &logging;
   // Before there is a directory: one that is refused leaves nothing behind.
   std::optional<NewMember> awaited;
   std::error_code ignored;
@@ -117,6 +118,7 @@ Result<Disk> open_disk(const Options& options, const AskCluster& ask, storage::P
   log_options.post = std::move(post);
   log_options.fatal = std::move(fatal);
   log_options.clock = monotonic_time;
+  log_options.logging = &logging;
   log_options.runner = std::move(log_runner);
   log_options.seed = std::random_device()();
   auto log = storage::SqliteLogStore::open(log_options);
@@ -164,6 +166,7 @@ Result<InitialState> begin(Disk& disk, const storage::MemberAddresses& where, st
   checkpoint_options.post = post;
   checkpoint_options.fatal = std::move(fatal);
   checkpoint_options.clock = monotonic_time;
+  checkpoint_options.logging = disk.logging;
   auto checkpoint = storage::SqliteCheckpointStore::open(std::move(checkpoint_options));
   if (!checkpoint) return fail(checkpoint.error());
   disk.checkpoint = *std::move(checkpoint);

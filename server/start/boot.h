@@ -30,6 +30,7 @@ struct Disk {
   std::unique_ptr<storage::SqliteCheckpointStore> checkpoint;
   std::unique_ptr<storage::SqliteSnapshotStore> snapshots;
   storage::Identity identity;
+  LogSink* logging = nullptr;
   bool first_boot = false;
   std::optional<Backup> backup;  ///< that its state is taken from at the first boot
 };

@@ -75,7 +75,10 @@ struct OperationTraits<AddToken> {
     if (auto room = check_count("the cluster", tables.auth.tokens().size() + 1, "tokens", limits::kMaxTokens);
         !room)
       return fail(room.error());
-    tables.auth.add_token(add.hash, {user, {}, tables.wall_time + std::min(add.ttl, limits::kMaxLeaseTtl)});
+    const milliseconds ttl = std::min(add.ttl, limits::kMaxLeaseTtl);
+    const ClusterTime ends_cluster =
+        tables.feature_level >= level::kClocks ? tables.time + ttl : ClusterTime(0);
+    tables.auth.add_token(add.hash, {user, {}, tables.wall_time + ttl, ends_cluster});
     return Done{tables.left_at()};
   }
 };

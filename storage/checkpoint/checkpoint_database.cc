@@ -108,12 +108,37 @@ Result<void> CheckpointDatabase::load(
     TableDigest found;
     const auto take_row = [&](const Row& row) { return take(table, row); };
     if (Result<void> loaded = tables_[table]->load(take_row, found); !loaded) return loaded;
-    if (found != committed_.digests[table]) {
-      damaged_checkpoint(path(),
-                         "table " + std::string(descriptions_[table].name) + " does not match its digest");
-    }
+    require_digest(table, found);
   }
   return {};
+}
+
+void CheckpointDatabase::require_digest(std::size_t table, const TableDigest& found) const {
+  if (found == written_.digests[table]) return;
+  damaged_checkpoint(path(),
+                     "table " + std::string(descriptions_[table].name) + " does not match its digest");
+}
+
+bool CheckpointDatabase::verify(std::size_t most_bytes) {
+  if (!std::exchange(verified_.has_started, true)) {
+    verified_.history_end = committed_.last_history;
+    for (const auto& table : tables_) table->restart_scan();
+    drop_cached_pages(*connection_);
+    facts_->read();
+  }
+  for (; verified_.tables < tables_.size(); ++verified_.tables) {
+    const std::optional<TableDigest> found = tables_[verified_.tables]->scan(most_bytes);
+    if (!found) return false;
+    require_digest(verified_.tables, *found);
+  }
+  const std::vector<node::HistoryRow> packs = read_history(verified_.history.next(), most_bytes);
+  verified_.history = packs.empty() ? verified_.history_end : packs.back().last;
+  return verified_.history >= verified_.history_end;
+}
+
+void CheckpointDatabase::verify_structure() {
+  if (const std::string found = connection_->query("PRAGMA quick_check(1)"); found != "ok")
+    damaged_checkpoint(path(), found);
 }
 
 Result<void> CheckpointDatabase::load_history(

@@ -52,7 +52,8 @@ enum class Ownership {
 /// The durable checkpoint of the replicated state: one plain table for each description, the history, and the
 /// index at which they stand, in one SQLite database. Layout and crash story: docs/internals/formats/log.md;
 /// the tables: docs/internals/formats/image.md. Thread: one at a time. Every call may throw StorageFailure;
-/// after that the object is not to be used again, except that abandon() may follow DiskFull.
+/// after that the object is not to be used again, except that abandon() may follow DiskFull, and that damage
+/// which a read finds leaves the rest usable.
 class CheckpointDatabase {
  public:
   /// Opens or creates. A checkpoint of another data directory (`data_id`) or with other tables is refused.
@@ -86,6 +87,18 @@ class CheckpointDatabase {
   std::vector<node::HistoryRow> read_history(Revision from, std::size_t most_bytes) {
     return history_->read(from, committed_.last_history, most_bytes);
   }
+
+  /// Stands in for the pack at which read_history() has found damage.
+  node::HistoryRow damaged_pack(Revision from) {
+    return {from, history_->end_of_damage(from, committed_.last_history), {}};
+  }
+
+  /// Continues to check all rows and the whole history against their checksums, also within a transaction.
+  /// Returns: true at the end. Throws: StorageFailure with kCorrupt.
+  bool verify(std::size_t most_bytes);
+  void restart_verification() { verified_ = {}; }
+  /// Checks the pages and the free list, in one step. Throws: as verify().
+  void verify_structure();
 
   // Between two checkpoints, each in a transaction of its own that is durable when they return.
 
@@ -139,6 +152,7 @@ class CheckpointDatabase {
 
  private:
   void open_tables();
+  void require_digest(std::size_t table, const TableDigest& found) const;
   void take_owner(const std::string& data_id, Ownership ownership);
   void begin_if_needed();
   void require_room_for_wal_pages();
@@ -156,6 +170,12 @@ class CheckpointDatabase {
   CheckpointFacts committed_;
   CheckpointFacts written_;  // with what the transaction holds
   CheckpointSpace space_;
+  struct Verified {
+    bool has_started = false;
+    std::size_t tables = 0;
+    Revision history;
+    Revision history_end;  // fixed, so that a fast writer cannot keep a pass from ending
+  } verified_;
   std::function<bool(std::uint64_t)> has_free_;  // may be empty
 };
 

@@ -114,6 +114,14 @@ void SqliteCheckpointStore::copy_to(std::string path, Callback<void(Result<Index
   });
 }
 
+void SqliteCheckpointStore::verify(Callback<void(CheckpointFiles&, Result<void>)> done) {
+  run([done = std::move(done)](CheckpointFiles& files) mutable {
+    files.checkpoint->restart_verification();
+    files.verifying.emplace_back(
+        [&files, done = std::move(done)](Result<void> result) mutable { done(files, std::move(result)); });
+  });
+}
+
 void SqliteCheckpointStore::run(Callback<void(CheckpointFiles&)> task) {
   worker_.add(CheckpointTask{std::move(task)});
 }
@@ -147,19 +155,30 @@ void SqliteCheckpointStore::accept(CheckpointCommit& commit) {
 }
 
 void SqliteCheckpointStore::accept(HistoryRead& read) {
-  options_.post([rows = rows_of(read.from, read.most_bytes), result = std::move(read.result)]() mutable {
-    result(std::move(rows));
-  });
+  options_.post([rows = rows_or_damage(read.from, read.most_bytes),
+                 result = std::move(read.result)]() mutable { result(std::move(rows)); });
 }
 
 void SqliteCheckpointStore::accept(HistoryVisit& visit) {
   Revision wanted = visit.from;
   while (wanted) {
-    const std::vector<node::HistoryRow> rows = rows_of(wanted, 1);
+    const std::vector<node::HistoryRow> rows = rows_or_damage(wanted, 1);
     wanted = rows.empty() ? Revision() : visit.visit(rows.front());
   }
   visit.visit = nullptr;  // what it has found is the loop's
   options_.post(std::move(visit.done));
+}
+
+std::vector<node::HistoryRow> SqliteCheckpointStore::rows_or_damage(Revision from, std::size_t most_bytes) {
+  try {
+    return rows_of(from, most_bytes);
+  } catch (const StorageFailure& failure) {
+    if (!failure.is_damage()) throw;
+    if (most_bytes > 1) return rows_or_damage(from, 1);         // the first pack may be intact
+    if (!is_damaged()) on_.checkpoint->restart_verification();  // the current pass may be past the damage
+    verification_.report(fail(failure.to_error()));
+    return {on_.checkpoint->damaged_pack(from)};
+  }
 }
 
 /// To read, SQLite may have to write: pages of the open transaction, to make room in memory or because they
@@ -187,6 +206,7 @@ void SqliteCheckpointStore::accept(CheckpointReplacement& replacement) {
   const std::string before = name_of(*on_.checkpoint);
   on_.checkpoint = std::move(on_.next);
   maintenance_ = {};
+  verification_.report({});
   leave_room_for_log();
   retire_checkpoint(files(), directory_of(options_.location), before, name_of(*on_.checkpoint));
   options_.post(std::move(replacement.done));
@@ -250,15 +270,40 @@ Maintenance SqliteCheckpointStore::tidy() {
   if (!has_more_) ++looks_since_work_;
   const Maintenance maintained = maintain();
   // What waits for space waits for what makes some.
-  if (stalled_ && maintained != Maintenance::kMoreNow) {
+  if (stalled_ && maintained != Maintenance::kMoreNow && on_.verifying.empty()) {
     stalled_ = false;
     advance();
   }
   checkpoint_wal_if_due(maintained);
-  has_more_ = on_.copies.advance(*on_.checkpoint) || maintained == Maintenance::kMoreNow;
+  verify_if_due();
+  has_more_ =
+      on_.copies.advance(*on_.checkpoint) || maintained == Maintenance::kMoreNow || !on_.verifying.empty();
   count_use();
   if (has_more_) return Maintenance::kMoreNow;
-  return stalled_ || on_.checkpoint->wal_file_frames() > 0 ? Maintenance::kPollLater : maintained;
+  const bool polls = options_.clock || stalled_ || on_.checkpoint->wal_file_frames() > 0;
+  return polls ? Maintenance::kPollLater : maintained;
+}
+
+void SqliteCheckpointStore::verify_if_due() {
+  const bool is_awaited = !on_.verifying.empty();
+  if (!is_awaited && !verification_.is_due()) return;
+  try {
+    const auto result = verification_.run([&] {
+      if (!on_.checkpoint->verify(Verification::kSliceBytes)) return false;
+      // This step cannot be sliced. A receiver makes the same check, so a large file gets it only when a
+      // second
+      // snapshot in a row suggests that the first was rejected.
+      const bool is_repeated = std::exchange(was_awaited_, is_awaited);
+      const bool is_small = on_.checkpoint->space().bytes <= kMostRewrittenBytes;
+      if (is_small || is_damaged() || (is_awaited && is_repeated)) on_.checkpoint->verify_structure();
+      return true;
+    });
+    if (!result) return;
+    on_.checkpoint->restart_verification();
+    for (auto& done : std::exchange(on_.verifying, {})) done(*result);
+  } catch (const DiskFull&) {
+    if (!met_full_disk()) throw;
+  }
 }
 
 /// Between two checkpoints, and not while somebody reads the file: all would gather in the write-ahead log.
@@ -277,6 +322,9 @@ Maintenance SqliteCheckpointStore::maintain() {
     } else {
       options_.space->want_reserve();
     }
+  } catch (const StorageFailure& failure) {
+    if (!failure.is_damage()) throw;
+    verification_.report(fail(failure.to_error()));
   }
   makes_room_ = false;
   return left;

@@ -17,19 +17,21 @@
 #include "storage/files.h"
 #include "storage/space_watch.h"
 #include "storage/sqlite/failure.h"
+#include "storage/verification.h"
 #include "storage/worker.h"
 
 namespace holdfast::storage {
 
 struct CheckpointStoreOptions {
-  Location location;                           ///< of the checkpoint that the log names
-  std::vector<TableDescription> tables;        ///< state::table_descriptions()
-  std::string data_id;                         ///< of the log beside it: Identity::data_id
-  Poster post;                                 ///< to the loop
-  FatalHandler fatal;                          ///< on the checkpoint thread
-  RunnerFactory runner;                        ///< of its work; none: a thread
-  SpaceWatch* space = nullptr;                 ///< of the log's thread; null: a full disk is fatal
-  Clock clock;                                 ///< none: commits are not measured
+  Location location;                     ///< of the checkpoint that the log names
+  std::vector<TableDescription> tables;  ///< state::table_descriptions()
+  std::string data_id;                   ///< of the log beside it: Identity::data_id
+  Poster post;                           ///< to the loop
+  FatalHandler fatal;                    ///< on the checkpoint thread
+  RunnerFactory runner;                  ///< of its work; none: a thread
+  SpaceWatch* space = nullptr;           ///< of the log's thread; null: a full disk is fatal
+  Clock clock;                           ///< none: no measurements and no periodic checks
+  LogSink* logging = nullptr;
   std::size_t wal_checkpoint_bytes = 4 << 20;  ///< of write-ahead log
 };
 
@@ -39,6 +41,8 @@ struct CheckpointFiles {
   SnapshotCopies copies;
   IncomingSnapshot incoming;
   std::unique_ptr<CheckpointDatabase> next;  ///< received and ready; takes the place of `checkpoint`
+  /// These wait for a complete verification, which then runs without pauses.
+  std::vector<Callback<void(Result<void>)>> verifying = {};
 };
 
 /// One of these, in the order in which they were asked for.
@@ -113,6 +117,9 @@ class SqliteCheckpointStore final : public node::CheckpointStore, private Worker
                     Callback<void(std::vector<node::HistoryRow>)> result) override;
   void visit_history(Revision from, Visit visit, Callback<void()> done) override;
   void drop_history(Revision first) override;
+  bool is_damaged() const override { return counters_.is_damaged; }
+  /// Verifies the whole checkpoint. `done` runs on the checkpoint's thread. Errors: kCorrupt.
+  void verify(Callback<void(CheckpointFiles&, Result<void>)> done);
 
   /// Copies the newest durable checkpoint to `path`, in the data directory, as one file that is the caller's:
   /// a name of backup_file_name() is removed by the next start. It is not synced, and names this directory's
@@ -144,6 +151,7 @@ class SqliteCheckpointStore final : public node::CheckpointStore, private Worker
   void accept(HistoryRead& read);
   void accept(HistoryVisit& visit);
   std::vector<node::HistoryRow> rows_of(Revision from, std::size_t most_bytes);
+  std::vector<node::HistoryRow> rows_or_damage(Revision from, std::size_t most_bytes);
   void accept(HistoryRemoval& removal);
   void accept(CheckpointTask& task);
   void accept(CheckpointReplacement& replacement);
@@ -153,6 +161,7 @@ class SqliteCheckpointStore final : public node::CheckpointStore, private Worker
   void carry_out(CheckpointCommit& commit);
   bool met_full_disk();
   Maintenance maintain();
+  void verify_if_due();
   bool is_quiet() const { return looks_since_work_ >= kLooksUntilQuiet; }
   bool is_large(int wal_frames) const;
   void checkpoint_wal_if_due(Maintenance maintained);
@@ -169,7 +178,8 @@ class SqliteCheckpointStore final : public node::CheckpointStore, private Worker
   std::size_t steps_done_ = 0;
   bool stalled_ = false;  // by a full disk
   int looks_since_work_ = 0;
-  bool has_more_ = false;  // the last look was followed by another one at once
+  bool has_more_ = false;     // the last look was followed by another one at once
+  bool was_awaited_ = false;  // the last complete verification was
   CheckpointMaintenance maintenance_;
   bool makes_room_ = false;  // what it writes makes some
 
@@ -179,6 +189,7 @@ class SqliteCheckpointStore final : public node::CheckpointStore, private Worker
   bool stopped_ = false;  // the owner's
   std::atomic<std::uint64_t> frames_written_ = 0;
   node::WriteCounters counters_;
+  Verification verification_{options_.clock, options_.logging, counters_};  // the store's thread uses it
   std::atomic<std::uint64_t> history_bytes_ = 0, state_bytes_ = 0, unused_bytes_ = 0;
   Worker<CheckpointJob> worker_;  // last: its thread ends before the rest goes
 };

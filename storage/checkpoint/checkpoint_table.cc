@@ -140,12 +140,18 @@ void CheckpointTable::write(std::span<const RowChange> changes, TableDigest& dig
   make_room_for(changes);
   if (!exists()) return;  // removals of rows that it never had
   for (const RowChange& change : changes) {
+    const bool is_scanned = scan_ && compare_keys(change.cells, scan_->next, stored_.key_columns) < 0;
     if (const Statement* before = statements_->finder.find(change.cells)) {
-      digest.take_out(checksum_of(*before, stored_.columns));
+      const std::uint32_t checksum = checksum_of(*before, stored_.columns);
+      digest.take_out(checksum);
+      if (is_scanned) scan_->digest.take_out(checksum);
       const std::size_t bytes = bytes_of(*before, stored_.columns);
       if (bytes > kMostBytesInPage) erasure.add(bytes);
     }
-    if (!change.removed) digest.put_in(checksum_of(change.cells, description_.columns));
+    if (change.removed) continue;
+    const std::uint32_t checksum = checksum_of(change.cells, description_.columns);
+    digest.put_in(checksum);
+    if (is_scanned) scan_->digest.put_in(checksum);
   }
   statements_->finder.done();
 
@@ -154,6 +160,26 @@ void CheckpointTable::write(std::span<const RowChange> changes, TableDigest& dig
     bind_cells(statement, change.cells, change.removed ? stored_.key_columns : stored_.columns.size());
     statement.run();
   }
+}
+
+std::optional<TableDigest> CheckpointTable::scan(std::size_t& budget) {
+  constexpr std::size_t kRowOverheadBytes = 64;
+  if (!exists()) return TableDigest();
+  const std::optional<Scan> from = std::exchange(scan_, std::nullopt);
+  TableDigest digest = from ? from->digest : TableDigest();
+  Statement rows(connection_, from ? select_from_sql(stored_) : select_sql(stored_));
+  if (from) bind_cells(rows, from->next, stored_.key_columns);
+  while (rows.step()) {
+    // A damaged key may be out of order, and must not send the scan back.
+    if (budget == 0 && (!from || compare_keys(rows, from->next, stored_.key_columns) > 0)) {
+      scan_ = Scan{{}, digest};
+      read_row(rows, stored_.columns, scan_->next);
+      return std::nullopt;
+    }
+    digest.put_in(checksum_of(rows, stored_.columns));
+    budget -= std::min(budget, kRowOverheadBytes + bytes_of(rows, stored_.columns));
+  }
+  return digest;
 }
 
 }  // namespace holdfast::storage

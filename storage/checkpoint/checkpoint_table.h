@@ -6,6 +6,7 @@
 #include <memory>
 #include <span>
 
+#include <optional>
 #include "base/result.h"
 #include "base/rows.h"
 #include "storage/checkpoint/checkpoint_digests.h"
@@ -58,10 +59,22 @@ class CheckpointTable {
   /// Requires: changes of this table in the order of their keys; a transaction, which `erasure` is told of.
   void write(std::span<const RowChange> changes, TableDigest& digest, Erasure& erasure);
   /// What was added in the transaction is gone.
-  void rolled_back() { find_stored(); }
+  void rolled_back() {
+    find_stored();
+    restart_scan();
+  }
+
+  /// Continues to read the table until `budget` bytes are used up. Rows may be written between two calls.
+  /// Returns: the digest of all rows, at the end of the table.
+  std::optional<TableDigest> scan(std::size_t& budget);
+  void restart_scan() { scan_.reset(); }
 
  private:
   struct Statements;
+  struct Scan {
+    Row next;            // the first row that was not read
+    TableDigest digest;  // of the rows before it; write() keeps it current
+  };
   void find_stored();
   void use(std::size_t columns);
   void widen(std::size_t columns);
@@ -71,6 +84,7 @@ class CheckpointTable {
   const TableDescription& description_;
   TableDescription stored_;                 // the first columns of the description: those that the file has
   std::unique_ptr<Statements> statements_;  // null if the file does not have the table
+  std::optional<Scan> scan_;
 };
 
 }  // namespace holdfast::storage

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include <memory>
 #include "base/crc32c.h"
 #include "storage/checkpoint/checkpoint_digests.h"
 
@@ -83,6 +84,9 @@ void HistoryTable::add(Revision previous, const node::HistoryRow& row) {
 std::vector<node::HistoryRow> HistoryTable::read(Revision from, Revision last, std::size_t most_bytes) {
   std::vector<node::HistoryRow> rows;
   std::size_t bytes = 0;
+  // A statement that damage has stopped halfway would block WAL checkpoints.
+  const std::unique_ptr<Statement, void (*)(Statement*)> reset(&read_,
+                                                               [](Statement* read) { read->reset(); });
   read_.bind_number(0, from.value()).bind_number(1, last.value()).bind_number(2, kLargePackBytes);
   while ((rows.empty() || bytes < most_bytes) && read_.step()) {
     node::HistoryRow row{Revision(read_.number(0)), Revision(read_.number(1)), Blob(read_.bytes(4))};
@@ -99,9 +103,19 @@ std::vector<node::HistoryRow> HistoryTable::read(Revision from, Revision last, s
     bytes += row.changes.size();
     rows.push_back(std::move(row));
   }
-  read_.reset();
   if (rows.empty() && from <= last && dropped_ < last) damaged("its history is missing");
   return rows;
+}
+
+Revision HistoryTable::end_of_damage(Revision from, Revision last) {
+  try {
+    Statement next(connection_,
+                   "SELECT first_revision FROM history WHERE first_revision > ? ORDER BY 1 LIMIT 1");
+    if (next.bind_number(0, from.value()).step()) last = std::min(last, Revision(next.number(0)).previous());
+  } catch (const StorageFailure& failure) {
+    if (!failure.is_damage()) throw;
+  }
+  return std::max(from, last);
 }
 
 bool HistoryTable::drop(Revision first, std::size_t most_bytes) {

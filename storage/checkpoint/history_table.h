@@ -24,6 +24,9 @@ class HistoryTable {
   /// As node::CheckpointStore::read_history, of what is committed: up to `last`.
   std::vector<node::HistoryRow> read(Revision from, Revision last, std::size_t most_bytes);
 
+  /// Where the damage ends that has made read() fail at `from`: before the next pack, or else at `last`.
+  Revision end_of_damage(Revision from, Revision last);
+
   /// Removes packs that end below `first`, the oldest first, of about `most_bytes` in all, but at least one,
   /// in a transaction of its own. Returns: false if there was none.
   bool drop(Revision first, std::size_t most_bytes);

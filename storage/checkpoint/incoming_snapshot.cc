@@ -129,16 +129,18 @@ Result<std::unique_ptr<CheckpointDatabase>> IncomingSnapshot::open(const raft::S
                                       " is at entry " + std::to_string(checkpoint->state().applied.value()) +
                                       "; send it again");
     }
+    checkpoint->verify_structure();
     auto loaded = checkpoint->load([&](std::size_t table, const Row& row) -> Result<void> {
       if (broken_off()) return fail(stopping());
       return into.take(table, row);
     });
     if (loaded) {
-      loaded =
-          checkpoint->load_history(into.history_wanted(), [&](const node::HistoryRow& row) -> Result<void> {
-            if (broken_off()) return fail(stopping());
-            return into.take_history(row);
-          });
+      // The digest of the file also matches if the sender's file was damaged, so the whole history is read.
+      const Revision wanted = into.history_wanted();
+      loaded = checkpoint->load_history(Revision(1), [&](const node::HistoryRow& row) -> Result<void> {
+        if (broken_off()) return fail(stopping());
+        return row.last < wanted ? Result<void>() : into.take_history(row);
+      });
     }
     if (loaded) loaded = into.finish();
     if (!loaded) return fail(loaded.error());
@@ -149,7 +151,7 @@ Result<std::unique_ptr<CheckpointDatabase>> IncomingSnapshot::open(const raft::S
     throw;
   } catch (const StorageFailure& failure) {
     // What is wrong with the content harms only this copy; what the disk does wrong ends the process.
-    if (failure.to_error().code != Errc::kCorrupt) throw;
+    if (!failure.is_damage()) throw;
     return fail(failure.to_error());
   }
 }

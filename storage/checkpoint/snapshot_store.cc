@@ -51,8 +51,11 @@ void SqliteSnapshotStore::make(Callback<void(Result<node::SnapshotFile>)> done) 
       if (const auto here = loopside.lock()) here->made(result);
     });
   };
-  loopside_->checkpoints.run(
-      [made = std::move(made)](CheckpointFiles& files) mutable { files.copies.want(std::move(made)); });
+  loopside_->checkpoints.verify(
+      [made = std::move(made)](CheckpointFiles& files, Result<void> intact) mutable {
+        if (!intact) return made(fail(std::move(intact).error()));
+        files.copies.want(std::move(made));
+      });
 }
 
 void SqliteSnapshotStore::read(Index index, std::uint64_t offset, std::size_t most_bytes,

@@ -74,7 +74,8 @@ constexpr Format kLogFormat{"log", 0x48664c67, 6, kLogSchema, kLogPageBytes};
 }  // namespace
 
 LogDatabase::LogDatabase(const Location& location)
-    : connection_(open_database(location, kLogFormat)),
+    : doubt_(location),
+      connection_(open_database(location, kLogFormat, [this] { doubt_.set(true); })),
       state_table_(std::make_unique<LogStateTable>(*connection_)),
       mark_table_(std::make_unique<LogMarkTable>(*connection_)),
       table_(std::make_unique<LogTable>(*connection_)) {}
@@ -181,6 +182,7 @@ LogContents LogDatabase::load() {
   state_ = state_table_->read();
   LogContents contents;
   contents.hard_state = state_.hard_state;
+  contents.hard_state.in_doubt = doubt_.exists();
   contents.base_index = state_.base_index;
   contents.base_term = state_.base_term;
   if (state_.base_index) contents.base_membership = state_.base_membership;
@@ -208,6 +210,29 @@ void LogDatabase::require_marked(const std::vector<raft::Entry>& entries) const 
   }
 }
 
+Index LogDatabase::verify(Index from, std::size_t most_bytes) {
+  if (!from) {
+    drop_cached_pages(*connection_);
+    state_table_->read();
+    read_identity(*connection_);
+    read_runs(*connection_);
+  }
+  from = std::max(from, state_.base_pack);
+  for (std::size_t bytes = 0; from <= last_index_;) {
+    if (bytes >= most_bytes) return from;
+    const std::optional<LogPack> pack = table_->find(from);
+    const auto before =
+        pack && pack->first > state_.base_pack ? table_->find(pack->first.previous()) : std::nullopt;
+    if (!pack || pack->last < from ||
+        chain_of(*pack, before ? before->chain : state_.base_chain) != pack->chain)
+      damaged(connection_->path(),
+              "the checksum of entry " + std::to_string(from.value()) + " does not match");
+    bytes += std::max(pack->entries.size(), kPackBytes);
+    from = pack->last.next();
+  }
+  return {};
+}
+
 // --- Writing
 
 void LogDatabase::begin() {
@@ -218,12 +243,15 @@ void LogDatabase::begin() {
 void LogDatabase::write(const std::optional<raft::HardState>& hard_state,
                         const std::vector<raft::Entry>& entries) {
   INVARIANT(transaction_, "the log is written between begin() and commit()");
+  if (hard_state) settles_doubt_ = doubt_.exists() && !hard_state->in_doubt;
+  const raft::HardState stored =
+      hard_state ? raft::HardState{hard_state->term, hard_state->voted_for} : state_.hard_state;
   const bool changed = HOLDFAST_SEEDED_BUG(vote_is_written_with_its_term_only)
-                           ? hard_state && hard_state->term != state_.hard_state.term
-                           : hard_state && *hard_state != state_.hard_state;
+                           ? stored.term != state_.hard_state.term
+                           : stored != state_.hard_state;
   if (changed) {
-    INVARIANT(hard_state->term >= state_.hard_state.term, "a term that was left must never come back");
-    state_.hard_state = *hard_state;
+    INVARIANT(stored.term >= state_.hard_state.term, "a term that was left must never come back");
+    state_.hard_state = stored;
     state_table_->write(state_);
   }
   if (!entries.empty()) write_entries(entries);
@@ -385,9 +413,11 @@ void LogDatabase::commit() {
   store_pack();
   transaction_->commit();
   transaction_.reset();
+  if (std::exchange(settles_doubt_, false)) doubt_.set(false);
 }
 
 void LogDatabase::rollback() {
+  settles_doubt_ = false;
   drop_pack();
   transaction_.reset();
   state_ = state_table_->read();

@@ -6,6 +6,7 @@
 
 #include "raft/types.h"
 #include "storage/identity.h"
+#include "storage/log/doubt_file.h"
 #include "storage/log/log_state.h"
 #include "storage/log/log_table.h"
 #include "storage/log/run_table.h"
@@ -74,6 +75,11 @@ class LogDatabase {
   /// Drops what was written since begin(), if anything; after DiskFull. Everything stands as it is stored.
   void rollback();
 
+  /// Reads about `most_bytes` of the log again and checks them. A pass starts with `from` zero.
+  /// Returns: where to continue, or zero at the end. Throws: StorageFailure with kCorrupt, after which the
+  /// object stays usable. Requires: no transaction.
+  Index verify(Index from, std::size_t most_bytes);
+
   /// Of frames that a checkpoint would move.
   std::size_t wal_bytes() const {
     return static_cast<std::size_t>(connection_->wal_frames()) * frame_bytes(kLogPageBytes);
@@ -117,6 +123,8 @@ class LogDatabase {
   std::uint32_t chain_before(const LogPack& pack);
   void set_base(Index at, const LogPack& holding_it);
 
+  DoubtFile doubt_;
+  bool settles_doubt_ = false;  // the open transaction does
   std::unique_ptr<Connection> connection_;
   std::unique_ptr<LogStateTable> state_table_;
   std::unique_ptr<LogMarkTable> mark_table_;

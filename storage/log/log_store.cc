@@ -174,13 +174,18 @@ Maintenance SqliteLogStore::tidy() {
   const bool retried = std::exchange(stalled_, false);
   if (retried) advance();
   if (stalled_) return Maintenance::kPollLater;
+  verify_if_due();
   if (options_.space == nullptr) {
     checkpoint_wal_if_due();
     return Maintenance::kAll;
   }
   const bool at_rest = looks_since_work_ > 0;
-  if (retried || at_rest || unwatched_ >= options_.unwatched_bytes || options_.space->has_news()) {
+  // Light traffic neither rests nor writes many bytes.
+  const Instant now = options_.clock ? options_.clock() : Instant();
+  if (retried || at_rest || now >= next_space_check_ || unwatched_ >= options_.unwatched_bytes ||
+      options_.space->has_news()) {
     unwatched_ = 0;
+    next_space_check_ = now + kAskAgain;
     options_.space->look();
   }
   checkpoint_wal_if_due();
@@ -222,6 +227,14 @@ void SqliteLogStore::shrink_if_quiet() {
     checkpoint_wal(WalCheckpoint::kTruncate);
   }
   count_use();
+}
+
+void SqliteLogStore::verify_if_due() {
+  if (!verification_.is_due()) return;
+  verification_.run([this] {
+    verify_from_ = database_.verify(std::exchange(verify_from_, {}), Verification::kSliceBytes);
+    return !verify_from_;
+  });
 }
 
 void SqliteLogStore::count_use() {

@@ -15,17 +15,19 @@
 #include "storage/log/log_database.h"
 #include "storage/space_watch.h"
 #include "storage/sqlite/failure.h"
+#include "storage/verification.h"
 #include "storage/worker.h"
 
 namespace holdfast::storage {
 
 struct LogStoreOptions {
   Location location;
-  Poster post;                         ///< to the loop
-  FatalHandler fatal;                  ///< on the log thread
-  RunnerFactory runner;                ///< of its work; none: a thread
-  SpaceWatch* space = nullptr;         ///< null: a full disk is fatal
-  Clock clock;                         ///< none: commits are not measured
+  Poster post;                  ///< to the loop
+  FatalHandler fatal;           ///< on the log thread
+  RunnerFactory runner;         ///< of its work; none: a thread
+  SpaceWatch* space = nullptr;  ///< null: a full disk is fatal
+  Clock clock;                  ///< none: no measurements and no periodic checks
+  LogSink* logging = nullptr;
   std::size_t commit_bytes = 8 << 20;  ///< payload after which a group commit is full
   /// Of write-ahead log; each checkpoint comes at between a half of it and all of it, drawn from `seed`.
   /// Members count the same bytes: a write that waits for one member's checkpoint has two others, if they do
@@ -120,6 +122,7 @@ class SqliteLogStore final : public node::LogStore, private WorkerDuty<LogJob> {
   void checkpoint_wal_if_due();
   bool checkpoint_wal(WalCheckpoint mode);
   void shrink_if_quiet();
+  void verify_if_due();
   void count_use();
   void carry_out(const LogWrite& write);
   void carry_out(const LogCompaction& compaction);
@@ -132,6 +135,8 @@ class SqliteLogStore final : public node::LogStore, private WorkerDuty<LogJob> {
   bool stalled_ = false;     // by a full disk
   int looks_since_work_ = 0;
   std::size_t unwatched_;  // bytes of entries since the disk's space was looked at
+  Instant next_space_check_;
+  Index verify_from_;
   Random random_;
   std::size_t checkpoint_at_;  // bytes of write-ahead log
   // The owner's.
@@ -143,6 +148,7 @@ class SqliteLogStore final : public node::LogStore, private WorkerDuty<LogJob> {
   bool stopped_ = false;  // the owner's
   std::atomic<std::uint64_t> commits_ = 0;
   node::WriteCounters counters_;
+  Verification verification_{options_.clock, options_.logging, counters_};  // the store's thread uses it
   std::atomic<std::uint64_t> used_bytes_ = 0, unused_bytes_ = 0;
   Worker<LogJob> worker_;  // last: its thread ends before the rest goes
 };

@@ -143,8 +143,9 @@ void LogTable::read(const std::function<void(LogPack& pack)>& take) {
 }
 
 LogPack LogTable::read_row(const Row& row) {
-  const bool found = read_.bind(0, row.slot).step();
-  INVARIANT(found, "a row of the log is there until it is removed");
+  if (!read_.bind(0, row.slot).step())
+    throw StorageFailure(Errc::kCorrupt, "the log is damaged: entry " + std::to_string(row.first.value()) +
+                                             " is missing. " + kReplaceMember);
   LogPack pack;
   pack.first = Index(read_.number(0));
   pack.last = Index(read_.number(1));

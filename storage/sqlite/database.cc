@@ -33,8 +33,9 @@ void require_format(Connection& connection, const Format& format) {
 
 }  // namespace
 
-std::unique_ptr<Connection> open_database(const Location& location, const Format& format) {
-  require_sound_wal(location.path, location.vfs);
+std::unique_ptr<Connection> open_database(const Location& location, const Format& format,
+                                          const std::function<void()>& before_discarding) {
+  if (require_sound_wal(location.path, location.vfs) && before_discarding) before_discarding();
   auto connection = std::make_unique<Connection>(location.path, location.vfs, format.most_unsynced_bytes);
   hold_exclusively(*connection);
   const bool is_new = connection->query("SELECT count(*) FROM sqlite_schema") == "0";

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include <functional>
 #include "storage/sqlite/pragmas.h"
 #include "storage/sqlite/sqlite.h"
 
@@ -39,9 +40,11 @@ struct Format {
 /// Scans the write-ahead log, opens the database or creates it in one transaction, applies and checks the
 /// settings, and starts with an empty write-ahead log: leftovers of a torn transaction must not lie behind
 /// new frames of the same salts, where the next scan would count them.
+/// `before_discarding` runs first if opening the database discards a commit that may have been complete.
 /// Durability: the files are in their directory for good when this returns.
 /// Throws: StorageFailure.
-std::unique_ptr<Connection> open_database(const Location& location, const Format& format);
+std::unique_ptr<Connection> open_database(const Location& location, const Format& format,
+                                          const std::function<void()>& before_discarding = {});
 
 /// Writes what the database holds to a new file at `path`, without unused pages and without memory for more
 /// than some of it, and empties its write-ahead log. Requires: no transaction. Durability: none. Throws:

@@ -16,6 +16,8 @@ class StorageFailure : public std::runtime_error {
  public:
   StorageFailure(Errc code, const std::string& message) : std::runtime_error(message), code_(code) {}
   Error to_error() const { return Error{code_, what()}; }
+  /// The disk works, but the content of the file is wrong.
+  bool is_damage() const { return code_ == Errc::kCorrupt; }
 
  private:
   Errc code_;

@@ -9,8 +9,11 @@
 #include <string_view>
 #include <utility>
 
+#include <array>
+#include <optional>
 #include "base/check.h"
 #include "storage/sqlite/failure.h"
+#include "storage/sqlite/wal_file.h"
 
 namespace holdfast::storage {
 
@@ -51,6 +54,7 @@ struct OpenFile {
   std::size_t unsynced;   // bytes written since the last sync
   sqlite3_int64 longest;  // that it has been since it was opened or cut
   bool is_wal;
+  std::optional<std::size_t> commit_header;  // its position in `gathered`
   int untold;  // a write failed, and SQLite may not have heeded it: the next call that it heeds says so
 };
 static_assert(sizeof(OpenFile) % 8 == 0, "the file below is aligned as SQLite aligns this one");
@@ -71,10 +75,27 @@ int write_below(sqlite3_file* file, const void* from, int count, sqlite3_int64 a
   return full_if_no_space(real, real->pMethods->xWrite(real, from, count, at));
 }
 
+bool is_commit_header(std::string_view bytes) {
+  return bytes.size() == kWalFrameHeaderBytes && bytes.find_first_not_of('\0', 4) < 8;
+}
+
+/// A signal can end a write halfway. The header of a commit frame is therefore written last, so that a killed
+/// process leaves no header without its page, which would look like a damaged commit.
+int write_commit_header_last(sqlite3_file* file) {
+  OpenFile& open = of(file);
+  std::string& bytes = *open.gathered;
+  const std::optional<std::size_t> position = std::exchange(open.commit_header, std::nullopt);
+  std::array<char, kWalFrameHeaderBytes> header{};
+  if (position) std::swap_ranges(header.begin(), header.end(), &bytes[*position]);
+  const int code = write_below(file, bytes.data(), static_cast<int>(bytes.size()), open.at);
+  if (code != SQLITE_OK || !position) return code;
+  return write_below(file, header.data(), header.size(), open.at + static_cast<sqlite3_int64>(*position));
+}
+
 int write_gathered(sqlite3_file* file) {
   OpenFile& open = of(file);
   if (open.gathered == nullptr || open.gathered->empty()) return SQLITE_OK;
-  const int code = write_below(file, open.gathered->data(), static_cast<int>(open.gathered->size()), open.at);
+  const int code = write_commit_header_last(file);
   open.unsynced += open.gathered->size();
   const sqlite3_int64 end = open.at + static_cast<sqlite3_int64>(open.gathered->size());
   const bool grew = end > std::exchange(open.longest, std::max(open.longest, end));
@@ -189,10 +210,14 @@ int write_file(sqlite3_file* file, const void* from, int count, sqlite3_int64 at
   if (open.gathered == nullptr) return write_below(file, from, count, at);
   const std::string_view bytes(static_cast<const char*>(from), static_cast<std::size_t>(count));
   const bool adjacent = at == open.at + static_cast<sqlite3_int64>(open.gathered->size());
-  if (!adjacent || open.gathered->size() + bytes.size() > kMostBytes || open.untold != SQLITE_OK) {
+  const bool is_commit_page =
+      open.commit_header && *open.commit_header + kWalFrameHeaderBytes == open.gathered->size();
+  const bool is_full = open.gathered->size() + bytes.size() > kMostBytes && !is_commit_page;
+  if (!adjacent || is_full || open.untold != SQLITE_OK) {
     if (const int code = write_and_tell(file); code != SQLITE_OK) return code;
   }
   if (open.gathered->empty()) open.at = at;
+  if (open.is_wal && is_commit_header(bytes)) open.commit_header = open.gathered->size();
   open.gathered->append(bytes);
   return SQLITE_OK;
 }

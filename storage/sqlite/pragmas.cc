@@ -76,4 +76,6 @@ void apply_pragmas(Connection& connection, std::size_t page_bytes, Deleted delet
   connection.watch_wal();
 }
 
+void drop_cached_pages(Connection& connection) { connection.execute("PRAGMA shrink_memory"); }
+
 }  // namespace holdfast::storage

@@ -42,4 +42,7 @@ enum class Cache {
 /// What is too much is let go at once.
 void set_cache(Connection& connection, Cache cache);
 
+/// Makes the next reads use the file instead of pages that the connection has cached.
+void drop_cached_pages(Connection& connection);
+
 }  // namespace holdfast::storage

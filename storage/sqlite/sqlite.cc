@@ -34,7 +34,8 @@ Connection::~Connection() = default;
 void Connection::fail(int code, const std::string& doing) {
   // The one error that is certain: nothing of the transaction is there, and it can be rolled back.
   if ((code & 0xff) == SQLITE_FULL) throw DiskFull(doing + " \"" + path_ + "\"");
-  failed_ = true;
+  // The rest of a damaged file stays in use, so its transactions must still be rolled back.
+  failed_ |= (code & 0xff) != SQLITE_CORRUPT;
   const char* detail = handle_ ? sqlite3_errmsg(handle_.get()) : sqlite3_errstr(code);
   throw sqlite_failure(code, detail, path_, doing);
 }

@@ -57,7 +57,28 @@ WalScanner::Checksum WalScanner::add(Checksum sum, std::string_view bytes) const
 }
 
 bool WalScanner::is_good(std::string_view frame) const {
-  if (frame.size() < frame_bytes() || frame.substr(8, 8) != salts_ || big_endian(frame, 0) == 0) return false;
+  return frame.size() == frame_bytes() && frame.substr(8, 8) == salts_ && big_endian(frame, 0) != 0 &&
+         has_valid_checksum(frame);
+}
+
+/// Of a frame that SQLite discards.
+bool WalScanner::was_commit(std::string_view frame) const {
+  if (frame.size() < frame_bytes()) return false;
+  const bool is_first_bad = frames_ == report_.bad_frame;
+  // The checksum does not cover the salts, so it identifies a frame whose salts are damaged.
+  if (big_endian(frame, 4) != 0)
+    return frame.substr(8, 8) == salts_ || (is_first_bad && has_valid_checksum(frame));
+  if (!is_first_bad || frame.substr(8, 8) != salts_) return false;
+  // One flipped bit can erase the mark of a commit.
+  for (unsigned bit = 0; bit < 32; ++bit) {
+    std::string repaired(frame);
+    repaired[4 + bit / 8] = static_cast<char>(1U << (bit % 8));
+    if (has_valid_checksum(repaired)) return true;
+  }
+  return false;
+}
+
+bool WalScanner::has_valid_checksum(std::string_view frame) const {
   const Checksum stored{big_endian(frame, 16), big_endian(frame, 20)};
   return add(add(before_, frame.substr(0, 8)), frame.substr(kWalFrameHeaderBytes)) == stored;
 }
@@ -73,6 +94,7 @@ void WalScanner::next(std::string_view frame) {
   if (good && report_.bad_frame == 0) ++report_.good_frames;
   if (!good && report_.bad_frame == 0) report_.bad_frame = frames_;
   if (commits && report_.bad_frame != 0) ++report_.commits_dropped;
+  if (report_.bad_frame != 0 && was_commit(frame)) ++discarded_commits_;
   if (frame.size() >= kWalFrameHeaderBytes) {
     before_ = Checksum{big_endian(frame, 16), big_endian(frame, 20)};
   }
@@ -80,9 +102,10 @@ void WalScanner::next(std::string_view frame) {
 
 WalReport WalScanner::report() const {
   WalReport report = report_;
+  report.discards_commit = discarded_commits_ > 0;
   if (!header_good_) {
     report.verdict = rest_holds_data_ ? WalVerdict::kDamaged : WalVerdict::kEmpty;
-  } else if (report.commits_dropped >= 2) {
+  } else if (report.commits_dropped >= 2 || discarded_commits_ >= 3) {
     report.verdict = WalVerdict::kDamaged;
   } else if (report.bad_frame != 0) {
     report.verdict = WalVerdict::kTorn;
@@ -214,24 +237,26 @@ bool is_in_database(VfsFile& wal, VfsFile& database) {
 
 std::string describe(const WalReport& report) {
   if (report.bad_frame == 0) return "its header is damaged";
+  if (report.commits_dropped < 2)
+    return "several commits from frame " + std::to_string(report.bad_frame) + " on are damaged";
   return "frame " + std::to_string(report.bad_frame) + " is damaged and " +
          std::to_string(report.commits_dropped) + " complete commits follow it";
 }
 
 }  // namespace
 
-void require_sound_wal(const std::string& path, const std::string& vfs_name) {
+bool require_sound_wal(const std::string& path, const std::string& vfs_name) {
   sqlite3_vfs* vfs = sqlite3_vfs_find(vfs_name.empty() ? nullptr : vfs_name.c_str());
   if (vfs == nullptr) throw StorageFailure(Errc::kStorage, "there is no SQLite VFS named " + vfs_name);
   const std::string wal_path = path + "-wal";
-  if (!exists(*vfs, wal_path)) return;
+  if (!exists(*vfs, wal_path)) return false;
   VfsFile wal(*vfs, wal_path, SQLITE_OPEN_WAL);
   const WalReport report = scan_file(wal);
-  if (report.verdict == WalVerdict::kEmpty) return;
+  if (report.verdict == WalVerdict::kEmpty) return false;
   const bool header_bad = report.verdict == WalVerdict::kDamaged && report.bad_frame == 0;
   if (header_bad && exists(*vfs, path)) {
     VfsFile database(*vfs, path, SQLITE_OPEN_MAIN_DB);
-    if (is_in_database(wal, database)) return;
+    if (is_in_database(wal, database)) return false;
   }
   if (report.verdict == WalVerdict::kDamaged) {
     throw StorageFailure(Errc::kCorrupt,
@@ -243,6 +268,7 @@ void require_sound_wal(const std::string& path, const std::string& vfs_name) {
                                              "\" contains data, but its database \"" + path +
                                              "\" is missing or empty; restore that file");
   }
+  return report.discards_commit;
 }
 
 }  // namespace holdfast::storage

@@ -28,6 +28,9 @@ struct WalReport {
   std::uint64_t good_frames = 0;      ///< before the first bad one
   std::uint64_t bad_frame = 0;        ///< counted from 1; 0 if none, or if the header is bad
   std::uint64_t commits_dropped = 0;  ///< whole commit frames behind the first bad frame
+  /// SQLite discards a commit frame that was written. A killed process leaves none: see GatheringVfs.
+  bool discards_commit = false;
+
   friend bool operator==(const WalReport&, const WalReport&) = default;
 };
 
@@ -50,7 +53,9 @@ class WalScanner {
     friend bool operator==(const Checksum&, const Checksum&) = default;
   };
   Checksum add(Checksum sum, std::string_view bytes) const;
+  bool has_valid_checksum(std::string_view frame) const;
   bool is_good(std::string_view frame) const;
+  bool was_commit(std::string_view frame) const;
 
   bool header_whole_ = false;  // 32 bytes were there
   bool header_good_ = false;
@@ -59,7 +64,8 @@ class WalScanner {
   std::string salts_;
   Checksum before_;  // as stored in the frame before, or in the header
   std::uint64_t frames_ = 0;
-  bool rest_holds_data_ = false;  // something but zeros behind a bad header
+  std::uint64_t discarded_commits_ = 0;  // intact or not
+  bool rest_holds_data_ = false;         // something but zeros behind a bad header
   WalReport report_;
 };
 
@@ -67,6 +73,7 @@ WalReport scan_wal(std::string_view bytes);
 
 /// Scans the write-ahead log of the database at `path` before SQLite opens it.
 /// Throws: StorageFailure if it is damaged, cannot be read, or stands without its database.
-void require_sound_wal(const std::string& path, const std::string& vfs);
+/// Returns: WalReport::discards_commit.
+bool require_sound_wal(const std::string& path, const std::string& vfs);
 
 }  // namespace holdfast::storage

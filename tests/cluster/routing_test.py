@@ -13,7 +13,7 @@ class Routing(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(Cluster(members=1))
-        eventually(lambda: "event=feature_level level=10" in cls.cluster.log("n1"), "the feature level has risen")
+        eventually(lambda: "event=feature_level level=11" in cls.cluster.log("n1"), "the feature level has risen")
 
     def setUp(self):
         self.service = self.id().rsplit(".", 1)[1]

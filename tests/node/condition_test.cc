@@ -25,7 +25,7 @@ const std::vector<Case> kCases = {
     {"one that nobody has contacted",
      [](Facts& facts) {
        facts.has_membership = facts.is_member = false;
-       facts.leaderless = seconds(4);
+       facts.freshness.leaderless = seconds(4);
        facts.others = facts.reached = 0;
      },
      {"no_cluster"},
@@ -34,7 +34,7 @@ const std::vector<Case> kCases = {
     {"one of a new cluster that waits for the others",
      [](Facts& facts) {
        facts.awaited_founders = {"n2", "n3"};
-       facts.leaderless = seconds(4);
+       facts.freshness.leaderless = seconds(4);
      },
      {"waits_for_founders", "no_leader"},
      "still waiting for: n2, n3;"},
@@ -48,7 +48,7 @@ const std::vector<Case> kCases = {
      "'holdfast status' against another member"},
     {"one without a leader",
      [](Facts& facts) {
-       facts.leaderless = seconds(12);
+       facts.freshness.leaderless = seconds(12);
        facts.reached = 1;
      },
      {"no_leader"},
@@ -62,11 +62,21 @@ const std::vector<Case> kCases = {
      ""},
     {"one that does not catch up",
      [](Facts& facts) {
-       facts.backlog = 1;
-       facts.backlog_age = seconds(9);
+       facts.freshness = {seconds(9), true, true, {}};
      },
      {"behind"},
-     "9 s behind the leader, by 1 entry"},
+     "current 9 s ago"},
+    {"one that has just started",
+     [](Facts& facts) { facts.freshness.has_caught_up = false; },
+     {"behind"},
+     "since it started"},
+    {"one that has discarded a commit",
+     [](Facts& facts) {
+       facts.in_doubt = true;
+       facts.unsurveyed_voters = {"n2"};
+     },
+     {"in_doubt"},
+     "waits for a leader or for n2;"},
     {"a leader whose followers take nothing",
      [](Facts& facts) {
        facts.leads = true;
@@ -81,7 +91,7 @@ const std::vector<Case> kCases = {
      "no majority"},
     {"a full disk, and no leader",
      [](Facts& facts) {
-       facts.leaderless = seconds(0);
+       facts.freshness.leaderless = seconds(0);
        facts.space = {raft::DiskSpace::kLow, 10 << 20, 64 << 20};
      },
      {"no_leader", "short_of_space"},

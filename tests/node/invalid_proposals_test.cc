@@ -116,8 +116,8 @@ std::vector<state::Operation> invalid_operations() {
 }
 
 /// Valid whatever they have: CompareStates, BeginEpoch, CompactHistory, BeginRestored, EndToken,
-/// ExpireChecks.
-constexpr std::size_t kAlwaysValid = 6;
+/// ExpireChecks, CorrectWallTime.
+constexpr std::size_t kAlwaysValid = 7;
 
 }  // namespace
 

@@ -221,6 +221,20 @@ TEST_CASE("the leader compacts the history early for a writer that only overwrit
   CHECK_FALSE(leader.node.memory().warning);
 }
 
+TEST_CASE_METHOD(Leader, "a delete at the quota keeps the history until new data needs the room") {
+  const std::string prefix = GENERATE("fill/", "fill/1");
+  fill_with_keys(0);
+  wait(seconds(2));
+  REQUIRE(propose(delete_prefix(prefix)));
+  wait(seconds(10));
+  CHECK(node.machine().first_watchable() == Revision(1));
+
+  fill_with_keys(0);
+  wait(seconds(10));
+  CHECK(node.machine().first_watchable() > Revision(1));
+  CHECK(propose(put_of("more")));
+}
+
 TEST_CASE("a history that is kept forever is not compacted for memory, and the error names the command") {
   Leader leader(limited({milliseconds(0), 0}));
   Error error;

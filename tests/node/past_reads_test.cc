@@ -199,8 +199,8 @@ TEST_CASE_METHOD(Past, "a time leads to the newest revision that was made by the
   }
   const auto find = [this](WallTime time) {
     Result<Revision> answer = fail(Errc::kUnknown, "no answer");
-    const auto reading =
-        past.find_revision(time, [&answer](Result<Revision> found) { answer = std::move(found); });
+    const auto reading = past.find_revision(time, WallTime::max(),
+                                            [&answer](Result<Revision> found) { answer = std::move(found); });
     finish();
     return answer;
   };

@@ -79,7 +79,9 @@ TEST_CASE("whoever cannot take a proposal says why") {
   CHECK(leader.step(Propose{commands({"a"})}).refused->code == Errc::kUnavailable);
 }
 
-TEST_CASE("a leader whose disk does not answer for an election timeout hands over and steps down") {
+TEST_CASE("a leader whose disk does not answer hands over to a faster voter and steps down") {
+  const bool has_fast_quorum = GENERATE(true, false);
+  const Duration wait = (has_fast_quorum ? 1 : 20) * kElectionTimeout;
   Single single(restored_with(3, {}));
   single.become_leader();
   single.receive(3, 1, accepted(1));
@@ -87,14 +89,14 @@ TEST_CASE("a leader whose disk does not answer for an election timeout hands ove
   Output output;
   const Instant asked = single.now;
   while (single.core.status().role == Role::kLeader) {
-    single.receive(2, 1, AppendReply{true, Index(1), Index(), Term(), 0});
+    single.receive(2, 1, accepted(has_fast_quorum ? 2 : 1));
     single.receive(3, 1, accepted(2));
     output = single.tick();
-    REQUIRE(single.now - asked < 2 * kElectionTimeout);
+    REQUIRE(single.now - asked < wait + kElectionTimeout);
   }
-  CHECK(single.now - asked >= kElectionTimeout);
+  CHECK(single.now - asked >= wait);
   REQUIRE(of_kind<TimeoutNow>(output.send).size() == 1);
-  CHECK(of_kind<TimeoutNow>(output.send)[0].first == 3);  // the furthest
+  CHECK(of_kind<TimeoutNow>(output.send)[0].first == (has_fast_quorum ? 2 : 3));
 
   SECTION("and does not stand before its disk has answered") {
     single.tick();

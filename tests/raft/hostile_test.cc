@@ -40,7 +40,7 @@ std::vector<Entry> some_entries(Random& random, std::uint64_t previous) {
 }
 
 Body some_body(Random& random) {
-  switch (random.below(9)) {
+  switch (random.below(12)) {
     case 0:
       return RequestVote{random.chance(50), random.chance(50), Index(some_number(random)),
                          Term(some_number(random)), random.chance(50) ? data_id_of(1) : ""};
@@ -69,6 +69,8 @@ Body some_body(Random& random) {
       return ReadIndexReply{some_number(random), Index(some_number(random))};
     case 9:
       return StateDigest{Index(some_number(random)), some_number(random), random.chance(50)};
+    case 10:
+      return SurveyRequest{some_number(random)};
     default:
       return TimeoutNow();
   }

@@ -27,6 +27,8 @@ TEST_CASE_METHOD(FakeRoot, "the cgroup v2 limit is the smallest limit of the cgr
   CHECK(limit() == 1'000'000);
   add("sys/fs/cgroup/memory.max", "500000\n");  // in a cgroup namespace
   CHECK(limit() == 500'000);
+  add("sys/fs/cgroup/system.slice/memory.high", "400000\n");
+  CHECK(limit() == 400'000);
 }
 
 TEST_CASE_METHOD(FakeRoot,
@@ -37,6 +39,9 @@ TEST_CASE_METHOD(FakeRoot,
   CHECK(limit() == 3'000'000);
   add("sys/fs/cgroup/memory/docker/a:b/memory.limit_in_bytes", "1000000\n");
   CHECK(limit() == 1'000'000);
+  add("sys/fs/cgroup/memory/memory.stat",
+      "cache 1\nhierarchical_memory_limit 700000\nhierarchical_memsw_limit 2\n");
+  CHECK(limit() == 700'000);
 }
 
 TEST_CASE("the default memory limit is the tightest limit of the system") {

@@ -311,11 +311,17 @@ TEST_CASE("durations have a unit") {
   CHECK(parse_duration("2m") == milliseconds(120'000));
   CHECK(parse_duration("1h") == milliseconds(3'600'000));
   CHECK(parse_duration("7d") == milliseconds(604'800'000));
-  for (const char* wrong : {"", "10", "s", "-1s", "1.5s", "10 s", "10S", "99999999999s"})
+  for (const char* gibibyte : {"1Gi", "1 GiB", "1gib", "1073741824", "1024Mi"})
+    CHECK(parse_size(gibibyte) == 1u << 30);
+  CHECK(parse_size("512M") == 512'000'000);
+  CHECK(parse_size("1.5GiB") == 3u << 29);
+  CHECK(parse_size("1.1GB") == 1'100'000'000);
+  for (const char* wrong :
+       {"", "GiB", "-1GiB", "1.5", "1,5GiB", "1.2.3G", "1e9", "0.0001k", "1iB", "99999999TiB"})
     CHECK_FALSE(parse_duration(wrong));
 }
 
-TEST_CASE("sizes have a unit, but for nothing") {
+TEST_CASE("sizes are bytes, or a number with a decimal or binary unit") {
   CHECK(parse_size("0") == 0);
   CHECK(parse_size("100B") == 100);
   CHECK(parse_size("64KiB") == 65'536);

@@ -43,6 +43,7 @@ void Checker::after_step(Member& member) {
   check_leader(member, status, seen);
   if (member.disk().issued().base != seen.base) check_membership(member, seen);
   Index applied = member.node()->machine().applied();
+  check_freshness(member);
   if (applied != seen.applied) check_applied(member, member.node()->machine());
   seen.term = status.term;
   seen.commit = status.commit;
@@ -63,7 +64,7 @@ void Checker::before_send(const Member& member, const raft::Message& message) {
   bool kept = true;
   if (const auto* vote = std::get_if<raft::VoteReply>(&message.body);
       vote && vote->granted && !vote->pre_vote) {
-    kept = log.hard_state == raft::HardState{message.term, message.to};
+    kept = log.hard_state == raft::HardState{message.term, message.to, log.hard_state.in_doubt};
   } else if (const auto* request = std::get_if<raft::RequestVote>(&message.body);
              request && !request->pre_vote) {
     kept = log.hard_state == raft::HardState{message.term, member.id()};
@@ -185,6 +186,7 @@ void Checker::check_commit(const Member& member, const raft::Status& status, con
       verdict_.count(Figure::kLeaderRemoved);
     committed_in_ = std::max(committed_in_, status.term);
     committed_in_terms_.push_back(committed_in_);
+    committed_at_.push_back(schedule_.now());
   }
   if (verdict_.failure()) return;
   if (news) check_quorum(commit, oracle_.entry(commit).term);
@@ -304,6 +306,18 @@ void Checker::check_applied(const Member& member, const state::Machine& machine)
     verdict_.fail(Invariant::kStateMachineSafety,
                   member.name() + ": its state differs at " + std::to_string(machine.applied().value()));
   }
+}
+
+/// A member has applied every entry that was committed before the time at which it claims to have been
+/// current.
+void Checker::check_freshness(const Member& member) {
+  const node::Freshness freshness = member.node()->freshness();
+  const Index missing = member.node()->machine().applied().next();
+  if (!freshness.has_caught_up || missing <= oracle_.founded_at() || missing > oracle_.committed()) return;
+  const Duration lag = schedule_.now() - committed_at_[oracle_.place_of(missing) - 1];
+  if (freshness.age + milliseconds(1) < lag * (1000 - kMostDriftPermille) / 1000)
+    verdict_.fail(Invariant::kFreshness, member.name() + ": lacks entry " + std::to_string(missing.value()) +
+                                             ", which is older than the age that it reports");
 }
 
 }  // namespace holdfast::sim

@@ -18,8 +18,8 @@ class Checker {
  public:
   using Members = std::vector<std::unique_ptr<Member>>;
 
-  Checker(Verdict& verdict, Oracle& oracle, const Members& members)
-      : verdict_(verdict), oracle_(oracle), members_(members) {}
+  Checker(const Schedule& schedule, Verdict& verdict, Oracle& oracle, const Members& members)
+      : schedule_(schedule), verdict_(verdict), oracle_(oracle), members_(members) {}
 
   void after_step(Member& member);
   /// `member` is about to write. Ref: Raft §5.2, one vote a term; §5.3, Log Matching
@@ -53,10 +53,12 @@ class Checker {
   void check_membership(const Member& member, Seen& seen);
   void check_memory(const Member& member, const raft::Status& status, Seen& seen);
   void check_callers(const Member& member);
+  void check_freshness(const Member& member);
   void check_space(const Member& member, const raft::Status& status, Seen& seen);
   void check_put(const Member& member, const raft::Entry& entry);
   void check_applied(const Member& member, const state::Machine& machine);
 
+  const Schedule& schedule_;
   Verdict& verdict_;
   Oracle& oracle_;
   const Members& members_;
@@ -65,6 +67,7 @@ class Checker {
   std::map<Term, MemberId> leaders_;
   Term committed_in_;                     // the newest term in which somebody saw something committed
   std::vector<Term> committed_in_terms_;  // for each index that term as of its commit
+  std::vector<Instant> committed_at_;     // for each index
   std::map<std::pair<Index, Term>, Identity> entries_;
 };
 

@@ -27,6 +27,7 @@ struct DiskOptions {
   Duration stall = milliseconds(700);
   /// A deliberate bug, to see that it is found: says "durable" at once.
   bool lies = false;
+  bool tears = false;   ///< a crash can leave a write that looks damaged
   bool sqlite = false;  ///< SqliteDisk, else ModelDisk
 };
 
@@ -99,6 +100,14 @@ class Disk {
   virtual void empty() = 0;
   /// Inverts a bit of what is stored. Requires: no process. Returns: false if it cannot.
   virtual bool flip_bit() = 0;
+  /// Every sync takes this long from now on. Zero: as usual.
+  virtual void set_sync_time(Duration /*time*/) {}
+  /// No copy of the checkpoint can be made, until another member's checkpoint replaces it.
+  virtual void damage_checkpoint() {}
+  /// What is written to the log from now on stands for its last commit.
+  virtual void begin_last_commit() {}
+  /// That commit is discarded at the next start. Requires: no process. Returns: false if it cannot.
+  virtual bool damage_last_commit() { return false; }
   /// It is exchanged for an empty one. Requires: no process.
   virtual void wipe() = 0;
   /// Keeps a copy of all that is stored. Requires: no process. Returns: false if it cannot.

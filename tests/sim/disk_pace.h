@@ -14,6 +14,7 @@ class DiskPace {
 
   Duration delay() {
     if (schedule_.now() < stalled_until_) return stalled_until_ - schedule_.now();
+    if (sync_time_ > Duration(0)) return sync_time_;
     if (!calm_ && random_.chance(options_.stall_percent)) return options_.stall;
     return Duration(
         static_cast<Duration::rep>(random_.between(static_cast<std::uint64_t>(options_.fastest.count()),
@@ -21,7 +22,9 @@ class DiskPace {
   }
   /// Nothing that begins before `until` is over before.
   void stall(Instant until) { stalled_until_ = until; }
+  void set_sync_time(Duration time) { sync_time_ = time; }
   void calm() {
+    sync_time_ = {};
     calm_ = true;
     stalled_until_ = {};
   }
@@ -31,6 +34,7 @@ class DiskPace {
   Random& random_;
   const DiskOptions options_;
   Instant stalled_until_;
+  Duration sync_time_{0};
   bool calm_ = false;
 };
 

@@ -34,7 +34,7 @@ void Faults::cause_one() {
       random_, {options_.crash, options_.crash_all, options_.stop, options_.pause, options_.partition,
                 options_.clog, options_.slow_disk, options_.crash_leader, options_.usurp, options_.oversleep,
                 options_.hand_over, options_.wipe, options_.failing_disk, options_.full_disk,
-                options_.flipped_bit, options_.older_copy, options_.empty_disks});
+                options_.flipped_bit, options_.older_copy, options_.empty_disks, options_.damaged_commit});
   if (!kind) return;
   switch (*kind) {
     case 0:
@@ -73,6 +73,8 @@ void Faults::cause_one() {
       return put_back(a_while);
     case 16:
       return empty_disks(a_while);
+    case 17:
+      return damage_commit(member, a_while);
     default:
       return rot(member, a_while);
   }
@@ -233,6 +235,22 @@ void Faults::wipe(Member& member, Duration down) {
     if (member.has_identity()) return;
     member.found();
     member.start();
+  });
+}
+
+void Faults::damage_commit(Member& member, Duration down) {
+  member.disk().begin_last_commit();
+  const auto forget = [this, &member] {
+    if (!member.up() || !may_lose_disk(members_, oracle_, member.id())) return false;
+    member.crash();
+    member.damage_last_commit();
+    return true;
+  };
+  if (random_.chance(50)) return make_witness_forget(member, down, forget);
+  // With a change of the leader, the lost writes can include a term and a vote.
+  usurp(leader(), down);
+  schedule_.after(milliseconds(random_.between(10, 150)), [this, &member, forget] {
+    if (troubled_ && forget()) member.start();
   });
 }
 

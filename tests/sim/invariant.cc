@@ -72,6 +72,10 @@ std::string_view name_of(Invariant invariant) {
       return "restored clusters";
     case Invariant::kRights:
       return "rights";
+    case Invariant::kFreshness:
+      return "freshness";
+    case Invariant::kWallTime:
+      return "wall time";
     case Invariant::kAssertion:
       break;
   }

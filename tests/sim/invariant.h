@@ -41,6 +41,8 @@ enum class Invariant {
   kSessions,       ///< a session ends with its lease or its checks, and then releases or deletes its keys
   kRestored,       ///< a cluster that begins with a backup repeats no number of the old one
   kRights,         ///< nothing is done or shown without the right, and nothing refused with it
+  kFreshness,      ///< a member is at least as current as it reports, and only a lagging member is behind
+  kWallTime,       ///< a wrong clock leaves no trace in the replicated wall time
   kAssertion,      ///< the code itself found that it was wrong: no promise of this list
 };
 

@@ -238,7 +238,7 @@ std::string Member::describe() const {
                                                             : " campaigns";
   return name() + role + " in term " + std::to_string(status.term.value()) + ", commit " +
          std::to_string(status.commit.value()) + (status.rolled_back ? ", an older copy" : "") +
-         (paused() ? ", paused" : "");
+         (status.in_doubt ? ", in doubt" : "") + (paused() ? ", paused" : "");
 }
 
 void Member::start() {
@@ -343,6 +343,13 @@ void Member::upgrade() {
 
 void Member::flip_bit() {
   if (disk_->flip_bit()) verdict_.trace("bit flipped", name());
+}
+
+void Member::damage_last_commit() {
+  lost_.emplace(data_id(), disk_->durable());
+  if (!disk_->damage_last_commit()) return;
+  ++exchanges_;
+  verdict_.trace("last commit damaged", name());
 }
 
 void Member::stop() {

@@ -80,6 +80,8 @@ class Member {
   void crash();
   /// In what is on its disk. Requires: it is down.
   void flip_bit();
+  /// See Disk::damage_last_commit().
+  void damage_last_commit();
   /// Hands over, writes a last checkpoint, ends.
   void stop();
   /// The process stands still; what comes for it waits.

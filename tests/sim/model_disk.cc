@@ -24,6 +24,7 @@ void ModelDisk::begin_with(const raft::Membership& founding, const Backup& backu
 
 Result<Found> ModelDisk::open(const raft::Membership& founding, const Backup* backup, DiskEvents events) {
   events_ = std::move(events);
+  before_last_commit_.reset();
   const bool is_empty = !durable_.last() && durable_.hard_state == raft::HardState();
   if (backup && is_empty) begin_with(founding, *backup);
   if (checkpoint_.applied > durable_.last()) {
@@ -68,7 +69,17 @@ void ModelDisk::tell_space() {
   }));
 }
 
+bool ModelDisk::damage_last_commit() {
+  std::optional<StoredLog> before = std::exchange(before_last_commit_, std::nullopt);
+  // A member whose checkpoint depends on the lost entries does not start.
+  if (!before || before->term_at(checkpoint_.applied) != durable_.term_at(checkpoint_.applied)) return false;
+  before->hard_state.in_doubt = true;
+  issued_ = durable_ = *std::move(before);
+  return true;
+}
+
 void ModelDisk::wipe() {
+  before_last_commit_.reset();
   durable_ = {};
   issued_ = {};
   checkpoint_ = {};
@@ -80,6 +91,7 @@ bool ModelDisk::keep_copy() {
 }
 
 void ModelDisk::put_back() {
+  before_last_commit_.reset();
   std::tie(durable_, checkpoint_) = copy_.value();
   issued_ = durable_;
 }
@@ -163,10 +175,12 @@ void ModelDisk::make_durable(const LogWrite& write) {
             "no checkpoint is made while one is installed");
   checkpoint_ = write.checkpoint;
   ++installed_;
+  is_checkpoint_damaged_ = false;
 }
 
 void ModelDisk::make_snapshot(Callback<void(Result<node::SnapshotFile>)> done) {
   schedule_.after(delay() * 2, power_->guard([this, done = std::move(done)]() mutable {
+    if (is_checkpoint_damaged_) return done(fail(Errc::kCorrupt, "the checkpoint is damaged"));
     std::string& file = copies_[checkpoint_.applied] = to_file(checkpoint_);
     done(node::SnapshotFile{checkpoint_.applied, file.size(), digest_of(file)});
   }));
@@ -317,6 +331,9 @@ void ModelDisk::crash() {
   // The disk may have taken some of what it had not yet confirmed, in order.
   std::size_t arrived = log_writes_.empty() ? 0 : random_.below(log_writes_.size() + 1);
   for (std::size_t i = 0; i < arrived; ++i) make_durable(log_writes_[i]);
+  // A torn write can look like a damaged one.
+  if (options_.tears && arrived < log_writes_.size() && durable_.last() && random_.chance(40))
+    durable_.hard_state.in_doubt = true;
   log_writes_.clear();
   copies_.clear();
   receiving_ = {};

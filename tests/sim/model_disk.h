@@ -54,6 +54,10 @@ class ModelDisk final : public Disk {
   void run_low() override { take_space(kPlenty); }
   void empty() override;
   bool flip_bit() override { return false; }
+  void set_sync_time(Duration time) override { pace_.set_sync_time(time); }
+  void damage_checkpoint() override { is_checkpoint_damaged_ = true; }
+  void begin_last_commit() override { before_last_commit_ = durable_; }
+  bool damage_last_commit() override;
   void wipe() override;
   bool keep_copy() override;
   void put_back() override;
@@ -118,6 +122,8 @@ class ModelDisk final : public Disk {
 
   StoredLog durable_;
   StoredLog issued_;
+  std::optional<StoredLog> before_last_commit_;
+  bool is_checkpoint_damaged_ = false;
   std::deque<LogWrite> log_writes_;
   bool syncing_ = false;
 

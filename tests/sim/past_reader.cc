@@ -136,7 +136,7 @@ void PastReader::take(Reading reading, const Standing& now, const rpc::RangePage
 
 void PastReader::refused(const Reading& reading, const Standing& before, const Standing& now,
                          const Error& error) {
-  if (is_busy(error.code)) return;
+  if (is_busy(error.code) || (error.code == Errc::kCorrupt && reading.member->disk().damaged())) return;
   const Revision at = reading.wanted.revision;
   const std::string who = reading.member->name() + ": revision " + std::to_string(at.value());
   if (error.code == Errc::kFutureRevision) {

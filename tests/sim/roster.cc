@@ -160,6 +160,7 @@ bool may_lose_disk(const Members& members, const Oracle& oracle, MemberId id) {
     // If the entry that clears its own mark is not durable yet, a crash makes it an older copy again.
     const raft::Member* durable = find(member->durable_membership(), member->id());
     if (durable && durable->rolled_back) return false;
+    if (member->disk().durable().hard_state.in_doubt) return false;
   }
   return true;
 }

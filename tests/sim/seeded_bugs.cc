@@ -163,6 +163,16 @@ const std::vector<SeededBug>& seeded_bugs() {
       {"new_leader_judges_by_stale_rights", "a new leader judges callers before it has applied its log", 800},
       {"transaction_is_answered_from_the_newest_state", "a transaction's reads see what was written after it",
        200},
+      // partial failures
+      {"damaged_commit_is_taken_for_a_torn_write", "a member that has lost acknowledged writes votes", 1000},
+      {"damaged_sender_keeps_leading", "a leader that cannot send its checkpoint stays the leader", 20,
+       kFirstDrillSeed},
+      {"heartbeat_proves_freshness", "a member is taken to be current because it has a leader", 200},
+      {"leader_trusts_its_own_clock", "a leader stamps commands with a time that the others reject", 20,
+       kFirstDrillSeed},
+      {"slow_leader_yields_to_a_slow_voter", "a slow disk deposes a leader although no disk is faster", 40,
+       kFirstDrillSeed},
+      {"wrong_wall_time_stays", "the wall time is not set back when the clocks are", 20, kFirstDrillSeed},
       // storage
       {"commit_without_a_sync", "the store calls durable what a power cut can still take", 400},
       {"vote_is_written_with_its_term_only", "a vote in a term that is stored already is not", 400},

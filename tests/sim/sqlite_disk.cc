@@ -17,7 +17,9 @@ constexpr std::uint64_t kHeldBack = 64 << 10;
 
 /// Is that what `log` says?
 bool same(const StoredLog& log, const raft::Restored& found) {
-  if (log.hard_state != found.hard_state || log.base != found.base_index) return false;
+  if (log.hard_state.term != found.hard_state.term ||
+      log.hard_state.voted_for != found.hard_state.voted_for || log.base != found.base_index)
+    return false;
   if (log.base && (log.base_term != found.base_term || log.base_membership != found.membership)) return false;
   return std::equal(log.entries.begin(), log.entries.end(), found.entries.begin(), found.entries.end());
 }

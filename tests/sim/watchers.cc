@@ -106,6 +106,11 @@ void Watcher::take() {
 /// What comes next for it was compacted. It is told so, and where it can begin: that, and no more, it does
 /// not get.
 void Watcher::begin_again(const Error& ended) {
+  if (ended.code != Errc::kCompacted && member_->disk().damaged()) {
+    member_->node()->watches().close(watch_);
+    member_ = nullptr;  // it resumes on any member
+    return;
+  }
   const state::Machine& machine = world_.oracle.machine();
   const Revision first = wanted_.previous
                              ? std::max(machine.first_watchable(), machine.first_readable().next())

@@ -64,12 +64,8 @@ void World::make_member(const raft::Member& each, std::optional<raft::Membership
   options.client_endpoint = "client-" + each.name;
   options.raft.self = each.id;
   // Some do not know the time.
-  if (random_.chance(80)) {
-    options.wall_clock = [this] {
-      const std::chrono::seconds begun(kBackupMade + 1000);
-      return begun + std::chrono::duration_cast<WallTime>(schedule_.now().time_since_epoch());
-    };
-  }
+  if (random_.chance(80) || options_.drill != Drill::kNone)
+    options.wall_clock = [this, id = each.id] { return true_wall_time() + clock_errors_[id]; };
   options.raft.election_timeout = options_.election_timeout;
   options.raft.heartbeat_interval = options_.election_timeout / options_.heartbeats_per_election_timeout;
   Member::Observer observer{
@@ -159,6 +155,11 @@ void World::make_actors() {
     actors_.push_back(std::move(actor));
 }
 
+WallTime World::true_wall_time() const {
+  return std::chrono::seconds(kBackupMade + 1000) +
+         std::chrono::duration_cast<WallTime>(schedule_.now().time_since_epoch());
+}
+
 int World::draw_drift() {
   auto most = static_cast<std::uint64_t>(options_.drift_permille);
   return static_cast<int>(random_.below(2 * most + 1)) - options_.drift_permille;
@@ -182,7 +183,7 @@ void World::begin() {
   for (auto& member : members_) member->start();
   for (auto& actor : actors_) actor->start();
   tell_connections();
-  faults_.begin();
+  if (options_.drill == Drill::kNone) faults_.begin();
   if (options_.upgrade_after) schedule_.after(*options_.upgrade_after, [this] { upgrade(); });
 }
 
@@ -194,6 +195,7 @@ void World::upgrade() {
 void World::live() {
   begin();
   run_for(options_.trouble);
+  if (options_.drill != Drill::kNone) run_drill();
   heal();
   if (makes_progress()) return come_to_rest();
   if (Member* const survivor = survivor_by_status(members_, oracle_.membership()))
@@ -270,7 +272,8 @@ void World::heal() {
 bool World::accept_older_copies() {
   bool found = false;
   for (const auto& member : members_) {
-    if (!member->up() || !member->node()->status().rolled_back) continue;
+    if (!member->up() || !(member->node()->status().rolled_back || member->node()->status().in_doubt))
+      continue;
     member->accept_older_copy();
     found = true;
   }

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include <map>
 #include "base/limits.h"
 #include "base/random.h"
 #include "tests/sim/actors.h"
@@ -20,6 +21,9 @@
 #include "tests/sim/oracle.h"
 
 namespace holdfast::sim {
+
+/// A single partial failure in an otherwise healthy world, so that its effect on availability can be checked.
+enum class Drill { kNone, kSlowDisks, kHungDisk, kWrongClock, kDamagedCheckpoint };
 
 /// What kind of world a seed makes.
 struct WorldOptions {
@@ -55,11 +59,15 @@ struct WorldOptions {
   bool is_survivor = false;      ///< what its last member has, committed or not; else a backup
   bool mistaken_backup = false;  ///< one founder begins with another one at first
   bool careless_clients = false;
+  Drill drill = Drill::kNone;  ///< replaces the random faults
 };
 
 /// The seeds in this range have a catalog, sessions and held keys. Other seeds have none.
 constexpr std::uint64_t kFirstCatalogSeed = 1'000'000'000'001;
 constexpr std::uint64_t kLastCatalogSeed = 2'000'000'000'000;
+/// The seeds in this range run a drill.
+constexpr std::uint64_t kFirstDrillSeed = 3'000'000'000'001;
+constexpr std::uint64_t kLastDrillSeed = 4'000'000'000'000;
 
 WorldOptions draw_options(std::uint64_t seed);
 
@@ -108,6 +116,14 @@ class World {
   bool makes_progress();
   bool accept_older_copies();
   void come_to_rest();
+  WallTime true_wall_time() const;
+
+  // See drills.cc.
+  void run_drill();
+  void slow_down_disks(Member& leader);
+  void hang_disk(Member& member);
+  void skew_clock(Member& leader);
+  void damage_checkpoint(Member& leader, Member& follower);
 
   /// Runs until `done` or the time is over. Returns: done().
   bool run_until(Duration most, const std::function<bool()>& done);
@@ -127,11 +143,12 @@ class World {
   Verdict verdict_{schedule_};
   Oracle oracle_{schedule_, verdict_};
   std::uint64_t events_ = 0;
+  std::map<MemberId, milliseconds> clock_errors_;
   std::FILE* out_ = nullptr;
   std::shared_ptr<const Backup> backup_;        // owners: the founders' disks too
   std::vector<std::unique_ptr<Actor>> actors_;  // outlive the nodes that call them
   std::vector<std::unique_ptr<Member>> members_;
-  Checker checker_{verdict_, oracle_, members_};
+  Checker checker_{schedule_, verdict_, oracle_, members_};
   Network network_;
   Faults faults_;
 };

@@ -198,9 +198,27 @@ void draw_catalog(std::uint64_t seed, WorldOptions& options) {
   if (options.old_cluster != 0) options.old_cluster = random.between(kFirstCatalogSeed, kLastCatalogSeed);
 }
 
+/// With the server's default timeouts.
+WorldOptions draw_drill(std::uint64_t seed) {
+  Random random(seed);
+  WorldOptions options;
+  options.drill = static_cast<Drill>(1 + seed % 4);
+  options.voters = random.chance(60) ? 3 : 5;
+  options.trouble = milliseconds(random.between(3000, 4000));
+  options.election_timeout = milliseconds(800);
+  options.heartbeats_per_election_timeout = 8;
+  options.disk.stall_percent = 0;
+  options.network.loss_percent = options.network.duplicate_percent = options.network.straggler_percent = 0;
+  options.node.checkpoint_interval = std::chrono::seconds(1);
+  if (options.drill == Drill::kDamagedCheckpoint)
+    options.node.log_bytes_kept = options.node.log_entries_kept = 0;
+  return options;
+}
+
 }  // namespace
 
 WorldOptions draw_options(std::uint64_t seed) {
+  if (seed >= kFirstDrillSeed && seed <= kLastDrillSeed) return draw_drill(seed);
   Random random(seed ^ 0x5eed5eed5eed5eed);
   WorldOptions options;
   constexpr std::size_t kVoters[] = {1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 5, 7};
@@ -238,6 +256,8 @@ WorldOptions draw_options(std::uint64_t seed) {
   draw_nesting(seed, options);
   draw_catalog(seed, options);
   if (random.chance(50)) options.node.raft.commit_news_delay = milliseconds(random.between(1, 100));
+  options.disk.tears = options.voters > 1 && random.chance(25);
+  if (options.disk.tears) options.faults.damaged_commit = 6;
   return options;
 }
 

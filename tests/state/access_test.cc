@@ -145,6 +145,7 @@ TEST_CASE_METHOD(EnabledTeams, "each operation asks for its right when it is app
                                                     AnnounceMember{MemberId(1), "n1", "h:1"},
                                                     RaiseFeatureLevel{level::kUsers},
                                                     CompareStates{},
+                                                    CorrectWallTime{},
                                                     BeginEpoch{1},
                                                     CompactHistory{Revision(1)},
                                                     BeginRestored{1},

@@ -105,7 +105,8 @@ std::vector<Operation> one_of_each() {
           ReplacePassword{"ana", "hash", "new hash"},
           ChangeCatalog{full_registration()},
           full_session(),
-          full_key_edit()};
+          full_key_edit(),
+          CorrectWallTime{WallTime(7)}};
 }
 
 std::string hex(std::string_view bytes) {

@@ -226,6 +226,7 @@ class RandomCommands {
       case 13:
         if (random_.chance(10)) return RaiseFeatureLevel{kSupportedLevel};
         if (random_.chance(10)) return CompareStates{};
+        if (random_.chance(10)) return CorrectWallTime{WallTime(random_.below(1000))};
         if (random_.chance(10)) return BeginEpoch{any_number(1000)};
         if (random_.chance(10)) return BeginRestored{any_number(1000)};
         if (random_.chance(10)) return CompactHistory{Revision(any_number(machine.revision().value() + 2))};

@@ -410,3 +410,23 @@ TEST_CASE("a member that stops while it installs a checkpoint starts with the ol
   CHECK(files_in(other, "image-") == (commits ? 2 : 0));    // with its write-ahead log
   CHECK(files_in(other, "state.db") == (commits ? 1 : 2));  // a link, or the database
 }
+
+TEST_CASE("a snapshot with damaged old history is rejected although its digest matches") {
+  const TemporaryDirectory directory;
+  Member leader(directory.path() / "leader");
+  Member follower(directory.path() / "follower");
+  leader.write_checkpoint(1, "ancient", "1");
+  leader.write_checkpoint(2, "recent", "2");
+  node::SnapshotFile file = leader.make().value();
+  std::string bytes(leader.read(file.index, 0, file.size).value().view());
+  bytes.at(bytes.find("cancient")) ^= 1;
+  FileDigest digest;
+  digest.add(bytes);
+  file.digest = digest.text();
+
+  REQUIRE(follower.begin(file));
+  REQUIRE(follower.write(0, Blob(bytes)));
+  const Result<void> installed = follower.install({file.index, Term(1), {}}, std::make_shared<KeyLoader>());
+  REQUIRE_FALSE(installed);
+  CHECK_THAT(installed.error().message, Catch::Contains("history at revision 1"));
+}

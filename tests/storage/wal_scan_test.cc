@@ -72,12 +72,13 @@ TEST_CASE("one commit behind a bad frame may be a torn transaction, two are dama
   const std::string wal = make_wal(6);
   for (const std::size_t part : {std::size_t{0}, std::size_t{9}, std::size_t{17}, std::size_t{1000}}) {
     INFO("byte " << part << " of the frame");
-    CHECK(scan_wal(flipped(wal, frame(6) + part)) == WalReport{WalVerdict::kTorn, 5, 6, 0});
+    CHECK(scan_wal(flipped(wal, frame(6) + part)) == WalReport{WalVerdict::kTorn, 5, 6, 0, true});
     CHECK(scan_wal(flipped(wal, frame(5) + part)).verdict == WalVerdict::kTorn);
     CHECK(scan_wal(flipped(wal, frame(2) + part)).verdict == WalVerdict::kDamaged);
     CHECK(scan_wal(flipped(wal, frame(2) + part)).bad_frame == 2);
     CHECK(scan_wal(flipped(wal, frame(1) + part)).verdict == WalVerdict::kDamaged);
   }
+  CHECK(scan_wal(flipped(flipped(wal, frame(4) + 99), frame(6) + 99)).verdict == WalVerdict::kDamaged);
   // A frame's stored checksum seeds the next frame's: a flip there spoils two.
   CHECK(scan_wal(flipped(wal, frame(4) + 1000)).commits_dropped == 2);
   CHECK(scan_wal(flipped(wal, frame(4) + 17)).commits_dropped == 1);
@@ -100,5 +101,16 @@ TEST_CASE("the scan survives any bytes") {
       bytes[random.below(bytes.size())] = static_cast<char>(random.next());
     }
     CHECK(scan_wal(bytes).good_frames <= 3);
+  }
+}
+
+TEST_CASE("every flipped bit in the last commit raises doubt, and the older frames of a reused file do not") {
+  const std::string wal = make_wal(3, GENERATE(false, true)).substr(0, frame(6));
+  CHECK_FALSE(scan_wal(wal).discards_commit);
+  for (std::size_t bit = 0; bit < 8 * kFrame; bit += bit < 8 * kWalFrameHeaderBytes ? 1 : 251) {
+    CAPTURE(bit);
+    std::string damaged = wal;
+    damaged[frame(3) + bit / 8] ^= static_cast<char>(1U << (bit % 8));
+    CHECK(scan_wal(damaged).discards_commit);
   }
 }

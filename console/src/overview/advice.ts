@@ -48,7 +48,7 @@ const BY_CONDITION: Record<string, Advice> = {
     title: "Writes are stalled",
     action: "Writes are not reaching the disks of a majority. Check the disks and network of all members.",
     commands: ["journalctl -u holdfastd | grep event=slow"],
-    manual: "operating/runbook.md, “A member lags behind”",
+    manual: "operating/runbook.md, “Disks are slow”",
   },
   behind: {
     title: "Lagging",
@@ -70,6 +70,23 @@ const BY_CONDITION: Record<string, Advice> = {
       "stop it and delete its data, or give every member more memory.",
     commands: ["holdfast usage"],
     manual: "operating/runbook.md, “Recover from low memory”",
+  },
+  in_doubt: {
+    title: "Last write in doubt",
+    action: "Start all absent members. This member votes again once a leader or all voters have responded.",
+    manual: "operating/runbook.md, “A member is in doubt”",
+  },
+  damaged: {
+    title: "Damaged file",
+    action: "Save a backup before you restart this member, then replace its data.",
+    commands: ["journalctl -u holdfastd | grep event=storage_damaged"],
+    manual: "operating/runbook.md, “A file is damaged”",
+  },
+  clock_skew: {
+    title: "Wrong clock",
+    action: "Repair the time synchronization on this member's machine. No restart is needed.",
+    commands: ["timedatectl"],
+    manual: "operating/runbook.md, “A clock is wrong”",
   },
   state_disputed: {
     title: "State differs",

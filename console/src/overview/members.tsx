@@ -37,7 +37,7 @@ function Conditions({ member }: { member: Member }) {
   return (
     <div class="row">
       {causes.map(({ name }) => (
-        <Badge key={name} tone={name === "low_memory" || name === "behind" ? "warn" : "bad"}>
+        <Badge key={name} tone={["low_memory", "behind", "clock_skew"].includes(name) ? "warn" : "bad"}>
           {adviceFor(name).title}
         </Badge>
       ))}

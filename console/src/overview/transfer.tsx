@@ -4,11 +4,14 @@ import { call } from "../api";
 import { ActionDialog, Field, toast } from "../ui";
 import type { Snapshot } from "./snapshot";
 
+/** Conditions that do not keep a member from leading. */
+const HARMLESS = ["low_memory", "clock_skew"];
+
 /** Returns the names of the voters that are fit to lead. All members have low memory together. */
 export function successorsOf({ members, leader }: Snapshot): string[] {
   if (!leader) return [];
   return members
-    .filter(({ voter, conditions }) => voter && conditions.every(({ name }) => name === "low_memory"))
+    .filter(({ voter, conditions }) => voter && conditions.every(({ name }) => HARMLESS.includes(name)))
     .map(({ name }) => name)
     .filter((name) => name !== leader);
 }

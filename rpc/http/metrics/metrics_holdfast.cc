@@ -146,6 +146,10 @@ void add_disk(const DataDirectory& directory, Metrics& out) {
     if (!counters) return;
     out.counter("holdfast_disk_written_bytes_total", "Bytes committed to the log and the checkpoint.",
                 number(counters->bytes), {{"kind", kind}});
+    out.counter("holdfast_storage_verifications_total", "Completed checks of the file against its checksums.",
+                number(counters->verifications), {{"kind", kind}});
+    out.gauge("holdfast_storage_damaged", "1 if the file is known to be damaged.",
+              counters->is_damaged ? 1 : 0, {{"kind", kind}});
   };
   written("log", directory.log);
   written("checkpoint", directory.checkpoint);
@@ -161,6 +165,13 @@ void add_holdfast_metrics(const ServiceContext& context, Metrics& out) {
     out.gauge("holdfast_condition", "1 for each active health condition, by name.", 1,
               {{"name", condition.name}});
   }
+  using Seconds = std::chrono::duration<double>;
+  out.gauge("holdfast_staleness_seconds", "Time since this member's state was last known to be current.",
+            Seconds(context.node.freshness().age).count());
+  out.gauge("holdfast_clock_skew_seconds", "How far this member's clock is ahead of the cluster's time.",
+            Seconds(context.node.clock_skew()).count());
+  out.counter("holdfast_log_dropped_lines_total", "Lines that could not be written to the server log.",
+              context.dropped_log_lines != nullptr ? number(*context.dropped_log_lines) : 0);
   add_versions(context.node.machine(), out);
   add_state(context, out);
   add_service_health(context, out);

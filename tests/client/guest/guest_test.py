@@ -15,7 +15,7 @@ class Guest(unittest.TestCase):
         cls.cluster = Cluster(members=1)
         cls.cluster.__enter__()
         cls.addClassCleanup(cls.cluster.close)
-        eventually(lambda: "event=feature_level level=10" in cls.cluster.log("n1"), "the feature level has risen")
+        eventually(lambda: "event=feature_level level=11" in cls.cluster.log("n1"), "the feature level has risen")
 
     def start(self, what, endpoint=None):
         return self.cluster.spawn_program("library_guest", what, endpoint or self.cluster.endpoints)

@@ -34,6 +34,14 @@ TEST_CASE("no seed breaks a promise") {
   }
 }
 
+TEST_CASE("a slow disk, a wrong clock or a damaged checkpoint stays the problem of its member") {
+  for (std::uint64_t seed = kFirstDrillSeed; seed < kFirstDrillSeed + kSeeds / 10; ++seed) {
+    INFO("replay: holdfast-sim --seed " << seed << " --trace");
+    const WorldResult result = run(seed);
+    CHECK((result.failure ? result.failure->what : "") == "");
+  }
+}
+
 // Seed 8: the leader compacted its log beyond a snapshot that was being sent. The follower installed the
 // snapshot and needed a newer one, but the leader waited ten minutes for the first transfer to end.
 TEST_CASE("no promise is broken when checkpoints delay writes and the memory quota rejects them") {

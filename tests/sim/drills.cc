@@ -1,0 +1,81 @@
+#include <algorithm>
+
+#include "tests/sim/roster.h"
+#include "tests/sim/world.h"
+
+namespace holdfast::sim {
+
+void World::run_drill() {
+  Member* const leader = leader_of(members_);
+  if (leader == nullptr) return verdict_.fail(Invariant::kProgress, "a healthy cluster has no leader");
+  Member& follower = *members_[leader->number() % options_.voters];
+  if (options_.drill == Drill::kSlowDisks) slow_down_disks(*leader);
+  if (options_.drill == Drill::kHungDisk) hang_disk(random_.chance(50) ? *leader : follower);
+  if (options_.drill == Drill::kWrongClock) skew_clock(*leader);
+  if (options_.drill == Drill::kDamagedCheckpoint) damage_checkpoint(*leader, follower);
+}
+
+void World::slow_down_disks(Member& leader) {
+  const std::uint64_t sync_ms = random_.between(400, 2000);
+  for (const auto& member : members_) member->disk().set_sync_time(milliseconds(sync_ms - random_.below(50)));
+  const auto is_behind = [](const auto& member) {
+    return member->up() && member->node()->freshness().is_behind;
+  };
+  if (run_until(std::chrono::seconds(15),
+                [&] { return !leader.node()->is_leader() || std::ranges::any_of(members_, is_behind); }))
+    return verdict_.fail(Invariant::kProgress,
+                         "equally slow disks cost the leader or readiness" + standing());
+
+  leader.crash();
+  const auto has_leader = [&] {
+    if (std::ranges::any_of(members_, is_behind))
+      verdict_.fail(Invariant::kFreshness, "a slow election makes a member behind" + standing());
+    const Member* const next = leader_of(members_);
+    return next != nullptr && next->node()->is_serving_leader();
+  };
+  if (!run_until(std::chrono::seconds(40), has_leader))
+    verdict_.fail(Invariant::kProgress, "slow disks prevent an election" + standing());
+}
+
+void World::hang_disk(Member& member) {
+  const Duration time = std::chrono::seconds(12);
+  const Duration detection = std::chrono::seconds(4);
+  member.disk().stall(schedule_.now() + time);
+  run_for(time - 2 * detection);
+  const Index committed = oracle_.committed();
+  run_for(detection);
+  if (member.node()->is_leader() || oracle_.committed() == committed)
+    verdict_.fail(Invariant::kProgress, "one hung disk holds up the cluster" + standing());
+  if (member.node()->machine().applied() < committed && !member.node()->freshness().is_behind)
+    verdict_.fail(Invariant::kFreshness, member.name() + ": does not report that it is behind");
+  run_for(detection);
+}
+
+void World::skew_clock(Member& leader) {
+  const auto check = [this](const char* when) {
+    if (std::chrono::abs(oracle_.machine().wall_time() - true_wall_time()) > std::chrono::seconds(3))
+      verdict_.fail(Invariant::kWallTime, std::string("the wall time is wrong ") + when);
+  };
+  const milliseconds error = std::chrono::minutes(random_.between(1, 600'000));
+  clock_errors_[leader.id()] = random_.chance(70) ? error : -error;
+  run_for(std::chrono::seconds(4));
+  check("while only the leader's clock is");
+
+  for (const auto& member : members_) clock_errors_[member->id()] = error;
+  run_for(std::chrono::seconds(3));
+  clock_errors_.clear();
+  run_for(std::chrono::seconds(4));
+  check("after all clocks were corrected");
+}
+
+/// The check is that the world comes to rest, with the follower up to date.
+void World::damage_checkpoint(Member& leader, Member& follower) {
+  follower.crash();
+  leader.disk().damage_checkpoint();
+  const Index needed = leader.node()->status().last;
+  if (!run_until(std::chrono::seconds(20), [&] { return leader.disk().durable().base > needed; }))
+    verdict_.fail(Invariant::kBoundedMemory, "the log is not compacted while a member is down");
+  follower.start();
+}
+
+}  // namespace holdfast::sim
