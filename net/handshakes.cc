@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <ctime>
 #include <utility>
 
 namespace holdfast::net {
@@ -21,6 +22,15 @@ constexpr milliseconds kInAdvance{25};
 constexpr milliseconds kLate{500};
 // Each holds some 50 KiB. One that is given up had time for many exchanges with the other side.
 constexpr std::size_t kMostUnderWay = 1000;
+// Time without a processor, as under a CPU limit, counts as handshake time only up to this limit per round.
+// Otherwise a pause would keep new connections out for twice as long again.
+constexpr milliseconds kMaxChargedPause{10};
+
+std::chrono::nanoseconds thread_cpu_time() {
+  timespec time{};
+  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+  return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
+}
 
 }  // namespace
 
@@ -41,12 +51,14 @@ void Handshakes::run_soon() {
 
 void Handshakes::run_some() {
   const Time begin = std::chrono::steady_clock::now();
+  const auto cpu_before = thread_cpu_time();
   Time end = begin;
   while (!queues_.empty() && end - begin < kAtOnce) {
     run_next();
     end = std::chrono::steady_clock::now();
   }
-  paid_until_ = std::max(paid_until_, begin) + (1 + kTimeForOthers) * (end - begin);
+  const auto charged = std::min(end - begin, thread_cpu_time() - cpu_before + kMaxChargedPause);
+  paid_until_ = std::max(paid_until_, end - charged) + (1 + kTimeForOthers) * charged;
   is_due_ = false;
   if (!queues_.empty()) run_soon();
 }

@@ -1,10 +1,12 @@
 #include <openssl/ssl.h>
 
+#include <ctime>
 #include <filesystem>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "net/connect.h"
@@ -404,10 +406,10 @@ TEST_CASE("a host with many handshakes keeps neither others waiting nor those wh
 TEST_CASE("whom there is no time for is told so") {
   OnePort one;
   auto& handshakes = asio::use_service<Handshakes>(one.port.loop().io());
-  const auto busy_until = std::chrono::steady_clock::now() + std::chrono::milliseconds(400);
+  const std::clock_t busy_until = std::clock() + CLOCKS_PER_SEC * 4 / 10;
   // After this one others get more time than the next may wait.
   handshakes.run(Handshakes::Step::kNext, asio::ip::make_address("10.0.0.1"), [&](bool) {
-    while (std::chrono::steady_clock::now() < busy_until) continue;
+    while (std::clock() < busy_until) continue;
   });
   auto first = connect(one.port.loop(), one.port.listener().endpoint(), kSoon, one.caller);
   auto last = connect(one.port.loop(), one.port.listener().endpoint(), kSoon, one.caller);
@@ -417,6 +419,21 @@ TEST_CASE("whom there is no time for is told so") {
   CHECK_THAT(one.port.refusal(), Catch::Contains("too many TLS handshakes are pending"));
   RpcConnection served(wait_for(one.port.loop(), kj::mv(last)));
   CHECK(one.port.ask(served).empty());
+}
+
+TEST_CASE("a pause of the process during a handshake does not delay later handshakes") {
+  EventLoop loop;
+  auto& handshakes = asio::use_service<Handshakes>(loop.io());
+  const auto host = asio::ip::make_address("10.0.0.1");
+  static constexpr std::chrono::seconds kPause{1};
+  std::optional<std::chrono::steady_clock::time_point> resumed, next;
+  handshakes.run(Handshakes::Step::kNext, host, [&](bool) {
+    std::this_thread::sleep_for(kPause);
+    resumed = std::chrono::steady_clock::now();
+  });
+  handshakes.run(Handshakes::Step::kNext, host, [&](bool) { next = std::chrono::steady_clock::now(); });
+  run_until(loop, [&] { return next.has_value(); });
+  CHECK(*next - *resumed < kPause);
 }
 
 TEST_CASE("of too many handshakes that are under way the oldest is given up") {
