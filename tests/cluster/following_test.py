@@ -38,9 +38,9 @@ class Following(unittest.TestCase):
         with Replacing(options=QUICK, tls=True) as cluster:
             founders = list(cluster.names)
             watch = cluster.spawn("watch", "k")
-            web = cluster.spawn("register", "web", "--id", "web-1", "--address", "127.0.0.1:8080", "--ttl", "3s")
+            web = cluster.spawn("register", "web", "--id", "web-1", "--address", "127.0.0.1:8080", "--ttl", "6s")
             web.line()
-            lock = cluster.spawn("lock", "deploy", "--ttl", "3s", "--", "sh", "-c", "echo held; exec tail -f /dev/null", options=())
+            lock = cluster.spawn("lock", "deploy", "--ttl", "6s", "--", "sh", "-c", "echo held; exec tail -f /dev/null", options=())
             self.assertEqual(lock.line(), "held")
             token = holder(cluster)["token"]
             eventually(lambda: cluster.ok("put", "k", "before") and watch.has_output(), "the watch has begun")
