@@ -249,7 +249,7 @@ TEST_CASE("what is wrong is named where it was given") {
       {{"--max-memory", "512KiB"}, {}, {"--max-memory", "at least 16MiB"}},
       {{"--checkpoint-interval", "10ms"}, {}, {"--checkpoint-interval", "10ms", "minimum"}},
       {{"--checkpoint-interval", "2h"}, {}, {"--checkpoint-interval", "2h", "maximum is 1h"}},
-      {{"--history-size", "1gb"}, {}, {"--history-size", "1gb", "GiB"}},
+      {{"--history-size", "1gig"}, {}, {"--history-size", "1gig", "MiB"}},
       {{"--restore", ""}, {}, {"--restore"}},
       {{"--restore", "F", "--join", "h:1"}, {}, {"--restore", "--join"}},
       {{"--force-new-cluster", "--rejoin", "--join", "h:1"}, {}, {"--force-new-cluster", "--rejoin"}},
@@ -311,13 +311,7 @@ TEST_CASE("durations have a unit") {
   CHECK(parse_duration("2m") == milliseconds(120'000));
   CHECK(parse_duration("1h") == milliseconds(3'600'000));
   CHECK(parse_duration("7d") == milliseconds(604'800'000));
-  for (const char* gibibyte : {"1Gi", "1 GiB", "1gib", "1073741824", "1024Mi"})
-    CHECK(parse_size(gibibyte) == 1u << 30);
-  CHECK(parse_size("512M") == 512'000'000);
-  CHECK(parse_size("1.5GiB") == 3u << 29);
-  CHECK(parse_size("1.1GB") == 1'100'000'000);
-  for (const char* wrong :
-       {"", "GiB", "-1GiB", "1.5", "1,5GiB", "1.2.3G", "1e9", "0.0001k", "1iB", "99999999TiB"})
+  for (const char* wrong : {"", "10", "s", "-1s", "1.5s", "10 s", "10S", "99999999999s"})
     CHECK_FALSE(parse_duration(wrong));
 }
 
@@ -328,7 +322,13 @@ TEST_CASE("sizes are bytes, or a number with a decimal or binary unit") {
   CHECK(parse_size("512MiB") == 512u << 20);
   CHECK(parse_size("1GiB") == 1u << 30);
   CHECK(parse_size("10GB") == 10'000'000'000);
-  for (const char* wrong : {"", "10", "GiB", "-1GiB", "1.5GiB", "1 GiB", "1gib", "1G", "99999999TiB"})
+  for (const char* gibibyte : {"1Gi", "1 GiB", "1gib", "1073741824", "1024Mi"})
+    CHECK(parse_size(gibibyte) == 1u << 30);
+  CHECK(parse_size("512M") == 512'000'000);
+  CHECK(parse_size("1.5GiB") == 3u << 29);
+  CHECK(parse_size("1.1GB") == 1'100'000'000);
+  for (const char* wrong :
+       {"", "GiB", "-1GiB", "1.5", "1,5GiB", "1.2.3G", "1e9", "0.0001k", "1iB", "99999999TiB"})
     CHECK_FALSE(parse_size(wrong));
 }
 
