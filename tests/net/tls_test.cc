@@ -1,4 +1,5 @@
 #include <openssl/ssl.h>
+#include <poll.h>
 
 #include <ctime>
 #include <filesystem>
@@ -6,7 +7,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "net/connect.h"
@@ -425,10 +425,10 @@ TEST_CASE("a pause of the process during a handshake does not delay later handsh
   EventLoop loop;
   auto& handshakes = asio::use_service<Handshakes>(loop.io());
   const auto host = asio::ip::make_address("10.0.0.1");
-  static constexpr std::chrono::seconds kPause{1};
+  static constexpr milliseconds kPause{1000};
   std::optional<std::chrono::steady_clock::time_point> resumed, next;
   handshakes.run(Handshakes::Step::kNext, host, [&](bool) {
-    std::this_thread::sleep_for(kPause);
+    ::poll(nullptr, 0, kPause.count());  // the injected fault, as in the fault shim
     resumed = std::chrono::steady_clock::now();
   });
   handshakes.run(Handshakes::Step::kNext, host, [&](bool) { next = std::chrono::steady_clock::now(); });
