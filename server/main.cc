@@ -71,11 +71,8 @@ void wait_for_signal(asio::signal_set& signals, Server*& server, ServiceManager&
   });
 }
 
-int run(const Parsed& parsed) {
+int serve(const Parsed& parsed, Logging& logging) {
   const Options& options = parsed.options;
-  exit_when_out_of_memory(options.log_format);
-  Logging logging(options.log_level, options.log_format);
-  const LibraryLog library_log(logging);
   const auto not_started = [&](const Error& error) {
     logging.flush();
     return complain(parsed.with_origins(error), status_of(error), options.log_format);
@@ -120,6 +117,14 @@ int run(const Parsed& parsed) {
   const bool is_audit_blocked = audit_file && !audit_file->close();
   if (was_cut_short || is_audit_blocked) logging.exit(status);
   return status;
+}
+
+/// KJ requires LibraryLog to be on the stack, and AddressSanitizer would move it elsewhere.
+[[gnu::no_sanitize_address]] int run(const Parsed& parsed) {
+  exit_when_out_of_memory(parsed.options.log_format);
+  Logging logging(parsed.options.log_level, parsed.options.log_format);
+  const LibraryLog library_log(logging);
+  return serve(parsed, logging);
 }
 
 int parse_and_run(int count, char** arguments) {
