@@ -29,7 +29,7 @@ class Options(Connecting):
     def test_endpoints_and_the_timeout_come_from_variables(self):
         down = FaultProxy(0)
         down.refuse()
-        client = self.start(HOLDFAST_ENDPOINTS=f" {down.address}, http://{self.proxy.address}\n", HOLDFAST_TIMEOUT="1m30s")
+        client = self.start(HOLDFAST_ENDPOINTS=f" {down.address}, http://{self.proxy.address}\n", HOLDFAST_TIMEOUT="1m30.5s")
         client.call("connect")
         self.proxy.refuse()
         request = client.send("put", key=self.key, value="")

@@ -58,6 +58,9 @@ class Driver:
         with open(f"/proc/self/fd/{self.running.error_file.fileno()}", encoding="utf-8", errors="replace") as log:
             return log.read()
 
+    def logged(self, phrase):
+        return [line for line in self.log().splitlines() if phrase in line]
+
     def signal(self, number):
         self.running.send(number)
 

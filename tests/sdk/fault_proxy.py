@@ -26,9 +26,9 @@ class Connection:
 class FaultProxy:
     """Forwards connections to a port on loopback. Each fault lasts until heal()."""
 
-    def __init__(self, target_port, host="127.0.0.1"):
+    def __init__(self, target_port, host="127.0.0.1", port=None):
         self.target_port, self.host = target_port, host
-        self.port, = free_ports(1)
+        self.port = port or free_ports(1)[0]
         self.address = f"{host}:{self.port}"
         self.changed = threading.Condition()  # Guards the fields below.
         self.connections = set()
@@ -40,7 +40,7 @@ class FaultProxy:
         """Ends all faults, and delivers the bytes that were held back."""
         with self.changed:
             self.is_stalled = lambda connection: False
-            self.request_marker = self.bytes_until_cut = None
+            self.request_marker = self.stall_marker = self.bytes_until_cut = None
             for connection in self.connections:
                 connection.withholds_responses = False
             self.changed.notify_all()
@@ -52,6 +52,11 @@ class FaultProxy:
         """Holds back the bytes of open and future connections, like a network that drops packets."""
         with self.changed:
             self.is_stalled = selects
+
+    def stall_after(self, marker):
+        """Forwards the next request that contains `marker`, and then stalls all connections."""
+        with self.changed:
+            self.stall_marker = marker.encode()
 
     def withhold_response(self, marker):
         """Forwards the next request that contains `marker`, and holds back all later responses on its connection."""
@@ -67,6 +72,18 @@ class FaultProxy:
         """Sets `has_seen_marker` when a response contains `marker`."""
         with self.changed:
             self.response_marker, self.has_seen_marker = marker.encode(), False
+
+    def greetings(self):
+        """Returns the first bytes of all open connections."""
+        with self.changed:
+            return b"".join(connection.greeting for connection in self.connections)
+
+    def redirect(self, target_port):
+        """Closes the open connections, ends all faults, and forwards new connections to another port."""
+        with self.changed:
+            self.refuse()
+            self.target_port = target_port
+            self.heal()
 
     def disconnect(self):
         """Closes the open connections, and discards the bytes that were held back."""
@@ -124,9 +141,14 @@ class FaultProxy:
             self.changed.notify_all()
 
     def admit_request(self, connection, recent, size):
-        # The marker must end in the new bytes, or an earlier request on this connection could match.
-        if self.request_marker and self.request_marker in recent[-(size + len(self.request_marker) - 1):]:
+        def contains(marker):
+            # The marker must end in the new bytes, or an earlier request on this connection could match.
+            return marker and marker in recent[-(size + len(marker) - 1):]
+        if contains(self.request_marker):
             self.request_marker, connection.withholds_responses = None, True
+        if contains(self.stall_marker):
+            self.stall_marker = None
+            self.stall()
 
     def admit_response(self, connection, recent, size):
         self.changed.wait_for(lambda: connection.is_closed or not connection.withholds_responses)

@@ -1,19 +1,13 @@
 """A cluster of three in which one member is killed, stopped or partitioned."""
 import time
 
-from scenario import Scenario, encoded, throughout, until
+from failover import Failover
+from scenario import Scenario, encoded, until
 
 MOVE_LIMIT = 3.0  # Seconds in which a watch must move to another member.
-TTL_MS = 9000
 
 
-class Failover(Scenario):
-    size = 3
-
-    def write_pair(self, number):
-        values = {f"{self.prefix}{number}/{half}": f"{self.name} pair {number}" for half in "ab"}
-        return self.cluster.create(values), values
-
+class ListFailover(Failover, Scenario):
     def move_watch(self, fault):
         """Breaks the member that serves a watch. Returns the seconds by which the next change was late."""
         self.rename()
@@ -58,32 +52,6 @@ class Failover(Scenario):
 
     def test_a_watch_leaves_a_partitioned_member(self):
         self.check_watch_moves(self.cluster.partition)
-
-    def check_work_continues(self, fault):
-        """The holder keeps its lock, the waiter keeps its place, and each concurrent write is applied once."""
-        leader = self.cluster.leader()
-        client = self.connect(endpoints=self.cluster.addresses(first=leader))
-        client.put(self.key, "opens the session")
-        holder, waiter = self.hold(client, ttl_ms=TTL_MS), self.enqueue(client, ttl_ms=TTL_MS)
-        queue = self.cluster.waiters(self.name)
-        writes = [client.send("put", key=self.key, value="") for _ in range(10)]
-        fault(leader)
-        writes += [client.send("put", key=self.key, value="") for _ in range(10)]
-        throughout(TTL_MS / 1000, lambda: client.is_safe(holder), "the lock is safe")
-        self.assertEqual(len({client.result(write)["revision"] for write in writes}), 20)
-        self.assertEqual(self.cluster.entry(self.key)["version"], 21)
-        self.assertEqual((self.cluster.tokens(self.name), self.cluster.waiters(self.name)), ([client.token(holder)], queue))
-        client.release(holder)
-        self.assertEqual([client.token(waiter)], self.cluster.tokens(self.name))
-
-    def test_locks_and_writes_survive_a_killed_leader(self):
-        self.check_work_continues(self.cluster.crash)
-
-    def test_locks_and_writes_survive_a_stopped_leader(self):
-        self.check_work_continues(self.cluster.hang)
-
-    def test_locks_and_writes_survive_a_partitioned_leader(self):
-        self.check_work_continues(self.cluster.partition)
 
     def test_other_members_are_discovered_unless_discovery_is_off(self):
         confined = self.connect(endpoints=[self.proxy.address], discovery=False, timeout_ms=2000)

@@ -27,8 +27,9 @@ class Modes(Scenario):
         leases = self.cluster.leases()
         client.error(self.lock(client, **{"try": True}), "rejected", "lock_held")
         began = time.monotonic()
-        client.error(self.lock(client, wait_ms=700), "rejected", "wait_timed_out")
-        self.assertGreater(time.monotonic() - began, 0.5)
+        # The limit includes the lease grant, which can take seconds on a loaded machine.
+        client.error(self.lock(client, wait_ms=4000), "rejected", "wait_timed_out")
+        self.assertGreater(time.monotonic() - began, 3.5)
         self.await_no_leases_except(leases)
 
     def test_readers_share_a_lock_and_exclude_a_writer(self):
@@ -155,6 +156,7 @@ class Safety(Scenario):
         client.event(lock, "interrupted", limit=7)  # The renewal is due after 3 s, and safety ends after 8.1 s.
         self.assertFalse(client.is_safe(lock))
         self.assert_lost(client, lock)
+        self.assertIn(self.name, self.await_logged(client, "lost the lock"))
 
     def test_a_waiter_that_was_granted_the_lock_while_paused_does_not_use_the_expired_grant(self):
         client = self.connect()

@@ -5,20 +5,26 @@ import json
 import pathlib
 import shutil
 import signal
+import subprocess
 
-from cluster import BIN, eventually
+from cluster import BIN, eventually, free_ports
 from fault_proxy import FaultProxy
 from with_users import WithUsers, bearer, request
 
 LIMIT = 30.0  # Seconds to wait for a result that has no deadline of its own.
+CLUSTER_NAME = "holdfast.test"  # Every member's certificate contains this name.
 
 
 class Members(WithUsers):
     """The members advertise the addresses of their proxies, so member discovery does not bypass a fault."""
 
-    def __init__(self, members, **more):
+    def __init__(self, members, one_port=False, **more):
+        """With `one_port`, the proxies differ in their IP address instead of their port, so that one name can list them all."""
         super().__init__(members, **more)
-        self.proxies = {name: FaultProxy(port) for name, port in self.client_ports.items()}
+        shared_port = free_ports(1)[0] if one_port else None
+        # getaddrinfo() keeps the order of 127.0.0.4 to 127.0.0.7, because they have the same prefix in common with 127.0.0.1.
+        self.proxies = {name: FaultProxy(port, f"127.0.0.{number if one_port else 1}", shared_port)
+                        for number, (name, port) in enumerate(self.client_ports.items(), 4)}
         self.peer_proxies = {name: FaultProxy(port) for name, port in self.peer_ports.items()}
         self.faulty = set()
 
@@ -30,6 +36,12 @@ class Members(WithUsers):
     def all_proxies(self):
         return [*self.proxies.values(), *self.peer_proxies.values()]
 
+    def certs(self, name, kind="member"):
+        directory = self.dir / "certs"
+        if kind == "member" and not (directory / name).exists():
+            subprocess.run([BIN / "holdfast", "cert", kind, name, CLUSTER_NAME, "--dir", directory], stdout=subprocess.DEVNULL, check=True)
+        return super().certs(name, kind)
+
     def server_words(self, name):
         peers = ",".join(f"{other}={proxy.address}" for other, proxy in self.peer_proxies.items())
         return [str(word) for word in (
@@ -40,6 +52,16 @@ class Members(WithUsers):
     def addresses(self, first="n1"):
         """The endpoints for an SDK."""
         return [self.proxies[name].address for name in sorted(self.names, key=lambda name: name != first)]
+
+    def member_that_sends(self, marker, action):
+        """Runs `action`, and returns the member that sent `marker` to a client in the meantime."""
+        for proxy in self.proxies.values():
+            proxy.look_for(marker)
+        action()
+        return next(name for name, proxy in self.proxies.items() if proxy.has_seen_marker)
+
+    def make_leader(self, name):
+        eventually(lambda: self.leader() == name or self.run("leader", "transfer", name).status == 0, f"{name} is the leader", LIMIT)
 
     # Faults
 

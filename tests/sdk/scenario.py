@@ -1,4 +1,5 @@
 """The base class of all scenarios."""
+import contextlib
 import itertools
 import time
 import unittest
@@ -7,6 +8,7 @@ import sdks
 from cluster import eventually
 from driver import Driver
 from members import LIMIT, Members
+from routes import AddressList
 
 LONG_TTL_MS = 120_000  # Does not expire during a scenario, so expiry cannot hide a leak.
 SHORT_TTL_MS = 3000
@@ -34,14 +36,15 @@ def throughout(seconds, condition, what):
 class Scenario(unittest.TestCase):
     """The scenarios of a class share a cluster. Each scenario has its own adapters and names, and starts without faults."""
 
-    size, tls = 1, False
+    size, tls, route_type = 1, False, AddressList
 
     @classmethod
     def setUpClass(cls):
         cls.sdk = sdks.selected()
         cls.command = cls.sdk.adapter()
-        cls.cluster = Members(cls.size, tls=cls.tls).__enter__()
+        cls.cluster = Members(cls.size, tls=cls.tls, one_port=cls.route_type.needs_one_port).__enter__()
         cls.addClassCleanup(cls.cluster.close)
+        cls.route = cls.route_type(cls.enterClassContext(contextlib.ExitStack()), cls.cluster)
         cls.proxy = cls.cluster.proxies["n1"]
 
     def setUp(self):
@@ -56,13 +59,14 @@ class Scenario(unittest.TestCase):
     def start(self, **variables):
         """Returns an adapter without a client. `variables` are its only HOLDFAST_* variables."""
         inherited = {name: value for name, value in self.cluster.environment().items() if not name.startswith("HOLDFAST_")}
-        driver = Driver(self.command, inherited | sdks.VARIABLES | {name: str(value) for name, value in variables.items()})
+        driver = Driver([*self.route.launcher, *self.command],
+                        inherited | sdks.VARIABLES | {name: str(value) for name, value in variables.items()})
         self.addCleanup(driver.stop)
         return driver
 
     def connect(self, **options):
         driver = self.start()
-        driver.call("connect", **{"endpoints": self.cluster.addresses(), "timeout_ms": 20_000} | options)
+        driver.call("connect", **{"endpoints": self.route.endpoints(), "timeout_ms": 20_000} | self.route.options | options)
         return driver
 
     def lock(self, client, **options):
@@ -83,6 +87,19 @@ class Scenario(unittest.TestCase):
 
     def await_no_leases_except(self, leases):
         until(lambda: self.cluster.leases() <= leases, "the client's leases are revoked")
+
+    @contextlib.contextmanager
+    def on_time(self):
+        """Checks a deadline of a few seconds, with a margin for a loaded machine. A missed deadline must cost much more."""
+        began = time.monotonic()
+        yield
+        self.assertLess(time.monotonic() - began, 12, "the deadline was missed")
+
+    def await_logged(self, client, phrase, times=1):
+        """Exactly `times` lines of the log must contain the phrase. Returns the last of these lines."""
+        until(lambda: len(client.logged(phrase)) >= times, f"{times} of the client's log lines contain {phrase!r}")
+        self.assertEqual(len(client.logged(phrase)), times, f"{phrase!r} is logged too often:\n{client.log()}")
+        return client.logged(phrase)[-1]
 
     def watch(self, client):
         """Watches the scenario's prefix from the next revision."""

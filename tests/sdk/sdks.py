@@ -60,15 +60,17 @@ class Sdk:
     cancel_reaches_held_lock: bool = True
     # Destroying a C++ Client releases its locks, which is released behavior.
     close_releases_locks: bool = False
+    uses_http: bool = True
 
 
 SDKS = {
     "python": Sdk(lambda: [*PYTHON, ROOT / "tests/sdk/python/adapter.py", "sync"], cancel_reaches_held_lock=False),
     "asyncio": Sdk(lambda: [*PYTHON, ROOT / "tests/sdk/python/adapter.py", "asyncio"]),
     "go": Sdk(lambda: [build_go("tests/sdk/go")]),
-    "java": Sdk(lambda: [*JAVA, "-cp", build_java(), "Adapter"], cancel_reaches_held_lock=False),
+    # By default, the JVM caches the addresses of a name for 30 s.
+    "java": Sdk(lambda: [*JAVA, "-Dsun.net.inetaddr.ttl=0", "-cp", build_java(), "Adapter"], cancel_reaches_held_lock=False),
     "js": Sdk(lambda: ["node", build_js() / "adapter.mjs"]),
-    "cpp": Sdk(lambda: [BIN / "sdk_adapter"], cancel_reaches_held_lock=False, close_releases_locks=True),
+    "cpp": Sdk(lambda: [BIN / "sdk_adapter"], cancel_reaches_held_lock=False, close_releases_locks=True, uses_http=False),
 }
 
 # The commands that start the copies of examples/orders.

@@ -1,6 +1,7 @@
 """Registrations and the resolver."""
 import collections
 import signal
+import time
 
 from scenario import LONG_TTL_MS, SHORT_TTL_MS, Scenario, throughout, until
 
@@ -31,9 +32,10 @@ class Registration(Scenario):
     def test_an_instance_returns_with_its_health_after_a_lost_lease(self):
         client = self.connect()
         client.call("set_health", handle=self.register(client, ttl_ms=SHORT_TTL_MS), health="warning")
-        for _ in range(2):
+        for losses in (1, 2):
             self.cluster.revoke(self.instance()["lease"])
             self.assertEqual(until(self.instance, "the instance is registered again")["health"], "warning")
+            self.assertIn(self.name, self.await_logged(client, "lost the registration", times=losses))
 
     def test_an_instance_does_not_return_after_an_operator_deregistered_it(self):
         self.register(self.connect(), ttl_ms=SHORT_TTL_MS)
@@ -74,6 +76,46 @@ class Resolver(Scenario):
         self.add("light")
         self.await_picks(resolver, "heavy", "light")
         self.assertAlmostEqual(self.picks(resolver, 400)["heavy"], 300, delta=55)  # Six standard deviations.
+
+    def test_the_first_pick_is_random(self):
+        for instance in "abcdefgh":
+            self.add(instance)
+
+        def first_pick(client):
+            resolver = client.open("resolver", service=self.name)
+            picked = client.call("pick", handle=resolver)["instance"]
+            client.release(resolver)
+            return picked
+        # Two processes, because a generator with a fixed seed looks random within one process.
+        other = self.connect()
+        self.assertTrue(any(first_pick(self.client) != first_pick(other) for _ in range(20)), "all processes start at the same instance")
+
+    def fail_a_call(self, resolver, instance):
+        until(lambda: self.client.call("pick", handle=resolver, failing=[instance])["instance"] == instance, f"{instance} is picked")
+
+    def test_a_failing_instance_is_excluded_for_5_s_unless_all_fail(self):
+        self.add("failing")
+        self.add("healthy")
+        resolver = self.client.open("resolver", service=self.name)
+        began = time.monotonic()
+        self.fail_a_call(resolver, "failing")
+        until(lambda: "failing" in self.picks(resolver, 1), "the exclusion ends")
+        self.assertGreater(time.monotonic() - began, 4.5, "the failing instance was not excluded")
+        picks = [self.client.call("pick", handle=resolver, failing=["failing", "healthy"])["instance"] for _ in range(40)]
+        self.assertEqual(set(picks[2:]), {"failing", "healthy"})
+
+    def test_a_new_port_ends_an_exclusion(self):
+        def returns_first():
+            """A loaded machine can outlast both exclusions, so one of several attempts must succeed."""
+            self.add("moves")
+            resolver = self.client.open("resolver", service=self.name)
+            self.fail_a_call(resolver, "stays")
+            self.fail_a_call(resolver, "moves")
+            self.add("moves", port=8082)
+            until(lambda: self.client.call("pick", handle=resolver)["port"] == 8082, "the resolver has the new port")
+            return set(self.picks(resolver, 20)) == {"moves"}
+        self.add("stays")
+        self.assertTrue(any(returns_first() for _ in range(3)), "the instance stays excluded")
 
     def test_critical_instances_receive_traffic_only_if_all_are_critical(self):
         self.add("a")

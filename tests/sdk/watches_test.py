@@ -87,6 +87,8 @@ class Follow(Scenario):
         cases = [("string", "blue", "", "blue"), ("int", "-42", 0, -42), ("int", "\ufeff 7\r\n", 0, 7), ("int", "010", 0, 10),
                  ("float", "2.5\n", 0.5, 2.5), ("float", "3", 0.5, 3), ("duration", "500ms", 1, 500), ("duration", " 10s\n", 1, 10_000),
                  ("duration", "1m30s", 1, 90_000), ("duration", "1h", 1, 3_600_000), ("duration", "2d", 1, 172_800_000),
+                 ("duration", "1.1s", 1, 1100), ("duration", "1.005s", 1, 1005), ("duration", "0.25", 1, 250),
+                 ("duration", "1.5h0.5s", 1, 5_400_500),
                  *(("bool", text, False, True) for text in ("true", "YES", "On\n", "1")),
                  *(("bool", text, True, False) for text in ("False", "no", " OFF", "0"))]
         client = self.connect()
@@ -98,7 +100,7 @@ class Follow(Scenario):
 
     def test_a_malformed_value_returns_the_default_and_is_reported_once(self):
         cases = [("int", "four", 4), ("int", "1.5", 4), ("int", "12 cats", 4), ("int", "", 4), ("float", "1,5", 0.5),
-                 ("bool", "maybe", True), ("duration", "soon", 250), ("duration", "-1s", 250)]
+                 ("bool", "maybe", True), *(("duration", text, 250) for text in ("soon", "-1s", ".5s", "1.s", "0.5ms", "1.0001s"))]
         client = self.connect()
         follower, keys = self.follow_texts(client, [text for _, text, _ in cases])
         for (key, (kind, text, default)), _ in itertools.product(zip(keys, cases), range(2)):

@@ -1,0 +1,104 @@
+"""The holdfast command behind one name and behind a load balancer."""
+import contextlib
+import signal
+import unittest
+from collections.abc import Callable
+
+from cluster import BIN, Running
+from failover import TTL_MS
+from members import CLUSTER_NAME, LIMIT, Members
+from name_server import NameServer
+from routes import Balancer, OneName
+from scenario import throughout, until
+
+
+class Commands(unittest.TestCase):
+    tls = False
+
+    def setUp(self) -> None:
+        self.stack = self.enterContext(contextlib.ExitStack())
+        self.cluster = self.stack.enter_context(Members(3, tls=self.tls, one_port=self.route_type.needs_one_port))
+        self.route = self.route_type(self.stack, self.cluster)
+        self.launcher, self.endpoint = self.route.launcher, self.route.endpoints()[0]
+
+    def start(self, *words: str, timeout: str = "20s") -> Running:
+        command = Running([*self.launcher, BIN / "holdfast", "--no-discovery", "--timeout", timeout, *words],
+                          self.cluster.environment(self.endpoint))
+        self.addCleanup(command.close)
+        return command
+
+    def output(self, command: Running, status: int = 0) -> str:
+        self.assertEqual(command.end(LIMIT), status, command.errors())
+        return command.process.stdout.read().decode().strip()
+
+
+class Failover:
+    """A mixin for Commands."""
+
+    def check_commands_continue(self, fault: Callable[[str], None]) -> None:
+        """Breaks the member that has the most connections."""
+        revision = self.cluster.create({"app/first": "blue"})
+        with self.route.preferring(self.cluster.leader()):
+            watch = self.start("watch", "app/", "--prefix", "--from-revision", str(revision))
+            self.assertIn("blue", watch.line(LIMIT))
+            holder = self.start("lock", "deploy", "--ttl", f"{TTL_MS}ms", "--", "sh", "-c", "echo held; exec sleep 600")
+            self.assertEqual(holder.line(LIMIT), "held")
+            waiter = self.start("lock", "deploy", "--ttl", f"{TTL_MS}ms", "--", "echo", "granted")
+            claims = self.cluster.tokens("deploy"), until(lambda: self.cluster.waiters("deploy"), "the waiter joins the queue")
+        fault(max(self.cluster.names, key=lambda name: len(self.cluster.proxies[name].connections)))
+        reads = [self.start("get", "app/first") for _ in range(3)]
+        self.cluster.create({"app/second": "green"})
+        throughout(TTL_MS / 1000 + 0.5, lambda: holder.process.poll() is None, "the lock is held")
+        self.assertEqual([self.output(read) for read in reads], ["blue"] * 3)
+        self.assertIn("green", watch.line(LIMIT))
+        self.assertEqual((self.cluster.tokens("deploy"), self.cluster.waiters("deploy")), claims)
+        holder.send(signal.SIGTERM)
+        self.assertEqual(self.output(waiter), "granted")
+
+    def test_get_watch_and_lock_survive_a_stopped_member(self) -> None:
+        self.check_commands_continue(self.cluster.hang)
+
+    def test_get_watch_and_lock_survive_a_partitioned_member(self) -> None:
+        self.check_commands_continue(self.cluster.partition)
+
+
+class BehindOneName(Failover, Commands):
+    route_type = OneName
+
+    def test_health_checks_every_address(self) -> None:
+        def healthy_report() -> str:
+            health = self.start("health")
+            return self.output(health) if health.end(LIMIT) == 0 else ""
+        report = until(healthy_report, "all members are healthy")
+        for proxy in self.cluster.proxies.values():
+            self.assertIn(proxy.host, report)
+        for proxy in self.cluster.proxies.values():
+            proxy.refuse()
+            self.output(self.start("health", timeout="2s"), status=3)
+            proxy.heal()
+        self.cluster.partition("n3")
+        self.output(self.start("health", timeout="2s"), status=3)
+        self.output(self.start("health", "--alive"))
+
+    def test_a_lookup_of_3_s_is_not_a_failed_connection(self) -> None:
+        self.route.dns.delay = 3
+        for command in (self.start("put", "color", "blue"), self.start("health", "--alive")):
+            self.output(command)
+
+
+class BehindABalancer(Failover, Commands):
+    route_type = Balancer
+
+
+class TlsPassthrough(Commands):
+    tls, route_type = True, Balancer
+
+    def test_the_members_certificates_need_the_name_of_the_balancer(self) -> None:
+        by_address = self.start("put", "color", "red", timeout="2s")
+        dns = NameServer(self.stack, self.cluster.dir / "etc")
+        dns.records[CLUSTER_NAME] = [self.route.host]
+        self.launcher, self.endpoint = dns.launcher, f"{CLUSTER_NAME}:{self.route.port}"
+        self.output(self.start("put", "color", "blue"))
+        self.output(self.start("health", "--alive"))
+        self.assertNotEqual(by_address.end(LIMIT), 0)
+        self.assertEqual(self.output(self.start("get", "color")), "blue")
