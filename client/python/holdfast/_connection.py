@@ -4,16 +4,16 @@ from __future__ import annotations
 import asyncio
 import collections
 import contextlib
-import encodings.idna  # noqa: F401  A fork during this import on the I/O thread would deadlock the child.
 import functools
 import os
 import socket
 import ssl
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import TypeVar
 
 import h11
 
+from ._names import Target
 from ._options import Address, Options
 from ._runtime import FORK_GUARD, Runtime
 from ._waiting import settle, wait
@@ -21,25 +21,6 @@ from ._waiting import settle, wait
 T = TypeVar("T")
 MAX_MESSAGE_BYTES = 64 << 20
 _END = h11.EndOfMessage()
-
-
-async def _look_up(runtime: Runtime, address: Address, deadline: float) -> list[Any]:
-    with contextlib.suppress(socket.gaierror):
-        return socket.getaddrinfo(*address, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
-    # The threads of loop.getaddrinfo() are not daemons, so a slow name server would delay the program's exit.
-    found: list[Any] = []
-    done: asyncio.Future[bool] = runtime.loop.create_future()
-
-    def look_up() -> None:
-        with contextlib.suppress(OSError):
-            found.extend(socket.getaddrinfo(*address, type=socket.SOCK_STREAM))
-        runtime.post(lambda: settle(done))
-
-    with contextlib.suppress(RuntimeError):
-        runtime.launch_thread(look_up)
-    if not await wait(done, deadline) or not found:
-        raise OSError(f"the host name {address.host} could not be resolved")
-    return found
 
 
 def _request(host: str, method: str, length: int, token: str) -> h11.Request:
@@ -50,8 +31,9 @@ def _request(host: str, method: str, length: int, token: str) -> h11.Request:
 
 
 class Connection:
-    def __init__(self, runtime: Runtime, address: Address, for_renewal: bool) -> None:
-        self.address = address
+    def __init__(self, runtime: Runtime, address: Address, target: Target, for_renewal: bool) -> None:
+        self.address = address  # for TLS and the Host header
+        self._target = target
         self._for_renewal = for_renewal
         self._runtime = runtime
         self._socket: socket.socket
@@ -84,27 +66,18 @@ class Connection:
             await self._connect(proxy, deadline)
 
     async def _connect(self, proxy: Address | None, deadline: float) -> None:
-        self._runtime.prepare_connection(self._for_renewal)
-        candidates = await _look_up(self._runtime, proxy or self.address, deadline)
-        for number, (family, kind, protocol, _, target) in enumerate(candidates, 1):
-            try:
-                with FORK_GUARD:
-                    self._runtime.prepare_connection(self._for_renewal)  # Other tasks ran during the lookup.
-                    self._socket = socket.socket(family, kind, protocol)
-                    self._runtime.sockets.add(self._socket)
-                    self._is_open = True
-                self._socket.setblocking(False)
-                self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                with contextlib.suppress(BlockingIOError):
-                    self._socket.connect(target)
-                await self._ready(deadline, writing=True)
-                if code := self._socket.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
-                    raise OSError(code, os.strerror(code))
-                break
-            except OSError:
-                self.close()
-                if number == len(candidates):
-                    raise
+        with FORK_GUARD:
+            self._runtime.prepare_connection(self._for_renewal)
+            self._socket = socket.socket(self._target.family, socket.SOCK_STREAM)
+            self._runtime.sockets.add(self._socket)
+            self._is_open = True
+        self._socket.setblocking(False)
+        self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        with contextlib.suppress(BlockingIOError):
+            self._socket.connect(self._target.socket_address)
+        await self._ready(deadline, writing=True)
+        if code := self._socket.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
+            raise OSError(code, os.strerror(code))
         if proxy:
             tunnel = h11.Request(method="CONNECT", target=self._host, headers=[("Host", self._host)])
             if (status := await self._exchange(tunnel, b"", deadline)) != 200:

@@ -20,7 +20,7 @@ from ._errors import HoldfastError, UnknownOutcomeError, rejected, unavailable
 from ._leases import Leases
 from ._model import Json
 from ._options import Options
-from ._runtime import FORK_GUARD, AtClose, Runtime, reject_green_threads
+from ._runtime import FORK_GUARD, AtClose, Runtime, reject_green_threads, require_background_threads
 from ._session import Writer
 from ._transport import Transport
 from ._waiting import Backoff
@@ -35,24 +35,25 @@ class Resource:
     """A lock, a registration or a watch. Any thread creates the object, and the I/O thread runs its methods."""
 
     def __init__(self, core: Core) -> None:
+        require_background_threads()
         self.core = core
         self.guard: weakref.ref[Any] | None = None
 
-    async def open(self) -> None:
+    async def open(self, deadline: float) -> None:
         try:
-            await self._open()
+            await self._open(deadline)
         except BaseException:
             self.abandon()
             raise
 
-    async def _open(self) -> None:
+    async def _open(self, deadline: float) -> None:
         raise NotImplementedError
 
     def stop(self) -> None:
         """Starts the cleanup. Idempotent."""
         raise NotImplementedError
 
-    async def close(self) -> None:
+    async def close(self, deadline: float) -> None:
         self.stop()
 
     def abandon(self) -> None:
@@ -177,7 +178,7 @@ class Operation(Generic[T]):
     """Describes a call independently of the front end."""
 
     core: Core
-    work: Callable[[], Coroutine[Any, Any, T]]
+    work: Callable[[float], Coroutine[Any, Any, T]]  # receives the deadline of the call
     is_write: bool = False
     after_close: bool = False  # A held lock stays usable until its block exits.
 
@@ -188,6 +189,7 @@ class Call(Generic[T]):
     def __init__(self, operation: Operation[T], on_done: Callable[[], object]) -> None:
         self._operation = operation
         self._core = operation.core
+        self._deadline = operation.core.transport.deadline()  # includes the wait for the I/O thread
         self._on_done = [on_done]
         self._task: asyncio.Task[None] | None = None
         self._value: T
@@ -240,7 +242,7 @@ class Call(Generic[T]):
 
     async def _run(self) -> None:
         try:
-            self._value = await self._operation.work()
+            self._value = await self._operation.work(self._deadline)
             self._finish()
         except Exception as error:
             # The frames of the I/O thread mean nothing to the caller, unless the error is a bug.

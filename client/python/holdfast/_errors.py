@@ -41,6 +41,10 @@ _CLASSES = {"invalid_argument": InvalidArgumentError, "lock_held": LockBusyError
 _TEMPORARY = {"unavailable", "not_leader", "not_committed", "stopping", "overloaded", "session_window_full"}
 AUTH_CODES = {"not_logged_in", "invalid_token", "wrong_password", "permission_denied"}
 HISTORY_CODES = {"compacted", "history_changed"}
+# Any other rejection proves nothing about an earlier attempt of the same write.
+STATE_MACHINE_CODES = {"key_not_found", "revision_mismatch", "lease_not_found", "lock_held", "lease_exists",
+                       "not_holder", "wait_timed_out", "cancelled", "service_not_found", "instance_not_found",
+                       "compacted", "future_revision"}
 
 
 def rejected(code: str, message: str, revision: int = 0, reason: str = "") -> RejectedError:

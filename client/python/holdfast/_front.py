@@ -5,6 +5,7 @@ import math
 import threading
 import weakref
 from collections.abc import Callable, Coroutine, Iterable, Mapping
+from functools import partial
 from typing import TYPE_CHECKING, Any, Generic, Literal, NoReturn, TypeVar
 
 from . import _options
@@ -151,9 +152,9 @@ class BaseLock(Handle[Hold]):
     def _transaction(self, compares: Iterable[Compare], then: Iterable[Step],
                      otherwise: Iterable[Step]) -> Operation[TransactionResult]:
         hold, transaction = self._resource, transaction_json(compares, then, otherwise)
-        return self._write(lambda: hold.transact(transaction))
+        return self._write(partial(hold.transact, transaction))
 
-    def _write(self, work: Callable[[], Coroutine[Any, Any, T]]) -> Operation[T]:
+    def _write(self, work: Callable[[float], Coroutine[Any, Any, T]]) -> Operation[T]:
         hold = self._resource
         if hold.core.runtime.is_inherited or hold not in hold.core.held_locks:
             raise hold.loss()
@@ -176,7 +177,7 @@ class BaseWatch(Handle[Feed[T]]):
 
     def _waiting(self, deadline: float) -> Operation[bool]:
         feed = self._resource
-        return Operation(feed.core, lambda: feed.wait(deadline))
+        return Operation(feed.core, lambda _: feed.wait(deadline))
 
 
 class BaseSettings(Handle[KeyView], TypedMapping):
@@ -214,6 +215,18 @@ class BaseResolver(Handle[ServiceView]):
     def age(self) -> float:
         """The seconds since a member with a leader confirmed the list. Normally below 1."""
         return now() - self._resource.confirmed
+
+    @property
+    def stale(self) -> bool:
+        """True while no member with a leader keeps the list current. `pick()` uses a stale list too."""
+        self._resource.core.current()  # for a fork that ran no hooks
+        return self._resource.is_stale
+
+    def report_failure(self, instance: Instance) -> None:
+        """Reports a connection error or a timeout. `pick()` avoids the instance for a while, unless all have failed."""
+        if not isinstance(instance, Instance):
+            raise invalid(f"report_failure needs the Instance that pick() returned, not {type(instance).__name__}")
+        self._resource.state.report_failure(instance)
 
     def pick(self) -> Instance:
         """Chooses an instance by weight, from memory. Without an instance, the error is "service_not_found"."""

@@ -26,15 +26,15 @@ class Position(NamedTuple):
     cluster_id: int = 0
 
 
-async def _read(core: Core, keys: Json) -> tuple[Listing, Position]:
+async def _read(core: Core, keys: Json, deadline: float | None) -> tuple[Listing, Position]:
+    """Without a deadline, each page has the timeout of one call, and the caller handles a compaction."""
     first: Json = {"get": {"range": keys}}
     listing, request = Listing(), first
-    deadline = core.transport.deadline()
     while True:
         try:
-            page = await core.transport.call("config/get", request)
+            page = await core.transport.call("config/get", request, deadline)
         except RejectedError as error:
-            if error.code not in HISTORY_CODES or now() > deadline:
+            if error.code not in HISTORY_CODES or deadline is None or now() > deadline:
                 raise
             listing, request = Listing(), first
             continue
@@ -44,31 +44,31 @@ async def _read(core: Core, keys: Json) -> tuple[Listing, Position]:
             return listing, Position(listing.revision, int(page["epoch"]))
 
 
-async def get(core: Core, key: Data) -> Entry | None:
-    listing, _ = await _read(core, key_range(key, prefix=False))
+async def get(core: Core, key: Data, deadline: float) -> Entry | None:
+    listing, _ = await _read(core, key_range(key, prefix=False), deadline)
     return listing[0] if listing else None
 
 
-async def list_prefix(core: Core, prefix: Data) -> Listing:
-    return (await _read(core, key_range(prefix, prefix=True)))[0]
+async def list_prefix(core: Core, prefix: Data, deadline: float) -> Listing:
+    return (await _read(core, key_range(prefix, prefix=True), deadline))[0]
 
 
 def _condition(expected: int | None) -> Json:
     return {} if expected is None else {"expected": expected}
 
 
-async def put(core: Core, key: Data, value: Data, expected: int | None) -> int:
+async def put(core: Core, key: Data, value: Data, expected: int | None, deadline: float) -> int:
     request = {"put": {"key": encode(key), "value": encode(value), **_condition(expected)}}
-    return int((await core.writer.write("config/put", request))["revision"])
+    return int((await core.writer.write("config/put", request, deadline))["revision"])
 
 
-async def delete(core: Core, key: Data, prefix: bool, expected: int | None) -> int:
+async def delete(core: Core, key: Data, prefix: bool, expected: int | None, deadline: float) -> int:
     request = {"delete": {"range": key_range(key, prefix), **_condition(expected)}}
-    return int((await core.writer.write("config/delete", request))["deleted"])
+    return int((await core.writer.write("config/delete", request, deadline))["deleted"])
 
 
-async def transact(core: Core, transaction: Json) -> TransactionResult:
-    result = await core.writer.write("config/transact", {"transaction": transaction})
+async def transact(core: Core, transaction: Json, deadline: float) -> TransactionResult:
+    result = await core.writer.write("config/transact", {"transaction": transaction}, deadline)
     return transaction_result(result, int(result["revision"]))
 
 
@@ -138,7 +138,7 @@ class KeyView(View[Snapshot]):
 
     async def request(self) -> Json:
         if self._position is None:
-            listing, position = await _read(self.core, self._keys)
+            listing, position = await _read(self.core, self._keys, None)
             self.confirmed = now()
             values = {entry.key: StoredValue(entry.text) for entry in listing}
             self.publish(Snapshot(values, listing.revision, self._scope))

@@ -7,7 +7,7 @@ import math
 from collections.abc import Callable
 
 from ._clock import now
-from ._errors import HoldfastError
+from ._errors import HoldfastError, unavailable
 from ._model import Json
 from ._runtime import AtClose, Runtime
 from ._transport import Transport
@@ -17,6 +17,7 @@ _SAFE_FRACTION = 0.9
 _MAX_BATCH = 10_000
 # Timers stop while the machine is suspended, so a timer must not be long if a loss is to be reported soon.
 _MAX_TIMER = 0.25
+_LATE_GRANT_TIME = 2
 _SPARE_TIME = 0.1
 _MAX_SPARES = 1024
 
@@ -52,17 +53,20 @@ class Leases:
         self._timer: asyncio.TimerHandle | None = None
         self._wake_time = math.inf
 
-    async def grant(self, ttl: float, deadline: float | None = None) -> Lease:
-        """Returns a lease that is being renewed."""
-        # Only the response identifies the lease, so the request continues after a cancellation.
-        task = self._runtime.spawn(self._grant(ttl, deadline), AtClose.FINISH)
+    async def grant(self, ttl: float, deadline: float, give_up: float = math.inf) -> Lease:
+        """Returns a lease that is being renewed. The caller stops waiting at `give_up`."""
+        # Only the response identifies the lease, so the request continues without the caller.
+        task = self._runtime.spawn(self._grant(ttl, min(deadline, give_up + _LATE_GRANT_TIME)), AtClose.FINISH)
         try:
-            return await asyncio.shield(task)
-        except asyncio.CancelledError:
+            await asyncio.wait([task], timeout=give_up - now() if give_up < deadline else None)
+            if not task.done():
+                raise unavailable(self._transport.outage.last_error or "no lease was granted in time")
+        except (asyncio.CancelledError, HoldfastError):
             task.add_done_callback(self._revoke_unwanted)
             raise
+        return task.result()
 
-    async def _grant(self, ttl: float, deadline: float | None) -> Lease:
+    async def _grant(self, ttl: float, deadline: float) -> Lease:
         sent = now()
         granted = await self._transport.call("leases/grant", {"ttlMs": milliseconds(ttl)}, deadline)
         lease = Lease(int(granted["lease"]), int(granted["ttlMs"]) / 1000, sent)
@@ -147,8 +151,7 @@ class Leases:
     async def _renew(self, batch: list[Lease]) -> None:
         sent = now()
         shortest = min(lease.ttl for lease in batch)
-        # With a single member, abandoning a slow attempt early would gain nothing.
-        timeout = min(max(shortest / (6 if len(self._transport.members) > 1 else 3), 0.05), 5)
+        timeout = min(max(shortest / 6, 0.05), 5)
         try:
             result = await self._transport.attempt("leases/keepAlive", {"leases": [one.id for one in batch]},
                                                    sent + timeout)

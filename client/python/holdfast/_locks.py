@@ -10,16 +10,17 @@ from typing import Optional
 
 from ._clock import now
 from ._core import Core, Resource
-from ._errors import (AUTH_CODES, HoldfastError, LockLostError, RejectedError, UnknownOutcomeError, code_of, invalid,
-                      is_transient, rejected, unavailable)
+from ._errors import (AUTH_CODES, STATE_MACHINE_CODES, HoldfastError, LockLostError, RejectedError, UnknownOutcomeError,
+                      code_of, invalid, is_transient, rejected, unavailable)
 from ._leases import Lease
 from ._model import Json, Leader, TransactionResult, transaction_result
 from ._runtime import AtClose, Loop, Notifier
 from ._subscription import Feed, Subscription
-from ._transport import Write
+from ._transport import MIN_ATTEMPT_TIME, Write
 from ._values import callback, flag, milliseconds, names, seconds
 from ._waiting import Backoff, Signal
 
+_LOST = "was lost: "
 _HEARTBEAT = 1
 _WAIT_MARGIN = 0.5  # The cluster's clock can lag during an election.
 
@@ -63,13 +64,16 @@ class Hold(Resource):
         self._terms: Json = {**terms, "lock": name, "owner": owner or f"{socket.gethostname()}:{os.getpid()}"}
         self._ttl = seconds("ttl", ttl, minimum=0.1)
         self._wait = math.inf if wait is None else seconds("wait", wait)
+        self._wait_end = now() + self._wait
         self._on_lost = callback("on_lost", on_lost)
         self._loop = loop
         self._loss = ""
+        self._is_loss_logged = False
         self._is_held = False
         self._is_signalled = False
         self._is_downgrading = False
         self._may_have_claim = False
+        self._may_have_lost_grant = False  # under an earlier lease
         self._is_queued = False
         self._is_lease_reusable = "atLeastMs" not in terms
         self._is_stopped = False
@@ -96,7 +100,7 @@ class Hold(Resource):
             return "belongs to the parent process"
         if self._loss or self.is_released or not self.lease or self.lease.safe_for():
             return self._loss
-        return "was lost: its lease " + ("has ended" if self.lease.has_ended else "was not renewed in time")
+        return _LOST + "its lease " + ("has ended" if self.lease.has_ended else "was not renewed in time")
 
     @property
     def was_lost(self) -> bool:
@@ -104,9 +108,8 @@ class Hold(Resource):
 
     # The methods above are for any thread, and the methods below are for the I/O thread.
 
-    async def _open(self) -> None:
-        limit = now() + self._wait
-        deadline = max(limit + _WAIT_MARGIN, self.core.transport.deadline())
+    async def _open(self, deadline: float) -> None:
+        end = self._wait_end + _WAIT_MARGIN if self._wait else deadline
         # A wrong address fails quickly, but a candidate or a queued request outlasts outages.
         outlasts_outages = self._terms["mode"] == "candidate"
         backoff = Backoff()
@@ -114,20 +117,22 @@ class Hold(Resource):
             try:
                 if not self.lease:
                     leases = self.core.leases
-                    self.lease = leases.take_spare(self.name, self._ttl) or await leases.grant(self._ttl)
+                    self.lease = leases.take_spare(self.name, self._ttl) or await leases.grant(self._ttl, deadline, end)
                     self.lease.attempt += 1
                 outlasts_outages = True
-                await self._claim(self.lease, limit, deadline)
-                return await self._begin(self.lease, deadline)
+                await self._claim(self.lease, end)
+                return await self._begin(self.lease, end)
             except HoldfastError as error:
                 self._is_lease_reusable = False  # A delayed attempt could still arrive.
                 if code_of(error) == "lease_not_found":
+                    self._may_have_lost_grant = self._may_have_claim
                     self._withdraw()
                 elif not (outlasts_outages and (is_transient(error) or self._awaits_secret(error))):
-                    raise
-                await backoff.pause(deadline)
-                if now() >= deadline or (self._is_queued and now() >= limit + _WAIT_MARGIN):
-                    raise self._timeout(error) from None
+                    raise self._outcome(error, is_settled=code_of(error) in STATE_MACHINE_CODES) from None
+                await backoff.pause(end)
+                if now() >= end - MIN_ATTEMPT_TIME:
+                    raise self._outcome(self._timeout(error), is_settled=False) from None
+                deadline = self.core.transport.deadline()
 
     def _awaits_secret(self, error: HoldfastError) -> bool:
         return (self._is_queued and code_of(error) in AUTH_CODES - {"permission_denied"}
@@ -136,18 +141,20 @@ class Hold(Resource):
     def _timeout(self, cause: object) -> HoldfastError:
         if self._is_queued:
             return rejected("wait_timed_out", f"lock {self.name!r} was not acquired within {self._wait:g} s")
-        if self._may_have_claim and "once" in self._terms:
-            return UnknownOutcomeError(f"the run {self._terms['once']!r} may have been granted: {cause}")
         return unavailable(cause)
 
-    async def _claim(self, lease: Lease, limit: float, deadline: float) -> None:
+    def _outcome(self, error: HoldfastError, is_settled: bool) -> HoldfastError:
+        """The cleanup undoes a claim, but not a `once` run. A response settles only the claim of its own lease."""
+        if "once" in self._terms and (self._may_have_lost_grant or (self._may_have_claim and not is_settled)):
+            return UnknownOutcomeError(f"the run {self._terms['once']!r} may have been granted to this client: {error}")
+        return error
+
+    async def _claim(self, lease: Lease, deadline: float) -> None:
         async def on_event(name: str, event: Json, _size: int) -> bool:
             if name == "granted":
                 self.token = int(event["token"])
                 return True
             self._is_queued |= name == "queued"
-            if self._is_queued and now() >= limit + _WAIT_MARGIN:
-                raise self._timeout(None)
             return False
 
         acquire: Json = {**self._terms, "lease": lease.id, "attempt": lease.attempt}
@@ -166,7 +173,7 @@ class Hold(Resource):
                         raise
                     lease.found_lock_free = False
             if self._wait < math.inf:
-                acquire["waitMs"] = milliseconds(limit - now())
+                acquire["waitMs"] = max(1, milliseconds(self._wait_end - now()))
             await transport.stream("streams/acquire", {"acquire": {**acquire, "queue": True}}, _HEARTBEAT, on_event,
                                    deadline=deadline)
             lease.found_lock_free = not self._is_queued
@@ -199,14 +206,20 @@ class Hold(Resource):
         if not self.is_released and (reason := self._find_loss()):
             self._lose(reason)
 
-    def _lose(self, reason: str = "was lost: the cluster rejected its fencing token") -> LockLostError:
+    def _lose(self, reason: str = _LOST + "the cluster rejected its fencing token") -> LockLostError:
         self._loss = self._loss or reason
+        self._log_loss()
         if self.lease:
             self.core.leases.stop_renewing(self.lease)
         self._may_have_claim = False  # Cancelling the claim would skip the lock delay.
         self._signal()
         self._forget()
         return self.loss()
+
+    def _log_loss(self) -> None:
+        if self._loss.startswith(_LOST) and not self._is_loss_logged:
+            self._is_loss_logged = True
+            self.core.runtime.warn(f"lost the lock {self.name!r}: {self._loss.removeprefix(_LOST)}")
 
     def _signal(self) -> None:
         if self._is_signalled:
@@ -234,22 +247,23 @@ class Hold(Resource):
             raise self.loss()
         return self.lease
 
-    async def transact(self, transaction: Json) -> TransactionResult:
+    async def transact(self, transaction: Json, deadline: float) -> TransactionResult:
         while True:
-            await self._finish_downgrade(self._held_lease())
+            await self._finish_downgrade(self._held_lease(), deadline)
             token = self.token
             fence = {"range": {"key": self.name}, "relation": "equal", "lockToken": token}
-            result = await self.core.writer.write(
-                "config/transact", {"transaction": {"compares": [fence], "then": [{"transaction": transaction}]}})
+            fenced = {"compares": [fence], "then": [{"transaction": transaction}]}
+            result = await self.core.writer.write("config/transact", {"transaction": fenced}, deadline)
             if result["succeeded"]:
                 return transaction_result(result["steps"][0]["transaction"], int(result["revision"]))
             if token == self.token and not self._is_downgrading:
                 raise self._lose()
 
-    async def proclaim(self, value: str) -> None:
+    async def proclaim(self, value: str, deadline: float) -> None:
         self._held_lease()
         try:
-            await self.core.writer.write("locks/proclaim", {"lock": self.name, "token": self.token, "value": value})
+            await self.core.writer.write("locks/proclaim", {"lock": self.name, "token": self.token, "value": value},
+                                         deadline)
         except RejectedError as error:
             raise self._lose_if_rejected(error) from None
 
@@ -257,18 +271,18 @@ class Hold(Resource):
         is_lost = error.code in ("not_holder", "lock_not_found", "lease_not_found")
         return self._lose() if is_lost else error
 
-    async def downgrade(self) -> None:
+    async def downgrade(self, deadline: float) -> None:
         lease = self._held_lease()
         write = Write(is_ambiguous=self._is_downgrading)
         self._is_downgrading, self._is_lease_reusable = True, False
-        await self._finish_downgrade(lease, write)
+        await self._finish_downgrade(lease, deadline, write)
 
-    async def _finish_downgrade(self, lease: Lease, write: Write | None = None) -> None:
+    async def _finish_downgrade(self, lease: Lease, deadline: float, write: Write | None = None) -> None:
         """After a downgrade with an unknown outcome, only a repetition reveals the valid token."""
         if self._is_downgrading:
             request = {"lock": self.name, "lease": lease.id, "token": self.token}
             try:
-                self.token = int((await self.core.transport.call("locks/downgrade", request, write=write))["token"])
+                self.token = int((await self.core.transport.call("locks/downgrade", request, deadline, write))["token"])
                 self._is_downgrading = False
             except RejectedError as error:
                 self._is_downgrading = not write or write.is_ambiguous
@@ -292,24 +306,26 @@ class Hold(Resource):
         if not self.is_released:
             self._signal()
 
-    def stop(self) -> None:
+    def stop(self, deadline: float | None = None) -> None:
+        self._log_loss()  # The application's thread may have noticed the loss first.
         if self._is_stopped or not (self._is_held and self.lease):
             return self.abandon()
         self._is_stopped = self.is_released = True
         self._changed.notify()
-        self._release = self.core.runtime.spawn(self._send_release(self.lease), AtClose.FINISH)
+        release = self._send_release(self.lease, deadline or self.core.transport.deadline())
+        self._release = self.core.runtime.spawn(release, AtClose.FINISH)
 
-    async def close(self) -> None:
-        self.stop()
+    async def close(self, deadline: float) -> None:
+        self.stop(deadline)
         if self._release:
             await asyncio.shield(self._release)
 
-    async def _send_release(self, lease: Lease) -> None:
+    async def _send_release(self, lease: Lease, deadline: float) -> None:
         request: Json = {"lock": self.name, "successor": self._successor}
         write, retries, is_spare = Write(), [], False
         try:
-            await self._finish_downgrade(lease)
-            await self.core.transport.call("locks/release", {**request, "token": self.token}, write=write)
+            await self._finish_downgrade(lease, deadline)
+            await self.core.transport.call("locks/release", {**request, "token": self.token}, deadline, write)
             is_spare = self._is_lease_reusable and not write.is_ambiguous and lease.safe_for() > 0
         except HoldfastError as error:
             if code_of(error) not in ("not_holder", "lock_not_found"):
@@ -332,8 +348,8 @@ class Candidacy(Hold):
     on_resign: Callable[[], object] | None = None
     _watch: _ElectionWatch | None = None
 
-    async def _open(self) -> None:
-        await super()._open()
+    async def _open(self, deadline: float) -> None:
+        await super()._open(deadline)
         self._watch = _ElectionWatch(self.core, self.name, self._on_holder)
         self._watch.start()
 
@@ -365,8 +381,8 @@ def _election(name: str) -> Json:
     return {"lock": name, "holdersOnly": True}
 
 
-async def leader(core: Core, name: str) -> Leader | None:
-    return _leader_from(await core.transport.call("locks/inspect", _election(name)))
+async def leader(core: Core, name: str, deadline: float) -> Leader | None:
+    return _leader_from(await core.transport.call("locks/inspect", _election(name), deadline))
 
 
 class _ElectionWatch(Subscription):

@@ -9,6 +9,7 @@ import logging
 import os
 import selectors
 import socket
+import sys
 import threading
 from collections.abc import Callable, Coroutine
 from typing import Any, Generic, TypeVar
@@ -31,6 +32,14 @@ def reject_green_threads() -> None:
         if (library := patched.__module__.partition(".")[0]) in ("gevent", "eventlet"):
             raise invalid(f"the client needs real threads and sockets, but {library} has patched them: use threads "
                           "(gunicorn -k gthread) or holdfast.aio without monkey patching, or use the HTTP API")
+
+
+def require_background_threads() -> None:
+    """Without thread support, uWSGI holds the GIL between requests, so the I/O thread runs only during a request."""
+    # Unlike `uwsgi.opt`, this flag covers the options that imply threads, and the versions that enable them by default.
+    if not getattr(sys.modules.get("uwsgi"), "has_threads", True):
+        raise invalid("uWSGI runs without thread support, so the client cannot renew leases or receive changes: "
+                      "start uWSGI with --enable-threads (enable-threads = true)")
 
 
 class AtClose(enum.Enum):

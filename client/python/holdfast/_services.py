@@ -2,9 +2,6 @@
 from __future__ import annotations
 
 import asyncio
-import bisect
-import itertools
-import random
 from collections.abc import Callable, Iterable
 
 from ._clock import now
@@ -12,15 +9,17 @@ from ._core import Core, Resource
 from ._errors import (HoldfastError, RejectedError, UnknownOutcomeError, code_of, invalid, is_transient, rejected)
 from ._leases import Lease
 from ._model import Health, Instance, Json, instance_from
+from ._rotation import Rotation
 from ._runtime import AtClose, Loop, Notifier
 from ._subscription import View
 from ._transport import Write
-from ._values import callback, names, seconds
+from ._values import callback, flag, names, seconds
 from ._waiting import Signal
 
 _RETRY_PAUSE = 0.2
 _ABSENT_CODES = {"service_not_found", "instance_not_found", "not_holder", "lease_not_found"}
 _MAX_DEPARTED = 10_000
+_FALLBACK_DELAY = 0.25
 
 
 def _health(health: Health, note: str) -> Json:
@@ -32,13 +31,15 @@ def _health(health: Health, note: str) -> Json:
 class Registrar(Resource):
     """One task sends all registrations and marks, so that an older request cannot overwrite a newer one."""
 
-    def __init__(self, core: Core, service: str, instance: Json, health: Health, ttl: float,
+    def __init__(self, core: Core, service: str, instance: Json, health: Health, ttl: float, shared: bool,
                  on_lost: Callable[[RejectedError], object] | None, loop: Loop | None) -> None:
         super().__init__(core)
         self.is_registered = False
         self.lease: Lease | None = None
         self._names: Json = {"service": service, "id": instance["id"]}
+        self._label = f"instance {instance['id']!r} of {service!r}"
         self._instance = instance
+        self._is_shared = flag("shared", shared)
         self._ttl = seconds("ttl", ttl, minimum=0.1)
         on_lost = callback("on_lost", on_lost)
         self._on_lost = on_lost and Notifier(core.runtime, on_lost, loop, backlog=16)
@@ -53,23 +54,33 @@ class Registrar(Resource):
         self._task: asyncio.Task[None] | None = None
         self._removal: asyncio.Task[None] | None = None
 
-    async def _open(self) -> None:
-        await self._register()
+    async def _open(self, deadline: float) -> None:
+        await self._register(deadline)
         self.core.resources.add(self)
         self._task = self.core.runtime.spawn(self._maintain())
 
-    async def _register(self) -> None:
+    async def _register(self, deadline: float) -> None:
         if self.lease is None or self.lease.has_ended:
-            self.lease = await self.core.leases.grant(self._ttl)
+            self.lease = await self.core.leases.grant(self._ttl, deadline)
             self.lease.on_change = self._changed.notify
         health = self._wanted
         request = {"service": self._names["service"], "instance": {**self._instance, **health, "lease": self.lease.id}}
+        if self._is_shared:
+            request["shared"] = True
         if self._revision:
             request["registeredAt"] = self._revision
         self._may_be_registered = True
-        result = await self.core.transport.call("registry/register", request, write=Write())
+        result = await self.core.transport.call("registry/register", request, deadline, Write())
         self._revision, self._stored, self._checked = int(result["revision"]), health, now()
         self.is_registered, self._reported_code = True, ""
+
+    async def _register_again(self) -> None:
+        if self.is_registered:
+            self.is_registered = False
+            has_ended = self.lease and self.lease.has_ended
+            reason = "its lease has ended" if has_ended else "the instance was removed or replaced"
+            self.core.runtime.warn(f"lost the registration of {self._label}: {reason}")
+        await self._register(self.core.transport.deadline())
 
     def _is_missing(self) -> bool:
         lease = self.lease
@@ -81,8 +92,7 @@ class Registrar(Resource):
                 lambda: self._is_missing() or (self.is_registered and self._wanted is not self._stored))
             try:
                 if self._is_missing():
-                    self.is_registered = False
-                    await self._register()
+                    await self._register_again()
                 else:
                     await self._mark()
             except HoldfastError as error:
@@ -99,8 +109,7 @@ class Registrar(Resource):
             self._stored = health
         except RejectedError as error:
             if error.code in _ABSENT_CODES:
-                self.is_registered = False
-                return await self._register()
+                return await self._register_again()
             if is_transient(error):
                 raise
             self._refusal = (health, error)
@@ -111,7 +120,7 @@ class Registrar(Resource):
             return
         if error.code == "lease_not_found" and self.lease:
             return self.core.leases.end(self.lease)
-        if error.code == "not_enabled":
+        if error.code == "not_enabled" and not self._is_shared:
             self._revision = 0
             return
         if error.code == "not_holder":  # Another process has the ID. Try again after the next renewal.
@@ -121,18 +130,16 @@ class Registrar(Resource):
             self.stop()
         if error.code != self._reported_code:
             self._reported_code = error.code
-            service, instance_id = self._names["service"], self._names["id"]
-            self.core.runtime.warn(f"instance {instance_id!r} of {service!r} is not registered: {error}")
+            self.core.runtime.warn(f"{self._label} is not registered: {error}")
             if self._on_lost:
                 self._on_lost.post(error)
 
-    async def set_health(self, health: Health, note: str) -> None:
+    async def set_health(self, health: Health, note: str, deadline: float) -> None:
         if self.end:
             raise self.end
         self._wanted = wanted = _health(health, note)
         self._changed.notify()
-        await self._changed.until(lambda: self._stored is self._wanted or self._stored is wanted or self.end,
-                                  self.core.transport.deadline())
+        await self._changed.until(lambda: self._stored is self._wanted or self._stored is wanted or self.end, deadline)
         if self._refusal and self._refusal[0] is wanted:
             raise self._refusal[1]
         if self._stored is not self._wanted and self._stored is not wanted:
@@ -143,7 +150,7 @@ class Registrar(Resource):
     def on_dropped(self) -> None:
         """The instance stays registered until the client is closed."""
 
-    def stop(self) -> None:
+    def stop(self, deadline: float | None = None) -> None:
         self.end = self.end or rejected("closed", "the registration is closed")
         self.is_registered = False
         self.core.resources.discard(self)
@@ -151,19 +158,19 @@ class Registrar(Resource):
         if self._task:
             self._task.cancel()
         if self.lease and not self._removal:
-            self._removal = self.core.runtime.spawn(self._deregister(self.lease), AtClose.FINISH)
+            self._removal = self.core.runtime.spawn(self._deregister(self.lease, deadline), AtClose.FINISH)
 
-    async def close(self) -> None:
-        self.stop()
+    async def close(self, deadline: float) -> None:
+        self.stop(deadline)
         if self._removal:
             await asyncio.shield(self._removal)
 
-    async def _deregister(self, lease: Lease) -> None:
+    async def _deregister(self, lease: Lease, deadline: float | None) -> None:
         """An instance that disappears only with its lease counts as lost, and may keep receiving traffic."""
         request, retries = {**self._names, "lease": lease.id}, []
         try:
             if self._may_be_registered:
-                await self.core.transport.call("registry/deregister", request, write=Write())
+                await self.core.transport.call("registry/deregister", request, deadline, Write())
         except HoldfastError as error:
             if code_of(error) not in _ABSENT_CODES:
                 retries.append(("registry/deregister", request))
@@ -172,25 +179,13 @@ class Registrar(Resource):
             self.core.leases.revoke(lease, *retries)
 
 
-class Rotation:
-    """An immutable list of instances, from which any thread can pick without a lock."""
-
-    def __init__(self, instances: Iterable[Instance]) -> None:
-        self.instances = tuple(sorted(instances, key=lambda instance: instance.id))
-        weights = [instance.weight for instance in self.instances]
-        self._bounds = list(itertools.accumulate(weights if any(weights) else [1] * len(weights)))
-        self._turns = itertools.count(random.getrandbits(32))
-
-    def pick(self) -> Instance:
-        # Multiples of the golden ratio spread evenly, so even a short run of picks follows the weights.
-        fraction = next(self._turns) * 0x9E3779B97F4A7C15 % 2**64
-        return self.instances[bisect.bisect_right(self._bounds, fraction * self._bounds[-1] >> 64)]
-
-
 class ServiceView(View[Rotation]):
-    def __init__(self, core: Core, service: str, tags: Iterable[str]) -> None:
+    def __init__(self, core: Core, service: str, tags: Iterable[str], linearizable: bool = True) -> None:
         super().__init__(core, f"the resolver of {service!r}", None, None)
         self.service = service
+        self.state = Rotation(())
+        self._linearizable = linearizable
+        self._is_from_open_stream = False
         self._tags = set(names("tags", tags))
         self._cluster_id = 0
         self._listed: dict[str, Instance] = {}
@@ -198,11 +193,35 @@ class ServiceView(View[Rotation]):
         self._batch: dict[str, Json] = {}
         self._is_first_batch = True
 
+    @property
+    def is_stale(self) -> bool:
+        return not (self._is_from_open_stream and self._has_leader) or self.error is not None
+
+    async def _open(self, deadline: float) -> None:
+        self.start()
+        halfway = (now() + deadline) / 2
+        # The fallback is requested early, because hung members can take up the second half of the time.
+        if not await self.changed.until(lambda: self.is_open or self.error, min(halfway, now() + _FALLBACK_DELAY)):
+            await self._fall_back(halfway, deadline)
+        await self._await_open(deadline)
+
+    async def _fall_back(self, halfway: float, deadline: float) -> None:
+        """Starts with the list of any member, unless a linearizable list arrives by `halfway`."""
+        fallback = ServiceView(self.core, self.service, self._tags, linearizable=False)
+        fallback.changed = self.changed
+        fallback.start()
+        try:
+            await self.changed.until(lambda: self.is_open or self.error or fallback.is_open, deadline)
+        finally:
+            fallback.stop()
+        if fallback.is_open and not await self.changed.until(lambda: self.is_open or self.error, halfway):
+            self._listed = fallback._listed
+            self.publish(fallback.state)
+
     async def request(self) -> Json:
         self._batch, self._is_first_batch = {}, True
-        # The first list needs no quorum, so that a program can start during an election or an outage.
         return {"service": {"service": self.service, "routable": True, "clusterId": self._cluster_id,
-                            "linearizable": self.is_open}}
+                            "linearizable": self._linearizable}}
 
     async def on_event(self, name: str, event: Json, size: int) -> None:
         self.track_age(name)
@@ -228,9 +247,17 @@ class ServiceView(View[Rotation]):
         while len(self._departed) > _MAX_DEPARTED:
             del self._departed[next(iter(self._departed))]
         last_known = (one for one in map(self._departed.get, lost) if one and not one.strict_health)
-        self.publish(Rotation(one for one in self._listed.values() or last_known if self._tags.issubset(one.tags)))
+        instances = (one for one in self._listed.values() or last_known if self._tags.issubset(one.tags))
+        self.publish(Rotation(instances, self.state))
+        self._is_from_open_stream = True
+
+    def on_forked(self, successor: Core) -> None:
+        self._is_from_open_stream = False
+        self.state = Rotation(self.state.instances, self.state)  # Each child starts at its own position.
+        super().on_forked(successor)
 
     def recover(self, error: HoldfastError) -> bool:
+        self._is_from_open_stream = False
         if code_of(error) == "history_changed":  # Another cluster serves these addresses, as after a restore.
             self._cluster_id = 0
             return True

@@ -29,8 +29,7 @@ class Writer:
         self._session: _Session | None = None
         self._granting = Slots(1)
 
-    async def write(self, method: str, request: Json) -> Json:
-        deadline = self._transport.deadline()
+    async def write(self, method: str, request: Json, deadline: float) -> Json:
         while True:
             try:
                 session = await self._current(deadline)

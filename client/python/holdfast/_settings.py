@@ -86,7 +86,7 @@ class TypedMapping(Mapping[str, str]):
         return self._parsed(key, default, parse_bool)
 
     def get_duration(self, key: str, default: Default) -> float | Default:
-        """Returns seconds, from a value such as 500ms, 10s or 1m30s."""
+        """Returns seconds, from a value such as 500ms, 1.5s or 1m30s."""
         return self._parsed(key, default, parse_duration)
 
     def _parsed(self, key: str, default: Default, parse: Callable[[str], T]) -> T | Default:

@@ -50,9 +50,12 @@ class Subscription(Resource):
         self.core.resources.add(self)
         self._task = self.core.runtime.spawn(self._run())
 
-    async def _open(self) -> None:
+    async def _open(self, deadline: float) -> None:
         self.start()
-        if not await self.changed.until(lambda: self.is_open or self.error, self.core.transport.deadline()):
+        await self._await_open(deadline)
+
+    async def _await_open(self, deadline: float) -> None:
+        if not await self.changed.until(lambda: self.is_open or self.error, deadline):
             raise unavailable(self._last_failure)
         if self.error and not self.is_open:
             raise self.error

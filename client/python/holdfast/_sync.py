@@ -5,6 +5,7 @@ import contextlib
 import threading
 import time
 from collections.abc import Callable, Iterable, Mapping
+from functools import partial
 from typing import Any, TypeVar, cast
 
 from . import _keys, _locks
@@ -84,7 +85,7 @@ class Lock(BaseLock, _Closing[Hold]):
         """Sleeps until the lock is not safe, and returns False if the timeout passes first."""
         hold, deadline = self._resource, deadline_after(timeout)
         try:
-            return not self.is_safe() or _run(Operation(hold.core, lambda: hold.wait_lost(deadline)))
+            return not self.is_safe() or _run(Operation(hold.core, lambda _: hold.wait_lost(deadline)))
         except RejectedError:  # The client was closed.
             return True
 
@@ -142,7 +143,7 @@ class Leadership(Lock):
     def proclaim(self, value: str) -> None:
         """Changes the value that observers receive."""
         hold = self._resource
-        _run(self._write(lambda: hold.proclaim(value)))
+        _run(self._write(partial(hold.proclaim, value)))
 
 
 class Watch(BaseWatch[T], _Closing[Feed[T]]):
@@ -186,7 +187,7 @@ class Registration(BaseRegistration, _Closing[Registrar]):
     def set_health(self, health: Health, note: str = "") -> None:
         """Reports the instance's health. After UnknownOutcomeError, the client keeps sending the report."""
         registrar = self._resource
-        _run(Operation(registrar.core, lambda: registrar.set_health(health, note), is_write=True))
+        _run(Operation(registrar.core, partial(registrar.set_health, health, note), is_write=True))
 
     def close(self) -> None:
         """Deregisters the instance."""
@@ -221,28 +222,28 @@ class Client(BaseClient, Blocking):
 
     def get(self, key: Data) -> Entry | None:
         core = self._core
-        return _run(Operation(core, lambda: _keys.get(core, key)))
+        return _run(Operation(core, partial(_keys.get, core, key)))
 
     def list(self, prefix: Data) -> Listing:
         """Returns all keys with the prefix, as of one revision."""
         core = self._core
-        return _run(Operation(core, lambda: _keys.list_prefix(core, prefix)))
+        return _run(Operation(core, partial(_keys.list_prefix, core, prefix)))
 
     def put(self, key: Data, value: Data, *, expected: int | None = None) -> int:
         """Returns the new revision. `expected` is the `mod_revision` that the key must have, or 0 for a new key."""
         core = self._core
-        return _run(Operation(core, lambda: _keys.put(core, key, value, expected), is_write=True))
+        return _run(Operation(core, partial(_keys.put, core, key, value, expected), is_write=True))
 
     def delete(self, key: Data, *, prefix: bool = False, expected: int | None = None) -> int:
         """Returns the number of deleted keys."""
         core = self._core
-        return _run(Operation(core, lambda: _keys.delete(core, key, prefix, expected), is_write=True))
+        return _run(Operation(core, partial(_keys.delete, core, key, prefix, expected), is_write=True))
 
     def transact(self, then: Iterable[Step], *, compares: Iterable[Compare] = (),
                  otherwise: Iterable[Step] = ()) -> TransactionResult:
         """Atomically runs `then` if all comparisons are true, and `otherwise` if not."""
         core, transaction = self._core, transaction_json(compares, then, otherwise)
-        return _run(Operation(core, lambda: _keys.transact(core, transaction), is_write=True))
+        return _run(Operation(core, partial(_keys.transact, core, transaction), is_write=True))
 
     def watch(self, key: Data, *, prefix: bool = False, start_revision: int | None = None) -> Watch[Revision]:
         """Delivers each revision once. A gap raises RejectedError with "compacted" or "history_changed"."""
@@ -261,6 +262,7 @@ class Client(BaseClient, Blocking):
         ttl: How long the lock stays held after this process dies.
         wait: The longest wait, after which LockBusyError is raised. 0 only tries, and None has no limit.
             A request fails after `timeout` if no member responds, but a wait that has begun outlasts outages.
+            During an outage, a positive wait ends at most 0.5 s late.
         shared, permits: Acquire the lock as a reader, or as a semaphore with this number of permits.
         also: Further locks that are acquired atomically.
         delay: How long the lock stays unavailable after a loss.
@@ -281,7 +283,7 @@ class Client(BaseClient, Blocking):
 
     def leader(self, name: str) -> Leader | None:
         core = self._core
-        return _run(Operation(core, lambda: _locks.leader(core, name)))
+        return _run(Operation(core, partial(_locks.leader, core, name)))
 
     def observe(self, name: str) -> Watch[Leader | None]:
         """Delivers the current leader, and then each change. A short leadership may be skipped."""
@@ -291,16 +293,17 @@ class Client(BaseClient, Blocking):
                  tags: Iterable[str] = (), metadata: Mapping[str, str] | None = None,
                  ports: Mapping[str, int] | None = None, zone: str = "", version: str = "",
                  health: Health = "passing", strict_health: bool = False, check_ttl: float | None = None,
-                 on_lost: Callable[[RejectedError], object] | None = None) -> Registration:
+                 shared: bool = False, on_lost: Callable[[RejectedError], object] | None = None) -> Registration:
         """Registers an instance, and registers it again after its lease has expired.
 
         check_ttl: The instance becomes critical unless `set_health()` is called within this interval.
+        shared: Several workers register this instance, which stays listed until the last worker leaves.
         on_lost: Called if the instance cannot be registered again. "instance_not_found" means that an operator
             has deregistered the instance, which is final. "not_holder" means that another process uses the ID.
         """
         instance = instance_json(id, address, port, weight, tags, metadata, ports, zone, version, strict_health,
                                  check_ttl)
-        return _open(Registration(self, Registrar(self._core, service, instance, health, ttl, on_lost, None)))
+        return _open(Registration(self, Registrar(self._core, service, instance, health, ttl, shared, on_lost, None)))
 
     def resolver(self, service: str, *, tags: Iterable[str] = ()) -> Resolver:
         """Follows the routable instances that have all the tags. Keep the resolver for later requests."""

@@ -2,32 +2,32 @@
 from __future__ import annotations
 
 import contextlib
-import errno
 import json
 import math
+import random
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import TypeVar
 
 from ._clock import now
 from ._connection import Connection
-from ._errors import (AUTH_CODES, HoldfastError, RejectedError, UnknownOutcomeError, code_of, invalid,
+from ._errors import (STATE_MACHINE_CODES, HoldfastError, RejectedError, UnknownOutcomeError, code_of, invalid,
                       is_transient, rejected, unavailable)
 from ._login import Login
-from ._members import Members
+from ._members import Loan, Members
 from ._model import Json
 from ._options import Options
+from ._outage import Outage
 from ._runtime import Runtime
 from ._values import milliseconds
 from ._waiting import Backoff, Slots
 
 T = TypeVar("T")
 _MAX_CONCURRENT_CALLS = 64
-_CONNECT_TIMEOUT = 1
+_LEADER_WAIT = 1
+MIN_ATTEMPT_TIME = 0.05  # A shorter attempt would probably turn a certain failure into an unknown outcome.
 _SAME_MEMBER_CODES = {"overloaded", "not_committed", "session_window_full"}
 _INTERNAL_CODES = {"wrong_cluster", "corrupt", "storage", "state_differs", "internal"}
-# These rejections prove nothing about an earlier attempt of the same write.
-_INCONCLUSIVE_CODES = {"not_enabled", *AUTH_CODES, *_INTERNAL_CODES}
 _to_json = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False).encode
 
 
@@ -79,9 +79,9 @@ async def _start(connection: Connection, method: str, body: bytes, token: str, d
 
 class Transport:
     def __init__(self, runtime: Runtime, options: Options) -> None:
-        self.members = Members(options.addresses)
+        self.outage = Outage(runtime.warn)
+        self.members = Members(runtime, options, self.outage)
         self.login = Login(runtime, options, lambda request: self.call("auth/logIn", request))
-        self._runtime = runtime
         self._options = options
         self._slots = Slots(_MAX_CONCURRENT_CALLS)
 
@@ -91,7 +91,7 @@ class Transport:
     def attempt_timeout(self, deadline: float, limit: float = math.inf) -> float:
         """Leaves time to repeat the request on another member."""
         remaining = deadline - now()
-        return min(remaining, max(min(remaining / 2, limit), 0.5)) if len(self.members) > 1 else remaining
+        return min(remaining, max(min(remaining / 2, limit), 0.5))
 
     async def call(self, method: str, request: Json, deadline: float | None = None,
                    write: Write | None = None, attempt_limit: float = math.inf) -> Json:
@@ -100,9 +100,9 @@ class Transport:
         backoff = Backoff()
         cause: HoldfastError | None = None
         while True:
-            limit = self.attempt_timeout(deadline, attempt_limit) if not write or write.is_repeatable else math.inf
             try:
-                return await self._queued_attempt(method, request, deadline, limit)
+                return await self._queued_attempt(method, request, deadline,
+                                                  attempt_limit if not write or write.is_repeatable else None)
             except UnknownOutcomeError as error:
                 failure: HoldfastError = error
                 if write:
@@ -112,10 +112,10 @@ class Transport:
             except RejectedError as error:
                 failure = error
                 is_ambiguous = write and write.is_ambiguous
-                has_expired = error.code == "lease_not_found" and "call" in request
-                if is_ambiguous and (has_expired or error.code in _INCONCLUSIVE_CODES):
-                    raise UnknownOutcomeError(f"a response was lost, and the retry failed: {error}") from None
                 if not is_transient(error) and not (is_ambiguous and error.code in ("disk_full", "limit_exceeded")):
+                    has_expired = error.code == "lease_not_found" and "call" in request
+                    if is_ambiguous and (has_expired or error.code not in STATE_MACHINE_CODES):
+                        raise UnknownOutcomeError(f"a response was lost, and the retry failed: {error}") from None
                     raise
             if cause is None or now() < deadline:  # An attempt that the deadline cut short hides the real cause.
                 cause = failure
@@ -123,24 +123,28 @@ class Transport:
             if write and write.is_ambiguous:
                 if now() >= deadline:
                     raise UnknownOutcomeError(f"{method} may have taken effect; the last error was: {cause}")
-            elif now() >= deadline - 0.05:
+            elif now() >= deadline - MIN_ATTEMPT_TIME:
                 raise unavailable(cause)
 
-    async def _queued_attempt(self, method: str, request: Json, deadline: float, limit: float) -> Json:
+    async def _queued_attempt(self, method: str, request: Json, deadline: float, limit: float | None) -> Json:
+        """Without a `limit`, the attempt can use all the remaining time."""
+        await self.members.resolve(deadline)
         # A login needs no slot, because the calls that occupy the slots may be waiting for the login.
         needs_slot = method != "auth/logIn"
-        if needs_slot and not await self._slots.acquire(deadline - 0.05):
+        if needs_slot and not await self._slots.acquire(deadline - MIN_ATTEMPT_TIME):
             raise unavailable(f"{_MAX_CONCURRENT_CALLS} other calls of this client are in progress")
         try:
-            return await self.attempt(method, request, min(deadline, now() + limit))
+            if limit is not None:
+                deadline = now() + self.attempt_timeout(deadline, limit)
+            return await self.attempt(method, request, deadline)
         finally:
             if needs_slot:
                 self._slots.release()
 
     async def attempt(self, method: str, request: Json, deadline: float) -> Json:
-        async def exchange(connection: Connection, token: str) -> Json:
-            await _start(connection, method, _encode(request, deadline - now()), token, deadline)
-            return _decode(await connection.read_body(deadline))
+        async def exchange(loan: Loan, token: str) -> Json:
+            await _start(loan.connection, method, _encode(request, deadline - now()), token, deadline)
+            return _decode(await loan.connection.read_body(deadline))
 
         return await self._authenticated(exchange, deadline, method == "auth/logIn", method == "leases/keepAlive")
 
@@ -150,26 +154,41 @@ class Transport:
         """Makes one attempt. Passes each event's name, data and size to `on_event`, until that returns True."""
         body = _encode({**request, "heartbeatMs": milliseconds(heartbeat)}, self._options.timeout)
 
-        def silence_limit() -> float:
-            return min(deadline, now() + 3 * heartbeat)
+        async def exchange(loan: Loan, token: str) -> None:
+            connection, leave_at = loan.connection, math.inf  # `leave_at` is finite while the member has no leader
 
-        async def exchange(connection: Connection, token: str) -> None:
+            def silence_limit() -> float:
+                return min(deadline, leave_at, now() + 3 * heartbeat)
+
             await _start(connection, method, body, token, min(silence_limit(), now() + 1.5))
+            started = now()
             while True:
-                name, data = await connection.read_event(silence_limit)
+                try:
+                    name, data = await connection.read_event(silence_limit)
+                except TimeoutError:
+                    if leave_at < math.inf:
+                        raise ConnectionError("the member has no leader") from None
+                    raise
                 event = _decode(data)
                 if name == "ended":
                     raise _error_from(event, 200)
+                if name == "leaderLost":
+                    # An established stream moves immediately. A new stream waits, in case no member has a leader.
+                    leave_at = started + _LEADER_WAIT * random.uniform(0.5, 1)
+                elif name == "leaderFound":
+                    leave_at = math.inf
+                elif leave_at == math.inf and (name == "heartbeat" or now() > started + 3 * heartbeat):
+                    # A busy stream has no heartbeats. Its first events prove nothing, because leaderLost can follow.
+                    loan.confirm()
+                    self.outage.end()
                 if await on_event(name, event, len(data)):
                     break
-                if name == "leaderLost" and len(self.members) > 1:
-                    raise ConnectionError("the member has no leader")
             with contextlib.suppress(OSError):  # The end of the response makes the connection reusable.
                 await connection.read_body(now() + 0.05)
 
         await self._authenticated(exchange, min(deadline, self.deadline()), anonymous, False)
 
-    async def _authenticated(self, exchange: Callable[[Connection, str], Awaitable[T]], deadline: float,
+    async def _authenticated(self, exchange: Callable[[Loan, str], Awaitable[T]], deadline: float,
                              anonymous: bool, for_renewal: bool) -> T:
         refreshes = 0
         while True:
@@ -181,29 +200,23 @@ class Transport:
                 if anonymous or refreshes > 2 or not self.login.refresh(token, error):
                     raise
 
-    async def _on_member(self, exchange: Callable[[Connection, str], Awaitable[T]], token: str, deadline: float,
+    async def _on_member(self, exchange: Callable[[Loan, str], Awaitable[T]], token: str, deadline: float,
                          for_renewal: bool) -> T:
-        member = self.members.choose()
-        idle = member.borrow(for_renewal)
-        connection = idle or Connection(self._runtime, member.address, for_renewal)
-        is_sent = False
+        if now() >= deadline:
+            raise unavailable("the call timed out before its request was sent")
+        loan = await self.members.borrow(for_renewal, deadline)
         try:
-            if not idle:
-                await connection.open(self._options, min(deadline, now() + _CONNECT_TIMEOUT))
-            is_sent = True
-            result = await exchange(connection, token)
-            self.members.succeeded(member)
+            result = await exchange(loan, token)
+            self.members.succeeded(loan)
             return result
         except OSError as error:
-            if error.errno in (errno.EMFILE, errno.ENFILE) and not is_sent:  # The member is not at fault.
-                raise unavailable(f"{error.strerror}: each watch and each waiting lock needs a connection, "
-                                  "so watch a common prefix or raise the limit (ulimit -n)") from None
-            self.members.failed(member)
-            message = f"{member.address}: {error}"
-            raise (UnknownOutcomeError(message) if is_sent else unavailable(message)) from None
+            self.members.leave(loan, error)
+            raise UnknownOutcomeError(f"{loan.endpoint}: {error}") from None
         except HoldfastError as error:
-            if is_transient(error) and code_of(error) not in _SAME_MEMBER_CODES:
-                self.members.failed(member)
+            if code_of(error) in STATE_MACHINE_CODES:
+                self.members.succeeded(loan)
+            elif is_transient(error) and code_of(error) not in _SAME_MEMBER_CODES:
+                self.members.leave(loan, error)
             raise
         finally:
-            self.members.give_back(member, connection, for_renewal)
+            self.members.give_back(loan)

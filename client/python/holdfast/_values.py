@@ -5,6 +5,7 @@ import inspect
 import math
 import re
 from collections.abc import Iterable
+from fractions import Fraction
 from typing import TypeVar
 
 from ._errors import invalid
@@ -12,8 +13,8 @@ from ._errors import invalid
 T = TypeVar("T")
 _BOOLEANS = {"true": True, "yes": True, "on": True, "1": True,
              "false": False, "no": False, "off": False, "0": False}
-_DURATION = re.compile(r"(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?(?:(\d+)ms)?", re.ASCII)
-_UNIT_MS = (86_400_000, 3_600_000, 60_000, 1000, 1)
+_UNIT_MS = {"d": 86_400_000, "h": 3_600_000, "m": 60_000, "s": 1000, "ms": 1}
+_DURATION = re.compile("".join(rf"(?:(\d+(?:\.\d+)?){unit})?" for unit in _UNIT_MS), re.ASCII)
 _MAX_SECONDS = 9e9  # the members count nanoseconds in 63 bits
 
 
@@ -50,11 +51,11 @@ def parse_bool(text: str) -> bool:
 def parse_duration(text: str) -> float:
     """Returns seconds. A number without a unit counts as seconds."""
     text = trimmed(text)
-    match = _DURATION.fullmatch(text + "s" if text.isdigit() else text) if 0 < len(text) < 100 else None
-    total_ms = sum(int(count or 0) * unit for count, unit in zip(match.groups(), _UNIT_MS)) if match else -1
-    if not 0 <= total_ms <= _MAX_SECONDS * 1000:
-        raise ValueError("is not a duration such as 500ms, 10s or 1m30s")
-    return total_ms / 1000
+    match = _DURATION.fullmatch(text + "s" if text.replace(".", "").isdigit() else text) if len(text) < 100 else None
+    parts = [Fraction(count) * unit for count, unit in zip(match.groups(), _UNIT_MS.values()) if count] if match else []
+    if not parts or any(part.denominator != 1 for part in parts) or sum(parts) > _MAX_SECONDS * 1000:
+        raise ValueError("is not a duration in whole milliseconds, such as 500ms, 1.5s or 1m30s")
+    return int(sum(parts)) / 1000
 
 
 def seconds(name: str, value: object, minimum: float = 0) -> float:

@@ -9,6 +9,7 @@ import contextlib
 import inspect
 import time
 from collections.abc import Callable, Coroutine, Generator, Iterable, Mapping
+from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from . import _keys, _locks
@@ -145,7 +146,7 @@ class Lock(BaseLock, _Closing[Hold]):
     async def wait_lost(self, timeout: float | None = None) -> bool:
         hold, deadline = self._resource, deadline_after(timeout)
         try:
-            return not self.is_safe() or await _run(Operation(hold.core, lambda: hold.wait_lost(deadline)))
+            return not self.is_safe() or await _run(Operation(hold.core, lambda _: hold.wait_lost(deadline)))
         except RejectedError:  # The client was closed.
             return True
 
@@ -198,7 +199,7 @@ class Leadership(Lock):
 
     async def proclaim(self, value: str) -> None:
         hold = self._resource
-        await _run(self._write(lambda: hold.proclaim(value)))
+        await _run(self._write(partial(hold.proclaim, value)))
 
 
 class Watch(BaseWatch[T], _Closing[Feed[T]]):
@@ -237,7 +238,7 @@ class Settings(BaseSettings, _Closing[_keys.KeyView]):
 class Registration(BaseRegistration, _Closing[Registrar]):
     async def set_health(self, health: Health, note: str = "") -> None:
         registrar = self._resource
-        await _run(Operation(registrar.core, lambda: registrar.set_health(health, note), is_write=True))
+        await _run(Operation(registrar.core, partial(registrar.set_health, health, note), is_write=True))
 
     async def close(self) -> None:
         await self._close(in_block=False)
@@ -264,24 +265,24 @@ class Client(BaseClient, Asynchronous):
 
     async def get(self, key: Data) -> Entry | None:
         core = self._core
-        return await _run(Operation(core, lambda: _keys.get(core, key)))
+        return await _run(Operation(core, partial(_keys.get, core, key)))
 
     async def list(self, prefix: Data) -> Listing:
         core = self._core
-        return await _run(Operation(core, lambda: _keys.list_prefix(core, prefix)))
+        return await _run(Operation(core, partial(_keys.list_prefix, core, prefix)))
 
     async def put(self, key: Data, value: Data, *, expected: int | None = None) -> int:
         core = self._core
-        return await _run(Operation(core, lambda: _keys.put(core, key, value, expected), is_write=True))
+        return await _run(Operation(core, partial(_keys.put, core, key, value, expected), is_write=True))
 
     async def delete(self, key: Data, *, prefix: bool = False, expected: int | None = None) -> int:
         core = self._core
-        return await _run(Operation(core, lambda: _keys.delete(core, key, prefix, expected), is_write=True))
+        return await _run(Operation(core, partial(_keys.delete, core, key, prefix, expected), is_write=True))
 
     async def transact(self, then: Iterable[Step], *, compares: Iterable[Compare] = (),
                        otherwise: Iterable[Step] = ()) -> TransactionResult:
         core, transaction = self._core, transaction_json(compares, then, otherwise)
-        return await _run(Operation(core, lambda: _keys.transact(core, transaction), is_write=True))
+        return await _run(Operation(core, partial(_keys.transact, core, transaction), is_write=True))
 
     def watch(self, key: Data, *, prefix: bool = False,
               start_revision: int | None = None) -> Opening[Watch[Revision]]:
@@ -310,7 +311,7 @@ class Client(BaseClient, Asynchronous):
 
     async def leader(self, name: str) -> Leader | None:
         core = self._core
-        return await _run(Operation(core, lambda: _locks.leader(core, name)))
+        return await _run(Operation(core, partial(_locks.leader, core, name)))
 
     def observe(self, name: str) -> Opening[Watch[Leader | None]]:
         return Opening(lambda _: Watch(self, LeaderFeed(self._core, name)))
@@ -319,11 +320,12 @@ class Client(BaseClient, Asynchronous):
                  tags: Iterable[str] = (), metadata: Mapping[str, str] | None = None,
                  ports: Mapping[str, int] | None = None, zone: str = "", version: str = "",
                  health: Health = "passing", strict_health: bool = False, check_ttl: float | None = None,
+                 shared: bool = False,
                  on_lost: Callable[[RejectedError], object] | None = None) -> Opening[Registration]:
         instance = instance_json(id, address, port, weight, tags, metadata, ports, zone, version, strict_health,
                                  check_ttl)
         return Opening(lambda loop: Registration(
-            self, Registrar(self._core, service, instance, health, ttl, on_lost, loop)))
+            self, Registrar(self._core, service, instance, health, ttl, shared, on_lost, loop)))
 
     def resolver(self, service: str, *, tags: Iterable[str] = ()) -> Opening[Resolver]:
         return Opening(lambda _: Resolver(self, ServiceView(self._core, service, tags)))

@@ -103,9 +103,9 @@ def lose_lock(lock: BaseLock) -> None:
     """
     hold = lock._resource
 
-    async def revoke() -> None:
+    async def revoke(deadline: float) -> None:
         if hold.lease and not hold.lease.has_ended:
-            await hold.core.transport.call("leases/revoke", {"lease": hold.lease.id})
+            await hold.core.transport.call("leases/revoke", {"lease": hold.lease.id}, deadline)
             hold.core.leases.end(hold.lease)
 
     _run(lock._write(revoke))

@@ -159,7 +159,7 @@ class Adapter:
 
     async def register(self, request):
         options = arguments(request, id="instance", address="address", port="port", ttl="ttl_ms", weight="weight",
-                            check_ttl="check_ms")
+                            check_ttl="check_ms", shared="shared")
         self.handles[request["id"]] = await result(self.client.register(request["service"], **options))
 
     async def set_health(self, request):
@@ -168,11 +168,17 @@ class Adapter:
     async def resolver(self, request):
         self.handles[request["id"]] = await result(self.client.resolver(request["service"]))
 
+    async def is_stale(self, request):
+        return {"stale": self.handles[request["handle"]].stale}
+
     async def pick(self, request):
+        resolver = self.handles[request["handle"]]
         try:
-            instance = self.handles[request["handle"]].pick()
+            instance = resolver.pick()
         except holdfast.RejectedError:
             return {"instance": None}
+        if instance.id in request.get("failing", ()):
+            resolver.report_failure(instance)
         return {"instance": instance.id, "address": instance.address, "port": instance.port}
 
 

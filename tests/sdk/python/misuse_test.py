@@ -83,7 +83,7 @@ class Arguments(SdkCase):
         client = self.connect()
         calls = [("prefix", client.delete), ("prefix", client.watch), ("shared", client.lock),
                  ("prefix", lambda key, prefix: client.transact([holdfast.Delete(key, prefix)])),
-                 ("strict_health", functools.partial(client.register, id="a", address="127.0.0.1", port=1)),
+                 *((name, functools.partial(client.register, id="a", address="127.0.0.1", port=1)) for name in ("strict_health", "shared")),
                  *((name, holdfast.Client) for name in ("discover", "auto_tls", "proxy_from_environment"))]
         for name, call in calls:
             self.assertRaisesRegex(holdfast.InvalidArgumentError, name + " must be True or False", call, self.endpoint, **{name: "false"})
@@ -93,6 +93,7 @@ class Arguments(SdkCase):
         self.assertRaisesRegex(holdfast.InvalidArgumentError, "must be str", client.lock, b"name")
         self.assertRaisesRegex(holdfast.InvalidArgumentError, "must be lists", client.transact, holdfast.Put("a", "b"))
         self.assertRaisesRegex(holdfast.InvalidArgumentError, "HOST:PORT", holdfast.Client, 2379)
+        self.assertRaisesRegex(holdfast.InvalidArgumentError, "needs the Instance", client.resolver(self.name).report_failure, "a")
 
     def test_a_key_outside_the_prefix_is_reported_once(self):
         settings = self.connect().follow("app/")

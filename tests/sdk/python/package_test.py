@@ -61,7 +61,9 @@ class Package(SdkCase):
                      *self.dir.glob("example_*.py"))
 
     def test_the_code_in_the_readme_runs(self):
-        outputs = [self.run_program(example.replace("127.0.0.1:2379", self.endpoint)) for example in EXAMPLES]
+        logs = ["", "", "lost the lock 'deploy': its lease has ended\n"]
+        outputs = [self.run_program(example.replace("127.0.0.1:2379", self.endpoint), log)
+                   for example, log in zip(EXAMPLES, logs, strict=True)]
         self.assertEqual(outputs, ["1 True 4\n8081\n", "deployed\n", "the loss was reported\n"])
 
     def test_the_examples_in_the_guides_print_what_their_comments_state(self):

@@ -55,12 +55,12 @@ class SdkCase(unittest.TestCase):
         return os.environ | {"PYTHONPATH": str(SDK), "HOLDFAST_ENDPOINTS": self.endpoint, "NAME": self.name,
                              "HOLDFAST_TIMEOUT": f"{PATIENCE}s", "PYTHONDONTWRITEBYTECODE": "1"}
 
-    def run_program(self, source):
-        """Runs a program that must succeed without warnings, and returns its output. NAME is the test's name."""
+    def run_program(self, source, logs=""):
+        """Runs a program that must succeed and log only `logs`, and returns its output. NAME is the test's name."""
         prelude = "import os, sys, threading, time, holdfast\nNAME = os.environ['NAME']\n"
         # From Python 3.12, every fork of a process with threads causes a warning.
         warnings = ["-W", "error::ResourceWarning", "-W", "ignore:This process:DeprecationWarning"]
         done = subprocess.run([sys.executable, *warnings, "-c", prelude + textwrap.dedent(source)],
                               env=self.environment(), capture_output=True, text=True, timeout=120, check=False)
-        self.assertEqual((done.returncode, done.stderr), (0, ""), done.stdout)
+        self.assertEqual((done.returncode, done.stderr), (0, logs), done.stdout)
         return done.stdout

@@ -1,0 +1,30 @@
+"""Logs the start and the end of an outage, once each."""
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from ._clock import now
+
+_MIN_DURATION = 2  # An election or a failover is shorter.
+
+
+class Outage:
+    def __init__(self, warn: Callable[[str], None]) -> None:
+        self.last_error = ""
+        self._warn = warn
+        self._start: float | None = None
+        self._is_logged = False
+
+    def record_failure(self, error: str) -> None:
+        self.last_error = error
+        if self._start is None:
+            self._start = now()
+        elif not self._is_logged and now() - self._start >= _MIN_DURATION:
+            self._is_logged = True
+            self._warn(f"the cluster is unavailable: {error}")
+
+    def end(self) -> None:
+        """Call this only for a response that shows that the cluster has a leader."""
+        if self._is_logged and self._start is not None:
+            self._warn(f"the cluster is available again after {now() - self._start:.1f} s")
+        self.last_error, self._start, self._is_logged = "", None, False
