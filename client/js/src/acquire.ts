@@ -3,6 +3,7 @@ import { hostname } from "node:os";
 
 import type { Core } from "./core.js";
 import { hasCode, invalid, messageOf, RejectedError, UnknownOutcomeError } from "./errors.js";
+import { Failure } from "./failure.js";
 import type { Lease } from "./leases.js";
 import { now } from "./time.js";
 import type { CallOptions } from "./types.js";
@@ -16,8 +17,9 @@ export interface CampaignOptions extends CallOptions {
   /** How long the lock outlives a holder that has crashed or is cut off. The default is 10 s. */
   ttlMs?: number | undefined;
   /**
-   * The longest wait, after which the call fails with `wait_timed_out`. With 0, a busy lock fails with
-   * `lock_held`. By default, the wait is unlimited and continues through outages once it has begun.
+   * The longest wait, counted from the call, after which the call fails with `wait_timed_out`. During an
+   * outage, the call can take 500 ms longer. With 0, a busy lock fails with `lock_held`. By default, the
+   * wait is unlimited and continues through outages once it has begun.
    */
   waitMs?: number | undefined;
   /** The lock delay: how long the lock stays unavailable after this holder has lost it. */
@@ -69,6 +71,9 @@ export interface Grant {
 
 type Request = { lock: string; queue: boolean; once: string | undefined } & Record<string, unknown>;
 
+/** The leases under which the cluster may have granted the request. Such a grant uses up a `once` run. */
+type PossibleGrants = Set<bigint>;
+
 const DEFAULT_TTL_MS = 10_000;
 const HEARTBEAT_MS = 1000;
 /** The cluster's clock can lag during an election, so the wait also ends locally after this margin. */
@@ -86,25 +91,32 @@ export async function acquire(core: Core, name: string, options: LockOptions, li
   const ttlMs = options.ttlMs ?? DEFAULT_TTL_MS;
 
   // A lock request fails quickly at a wrong address, but a candidate waits for the cluster.
-  let lease = value === undefined ? await core.leases.grant(ttlMs, limits) : undefined;
+  const failsQuickly = value === undefined && limits.deadline < waiting.deadline;
+  let lease = failsQuickly ? await core.leases.grant(ttlMs, limits) : undefined;
+  const grants: PossibleGrants = new Set();
   try {
     for (;;) {
-      lease ??= await grantLease(core, ttlMs, waiting);
-      const token = await claim(core, request, lease, waitUntil, waiting);
+      lease ??= await grantLease(core, ttlMs, options.timeoutMs ?? core.config.timeoutMs, waiting);
+      const token = await claim(core, request, lease, grants, waitUntil, waiting);
       if (token !== undefined) return { name, token, lease };
       lease = undefined;
     }
   } catch (error) {
+    if (request.once !== undefined && grants.size > 0) {
+      throw new UnknownOutcomeError(
+        `the lock is not held, but the run may have been used up: ${messageOf(error)}`, { cause: error });
+    }
     if (!request.queue || !hasCode(error, "unavailable")) throw error;
     throw new RejectedError("wait_timed_out",
-      `lock ${name} was not granted within ${String(options.waitMs)} ms`);
+      `lock ${name} was not granted within ${String(options.waitMs)} ms: ${messageOf(error)}`);
   }
 }
 
-/** Repeats the grant through an outage. Each call has the client's timeout, in case a member hangs. */
-async function grantLease(core: Core, ttlMs: number, { signal, deadline }: Limits): Promise<Lease> {
+/** Repeats the grant through an outage. Each call has its own timeout, in case a member hangs. */
+async function grantLease(core: Core, ttlMs: number, timeoutMs: number, { signal, deadline }: Limits):
+    Promise<Lease> {
   for (;;) {
-    const callDeadline = Math.min(now() + core.config.timeoutMs, deadline);
+    const callDeadline = Math.min(now() + timeoutMs, deadline);
     try {
       return await core.leases.grant(ttlMs, { signal, deadline: callDeadline });
     } catch (error) {
@@ -131,19 +143,23 @@ function describeRequest(lock: string, options: LockOptions, value: string | und
 }
 
 /** Returns the token, or undefined if the lease has ended. Removes the claim unless it returns a token. */
-async function claim(core: Core, request: Request, lease: Lease, waitUntil: number, limits: Limits):
-    Promise<bigint | undefined> {
+async function claim(core: Core, request: Request, lease: Lease, grants: PossibleGrants, waitUntil: number,
+  limits: Limits): Promise<bigint | undefined> {
   const { rpc, leases } = core;
-  let attempts = 0;
   const send = async (): Promise<bigint | undefined> => {
-    attempts++;
     const waitMs = waitUntil === Infinity ? undefined : wholeMs(Math.max(waitUntil - now(), 1));
     const body = { acquire: { ...request, lease: lease.id, waitMs } };
     let token;
-    // The stream is read to its end, so that its connection can be reused.
-    for await (const event of rpc.stream("streams/acquire", body, HEARTBEAT_MS, limits)) {
-      if (event.name === "granted") token = BigInt(event.data.token);
+    try {
+      // The stream is read to its end, so that its connection can be reused.
+      for await (const event of rpc.stream("streams/acquire", body, HEARTBEAT_MS, limits)) {
+        if (event.name === "granted") token = BigInt(event.data.token);
+      }
+    } catch (error) {
+      if (error instanceof Failure && error.kind === "ambiguous") grants.add(lease.id);
+      throw error;
     }
+    grants.add(lease.id);
     return token;
   };
   try {
@@ -155,19 +171,13 @@ async function claim(core: Core, request: Request, lease: Lease, waitUntil: numb
     if (!hasCode(error, "lease_not_found")) {
       const cancellation = { lock: request.lock, lease: lease.id, attempt: ATTEMPT };
       leases.revoke(lease, (cleanup) => rpc.call("locks/cancel", cancellation, cleanup));
-      if (request.once === undefined || !mayHaveBeenGranted(error, attempts)) throw error;
-      throw new UnknownOutcomeError(
-        `the lock is not held, but the run may have been used up: ${messageOf(error)}`, { cause: error });
+      // A repeated request would have found a grant under this lease, but not under an earlier lease.
+      if (hasCode(error, "lock_held", "wait_timed_out")) grants.delete(lease.id);
+      throw error;
     }
   }
   lease.end();
   return undefined;
-}
-
-/** Only a member's rejection rules out a grant. After a retry, it must be about the claim itself. */
-function mayHaveBeenGranted(error: unknown, attempts: number): boolean {
-  if (attempts === 0 || hasCode(error, "lock_held", "wait_timed_out")) return false;
-  return attempts > 1 || !(error instanceof RejectedError) || error.code === "unavailable";
 }
 
 /** A grant can arrive long after it was made. Waits until the lease is safe or has ended. */

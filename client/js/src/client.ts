@@ -1,10 +1,11 @@
 import { acquire, campaignChecks, type CampaignOptions, lockChecks, type LockOptions } from "./acquire.js";
 import { Core } from "./core.js";
 import { type Leader, leaders, Leadership, toLeader } from "./election.js";
+import { registerChecks, type RegisterOptions } from "./instance.js";
 import * as keys from "./keys.js";
 import { Lock } from "./lock.js";
 import { configure } from "./options.js";
-import { registerChecks, type RegisterOptions, Registration } from "./registration.js";
+import { Registration } from "./registration.js";
 import { Resolver } from "./resolver.js";
 import { type FollowOptions, Settings } from "./settings.js";
 import { keepAlive } from "./time.js";
@@ -159,7 +160,10 @@ export class Client implements AsyncDisposable {
       (limits) => Registration.open(this.#core, service, options, limits));
   }
 
-  /** Reads the instances of a service, and keeps the list current. The signal cancels only this call. */
+  /**
+   * Reads the instances of a service, and keeps the list current. The signal cancels only this call.
+   * Without a quorum, the call resolves after half of its timeout with a member's stale list.
+   */
   resolver(service: string, options: CallOptions = {}): Promise<Resolver> {
     return this.#core.run(options, {}, (limits) => {
       check.nonEmptyText("the service name", service);

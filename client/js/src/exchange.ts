@@ -1,10 +1,10 @@
 import type { ClientRequest, IncomingMessage } from "node:http";
-import { isIP, type Socket } from "node:net";
+import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 
+import type { Member } from "./endpoint.js";
 import { messageOf } from "./errors.js";
 import { Failure } from "./failure.js";
-import type { Member } from "./members.js";
 import { afterInput } from "./time.js";
 import { ignore, onAbort } from "./waiting.js";
 
@@ -100,14 +100,10 @@ export class Exchange {
       send();
       return;
     }
-    const startTimer = (): void => {
-      if (this.#error) return;
-      this.#cancelConnectTimer = afterInput(CONNECT_TIMEOUT_MS, () => {
-        this.#fail(new Error("no connection within 1 s"));
-      });
-    };
-    if (isIP(this.#member.address.host)) startTimer();
-    else socket.once("lookup", startTimer);
+    if (this.#error) return;
+    this.#cancelConnectTimer = afterInput(CONNECT_TIMEOUT_MS, () => {
+      this.#fail(new Error("no connection within 1 s"));
+    });
     socket.once("connect", () => { this.#cancelConnectTimer(); });
     socket.once(socket instanceof TLSSocket ? "secureConnect" : "connect", send);
   }

@@ -6,6 +6,11 @@ const BUSY = ["overloaded", "not_committed", "session_window_full"];
 const TEMPORARY = [...BUSY, "unavailable", "not_leader", "stopping"];
 const SERVER_FAULTS = ["corrupt", "storage", "state_differs", "wrong_cluster"];
 const CREDENTIALS = ["not_logged_in", "invalid_token", "wrong_password"];
+const STATE_MACHINE = [
+  "key_not_found", "revision_mismatch", "lease_not_found", "lease_exists", "lock_held", "lock_not_found",
+  "not_holder", "wait_timed_out", "cancelled", "service_not_found", "instance_not_found", "compacted",
+  "future_revision",
+];
 const PROXY_LIMIT = "the request exceeds a proxy's size limit, such as nginx's client_max_body_size";
 
 /** The failure of one attempt. Ref: docs/internals/client-protocol.md, "The outcome of an attempt". */
@@ -58,10 +63,9 @@ export class Failure extends Error {
     return this.code === "disk_full" || this.code === "limit_exceeded";
   }
 
-  /** True for a rejection that precedes the session's check for a repeated write. */
-  get hidesEarlierOutcome(): boolean {
-    return this.concernsCredentials || this.reason === "session_expired"
-      || ["permission_denied", "not_enabled", ...SERVER_FAULTS].includes(this.code);
+  /** Any other rejection can precede the check for a repeated write, and hides an earlier outcome. */
+  get isFromStateMachine(): boolean {
+    return STATE_MACHINE.includes(this.code);
   }
 
   toRejection(): RejectedError {

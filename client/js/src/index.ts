@@ -4,9 +4,10 @@ export { type Leader, Leadership } from "./election.js";
 export {
   ClientClosedError, HoldfastError, LockLostError, RejectedError, UnknownOutcomeError,
 } from "./errors.js";
+export type { Health, RegisterOptions } from "./instance.js";
 export type { Compare, Entry, Listing, Step, StepResult, Transaction, TransactionResult } from "./keys.js";
 export { Lock } from "./lock.js";
-export { type Health, type HealthOptions, type RegisterOptions, Registration } from "./registration.js";
+export { type HealthOptions, Registration } from "./registration.js";
 export { type Instance, Resolver } from "./resolver.js";
 export { type FollowOptions, Settings } from "./settings.js";
 export { Snapshot } from "./snapshot.js";

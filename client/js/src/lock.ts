@@ -123,11 +123,13 @@ export class Lock implements AsyncDisposable {
     if (!this.isSafe()) throw this.#loss ?? new LockLostError(`lock ${this.name} has been released`);
   }
 
-  /** @internal */
-  protected lose(reason: string): LockLostError {
+  /** @internal A call that overlaps with release() can fail although the lock was not lost. */
+  protected lose(reason: string, wasHeld = !this.#release): LockLostError {
+    const isNew = !this.#loss;
     const loss = this.#loss ??= new LockLostError(`lock ${this.name} was lost: ${reason}`);
     if (!this.#release) this.#lease.end(reason);
     this.#work.abort(loss);
+    if (isNew && wasHeld) this.#core.config.warn(`lost the lock ${this.name}: ${reason}`);
     return loss;
   }
 
@@ -143,14 +145,16 @@ export class Lock implements AsyncDisposable {
     await Promise.resolve();
     const call = idempotent(this.#core.limits(lifetime.stopped, timeoutMs));
     try {
-      if (this.#lease.safeMs() === 0) throw this.lose(String(this.#lease.ended.reason));
+      if (this.#lease.safeMs() === 0) throw this.lose(String(this.#lease.ended.reason), true);
       this.#work.abort(new LockLostError(`lock ${this.name} has been released`));
       const request = { lock: this.name, token: this.token };
       await keepAlive(lifetime.track(rpc.call("locks/release", request, call)));
     } catch (error) {
       if (!hasCode(error, "not_holder", "lock_not_found")) throw error;
       // Under a safe lease, the earlier ambiguous attempt explains why the token is missing.
-      if (!call.isAmbiguous || this.#lease.safeMs() === 0) throw this.lose("another client has removed it");
+      if (!call.isAmbiguous || this.#lease.safeMs() === 0) {
+        throw this.lose("another client has removed it", true);
+      }
     } finally {
       leases.revoke(this.#lease);
       await this.#letClientStop();

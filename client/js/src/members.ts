@@ -1,97 +1,100 @@
-// The addresses of the members, and the choice among them.
-import { invalid } from "./errors.js";
+// The choice among the addresses. Ref: docs/internals/client-protocol.md, "Finding a healthy member".
+import { type Address, Endpoint, type Member, tryParseAddress } from "./endpoint.js";
+import { Failure } from "./failure.js";
+import { Pool } from "./pool.js";
 import { backoffMs, now } from "./time.js";
+import { type Limits, Waiters } from "./waiting.js";
 
-export interface Address {
-  readonly host: string;
-  readonly port: number;
+/** The destination of one attempt. */
+export interface Route {
+  readonly member: Member;
+  readonly pool: Pool;
 }
 
-const ENDPOINT = /^(?:https?:\/\/)?(?:\[([\da-f:.]+(?:%[\w.-]+)?)\]|([\w.-]{1,254})):(\d{1,5})\/?$/i;
-
-export function parseAddress(endpoint: string): Address {
-  if (endpoint.includes("@")) {
-    throw invalid("an endpoint must not contain credentials: pass user and password instead");
-  }
-  const address = tryParseAddress(endpoint);
-  if (address) return address;
-  throw invalid(`the endpoint "${endpoint.slice(0, 60)}" is not HOST:PORT with a port from 1 to 65535, `
-    + "such as 127.0.0.1:2379 or [::1]:2379");
-}
-
-function tryParseAddress(endpoint: string): Address | undefined {
-  const match = ENDPOINT.exec(endpoint);
-  const host = match?.[1] ?? match?.[2];
-  const port = Number(match?.[3]);
-  return host !== undefined && port >= 1 && port <= 65535 ? { host, port } : undefined;
-}
-
-export class Member {
-  readonly name: string;
-  consecutiveFailures = 0;
-  avoidUntil = 0;
-  /** Selects one of the IP addresses of a host name. It advances when a connection fails. */
-  ipIndex = 0;
-  /** True while the member is known to have no TLS. Only `tls: "optional"` sets it. */
-  isPlaintext = false;
-
-  constructor(readonly address: Address, readonly isConfigured: boolean) {
-    this.name = `${address.host.includes(":") ? `[${address.host}]` : address.host}:${String(address.port)}`;
-  }
-}
-
-/** The client uses one member until that member fails. */
+/** The client uses one address until that address fails. */
 export class Members {
-  #all: Member[];
-  #current: Member;
+  readonly #lookups = new Waiters();
+  #endpoints: Endpoint[];
+  #members: Member[] = [];
+  #current: Member | undefined;
+  #isUsed = false;
 
   constructor(addresses: readonly Address[]) {
-    this.#all = withoutDuplicates(addresses.map((address) => new Member(address, true)));
-    const [first] = this.#all;
-    if (!first) throw invalid("endpoints is empty");
-    this.#current = first;
+    this.#endpoints = withoutDuplicates(addresses.map((address) => new Endpoint(address, true)));
+    this.#update();
   }
 
-  get current(): Member {
-    return this.#current;
+  /** Returns undefined until an endpoint has an IP address. */
+  route(): Route | undefined {
+    // The names are resolved before they are needed, so that a failover does not wait for a lookup.
+    if (!this.#isUsed) this.#lookUp();
+    this.#isUsed = true;
+    return this.#current && { member: this.#current, pool: this.#current.pool };
   }
 
-  get hasSeveral(): boolean {
-    return this.#all.length > 1;
+  /** Waits for the next lookup to finish. Throws Failure if there is still no address. */
+  async resolve(limits: Limits): Promise<void> {
+    this.#lookUp();
+    if (this.#endpoints.some(({ isResolving }) => isResolving)) await this.#lookups.wait(limits);
+    if (this.#current) return;
+    throw new Failure("temporary", this.#endpoints.map(({ lookupProblem }) => lookupProblem).join(", "));
   }
 
-  succeeded(member: Member): void {
-    member.consecutiveFailures = member.avoidUntil = 0;
+  succeeded({ member, pool }: Route): void {
+    if (pool === member.pool) member.consecutiveFailures = member.avoidUntil = 0;
   }
 
-  failed(member: Member): void {
+  /** The next attempt uses a new connection, which a load balancer can send to another member. */
+  leave({ member, pool }: Route): void {
     // Concurrent requests that fail together count as one failure.
-    if (now() >= member.avoidUntil) {
-      member.avoidUntil = now() + backoffMs(++member.consecutiveFailures, 50, 2000);
-    }
-    if (member === this.#current) this.#move();
+    if (pool !== member.pool) return;
+    pool.drain();
+    member.pool = new Pool();
+    member.avoidUntil = now() + backoffMs(++member.consecutiveFailures, 50, 2000);
+    if (member === this.#current) this.#current = this.#bestAlternative() ?? member;
+    this.#lookUp(member.endpoint);
   }
 
-  /** Replaces the discovered members. A configured address always stays. */
+  /** Replaces the discovered endpoints. A configured endpoint always stays. */
   discovered(endpoints: readonly string[]): void {
     const listed = endpoints.flatMap((endpoint) => tryParseAddress(endpoint) ?? [])
-      .map((address) => new Member(address, false));
+      .map((address) => new Endpoint(address, false));
     if (listed.length === 0) return;
-    const kept = this.#all.filter((old) => old.isConfigured || listed.some(({ name }) => name === old.name));
-    this.#all = withoutDuplicates([...kept, ...listed]);
-    if (!this.#all.includes(this.#current)) this.#move();
+    const kept = this.#endpoints
+      .filter((old) => old.isConfigured || listed.some(({ name }) => name === old.name));
+    this.#endpoints = withoutDuplicates([...kept, ...listed]);
+    this.#update();
+    this.#lookUp();
   }
 
-  #move(): void {
+  close(): void {
+    for (const { pool } of this.#members) pool.drain();
+  }
+
+  /** Looks up the failed endpoint and all names without an address, in the background. */
+  #lookUp(failed?: Endpoint): void {
+    for (const endpoint of this.#endpoints) {
+      if (endpoint === failed || endpoint.members.length === 0) endpoint.lookUp(() => { this.#update(); });
+    }
+  }
+
+  #update(): void {
+    const previous = this.#members;
+    this.#members = this.#endpoints.flatMap(({ members }) => members);
+    for (const member of previous) if (!this.#members.includes(member)) member.pool.drain();
+    if (!this.#current || !this.#members.includes(this.#current)) this.#current = this.#bestAlternative();
+    this.#lookups.wakeAll();
+  }
+
+  #bestAlternative(): Member | undefined {
     const time = now();
-    const [best] = this.#all.filter((member) => member !== this.#current).sort((a, b) =>
+    return this.#members.filter((member) => member !== this.#current).sort((a, b) =>
       Number(a.avoidUntil > time) - Number(b.avoidUntil > time)
       || a.consecutiveFailures - b.consecutiveFailures
-      || Number(b.isConfigured) - Number(a.isConfigured));
-    this.#current = best ?? this.#current;
+      || Number(b.endpoint.isConfigured) - Number(a.endpoint.isConfigured))[0];
   }
 }
 
-function withoutDuplicates(members: Member[]): Member[] {
-  return members.filter((member, index) => members.findIndex(({ name }) => name === member.name) === index);
+function withoutDuplicates(endpoints: Endpoint[]): Endpoint[] {
+  return endpoints.filter((one, index) => endpoints.findIndex(({ name }) => name === one.name) === index);
 }

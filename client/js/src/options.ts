@@ -2,8 +2,8 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 
+import { type Address, parseAddress } from "./endpoint.js";
 import { invalid } from "./errors.js";
-import { type Address, parseAddress } from "./members.js";
 import { BOOLEAN, DURATION, type Format } from "./parse.js";
 import { Secret } from "./secret.js";
 import { Tls, TLS_FILES, type TlsFiles } from "./tls.js";

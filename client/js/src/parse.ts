@@ -31,15 +31,23 @@ export const BOOLEAN: Format<boolean> = {
 };
 
 const UNITS_MS = [86_400_000, 3_600_000, 60_000, 1000, 1];
+const DURATION_PARTS = /^(?=.)(?:([\d.]+)d)?(?:([\d.]+)h)?(?:([\d.]+)m)?(?:([\d.]+)s)?(?:([\d.]+)ms)?$/;
+
+/** Returns NaN unless the result is whole. It uses integers, because 1.005 * 1000 is not 1005 in doubles. */
+function toMs(decimal: string, unitMs: number): number {
+  // No unit turns a fraction with more than 10 significant places into whole milliseconds.
+  const [, whole, fraction = "0"] = /^(\d+)(?:\.(\d{1,10})0*)?$/.exec(decimal) ?? [];
+  const [scaled, divisor] = [BigInt(fraction) * BigInt(unitMs), 10n ** BigInt(fraction.length)];
+  return scaled % divisor === 0n ? Number(whole) * unitMs + Number(scaled / divisor) : NaN;
+}
 
 /** Returns milliseconds. A number without a unit counts as seconds, as on the command line. */
 export const DURATION: Format<number> = {
-  expected: "a duration such as 500ms, 10s or 1m30s",
+  expected: "a duration such as 500ms, 1.5s or 1m30s",
   parse(text) {
-    const withUnit = text.trim().replace(/^\d+$/, "$&s");
-    const match = /^(?=.)(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?(?:(\d+)ms)?$/.exec(withUnit);
+    const match = DURATION_PARTS.exec(text.trim().replace(/^[\d.]+$/, "$&s"));
     if (!match) return undefined;
-    const totalMs = UNITS_MS.reduce((sum, unitMs, index) => sum + unitMs * Number(match[index + 1] ?? 0), 0);
+    const totalMs = UNITS_MS.reduce((sum, unitMs, index) => sum + toMs(match[index + 1] ?? "0", unitMs), 0);
     return totalMs <= MAX_DURATION_MS ? totalMs : undefined;
   },
 };

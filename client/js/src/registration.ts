@@ -1,37 +1,15 @@
 // Ref: docs/internals/client-protocol.md, "Registering an instance".
 import type { Core } from "./core.js";
-import { hasCode, invalid, messageOf, RejectedError } from "./errors.js";
+import { hasCode, messageOf, RejectedError, UnknownOutcomeError } from "./errors.js";
+import {
+  checkHealth, describeInstance, type Health, registerChecks, type RegisterOptions,
+} from "./instance.js";
 import type { Lease } from "./leases.js";
 import { idempotent } from "./rpc.js";
 import { keepAlive, now } from "./time.js";
 import type { CallOptions } from "./types.js";
 import * as check from "./validate.js";
 import { type Limits, onAbort, pause, Scope, Semaphore } from "./waiting.js";
-import { wholeMs } from "./wire.js";
-
-export type Health = "passing" | "warning" | "critical";
-
-export interface RegisterOptions extends CallOptions {
-  /** Identifies the instance within its service. */
-  id: string;
-  /** The host name or IP address that other machines connect to, without a port. */
-  address: string;
-  port: number;
-  /** How long the instance outlives a process that has crashed or is cut off. The default is 10 s. */
-  ttlMs?: number | undefined;
-  /** The relative share of traffic. The default is 1. */
-  weight?: number | undefined;
-  tags?: readonly string[] | undefined;
-  metadata?: Readonly<Record<string, string>> | undefined;
-  /** Additional named ports. */
-  ports?: Readonly<Record<string, number>> | undefined;
-  zone?: string | undefined;
-  version?: string | undefined;
-  /** The initial health. The default is "passing". */
-  health?: Health | undefined;
-  /** Adds a TTL check: the instance becomes critical if setHealth() is not called for this long. */
-  checkIntervalMs?: number | undefined;
-}
 
 export interface HealthOptions extends CallOptions {
   /** The reason for the health, for people. */
@@ -42,41 +20,11 @@ const DEFAULT_TTL_MS = 10_000;
 const RETRY_PAUSE_MS = 200;
 /** The errors with which a request finds the instance missing under its lease. */
 const MISSING = ["service_not_found", "instance_not_found", "not_holder", "lease_not_found"];
+/** The errors for a report that the cluster will never accept, for example because its note is too long. */
+const MALFORMED = ["invalid_argument", "limit_exceeded"];
 
-const checkHealth = check.oneOf("passing", "warning", "critical");
-const checkPort = check.integer(1, 65535);
-
-/** @internal */
-export const registerChecks = {
-  id: check.nonEmptyText,
-  address: (name: string, value: unknown): void => {
-    check.nonEmptyText(name, value);
-    // server.address() returns such an address if listen() was called without a host.
-    if (["0.0.0.0", "::", "[::]"].includes(value as string)) {
-      throw invalid(`${name} is a wildcard address: pass the address that other machines connect to`);
-    }
-  },
-  port: checkPort,
-  ttlMs: check.durationFrom(100),
-  weight: check.integer(0, 2 ** 32 - 1),
-  tags: check.arrayOf(check.text),
-  metadata: check.recordOf(check.text),
-  ports: check.recordOf(checkPort),
-  zone: check.text,
-  version: check.text,
-  health: checkHealth,
-  checkIntervalMs: check.durationFrom(1),
-};
-
-function describeInstance(options: RegisterOptions): object {
-  const { id, address, port, weight, zone, version, checkIntervalMs } = options;
-  return {
-    id, address, port, weight, zone, version,
-    tags: [...options.tags ?? []],
-    metadata: Object.entries(options.metadata ?? {}).map(([key, value]) => ({ key, value })),
-    ports: Object.entries(options.ports ?? {}).map(([name, number]) => ({ name, port: number })),
-    check: checkIntervalMs === undefined ? undefined : { kind: "ttl", intervalMs: wholeMs(checkIntervalMs) },
-  };
+function isOutage(error: unknown): boolean {
+  return hasCode(error, "unavailable") || error instanceof UnknownOutcomeError;
 }
 
 /** A registered service instance. It returns after a lost lease, but not after an operator has removed it. */
@@ -88,9 +36,15 @@ export class Registration implements AsyncDisposable {
   readonly #scope: Scope;
   readonly #name: { service: string; id: string };
   readonly #instance: object;
+  /** Never false, because older members reject the field. */
+  readonly #shared: true | undefined;
   /** Requests are sent one at a time, so that an older health cannot overwrite a newer one. */
   readonly #turn = new Semaphore(1);
   #status: { health: Health; note?: string | undefined };
+  /** Set while the latest health must be sent in the background. */
+  #isReportPending = false;
+  /** Set from a logged loss until the next registration. */
+  #isLost = false;
   #lease: Lease;
   #registeredAt: bigint | undefined;
   /** When the last registration was answered. Only a later renewal can show that the instance is missing. */
@@ -103,6 +57,7 @@ export class Registration implements AsyncDisposable {
     this.signal = this.#scope.signal;
     this.#name = { service, id: options.id };
     this.#instance = describeInstance(options);
+    this.#shared = options.shared ? true : undefined;
     this.#status = { health: options.health ?? "passing" };
     this.#lease = lease;
     onAbort(this.signal, () => { core.lifetime.cleanUp(this.#removal = this.#remove()); });
@@ -125,20 +80,23 @@ export class Registration implements AsyncDisposable {
     return registration;
   }
 
-  /** Reports the health. If the call fails, a later automatic registration still uses this health. */
+  /** Reports the health. After a timeout or an abort, the latest health is sent in the background. */
   setHealth(health: Health, options: HealthOptions = {}): Promise<void> {
     return this.#core.run(options, { note: check.text }, async (limits) => {
       checkHealth("the health", health);
-      await this.#inTurn(limits, async () => {
-        this.#status = { health, note: options.note };
-        const request = { ...this.#name, ...this.#status, lease: this.#lease.id };
-        try {
-          await this.#core.rpc.call("registry/mark", request, idempotent(limits));
-        } catch (error) {
-          if (!hasCode(error, ...MISSING)) throw error;
-          await this.#registerAgain(limits);
+      const previous = this.#status;
+      const status = this.#status = { health, note: options.note };
+      try {
+        await this.#inTurn(limits, () => this.#report(limits));
+      } catch (error) {
+        if (isOutage(error) || limits.signal.aborted) {
+          this.#isReportPending = true;
+          this.#lease.changed.wakeAll();
+        } else if (this.#status === status && hasCode(error, ...MALFORMED)) {
+          this.#status = previous;
         }
-      });
+        throw error;
+      }
     });
   }
 
@@ -166,15 +124,35 @@ export class Registration implements AsyncDisposable {
     });
   }
 
+  async #report(limits: Limits): Promise<void> {
+    const status = this.#status;
+    const request = { ...this.#name, ...status, lease: this.#lease.id };
+    try {
+      await this.#core.rpc.call("registry/mark", request, idempotent(limits));
+    } catch (error) {
+      if (!hasCode(error, ...MISSING)) throw error;
+      if (hasCode(error, "lease_not_found")) this.#lease.end();
+      await this.#registerAgain(limits);
+    }
+    if (status === this.#status) this.#isReportPending = false;
+  }
+
   async #register(limits: Limits): Promise<void> {
     const instance = { ...this.#instance, ...this.#status, lease: this.#lease.id };
-    const request = { service: this.#name.service, instance, registeredAt: this.#registeredAt };
+    const { service } = this.#name;
+    const request = { service, instance, shared: this.#shared, registeredAt: this.#registeredAt };
     const response = await this.#core.rpc.call("registry/register", request, idempotent(limits));
     this.#registeredAt = BigInt(response.revision);
     this.#answeredAt = now();
+    this.#isLost = false;
   }
 
   async #registerAgain(limits: Limits): Promise<void> {
+    if (!this.#isLost) {
+      this.#isLost = true;
+      const reason = String(this.#lease.ended.reason ?? "it was removed or replaced");
+      this.#core.config.warn(`lost the registration of ${this.#describe()}: ${reason}`);
+    }
     for (;;) {
       if (this.#lease.ended.aborted) {
         this.#lease = await this.#core.leases.grant(this.#lease.ttlMs, limits);
@@ -206,17 +184,33 @@ export class Registration implements AsyncDisposable {
     return this.#lease.ended.aborted || this.#lease.emptyAt > this.#answeredAt;
   }
 
+  /** Checks the state again, because setHealth() may have done the work during the wait for the turn. */
+  async #repair(limits: Limits): Promise<void> {
+    const status = this.#status;
+    try {
+      if (this.#isMissing()) await this.#registerAgain(limits);
+      if (this.#isReportPending) await this.#report(limits);
+    } catch (error) {
+      // A replaced instance sends its health when it registers again.
+      if (status === this.#status && hasCode(error, "not_holder", ...MALFORMED)) {
+        this.#isReportPending = false;
+      }
+      throw error;
+    }
+  }
+
   async #maintain(): Promise<void> {
-    let reported = "";
-    const report = (error: unknown): void => {
-      if (this.signal.aborted || hasCode(error, "unavailable") || messageOf(error) === reported) return;
-      reported = messageOf(error);
-      this.#core.config.warn(`${this.#describe()} could not be registered again: ${reported}`);
+    let logged = "";
+    const log = (error: unknown): void => {
+      if (this.signal.aborted || isOutage(error) || messageOf(error) === logged) return;
+      logged = messageOf(error);
+      const action = this.#isLost ? "be registered again" : "report its health";
+      this.#core.config.warn(`${this.#describe()} could not ${action}: ${logged}`);
     };
     while (!this.signal.aborted) {
-      if (this.#isMissing()) {
+      if (this.#isMissing() || this.#isReportPending) {
         const limits = this.#core.limits(this.signal);
-        await this.#inTurn(limits, () => this.#registerAgain(limits)).catch(report);
+        await this.#inTurn(limits, () => this.#repair(limits)).catch(log);
         await pause(RETRY_PAUSE_MS, this.signal);
       } else {
         await this.#lease.changed.wait({ signal: this.signal });

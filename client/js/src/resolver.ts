@@ -1,8 +1,11 @@
 // Ref: docs/internals/client-protocol.md, "Watching services".
 import type { Core } from "./core.js";
-import type { Health } from "./registration.js";
+import type { Health } from "./instance.js";
+import { Picker } from "./picker.js";
 import { Subscription } from "./subscription.js";
-import { type Limits, Scope } from "./waiting.js";
+import { now } from "./time.js";
+import * as check from "./validate.js";
+import { type Limits, pause, Scope } from "./waiting.js";
 import type * as wire from "./wire.js";
 
 /** An instance of a service. */
@@ -18,6 +21,9 @@ export interface Instance {
   readonly zone: string;
   readonly version: string;
 }
+
+/** The search for a stale list starts early, because it may have to try several hung members. */
+const STALE_READ_DELAY_MS = 200;
 
 function toInstance(json: wire.Instance): Instance {
   const { id, address, port, weight, health, tags, zone, version } = json;
@@ -38,6 +44,9 @@ export class Resolver implements Disposable {
   /** The instances that may be used if their leases turn out to have expired together. */
   #fallback = new Map<string, wire.Instance>();
   #instances: readonly Instance[] = [];
+  readonly #picker = new Picker<Instance>();
+  /** True once the current stream has delivered its linearizable list. */
+  #hasCurrentList = false;
 
   private constructor(core: Core, service: string) {
     this.#service = service;
@@ -49,19 +58,27 @@ export class Resolver implements Disposable {
   static async open(core: Core, service: string, limits: Limits): Promise<Resolver> {
     const resolver = new Resolver(core, service);
     let updates = resolver.#updates();
+    let first: Promise<unknown> | undefined = updates.next();
+    const opening = new Scope(limits.signal);
     try {
-      await core.rpc.within(updates.next(), limits);
+      const staleList = resolver.#useStaleList(core, opening.signal, (now() + limits.deadline) / 2);
+      // The linearizable watch reports the errors.
+      await core.rpc.within(Promise.race([first, staleList.catch(() => first)]), limits);
     } catch (error) {
       resolver.close();
       void updates.return();
       throw error;
+    } finally {
+      opening.abort();
     }
     core.supervise(`watching the service ${service}`, resolver.#scope.signal, async () => {
       try {
+        await first;
         while (!(await updates.next()).done);
       } finally {
         // After `history_changed`, the resolver continues with the restored cluster.
         resolver.#clusterId = undefined;
+        first = undefined;
         updates = resolver.#updates();
       }
     });
@@ -77,12 +94,23 @@ export class Resolver implements Disposable {
     return this.#subscription.ageMs;
   }
 
+  /** True while no member with a leader confirms the list, for example during an outage. */
+  get stale(): boolean {
+    return !this.#hasCurrentList || !this.#subscription.isLive;
+  }
+
   /** Returns a random instance in proportion to the weights, or undefined if no instance is available. */
   pick(): Instance | undefined {
-    const instances = this.#instances;
-    let rest = Math.random() * instances.reduce((sum, { weight }) => sum + weight, 0);
-    const weighted = instances.find(({ weight }) => (rest -= weight) < 0);
-    return weighted ?? instances[Math.floor(Math.random() * instances.length)];
+    return this.#picker.pick();
+  }
+
+  /**
+   * Reports that a call to the instance could not connect or has timed out. pick() then excludes the
+   * instance for 5 s, and for up to 80 s after repeated failures, unless all instances are excluded.
+   */
+  reportFailure(instance: Instance): void {
+    check.expecting("an instance from pick()", check.isObject)("the argument of reportFailure", instance);
+    this.#picker.failed(instance);
   }
 
   /** Stops the updates. The last list stays available. */
@@ -94,23 +122,41 @@ export class Resolver implements Disposable {
     this.close();
   }
 
+  /** Reads the list of any member, and uses it at the time `useAt` unless a current list has arrived. */
+  async #useStaleList({ rpc }: Core, signal: AbortSignal, useAt: number): Promise<void> {
+    await pause(Math.min(STALE_READ_DELAY_MS, useAt - now()), signal);
+    const watch = { service: { service: this.#service, routable: true } };
+    let parts: wire.InstanceChange[][] = [];
+    for await (const { name, data } of new Subscription(rpc, signal).events(() => watch)) {
+      if (name === "started") parts = [];
+      if (name !== "service") continue;
+      parts.push(data.changes);
+      if (data.complete) break;
+    }
+    await pause(useAt - now(), signal);
+    signal.throwIfAborted();
+    if (!this.#hasCurrentList) this.#apply(parts.flat(), new Set());
+  }
+
   /** Yields after each update of the list. */
   async *#updates(): AsyncGenerator<void, void> {
     const describe = (): object => ({
       service: { service: this.#service, routable: true, linearizable: true, clusterId: this.#clusterId },
     });
     let parts: wire.InstanceChange[][] = [];
-    let isFirstBatch = true;
     for await (const { name, data } of this.#subscription.events(describe)) {
       if (name === "started") {
         this.#clusterId ??= data.clusterId;
         parts = [];
-        isFirstBatch = true;
+        this.#hasCurrentList = false;
       } else if (name === "service") {
         parts.push(data.changes);
         if (!data.complete) continue;
-        if (isFirstBatch) this.#routable.clear();
-        isFirstBatch = false;
+        if (!this.#hasCurrentList) {
+          this.#routable.clear();
+          this.#subscription.confirm();
+          this.#hasCurrentList = true;
+        }
         this.#apply(parts.splice(0).flat(), new Set(data.lost));
         yield;
       }
@@ -127,5 +173,6 @@ export class Resolver implements Disposable {
     const usable = (one: wire.Instance): boolean =>
       this.#routable.size > 0 || (lost.has(one.id) && !one.strictHealth);
     this.#instances = Object.freeze([...this.#fallback.values()].filter(usable).map(toInstance));
+    this.#picker.update(this.#instances);
   }
 }

@@ -3,8 +3,9 @@ import { Auth } from "./auth.js";
 import { messageOf, RejectedError, UnknownOutcomeError } from "./errors.js";
 import { Failure } from "./failure.js";
 import type { Lifetime } from "./lifetime.js";
-import { type Member, Members } from "./members.js";
+import { Members, type Route } from "./members.js";
 import type { Config } from "./options.js";
+import { OutageLog } from "./outage.js";
 import { backoffMs, now } from "./time.js";
 import { Transport } from "./transport.js";
 import { ignore, type Limits, onAbort, pause, Semaphore, settles } from "./waiting.js";
@@ -15,6 +16,10 @@ const MAX_CONCURRENT_CALLS = 64;
 const MIN_ATTEMPT_MS = 50;
 const MAX_ATTEMPT_MS = 600_000;
 const MAX_LOGINS = 2;
+/** A stream without a leader lasts for 50% to 100% of this time, which limits the rate of new connections. */
+const LEADERLESS_STREAM_MS = 1000;
+/** A member without a leader reports `leaderLost` within this time after the start of a stream. */
+export const LEADER_REPORT_MS = 2000;
 
 export interface Call extends Limits {
   /** Set if the call can end in UnknownOutcomeError. Only a "repeatable" write is sent twice. */
@@ -41,22 +46,19 @@ export class Rpc {
 
   readonly #stopped: AbortSignal;
   readonly #auth: Auth;
-  readonly #ordinary: Transport;
-  readonly #urgent: Transport;
+  readonly #transport: Transport;
+  readonly #outage: OutageLog;
   readonly #slots = new Semaphore(MAX_CONCURRENT_CALLS);
   #lastProblem: string | undefined;
 
   constructor(config: Config, { stopped }: Lifetime) {
     this.members = new Members(config.addresses);
     this.#stopped = stopped;
-    this.#ordinary = new Transport(config.tls);
-    this.#urgent = new Transport(config.tls);
+    this.#transport = new Transport(config.tls);
+    this.#outage = new OutageLog(config.warn);
     this.#auth = new Auth(config.credentials, (request) => this.call("auth/logIn", request,
       { signal: stopped, deadline: now() + config.timeoutMs, isUrgent: true }));
-    onAbort(stopped, () => {
-      this.#ordinary.close();
-      this.#urgent.close();
-    });
+    onAbort(stopped, () => { this.members.close(); });
   }
 
   call<M extends Method>(method: M, request: object, call: Call): Promise<Responses[M]> {
@@ -87,22 +89,32 @@ export class Rpc {
   async *stream(method: string, request: object, heartbeatMs: number, limits: Limits):
       AsyncGenerator<StreamEvent, void> {
     const token = await this.#auth.token(limits);
-    const member = this.members.current;
-    const attempt = { ...limits, member, method, token, body: { ...request, heartbeatMs } };
+    let route;
+    while (!(route = this.members.route())) await this.#resolve(limits);
+    const attempt = { ...limits, ...route, method, token, body: { ...request, heartbeatMs } };
+    const openedAt = now();
+    const keepUntil = openedAt + LEADERLESS_STREAM_MS * (0.5 + Math.random() / 2);
+    let lacksLeader = false;
+    let isFinished = false;
     try {
-      let isFinished = false;
-      for await (const event of this.#ordinary.stream(attempt, 3 * heartbeatMs)) {
-        if (event.name === "ended") throw Failure.fromError(event.data.error);
-        if (event.name === "watching" || event.name === "granted") this.#succeeded(member);
-        isFinished ||= event.name === "granted";
+      for await (const event of this.#transport.stream(attempt, 3 * heartbeatMs)) {
+        const { name } = event;
+        if (name === "ended") throw Failure.fromError(event.data.error);
+        if (name === "watching") this.onContact();
+        const provesLeader = name === "leaderFound" || name === "granted";
+        lacksLeader = name === "leaderLost" || (lacksLeader && !provesLeader);
+        if (provesLeader || (!lacksLeader && now() - openedAt > LEADER_REPORT_MS)) this.#succeeded(route);
+        isFinished ||= name === "granted";
         yield event;
-        if (event.name === "leaderLost" && this.members.hasSeveral) {
-          throw new Failure("ambiguous", `${member.name} has no leader`);
-        }
+        if (lacksLeader && now() >= keepUntil) break;
+        attempt.deadline = Math.min(limits.deadline, lacksLeader ? keepUntil : Infinity);
       }
-      if (!isFinished) throw new Failure("ambiguous", `${member.name} closed the stream`);
+      if (!isFinished) throw new Failure("ambiguous", `${route.member.name} closed the stream`);
     } catch (error) {
-      if (!limits.signal.aborted) this.#failed(member, token, error);
+      if (lacksLeader && error instanceof Failure && error.kind === "ambiguous") {
+        error.message = `${route.member.name} has no leader`;
+      }
+      if (!limits.signal.aborted) this.#failed(route, token, error);
       throw error;
     }
   }
@@ -124,35 +136,53 @@ export class Rpc {
 
   async #post(method: Method, request: object, call: Call): Promise<object> {
     const token = method === "auth/logIn" ? undefined : await this.#auth.token(call);
-    const member = this.members.current;
+    let route;
+    while (!(route = this.members.route())) await this.#resolve(call);
     const leftMs = call.deadline - now();
     // Half of the time is kept for another member, in case this member hangs. A renewal is short already.
-    const isShared = this.members.hasSeveral && call.write !== "single" && method !== "leases/keepAlive";
+    const isShared = call.write !== "single" && method !== "leases/keepAlive";
     const limitMs = Math.min(leftMs, isShared ? Math.max(leftMs / 2, 500) : leftMs, MAX_ATTEMPT_MS);
     const timeoutMs = Math.max(Math.floor(limitMs - Math.min(limitMs / 8, 200)), 1);
     const body = { ...request, call: { timeoutMs, ...call.session?.() } };
     const signal = call.finishesAttempt ? this.#stopped : call.signal;
     try {
-      const response = await (call.isUrgent ? this.#urgent : this.#ordinary)
-        .post({ member, method, body, token, signal, deadline: now() + limitMs });
-      this.#succeeded(member);
+      const response = await this.#transport
+        .post({ ...route, isUrgent: call.isUrgent, method, body, token, signal, deadline: now() + limitMs });
+      this.#succeeded(route);
       return response;
     } catch (error) {
-      if (!signal.aborted) this.#failed(member, token, error);
+      if (!signal.aborted) this.#failed(route, token, error);
       throw error;
     }
   }
 
-  #succeeded(member: Member): void {
+  async #resolve(limits: Limits): Promise<void> {
+    try {
+      await this.members.resolve(limits);
+    } catch (error) {
+      if (!limits.signal.aborted) this.#outage.failed(this.#lastProblem = messageOf(error));
+      throw error;
+    }
+  }
+
+  /** Records that the route leads to a member with a leader. The SDK sends no serializable reads. */
+  #succeeded(route: Route): void {
     this.#lastProblem = undefined;
-    this.members.succeeded(member);
+    this.members.succeeded(route);
+    this.#outage.reachedLeader();
     this.onContact();
   }
 
-  #failed(member: Member, token: string | undefined, error: unknown): void {
+  #failed(route: Route, token: string | undefined, error: unknown): void {
     if (!(error instanceof Failure)) return;
     if (error.kind !== "rejected") this.#lastProblem = error.message;
-    if (error.suggestsAnotherMember) this.members.failed(member);
+    if (error.suggestsAnotherMember) {
+      this.members.leave(route);
+      this.#outage.failed(error.message);
+    } else if (error.isFromStateMachine && error.code !== "compacted") {
+      // A member can end a watch with `compacted` without a leader.
+      this.#succeeded(route);
+    }
     error.hasNewCredentials = this.#auth.recover(error, token);
   }
 }
@@ -164,7 +194,9 @@ function throwUnlessRepeatable(call: Call, failure: Failure): void {
   }
   if (failure.kind !== "rejected" || (call.isAmbiguous && failure.concernsCapacity)) return;
   const rejection = failure.toRejection();
-  throw call.isAmbiguous && failure.hidesEarlierOutcome ? unknownOutcome(rejection) : rejection;
+  // The stored outcomes end with the session, which is the only lease that a write under a session names.
+  const isOutcome = failure.isFromStateMachine && !(call.session && failure.code === "lease_not_found");
+  throw call.isAmbiguous && !isOutcome ? unknownOutcome(rejection) : rejection;
 }
 
 function unknownOutcome(cause: unknown): UnknownOutcomeError {

@@ -1,11 +1,10 @@
-import { setImmediate } from "node:timers/promises";
-
 import type { Core } from "./core.js";
 import { Entries } from "./entries.js";
 import { hasCode, messageOf } from "./errors.js";
 import { readRange } from "./keys.js";
 import { type Copy, Reporter, Snapshot, Values } from "./snapshot.js";
 import { Subscription } from "./subscription.js";
+import { nextTurn } from "./time.js";
 import type { CallOptions } from "./types.js";
 import { type Limits, Scope } from "./waiting.js";
 import { type Change, keyChanges, type Position } from "./watch.js";
@@ -84,6 +83,7 @@ export class Settings extends Values implements Disposable {
 
   async #read(limits: Limits): Promise<Position> {
     const { revision, epoch, entries } = await readRange(this.#core.rpc, this.#range, limits);
+    this.#subscription.confirm();
     this.#publish(revision, Entries.from(entries));
     return this.#position = { startRevision: revision + 1n, epoch };
   }
@@ -112,7 +112,7 @@ export class Settings extends Values implements Disposable {
 
   async #notify(onChange: (snapshot: Snapshot) => unknown): Promise<void> {
     this.#isNotifying = true;
-    await setImmediate(); // follow() returns first, so that the callback can use its result.
+    await nextTurn(); // follow() returns first, so that the callback can use its result.
     for (let delivered; delivered !== this.#copy && !this.#scope.signal.aborted;) {
       delivered = this.#copy;
       try {

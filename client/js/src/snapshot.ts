@@ -94,7 +94,7 @@ export abstract class Values implements Iterable<[string, string]> {
     return this.#parsed(key, fallback, BOOLEAN);
   }
 
-  /** Returns milliseconds, from a value such as 500ms, 10s or 1m30s. */
+  /** Returns milliseconds, from a value such as 500ms, 1.5s or 1m30s. */
   getDurationMs<T>(key: string, fallback: T): number | T {
     return this.#parsed(key, fallback, DURATION);
   }

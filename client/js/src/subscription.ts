@@ -1,6 +1,6 @@
 // Ref: docs/internals/client-protocol.md, "Streams".
 import { Failure } from "./failure.js";
-import type { Rpc } from "./rpc.js";
+import { LEADER_REPORT_MS, type Rpc } from "./rpc.js";
 import { backoffMs, Instant, now } from "./time.js";
 import { pause } from "./waiting.js";
 import type { StreamEvent } from "./wire.js";
@@ -8,8 +8,6 @@ import type { StreamEvent } from "./wire.js";
 /** Three missed heartbeats end a stream, which leaves half of the 3 s in which a watch must move. */
 const HEARTBEAT_MS = 500;
 const STABLE_AFTER_MS = 1000;
-/** A member without a leader reports `leaderLost` within this time after the start of a stream. */
-const LEADER_REPORT_MS = 2000;
 /** How long an established watch waits for a rotated secret to arrive in its file. */
 const ROTATION_GRACE_MS = 15_000;
 
@@ -18,7 +16,9 @@ export class Subscription {
   readonly #rpc: Rpc;
   readonly #heartbeatMs: number;
   #confirmed = new Instant();
-  #lacksLeader = false;
+  #stream: "closed" | "open" | "leaderless" = "closed";
+  /** Set from `leaderLost` until the next confirmation, which can come from a later stream. */
+  #doubtsLeader = false;
   #isEstablished = false;
 
   constructor(rpc: Rpc, readonly signal: AbortSignal, heartbeatMs = HEARTBEAT_MS) {
@@ -29,6 +29,17 @@ export class Subscription {
   /** The time since a member with a leader last confirmed the data. */
   get ageMs(): number {
     return this.#confirmed.elapsedMs();
+  }
+
+  /** True while a stream is open, and its member has not reported the loss of its leader. */
+  get isLive(): boolean {
+    return this.#stream === "open" && !this.signal.aborted;
+  }
+
+  /** Resets the age, for example after a linearizable read. */
+  confirm(): void {
+    this.#confirmed = new Instant();
+    this.#doubtsLeader = false;
   }
 
   /**
@@ -53,6 +64,8 @@ export class Subscription {
           const mayRotate = this.#isEstablished && error.concernsCredentials;
           if (!mayRotate || now() - deniedAt > ROTATION_GRACE_MS) throw error.toRejection();
         }
+      } finally {
+        this.#stream = "closed";
       }
       if (now() - openedAt >= STABLE_AFTER_MS) failures = 0;
       await pause(backoffMs(++failures), this.signal);
@@ -67,11 +80,15 @@ export class Subscription {
   #observe({ name }: StreamEvent, streamAgeMs: number): void {
     if (name === "watching") this.#isEstablished = true;
     if (name === "leaderLost") {
-      this.#lacksLeader = true;
-    } else if (name === "leaderFound" || (this.#rpc.members.hasSeveral && streamAgeMs > LEADER_REPORT_MS)) {
-      // With several members, `leaderLost` ends a stream, so a stream of this age has a leader.
-      this.#lacksLeader = false;
+      this.#stream = "leaderless";
+      this.#doubtsLeader = true;
+    } else if (name === "leaderFound") {
+      this.#stream = "open";
+      this.confirm();
+    } else if (name !== "started" && this.#stream !== "leaderless") {
+      this.#stream = "open";
+      // A member without a leader can open the watch, and send `leaderLost` after the first events.
+      if (streamAgeMs >= (this.#doubtsLeader ? LEADER_REPORT_MS : this.#heartbeatMs)) this.confirm();
     }
-    if (!this.#lacksLeader && name !== "started" && name !== "leaderLost") this.#confirmed = new Instant();
   }
 }

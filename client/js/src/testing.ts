@@ -5,7 +5,6 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, statSync } from
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout } from "node:timers/promises";
 
 import { invalid } from "./errors.js";
 import { Lock } from "./lock.js";
@@ -13,6 +12,7 @@ import { variable } from "./options.js";
 import { keepAlive, now } from "./time.js";
 import type { CallOptions } from "./types.js";
 import * as check from "./validate.js";
+import { pause } from "./waiting.js";
 
 export interface ServerOptions extends CallOptions {
   /** The program holdfastd, or its directory. The default is HOLDFAST_BIN, and then PATH. */
@@ -47,7 +47,9 @@ export async function startServer(options: ServerOptions = {}): Promise<Server> 
   for (let starts = 1; ; starts++) {
     const { server, hasExited } = await launch(program, options.args ?? []);
     const isReady = (): boolean => server.log().includes("event=ready");
-    while (!isReady() && !hasExited() && !options.signal?.aborted && now() < deadline) await setTimeout(10);
+    while (!isReady() && !hasExited() && !options.signal?.aborted && now() < deadline) {
+      await keepAlive(pause(10));
+    }
     if (isReady() && !options.signal?.aborted) return server;
     await server.close();
     options.signal?.throwIfAborted();

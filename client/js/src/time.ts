@@ -1,5 +1,12 @@
 // Clocks and timers. No timer of the SDK keeps the process alive, except through keepAlive().
 import { performance } from "node:perf_hooks";
+import * as timers from "node:timers";
+import { runInThisContext } from "node:vm";
+
+// Leases expire in real time, so the SDK must ignore a test's fake timers. Jest replaces the globals of its
+// sandbox, possibly before this module loads. Other libraries also replace the exports of node:timers.
+const { setTimeout, clearTimeout, setInterval, clearInterval, setImmediate, clearImmediate } = timers;
+const RealDate = runInThisContext("Date") as DateConstructor;
 
 /** Node runs a timer with a longer delay after 1 ms. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
@@ -12,10 +19,10 @@ export function now(): number {
 /** A point in time. Node's monotonic clock stops during a suspend, so the wall clock is read too. */
 export class Instant {
   readonly monotonic = now();
-  readonly #wall = Date.now();
+  readonly #wall = RealDate.now();
 
   elapsedMs(): number {
-    return Math.max(now() - this.monotonic, Date.now() - this.#wall);
+    return Math.max(now() - this.monotonic, RealDate.now() - this.#wall);
   }
 }
 
@@ -41,6 +48,11 @@ export function afterInput(delayMs: number, action: () => void): () => void {
     cancel();
     clearImmediate(immediate);
   };
+}
+
+/** Resolves in the next turn of the event loop. */
+export function nextTurn(): Promise<void> {
+  return new Promise((resolve) => setImmediate(resolve));
 }
 
 /** Keeps the process alive until the promise settles. */

@@ -3,6 +3,7 @@ import { readFileSync, statSync } from "node:fs";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 
 import { invalid, messageOf } from "./errors.js";
+import { now } from "./time.js";
 
 export const TLS_FILES = ["ca", "cert", "key", "crl"] as const;
 type Kind = (typeof TLS_FILES)[number];
@@ -16,7 +17,7 @@ export class Tls {
   readonly #files: TlsFiles;
   #context: SecureContext;
   #version: string;
-  #checkedAt = Date.now();
+  #checkedAt = now();
 
   constructor(files: TlsFiles, readonly acceptsAny: boolean, readonly isOptional: boolean) {
     if (("cert" in files) !== ("key" in files)) throw invalid("a client certificate needs both cert and key");
@@ -26,8 +27,8 @@ export class Tls {
   }
 
   context(): SecureContext {
-    if (Math.abs(Date.now() - this.#checkedAt) < CHECK_INTERVAL_MS) return this.#context;
-    this.#checkedAt = Date.now();
+    if (now() - this.#checkedAt < CHECK_INTERVAL_MS) return this.#context;
+    this.#checkedAt = now();
     try {
       const version = versionOf(this.#files);
       if (version !== this.#version) this.#context = load(this.#files);

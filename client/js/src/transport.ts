@@ -1,12 +1,9 @@
 // Sends single attempts over HTTP/1.1. node:http follows no redirects, and private agents use no proxy.
-import { lookup } from "node:dns";
-import * as http from "node:http";
-import * as https from "node:https";
-import type { LookupFunction } from "node:net";
+import { ClientRequest, OutgoingMessage } from "node:http";
 
 import { Exchange } from "./exchange.js";
 import { Failure } from "./failure.js";
-import type { Member } from "./members.js";
+import type { Route } from "./members.js";
 import { EventParser } from "./sse.js";
 import { now } from "./time.js";
 import type { Tls } from "./tls.js";
@@ -14,24 +11,32 @@ import { isObject } from "./validate.js";
 import type { Limits } from "./waiting.js";
 import { serialize, type StreamEvent } from "./wire.js";
 
-/** The client closes idle connections first, so that no request races with a close by the other side. */
-const IDLE_TIMEOUT_MS = 15_000;
 /** The errors of a TLS handshake with a server that has no TLS. An untrusted certificate has other codes. */
 const NO_TLS_CODE = /^(ERR_SSL_.*|EPROTO|ECONNRESET)$/;
 
-export interface Attempt extends Limits {
-  readonly member: Member;
+/**
+ * Node's own class. Mocking libraries such as msw and nock replace http.request(), and wrap or extend
+ * http.ClientRequest. Their sockets connect only after the request is written, which Exchange cannot accept.
+ */
+const NativeRequest = ((): typeof ClientRequest => {
+  for (let prototype: unknown = ClientRequest.prototype; isObject(prototype);) {
+    const parent: unknown = Object.getPrototypeOf(prototype);
+    if (parent === OutgoingMessage.prototype) return prototype.constructor as typeof ClientRequest;
+    prototype = parent;
+  }
+  return ClientRequest;
+})();
+
+export interface Attempt extends Limits, Route {
+  readonly isUrgent?: boolean | undefined;
   readonly method: string;
   readonly body: object;
   readonly token: string | undefined;
 }
 
-/** A pool of connections. Its methods throw Failure. */
+/** The methods of this class throw Failure. */
 export class Transport {
   readonly #tls: Tls | undefined;
-  readonly #plain = new http.Agent({ keepAlive: true, timeout: IDLE_TIMEOUT_MS });
-  // A resumed TLS session would keep the identity of a certificate that has been replaced.
-  readonly #secure = new https.Agent({ keepAlive: true, timeout: IDLE_TIMEOUT_MS, maxCachedSessions: 0 });
 
   constructor(tls: Tls | undefined) {
     this.#tls = tls;
@@ -73,29 +78,25 @@ export class Transport {
     }
   }
 
-  close(): void {
-    this.#plain.destroy();
-    this.#secure.destroy();
-  }
-
-  #open({ member, method, body, token, signal }: Attempt): Exchange {
+  #open({ member, pool, isUrgent = false, method, body, token, signal }: Attempt): Exchange {
     const text = serialize(body);
+    const tls = member.isPlaintext ? undefined : this.#tls;
     const options = {
-      ...member.address,
+      ...tls && { protocol: "https:", secureContext: tls.context(), rejectUnauthorized: !tls.acceptsAny },
+      agent: pool.agent(tls !== undefined, isUrgent),
+      host: member.ip,
+      port: member.endpoint.address.port,
       method: "POST",
       path: `/v1/${method}`,
-      lookup: lookupFor(member),
       headers: {
+        // Node also takes the name for SNI and for the verification of the certificate from this header.
+        host: member.endpoint.name.replace(tls ? /:443$/ : /:80$/, ""),
         "content-type": "application/json",
         "content-length": Buffer.byteLength(text),
         ...token === undefined ? {} : { authorization: `Bearer ${token}` },
       },
     };
-    if (!this.#tls || member.isPlaintext) {
-      return new Exchange(http.request({ ...options, agent: this.#plain }), member, text, signal);
-    }
-    const tls = { secureContext: this.#tls.context(), rejectUnauthorized: !this.#tls.acceptsAny };
-    return new Exchange(https.request({ ...options, ...tls, agent: this.#secure }), member, text, signal);
+    return new Exchange(new NativeRequest(options), member, text, signal);
   }
 
   #classify(error: unknown, exchange: Exchange, { member, signal }: Attempt): Failure {
@@ -104,27 +105,6 @@ export class Transport {
     const lacksTls = failure.kind === "temporary" && NO_TLS_CODE.test(exchange.errorCode ?? "");
     if (this.#tls?.isOptional) member.isPlaintext = lacksTls;
     else if (this.#tls && lacksTls) failure.message += " (remove the TLS options if the member has no TLS)";
-    if (!lacksTls) member.ipIndex++;
-    this.#closeIdleConnections();
     return failure;
   }
-
-  /** The same fault has probably broken the idle connections, and each would cost an attempt. */
-  #closeIdleConnections(): void {
-    for (const agent of [this.#plain, this.#secure]) {
-      for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();
-    }
-  }
-}
-
-/** Node 18 connects only to the first address of a name, which for localhost is often the unused ::1. */
-function lookupFor(member: Member): LookupFunction {
-  return (host, options, done) => {
-    lookup(host, { ...options, all: true }, (error, addresses) => {
-      const chosen = error ? undefined : addresses[member.ipIndex % addresses.length];
-      if (!chosen) done(error, "");
-      else if (options.all) done(null, [chosen]);
-      else done(null, chosen.address, chosen.family);
-    });
-  };
 }

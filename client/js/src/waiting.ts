@@ -72,7 +72,7 @@ export async function settles(promise: Promise<unknown>, limits: Partial<Limits>
 }
 
 /** Resolves after the delay, or earlier if the signal aborts. */
-export async function pause(delayMs: number, signal: AbortSignal): Promise<void> {
+export async function pause(delayMs: number, signal?: AbortSignal): Promise<void> {
   await settles(new Promise(ignore), { signal, deadline: now() + delayMs });
 }
 

@@ -176,8 +176,8 @@ const operations = {
     forward(id, await client.observe(name), (leader) => ({ event: "leader", value: leader?.value ?? null }));
   },
 
-  async register({ id, service, instance, address, port, ttl_ms, weight, check_ms }) {
-    const options = { id: instance, address, port, ttlMs: ttl_ms, weight, checkIntervalMs: check_ms };
+  async register({ id, service, instance, address, port, ttl_ms, weight, check_ms, shared }) {
+    const options = { id: instance, address, port, ttlMs: ttl_ms, weight, checkIntervalMs: check_ms, shared };
     handles.set(id, await client.register(service, options));
   },
 
@@ -187,8 +187,12 @@ const operations = {
     handles.set(id, await client.resolver(service));
   },
 
-  pick({ handle }) {
-    const instance = handles.get(handle).pick();
+  is_stale: ({ handle }) => ({ stale: handles.get(handle).stale }),
+
+  pick({ handle, failing = [] }) {
+    const resolver = handles.get(handle);
+    const instance = resolver.pick();
+    if (failing.includes(instance?.id)) resolver.reportFailure(instance);
     return { instance: instance?.id ?? null, address: instance?.address, port: instance?.port };
   },
 };

@@ -2,6 +2,7 @@
 # Usage: build.sh DIRECTORY
 # Packs the SDK, and installs the packed file in an application that contains the adapter, the tests and the example.
 #   DIRECTORY/tools    the development dependencies
+#   DIRECTORY/mocks    the libraries of mocks_test.mjs
 #   DIRECTORY/package  a copy of client/js, with the compiler's output and the packed file
 #   DIRECTORY/app      the application
 set -eu
@@ -11,6 +12,7 @@ cd "$1"
 export npm_config_update_notifier=false npm_config_loglevel=warn
 
 cmake -DSOURCE="$root/client/js" -DMODULES="$PWD/tools" -P "$root/cmake/NpmInstall.cmake"
+cmake -DSOURCE="$root/tests/sdk/js" -DMODULES="$PWD/mocks" -P "$root/cmake/NpmInstall.cmake"
 rm -rf package app
 mkdir package app
 (cd "$root/client/js" && cp -R src README.md ./*.json eslint.config.mjs "$OLDPWD/package")

@@ -33,6 +33,15 @@ describeWithMember("input", (member) => {
     assert.throws(() => new Client("127.0.0.1:2379"), invalid(/such as \{ endpoints/));
   });
 
+  it("fractional durations are exact, and must come to whole milliseconds", async (test) => {
+    const valid = { "1.1s": 1100, "1.005": 1005, "0.5m1.500000000000s": 31_500, "0.0000003125d": 27 };
+    const texts = [...Object.keys(valid), "0.5ms", "1.00000000000000000001s", ".5s", "1.s", "1.2.3s"];
+    const client = member.connect(test, { logger: { warn() {} } });
+    await client.transact({ then: texts.map((value) => ({ put: `durations/${value}`, value })) });
+    const settings = await client.follow("durations/");
+    for (const text of texts) assert.equal(settings.getDurationMs(`durations/${text}`), valid[text], text);
+  });
+
   it("a timeout above the limit of setTimeout() does not fire early", async (test) => {
     const days = { timeoutMs: 2 ** 32 };
     await member.connect(test, days).withLock("long", () => {}, { waitMs: 2 ** 32 });
