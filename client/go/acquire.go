@@ -7,6 +7,10 @@ import (
 	"unicode/utf8"
 )
 
+// A bounded wait also ends locally, because the cluster can be unavailable. waitMargin lets the cluster's
+// result arrive first.
+const waitMargin = 500 * time.Millisecond
+
 // A LockOption changes a request for a lock. The file docs/guides/locks.md describes the features.
 type LockOption func(*claim)
 
@@ -14,7 +18,8 @@ type LockOption func(*claim)
 func WithTTL(ttl time.Duration) LockOption { return func(c *claim) { c.ttl = ttl } }
 
 // WithWait limits the wait, after which the request fails with ErrWaitTimedOut. Unlike a deadline of the
-// context, the limit has no effect after the grant.
+// context, the limit has no effect after the grant. During an outage, the request ends at most 500 ms after
+// the limit. A positive limit also applies to TryLock.
 func WithWait(limit time.Duration) LockOption {
 	return func(c *claim) { c.bounded, c.wait = true, limit }
 }
@@ -47,8 +52,9 @@ func AtLeast(hold time.Duration) LockOption {
 	return func(c *claim) { c.setDuration("atLeastMs", "the minimum hold time", hold) }
 }
 
-// Once grants the lock only once for the named run. Later requests fail with ErrLockHeld for 30 days. An
-// interrupted request fails with ErrUnknown, because a grant may have used up the run.
+// Once grants the lock only once for the named run. Later requests fail with ErrLockHeld for 30 days. A
+// request that is interrupted or may have lost its grant fails with ErrUnknown, because the grant may have
+// used up the run.
 func Once(run string) LockOption {
 	return func(c *claim) {
 		if c.fields["once"] = run; run == "" {
@@ -69,7 +75,8 @@ type claim struct {
 	fields         object // of the API's Acquire
 	invalid        error
 
-	deadline time.Time // of a bounded wait
+	deadline   time.Time // of a bounded wait
+	mayHaveRun bool      // the run of Once may have been granted under an abandoned lease
 }
 
 func (cl *claim) setMode(mode string) {
@@ -131,23 +138,39 @@ func (c *Client) acquire(parent context.Context, cl *claim, options []LockOption
 		return nil, err
 	}
 	defer leave()
-	logged := false
+	lock, err := c.claimWithin(ctx, parent, cl)
+	if err != nil && cl.mayHaveRun {
+		return nil, &unknownError{"the run may have been used up, although its lock is not held", ctx.Err()}
+	}
+	return lock, c.explain(err)
+}
+
+// claimWithin applies one deadline to all steps, and starts again if the lease expires during the wait.
+func (c *Client) claimWithin(ctx, parent context.Context, cl *claim) (*Lock, error) {
+	waiting, cancel := cl.limit(ctx, c.timeout)
+	defer cancel()
 	for outlastsOutages := cl.fields["mode"] == "candidate"; ; outlastsOutages = cl.queue {
 		var err error
 		lease := c.spares.take(cl.name, cl.ttl)
 		isSpare := lease != nil
 		if !isSpare {
-			lease, err = c.grant(ctx, cl.ttl)
+			lease, err = c.grant(waiting, cl.ttl)
 		}
 		if err == nil {
 			var lock *Lock
-			if lock, err = c.claimUnder(ctx, parent, cl, lease); err == nil {
+			if lock, err = c.claimUnder(waiting, parent, cl, lease); err == nil {
 				return lock, nil
 			}
 		}
+		isLate := errors.Is(err, context.DeadlineExceeded)
 		switch {
 		case ctx.Err() != nil:
-			return nil, c.explain(err)
+			return nil, err
+		case isLate && cl.queue && (outlastsOutages || lease != nil):
+			return nil, cl.timedOut()
+		case isLate:
+			return nil, reject(ErrUnavailable, "lock %q was not granted in time: %s", cl.name,
+				failureOf(err).Message)
 		case isSpare && hasCode(err, ErrLeaseNotFound):
 		case !hasCode(err, ErrLeaseNotFound) && !(outlastsOutages && hasCode(err, ErrUnavailable)):
 			return nil, err
@@ -156,9 +179,6 @@ func (c *Client) acquire(parent context.Context, cl *claim, options []LockOption
 				"the lease ended before lock %q was granted; use a longer TTL", cl.name)
 		case cl.bounded && time.Now().After(cl.deadline):
 			return nil, cl.timedOut()
-		case !logged && hasCode(err, ErrUnavailable):
-			logged = true
-			c.log.Printf("holdfast: still waiting for lock %q: %v", cl.name, err)
 		}
 	}
 }
@@ -168,9 +188,7 @@ func (cl *claim) timedOut() error {
 }
 
 // claimUnder returns the lock, or removes the claim and the lease. The lock's context derives from parent.
-func (c *Client) claimUnder(ctx, parent context.Context, cl *claim, lease *lease) (*Lock, error) {
-	waiting, cancel := cl.limit(ctx, c.timeout)
-	defer cancel()
+func (c *Client) claimUnder(waiting, parent context.Context, cl *claim, lease *lease) (*Lock, error) {
 	var token uint64
 	s := &stream{method: "streams/acquire", body: func() object { return cl.body(lease) }}
 	s.handle = func(e *event) error {
@@ -190,43 +208,39 @@ func (c *Client) claimUnder(ctx, parent context.Context, cl *claim, lease *lease
 	}
 	lease.end("the request was cancelled")
 	undecided := s.ambiguous || token != 0
-	c.cleanUp(func(ctx context.Context) {
+	if _, isRun := cl.fields["once"]; isRun && undecided && !cl.mayHaveRun {
+		// A grant lasts for as long as its lease can be renewed, and a retry would have returned that grant.
+		cl.mayHaveRun = !hasCode(err, ErrLockHeld, ErrWaitTimedOut) || !c.isRenewable(waiting, lease)
+	}
+	c.cleanUp(c.deadline(), func(ctx context.Context) {
 		if undecided { // Revoking the lease alone would start the lock delay and keep the minimum hold time.
 			body := object{"lock": cl.name, "lease": lease.id, "attempt": lease.attempt}
 			_ = c.retry(ctx, &request{method: "locks/cancel", body: body, timeout: lease.ttl})
 		}
 		c.revoke(ctx, lease)
 	})
-	switch _, isRun := cl.fields["once"]; {
-	case isRun && undecided && (waiting.Err() != nil || !hasCode(err, ErrLockHeld, ErrWaitTimedOut)):
-		return nil, &unknownError{"the run may have been used up, although its lock is not held", ctx.Err()}
-	case ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded):
-		return nil, err
-	case cl.queue:
-		return nil, cl.timedOut()
+	if !cl.queue && token == 0 && errors.Is(err, context.DeadlineExceeded) {
+		return nil, waitEnded(waiting, s.lastFailure())
 	}
-	return nil, reject(ErrUnavailable,
-		"lock %q was not granted within %v: %s", cl.name, c.timeout, s.lastFailure())
+	return nil, err
 }
 
-// limit ends a bounded wait locally too, because the cluster's clock can lag during an election.
+// limit applies the deadline of the request, if it has one.
 func (cl *claim) limit(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	switch {
+	case cl.bounded && (cl.queue || cl.wait > 0 && cl.wait < timeout-waitMargin):
+		return context.WithDeadline(ctx, cl.deadline.Add(waitMargin))
 	case !cl.queue:
 		return context.WithTimeout(ctx, timeout)
-	case cl.bounded:
-		return context.WithDeadline(ctx, time.Now().Add(cl.remaining()).Add(500*time.Millisecond))
 	}
 	return ctx, func() {}
 }
-
-func (cl *claim) remaining() time.Duration { return longer(time.Until(cl.deadline), 0) }
 
 func (cl *claim) body(lease *lease) object {
 	f := cl.fields
 	f["lock"], f["lease"], f["attempt"], f["queue"] = cl.name, lease.id, lease.attempt, cl.queue
 	f.setIf(len(cl.also) > 0, "also", cl.also)
-	f.setIf(cl.queue && cl.bounded, "waitMs", milliseconds(cl.remaining()))
+	f.setIf(cl.queue && cl.bounded, "waitMs", milliseconds(time.Until(cl.deadline)))
 	return object{"acquire": f}
 }
 

@@ -27,6 +27,7 @@ type request struct {
 	effect    effect
 	anonymous bool            // sent without a token
 	timeout   time.Duration   // 0 selects the client's timeout
+	deadline  time.Time       // set if the call has spent part of its timeout on earlier steps
 	abandoned <-chan struct{} // closing it prevents further attempts, but does not interrupt an attempt
 
 	sessionless bool                    // the client is closed, so no session is available
@@ -53,7 +54,10 @@ func (c *Client) retry(parent context.Context, r *request) error {
 	if r.timeout == 0 {
 		r.timeout = c.timeout
 	}
-	ctx, cancel := context.WithTimeout(parent, r.timeout)
+	if r.deadline.IsZero() {
+		r.deadline = time.Now().Add(r.timeout)
+	}
+	ctx, cancel := context.WithDeadline(parent, r.deadline)
 	defer cancel()
 	defer func() { r.stamp.close() }()
 	last := fail(temporary, "no attempt was made")
@@ -62,7 +66,7 @@ func (c *Client) retry(parent context.Context, r *request) error {
 		if f == nil {
 			return nil
 		}
-		if ctx.Err() == nil || pace.pause == 0 { // An attempt that the deadline cut short explains little.
+		if !hasEnded(ctx) || pace.pause == 0 { // An attempt that the deadline cut short explains little.
 			last = f
 			r.last.Store(f)
 		}
@@ -102,15 +106,12 @@ func (r *request) verdict(f *failure) error {
 		r.stamp.close()
 		r.stamp = nil
 		return nil
-	case !r.ambiguous:
+	case !r.ambiguous, f.isFromStateMachine():
 		return f.rejection()
 	case hasCode(f.Code, ErrDiskFull, ErrLimitExceeded):
 		return nil
-	case hasCode(f.Code, ErrNotLoggedIn, ErrInvalidToken, ErrWrongPassword, ErrPermissionDenied),
-		f.Code == ErrNotEnabled, f.isInternal():
-		return unknown
 	}
-	return f.rejection()
+	return unknown
 }
 
 // stampedAttempt makes one attempt, under a session if the request needs one.
@@ -122,11 +123,7 @@ func (c *Client) stampedAttempt(ctx context.Context, r *request) *failure {
 			return failureOf(err)
 		}
 	}
-	limit := timeLeft(ctx)
-	if _, hasOthers := c.members.pick(); hasOthers && (r.effect != exactlyOnce || r.stamp != nil) {
-		limit = longer(limit/2, 500*time.Millisecond)
-	}
-	f := c.attempt(ctx, c.calls, r, limit)
+	f := c.attempt(ctx, callPool, r)
 	if f != nil && f.Code == ErrLeaseNotFound && r.stamp != nil {
 		f.Reason = sessionExpired // Older members send no reason, and no write of this package names a lease.
 	}
@@ -134,7 +131,7 @@ func (c *Client) stampedAttempt(ctx context.Context, r *request) *failure {
 }
 
 // attempt sends the request to the current member, and again if a new token may fix a rejection.
-func (c *Client) attempt(ctx context.Context, p *pool, r *request, limit time.Duration) (f *failure) {
+func (c *Client) attempt(ctx context.Context, p pool, r *request) (f *failure) {
 	for {
 		var token string
 		if !r.anonymous {
@@ -142,7 +139,7 @@ func (c *Client) attempt(ctx context.Context, p *pool, r *request, limit time.Du
 				return f
 			}
 		}
-		f = c.exchange(ctx, p, r, token, limit)
+		f = c.exchange(ctx, p, r, token)
 		if f == nil || r.anonymous || r.refreshes == 2 || !c.auth.refresh(ctx, token, f) {
 			return f
 		}
@@ -150,54 +147,72 @@ func (c *Client) attempt(ctx context.Context, p *pool, r *request, limit time.Du
 	}
 }
 
-func (c *Client) exchange(parent context.Context, p *pool, r *request, token string,
-	limit time.Duration) *failure {
-	if p == c.calls && !r.anonymous { // A renewal may depend on the anonymous login.
+func (c *Client) exchange(parent context.Context, p pool, r *request, token string) *failure {
+	if p == callPool && !r.anonymous { // A renewal may depend on the anonymous login.
 		if !c.slots.enter(parent) {
-			current, _ := c.members.pick()
 			return fail(temporary, "waiting for one of %d connections to %s: %v",
-				maxCalls, current.address, parent.Err())
+				maxCalls, c.members, parent.Err())
 		}
 		defer c.slots.leave()
 	}
-	limit = shorter(limit, timeLeft(parent))
+	used, f := c.members.pick(parent)
+	if f != nil {
+		c.record(parent, nil, f)
+		return f
+	}
+	if hasEnded(parent) {
+		return fail(temporary, "the call ended before a request was sent to %s", used)
+	}
+	limit := timeLeft(parent)
+	if p == callPool && (r.effect != exactlyOnce || r.stamp != nil) { // Leaves time for another member.
+		limit = shorter(limit, longer(limit/2, 500*time.Millisecond))
+	}
 	ctx, cancel := context.WithTimeout(parent, limit)
 	defer cancel()
-	if ctx.Err() != nil {
-		return fail(temporary, "%v", ctx.Err())
-	}
 	call := object{"timeoutMs": memberTimeout(limit)}
 	r.stamp.addTo(call)
 	r.body["call"] = call
-	used, _ := c.members.pick()
-	body, f := p.post(ctx, used.address, r.method, token, r.body)
+	body, f := used.post(ctx, p, r.method, token, r.body)
 	if f == nil {
 		defer body.Close()
 		if r.result == nil {
 			r.result = &struct{}{}
 		}
 		if err := readJSON(body, r.result); err != nil {
-			f = fail(ambiguous, "incomplete response from %s: %v", used.address, err)
+			f = fail(ambiguous, "incomplete response from %s: %v", used, err)
 		}
 	}
-	if f == nil || !f.blamesMember() {
-		c.members.succeeded(used)
-	} else if parent.Err() != context.Canceled {
-		c.failOver(used, p)
+	if f != nil || !r.anonymous { // A login does not show that the cluster has a leader.
+		c.record(parent, used, f)
 	}
 	return f
 }
 
-// failOver also drops the idle connections, which may have broken silently together with the failed one.
-func (c *Client) failOver(used *member, p *pool) {
-	c.members.failed(used)
-	p.transport.CloseIdleConnections()
+// record updates the route and the outage state after an attempt. A nil failure is a response that needed a
+// leader. The route is nil if no host has an address.
+func (c *Client) record(ctx context.Context, used *route, f *failure) {
+	switch {
+	case f == nil || f.isFromStateMachine():
+		c.members.succeeded(used)
+		c.outages.end()
+	case f.blamesMember() && ctx.Err() != context.Canceled:
+		c.members.leave(used)
+		c.outages.failed(f)
+	}
 }
 
 // memberTimeout is slightly below the client's limit, so that the member's more precise error arrives first.
 func memberTimeout(limit time.Duration) int64 {
 	return milliseconds(shorter(limit-shorter(limit/8, 200*time.Millisecond), 10*time.Minute))
 }
+
+// isOverdue reads the clock, because the timer of a context can fire late.
+func isOverdue(ctx context.Context) bool {
+	deadline, ok := ctx.Deadline()
+	return ok && time.Until(deadline) <= 0
+}
+
+func hasEnded(ctx context.Context) bool { return ctx.Err() != nil || isOverdue(ctx) }
 
 func timeLeft(ctx context.Context) time.Duration {
 	deadline, _ := ctx.Deadline()

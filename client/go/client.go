@@ -11,12 +11,11 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"net"
 	"os"
 	"sync"
 	"time"
 )
-
-const maxCleanups = 1024
 
 // A Client is a connection to a cluster. Create one client and share it.
 type Client struct {
@@ -29,9 +28,8 @@ type Client struct {
 	sessions *sessions
 	keeper   *keeper
 	spares   *spares
-	calls    *pool
-	renewals *pool
-	slots    gate // of the short requests in calls
+	outages  *outageLog
+	slots    gate // of the short requests in callPool
 
 	// A client shuts down in three steps. Close first cancels the operations of the application. The tasks
 	// then have one timeout to clean up, until lingering ends. Finally connected ends, but only when the last
@@ -40,7 +38,6 @@ type Client struct {
 	stopLingering, disconnect context.CancelFunc
 	tasks                     sync.WaitGroup // operations and their cleanups
 	daemons                   sync.WaitGroup // run until connected ends
-	cleanups                  chan struct{}  // a semaphore
 	closeOnce                 sync.Once
 
 	mu         sync.Mutex
@@ -50,9 +47,11 @@ type Client struct {
 }
 
 // New validates the options and returns a client. New does not wait for a connection.
-func New(options Options) (*Client, error) { return newClient(options, systemClock()) }
+func New(options Options) (*Client, error) {
+	return newClient(options, systemClock(), net.DefaultResolver.LookupHost)
+}
 
-func newClient(o Options, now func() instant) (*Client, error) {
+func newClient(o Options, now func() instant, lookup lookupFunc) (*Client, error) {
 	if err := o.complete(); err != nil {
 		return nil, err
 	}
@@ -65,11 +64,8 @@ func newClient(o Options, now func() instant) (*Client, error) {
 		timeout:    o.Timeout,
 		log:        o.ErrorLog,
 		owner:      fmt.Sprintf("%s:%d", host, os.Getpid()),
-		members:    newMembers(o.Endpoints),
-		calls:      newPool(secure, o.Proxy),
-		renewals:   newPool(secure, o.Proxy),
+		outages:    &outageLog{log: o.ErrorLog, now: now, messages: make(chan string, 16)},
 		slots:      make(gate, maxCalls),
-		cleanups:   make(chan struct{}, maxCleanups),
 		operations: map[*context.CancelFunc]struct{}{},
 		users:      1,
 	}
@@ -81,7 +77,10 @@ func newClient(o Options, now func() instant) (*Client, error) {
 	c.keeper = &keeper{client: c, now: now, wake: make(chan struct{}, 1), leases: map[*lease]struct{}{}}
 	c.connected, c.disconnect = context.WithCancel(context.Background())
 	c.lingering, c.stopLingering = context.WithCancel(c.connected)
+	d := &dialer{secure: secure, proxy: o.Proxy, conns: map[*trackedConn]struct{}{}}
+	c.members = newMembers(c.connected, o.Endpoints, d, lookup)
 	c.startDaemon(c.keeper.run)
+	c.startDaemon(c.outages.run)
 	if !o.DisableDiscovery && o.Proxy == nil {
 		c.startDaemon(c.discover)
 	}
@@ -115,8 +114,7 @@ func (c *Client) Close() error {
 
 // Format implements fmt.Formatter, so that printing a client cannot reveal its credentials.
 func (c *Client) Format(f fmt.State, _ rune) {
-	current, _ := c.members.pick()
-	fmt.Fprintf(f, "holdfast.Client(%s)", current.address)
+	fmt.Fprintf(f, "holdfast.Client(%s)", c.members)
 }
 
 func (c *Client) startDaemon(run func(context.Context)) {
@@ -136,8 +134,7 @@ func (c *Client) addUsers(n int) {
 	if unused {
 		c.disconnect()
 		c.daemons.Wait()
-		c.calls.close()
-		c.renewals.close()
+		c.members.dialer.close()
 	}
 }
 
@@ -193,23 +190,21 @@ func (c *Client) explain(err error) error {
 	return err
 }
 
-// cleanUp runs a cleanup in the background. If the client is closed or has too many cleanups, the caller runs
-// the cleanup instead, for at most one timeout.
-func (c *Client) cleanUp(run func(context.Context)) {
-	select {
-	case c.cleanups <- struct{}{}:
-		if c.addTask() {
-			go func() {
-				defer c.tasks.Done()
-				run(c.lingering)
-				<-c.cleanups
-			}()
-			return
-		}
-		<-c.cleanups
-	default:
+// deadline returns the deadline of a call that starts now.
+func (c *Client) deadline() time.Time { return time.Now().Add(c.timeout) }
+
+// cleanUp runs the cleanup of a lease in the background. Cleanups cannot pile up, because they wait in the
+// same queue as the grants of new leases. If the client is closed, the caller runs the cleanup instead, until
+// the deadline.
+func (c *Client) cleanUp(deadline time.Time, run func(context.Context)) {
+	if c.addTask() {
+		go func() {
+			defer c.tasks.Done()
+			run(c.lingering)
+		}()
+		return
 	}
-	ctx, cancel := context.WithTimeout(c.connected, c.timeout)
+	ctx, cancel := context.WithDeadline(c.connected, deadline)
 	defer cancel()
 	run(ctx)
 }

@@ -2,7 +2,7 @@ package holdfast
 
 import (
 	"context"
-	"math/rand"
+	"hash/maphash"
 	"time"
 )
 
@@ -33,11 +33,11 @@ func (b *backoff) wait(ctx context.Context) bool {
 	return sleep(ctx, jitter(b.pause))
 }
 
-// jitter multiplies d by a random factor from 0.5 to 1. The time is mixed in because Go 1.19 starts every
-// process with the same seed.
-func jitter(d time.Duration) time.Duration {
-	return d/2 + time.Duration(rand.Int63()^time.Now().UnixNano())%(d/2+1)
-}
+// random returns a number in [0, 1). In Go 1.19, math/rand starts every process with the same seed.
+func random() float64 { return float64(maphash.String(maphash.MakeSeed(), "random")>>11) / (1 << 53) }
+
+// jitter multiplies d by a random factor from 0.5 to 1.
+func jitter(d time.Duration) time.Duration { return d/2 + time.Duration(random()*float64(d/2)) }
 
 // sleep returns false if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) bool {
@@ -60,8 +60,10 @@ func checkDuration(name string, d time.Duration) error {
 	return nil
 }
 
-// milliseconds rounds up, because 0 has a special meaning in most fields of the API.
+// milliseconds rounds up and returns at least 1. The API rejects the negative time that remains after a late
+// timer, and 0 has a special meaning in most fields.
 func milliseconds(d time.Duration) int64 {
+	d = longer(d, time.Millisecond)
 	if d%time.Millisecond > 0 {
 		return d.Milliseconds() + 1
 	}

@@ -69,9 +69,9 @@ func (l *Leadership) AskedToResign() <-chan struct{} { return l.asked }
 
 // Proclaim changes the leader's value.
 func (l *Leadership) Proclaim(ctx context.Context, value string) error {
-	return l.withToken(func(token uint64) error {
+	return l.withToken(ctx, func(token uint64, send sendFunc) error {
 		body := object{"lock": l.name, "token": token, "value": value}
-		err := l.call(ctx, &request{method: "locks/proclaim", body: body, effect: exactlyOnce})
+		err := send(ctx, &request{method: "locks/proclaim", body: body, effect: exactlyOnce})
 		if hasCode(err, ErrNotHolder) {
 			return l.lose()
 		}

@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"net"
 	"sync/atomic"
 	"time"
 )
@@ -13,9 +14,19 @@ func NewSuspendable(o Options) (c *Client, suspend func(time.Duration), err erro
 		now := portableNow()
 		now.wall += time.Duration(slept.Load())
 		return now
-	})
+	}, net.DefaultResolver.LookupHost)
 	return c, func(d time.Duration) { slept.Add(int64(d)) }, err
 }
+
+// NewWithLookup returns a client that resolves names with lookup.
+func NewWithLookup(o Options, lookup lookupFunc) (*Client, error) {
+	return newClient(o, systemClock(), lookup)
+}
+
+var (
+	ParseDuration = parseDuration
+	MemberTimeout = memberTimeout
+)
 
 // LeaseID returns the ID of the lock's lease.
 func (l *Lock) LeaseID() uint64 { return l.lease.id }

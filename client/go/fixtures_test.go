@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -54,10 +55,15 @@ func must[T any](value T, err error) T {
 }
 
 func connect(t *testing.T, o holdfast.Options) *holdfast.Client {
+	return connectWith(t, o, net.DefaultResolver.LookupHost)
+}
+
+func connectWith(t *testing.T, o holdfast.Options,
+	lookup func(context.Context, string) ([]string, error)) *holdfast.Client {
 	if o.DisableDiscovery = true; o.Timeout == 0 {
 		o.Timeout = patience
 	}
-	client := must(holdfast.New(o))
+	client := must(holdfast.NewWithLookup(o, lookup))
 	t.Cleanup(func() { client.Close() })
 	return client
 }
@@ -70,11 +76,35 @@ func serve(t *testing.T, handler http.HandlerFunc) *httptest.Server {
 	return server
 }
 
+// hang sends nothing until the client gives up.
+func hang(_ http.ResponseWriter, r *http.Request) {
+	io.Copy(io.Discard, r.Body)
+	<-r.Context().Done()
+	panic(http.ErrAbortHandler)
+}
+
+func rejectWith(w http.ResponseWriter, code holdfast.Code) {
+	http.Error(w, fmt.Sprintf(`{"error": {"code": %q, "message": "rejected"}}`, code), http.StatusConflict)
+}
+
+func within(t *testing.T, limit time.Duration) context.Context {
+	ctx, cancel := context.WithTimeout(background, limit)
+	t.Cleanup(cancel)
+	return ctx
+}
+
 // forwardTo returns a handler that passes requests on to a member.
 func forwardTo(endpoint string) http.Handler {
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: endpoint})
 	proxy.Transport = &http.Transport{DisableKeepAlives: true}
-	return proxy
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// The server closes the body when a stream starts, which would break a proxy that is still reading.
+		if body, err := io.ReadAll(r.Body); err == nil {
+			r = r.Clone(r.Context())
+			r.Body = io.NopCloser(strings.NewReader(string(body)))
+			proxy.ServeHTTP(w, r)
+		}
+	})
 }
 
 func wantError(t *testing.T, err error, targets ...error) {

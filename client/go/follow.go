@@ -100,7 +100,8 @@ func (s *Snapshot) Bool(key string, fallback bool) bool {
 	return parseSetting(s, key, fallback, "true or false", parseBool)
 }
 
-// Duration accepts the durations of the holdfast command, such as 500ms, 1m30s, 1d, or a number of seconds.
+// Duration accepts the durations of the holdfast command, such as 500ms, 1.5s, 1m30s, 1d, or a number of
+// seconds.
 func (s *Snapshot) Duration(key string, fallback time.Duration) time.Duration {
 	return parseSetting(s, key, fallback, "a duration, such as 500ms, 10s or 2m", parseDuration)
 }

@@ -63,7 +63,7 @@ func TestABacklogDoesNotResetTheAge(t *testing.T) {
 	}
 	backlog := strings.NewReader("event: watching\n\n" + strings.Repeat("event: keys\n\n", events))
 	reader := &silenceReader{body: backlog, limit: time.Hour, timer: time.NewTimer(time.Hour)}
-	(&Client{members: newMembers([]string{"member"})}).readEvents(s, reader, "member")
+	s.readEvents(reader, &route{endpoint: &endpoint{host: &host{}}}, func() {})
 	if confirmations > events/10 { // A preempted read looks like a wait.
 		t.Errorf("%d old events confirmed the copy", confirmations)
 	}

@@ -92,14 +92,20 @@ func (c *Client) grant(ctx context.Context, ttl time.Duration) (*lease, error) {
 	if last := r.last.Load(); last != nil {
 		return nil, interrupted(ctx, "leases/grant: "+last.Message)
 	}
-	current, _ := c.members.pick()
-	return nil, interrupted(ctx, "leases/grant: no response from "+current.address)
+	return nil, interrupted(ctx, "leases/grant: no response from "+c.members.String())
 }
 
 // revoke ignores failures, because a lease that is not renewed expires.
 func (c *Client) revoke(ctx context.Context, l *lease) {
 	l.end("the lease was revoked")
 	_ = c.retry(ctx, &request{method: "leases/revoke", body: object{"lease": l.id}, timeout: l.ttl})
+}
+
+// isRenewable reports whether the cluster confirms that the lease has neither expired nor been unlocked.
+func (c *Client) isRenewable(ctx context.Context, l *lease) bool {
+	var result struct{ TTLMs []number }
+	r := &request{method: "leases/keepAlive", body: object{"leases": []uint64{l.id}}, result: &result}
+	return c.retry(ctx, r) == nil && len(result.TTLMs) == 1 && result.TTLMs[0] > 0
 }
 
 // safeFor returns the time for which the lease cannot expire. The 10% margin covers differing clock rates.
@@ -277,7 +283,7 @@ func (k *keeper) renew(ctx context.Context, batch []*lease) {
 	var result struct{ TTLMs, Instances []number }
 	sent, sentAt := k.now(), time.Now()
 	r := &request{method: "leases/keepAlive", body: object{"leases": ids}, result: &result}
-	ok := k.client.attempt(ctx, k.client.renewals, r, limit) == nil && len(result.TTLMs) == len(batch)
+	ok := k.client.attempt(ctx, renewalPool, r) == nil && len(result.TTLMs) == len(batch)
 
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // A Lock is a granted lock. The client renews the lock's lease until Release is called or the lock is lost.
@@ -21,6 +22,7 @@ type Lock struct {
 	token       atomic.Uint64
 	releasing   atomic.Bool
 	releaseOnce sync.Once
+	logOnce     sync.Once
 	outcome     error // of Release
 
 	// Requests that use the token hold mu for reading. Requests that invalidate the token hold mu for
@@ -65,6 +67,14 @@ func (l *Lock) Lost() <-chan struct{} { return l.lost }
 func (l *Lock) signalLoss() {
 	close(l.lost)
 	l.stopWork()
+	go l.logLoss() // The keeper must not wait for the logger.
+}
+
+// logLoss requires that the lease has ended.
+func (l *Lock) logLoss() {
+	l.logOnce.Do(func() {
+		l.client.log.Printf("holdfast: lost the lock %q with token %d: %s", l.name, l.Token(), l.lease.check())
+	})
 }
 
 func (l *Lock) lostError(cause string) error {
@@ -98,27 +108,68 @@ func (l *Lock) call(ctx context.Context, r *request) error {
 	return l.client.retry(ctx, r)
 }
 
-// withToken runs a request that needs the current token.
-func (l *Lock) withToken(run func(token uint64) error) error {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
+// enter locks one side of l.mu, and returns the function that sends the call's request. The wait counts
+// toward the call's deadline.
+func (l *Lock) enter(ctx context.Context, side sync.Locker, tryLock func() bool) (sendFunc, error) {
+	deadline := l.client.deadline()
+	if !tryLock() {
+		if err := l.usable(); err != nil {
+			return nil, err
+		}
+		waiting, cancel := context.WithDeadline(ctx, deadline)
+		defer cancel()
+		if !lockWithin(waiting, side) {
+			return nil, interrupted(waiting, fmt.Sprintf("waiting for another call of lock %q", l.name))
+		}
+	}
 	if err := l.usable(); err != nil {
+		side.Unlock()
+		return nil, err
+	}
+	return func(ctx context.Context, r *request) error {
+		r.deadline = deadline
+		return l.call(ctx, r)
+	}, nil
+}
+
+// lockWithin returns false if ctx ends first.
+func lockWithin(ctx context.Context, mutex sync.Locker) bool {
+	locked := make(chan struct{})
+	go func() {
+		mutex.Lock()
+		if !gate(locked).enter(ctx) {
+			mutex.Unlock()
+		}
+	}()
+	select {
+	case <-locked:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// withToken runs a request that needs the current token.
+func (l *Lock) withToken(ctx context.Context, run func(token uint64, send sendFunc) error) error {
+	send, err := l.enter(ctx, l.mu.RLocker(), l.mu.TryRLock)
+	if err != nil {
 		return err
 	}
+	defer l.mu.RUnlock()
 	if l.downgrading {
 		return reject(ErrUnavailable, "the downgrade of lock %q is undecided; call Downgrade again", l.name)
 	}
-	return run(l.Token())
+	return run(l.Token(), send)
 }
 
 // Transact runs a transaction only if the lock is still held, which the cluster checks atomically. Otherwise
 // nothing is written, and the error is ErrLockLost.
 func (l *Lock) Transact(ctx context.Context, txn Txn) (result TxnResult, err error) {
-	err = l.withToken(func(token uint64) error {
+	err = l.withToken(ctx, func(token uint64, send sendFunc) error {
 		done, err := Txn{
 			If:   []Condition{compare(l.name, "lockToken", Equal, token)},
 			Then: []Step{{object{"transaction": txn.wire()}}},
-		}.run(ctx, l.call)
+		}.run(ctx, send)
 		if err != nil {
 			return err
 		}
@@ -135,12 +186,12 @@ func (l *Lock) Transact(ctx context.Context, txn Txn) (result TxnResult, err err
 // Downgrade atomically turns an exclusive lock into a shared lock with a new token. After ErrUnknown, treat
 // the lock as shared, and call Downgrade again or Release.
 func (l *Lock) Downgrade(ctx context.Context) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err := l.usable(); err != nil {
+	send, err := l.enter(ctx, &l.mu, l.mu.TryLock)
+	if err != nil {
 		return err
 	}
-	err := l.downgrade(ctx, l.call)
+	defer l.mu.Unlock()
+	err = l.downgrade(ctx, send)
 	if hasCode(err, ErrNotHolder, ErrLeaseNotFound) {
 		return l.lose()
 	}
@@ -168,16 +219,20 @@ func (l *Lock) downgrade(ctx context.Context, send sendFunc) error {
 // Further calls return the same result.
 func (l *Lock) Release(ctx context.Context) error {
 	l.releaseOnce.Do(func() {
+		deadline := l.client.deadline()
 		l.releasing.Store(true)
 		l.stopWork()
 		if cause := l.lease.unhold(); cause != "" {
 			l.outcome = l.lostError(cause)
 		} else {
-			l.outcome = l.release(l.client.connected)
+			l.outcome = l.release(l.client.connected, deadline)
 		}
 		l.lease.end("the lock was released")
 		if l.outcome != nil || !l.isSettled || !l.client.spares.offer(l.name, l.lease) {
-			l.client.cleanUp(l.revoke)
+			l.client.cleanUp(deadline, l.revoke)
+		}
+		if errors.Is(l.outcome, ErrLockLost) {
+			l.logLoss()
 		}
 		l.client.addUsers(-1)
 	})
@@ -186,17 +241,20 @@ func (l *Lock) Release(ctx context.Context) error {
 
 func (l *Lock) revoke(ctx context.Context) {
 	if errors.Is(l.outcome, ErrUnavailable) || errors.Is(l.outcome, ErrUnknown) {
-		_ = l.release(ctx) // Revoking the lease of a held lock would start the lock delay.
+		_ = l.release(ctx, l.client.deadline()) // Revoking the lease of a held lock would start the lock delay.
 	}
 	l.client.revoke(ctx, l.lease)
 }
 
-func (l *Lock) release(ctx context.Context) error {
+// release waits for l.mu without a limit, because the calls in progress have earlier deadlines.
+func (l *Lock) release(ctx context.Context, deadline time.Time) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	r := &request{method: "locks/release", effect: idempotent}
+	r := &request{method: "locks/release", effect: idempotent, deadline: deadline}
 	var err error
 	if l.downgrading {
+		ctx, cancel := context.WithDeadline(ctx, deadline)
+		defer cancel()
 		err = l.downgrade(ctx, l.client.retry)
 	}
 	if err == nil {
@@ -209,5 +267,5 @@ func (l *Lock) release(ctx context.Context) error {
 	case r.ambiguous && l.lease.isSafe(): // An earlier attempt has released the lock.
 		return nil
 	}
-	return l.lostError("the token does not hold the lock")
+	return l.lose()
 }

@@ -8,95 +8,179 @@ import (
 
 const maxMembers = 256
 
-type member struct {
-	address    string
-	configured bool
+// An endpoint is one address of a host. The address can be that of a load balancer with many members.
+type endpoint struct {
+	host    *host
+	address string
+
+	// Guarded by members.mu.
 	penalty    time.Duration // doubles with each consecutive failure
 	avoidUntil time.Time
 }
 
-// members selects the member for the next attempt. All requests use one member until that member fails.
-type members struct {
-	mu      sync.Mutex
-	all     []*member // the configured members come first
-	current *member
+func (e *endpoint) String() string {
+	if e.host.isLiteral {
+		return e.address
+	}
+	return e.host.name + " (" + e.address + ")"
 }
 
-func newMembers(addresses []string) *members {
-	m := &members{}
-	for _, address := range addresses {
-		if find(m.all, address) == nil {
-			m.all = append(m.all, &member{address: address, configured: true})
+// members selects the route for the next attempt. All requests use one route until an attempt fails.
+type members struct {
+	connected context.Context
+	dialer    *dialer
+	lookup    lookupFunc
+
+	mu       sync.Mutex
+	hosts    []*host       // the configured hosts come first
+	current  *route        // nil until a host has an address
+	resolved chan struct{} // closed and replaced after each lookup
+}
+
+func newMembers(connected context.Context, names []string, d *dialer, lookup lookupFunc) *members {
+	m := &members{connected: connected, dialer: d, lookup: lookup, resolved: make(chan struct{})}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, name := range names {
+		if find(m.hosts, name) == nil {
+			m.hosts = append(m.hosts, m.newHost(name, true))
 		}
 	}
-	m.current = m.all[0]
+	m.reconcile()
 	return m
 }
 
-func find(list []*member, address string) *member {
-	for _, candidate := range list {
-		if candidate.address == address {
+func find(hosts []*host, name string) *host {
+	for _, candidate := range hosts {
+		if candidate.name == name {
 			return candidate
 		}
 	}
 	return nil
 }
 
-// pick returns the current member, and whether the client knows another member.
-func (m *members) pick() (current *member, hasOthers bool) {
+// String describes the current endpoint.
+func (m *members) String() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.current, len(m.all) > 1
+	if m.current == nil {
+		return m.hosts[0].name + " (not resolved yet)"
+	}
+	return m.current.String()
 }
 
-func (m *members) succeeded(used *member) {
+// pick returns the current route. If no host has an address yet, pick waits for the next lookup.
+func (m *members) pick(ctx context.Context) (*route, *failure) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	used.penalty, used.avoidUntil = 0, time.Time{}
+	if m.current == nil {
+		for _, h := range m.hosts {
+			m.resolve(h)
+		}
+		resolved := m.resolved
+		m.mu.Unlock()
+		select {
+		case <-resolved:
+		case <-ctx.Done():
+		}
+		m.mu.Lock()
+	}
+	if m.current != nil {
+		return m.current, nil
+	}
+	for _, h := range m.hosts {
+		if h.err != nil {
+			return nil, fail(temporary, "cannot resolve %s: %v", h.name, h.err)
+		}
+	}
+	return nil, fail(temporary, "the lookup of %s has not completed", m.hosts[0].name)
 }
 
-// failed moves on to the member whose penalty ends first. Concurrent failures of one member move only once.
-func (m *members) failed(used *member) {
+func (m *members) succeeded(used *route) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if used != m.current {
+	if used == m.current {
+		used.penalty, used.avoidUntil = 0, time.Time{}
+	}
+}
+
+// leave replaces the route, even if the client has only one endpoint. Only the first failure of a route
+// counts, so that a burst of failures does not close the new connections. The route can be nil.
+func (m *members) leave(used *route) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if used == nil || used != m.current {
 		return
 	}
 	used.penalty = shorter(longer(2*used.penalty, 50*time.Millisecond), 2*time.Second)
 	used.avoidUntil = time.Now().Add(jitter(used.penalty))
-	for _, other := range m.all {
-		if other != used && (m.current == used || other.avoidUntil.Before(m.current.avoidUntil)) {
-			m.current = other
+	for _, h := range m.hosts {
+		if h == used.host || len(h.endpoints) == 0 {
+			m.resolve(h)
 		}
+	}
+	m.move()
+}
+
+// move opens a route to the endpoint whose penalty ends first, at another address if there is one. The caller
+// must hold m.mu.
+func (m *members) move() {
+	old := m.current
+	isOld := func(e *endpoint) bool { return old != nil && e.address == old.address }
+	var best *endpoint
+	for _, h := range m.hosts {
+		for _, e := range h.endpoints {
+			if best == nil || isOld(best) && !isOld(e) ||
+				isOld(best) == isOld(e) && e.avoidUntil.Before(best.avoidUntil) {
+				best = e
+			}
+		}
+	}
+	if best == nil {
+		return
+	}
+	if m.current = m.dialer.newRoute(best); old != nil {
+		go old.retire() // Closing a TLS connection can block.
 	}
 }
 
-// update replaces the discovered members.
-func (m *members) update(addresses []string) {
+// reconcile moves to another endpoint unless the current endpoint is listed. The caller must hold m.mu.
+func (m *members) reconcile() {
+	for _, h := range m.hosts {
+		for _, e := range h.endpoints {
+			if m.current != nil && e == m.current.endpoint {
+				return
+			}
+		}
+	}
+	m.move()
+}
+
+// update replaces the discovered hosts.
+func (m *members) update(names []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var all []*member
-	for _, known := range m.all {
+	var hosts []*host
+	for _, known := range m.hosts {
 		if known.configured {
-			all = append(all, known)
+			hosts = append(hosts, known)
 		}
 	}
-	for _, address := range addresses {
-		if plain, _, _ := parseEndpoint(address); plain == "" || plain != address {
+	for _, name := range names {
+		if plain, _, _ := parseEndpoint(name); plain == "" || plain != name {
 			continue
 		}
-		if find(all, address) != nil || len(all) >= maxMembers {
+		if find(hosts, name) != nil || len(hosts) >= maxMembers {
 			continue
 		}
-		known := find(m.all, address)
+		known := find(m.hosts, name)
 		if known == nil {
-			known = &member{address: address}
+			known = m.newHost(name, false)
 		}
-		all = append(all, known)
+		hosts = append(hosts, known)
 	}
-	if m.all = all; find(all, m.current.address) == nil {
-		m.current = all[0]
-	}
+	m.hosts = hosts
+	m.reconcile()
 }
 
 // discover follows the cluster's list of members until ctx ends.

@@ -19,6 +19,7 @@ import (
 // the holdfast command reads. The TLS files count as one setting.
 type Options struct {
 	// Endpoints lists members as HOST:PORT or as URLs. The default is HOLDFAST_ENDPOINTS, or 127.0.0.1:2379.
+	// An endpoint can also be a load balancer, or a name with the addresses of several members.
 	Endpoints []string
 	// Timeout limits each call, including its retries, but not the wait for a lock or an event. The default
 	// is HOLDFAST_TIMEOUT, or 5 s.
@@ -41,8 +42,8 @@ type Options struct {
 	Proxy func(*http.Request) (*url.URL, error)
 	// IgnoreEnvironment disables the HOLDFAST_* variables.
 	IgnoreEnvironment bool
-	// ErrorLog receives problems that no call can return, such as a malformed setting. The default is the
-	// standard logger.
+	// ErrorLog receives problems that no call can return, such as a malformed setting, a lost lock or
+	// registration, and the start and end of an outage. The default is the standard logger.
 	ErrorLog *log.Logger
 }
 
@@ -154,20 +155,31 @@ func parseBool(text string) (value, ok bool) {
 }
 
 var (
-	durationPattern = regexp.MustCompile(`^(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?(?:(\d+)ms)?$|^(\d+)$`)
-	durationUnits   = []time.Duration{24 * time.Hour, time.Hour, time.Minute, time.Second, time.Millisecond,
+	durationPattern = regexp.MustCompile(strings.ReplaceAll(
+		`^(?:Nd)?(?:Nh)?(?:Nm)?(?:Ns)?(?:Nms)?$|^N$`, "N", `(\d+(?:\.\d+)?)`))
+	durationUnits = []time.Duration{24 * time.Hour, time.Hour, time.Minute, time.Second, time.Millisecond,
 		time.Second}
 )
 
-// parseDuration accepts the durations of the holdfast command: 1500ms, 1m30s, 1d, or a number of seconds.
+// parseDuration accepts the durations of the holdfast command: 1500ms, 1.5s, 1m30s, 1d, or a number of
+// seconds. Each number must come to a whole number of milliseconds.
 func parseDuration(text string) (sum time.Duration, ok bool) {
 	match := durationPattern.FindStringSubmatch(text)
 	if match == nil || text == "" {
 		return 0, false
 	}
 	for i, unit := range durationUnits {
-		count, err := strconv.ParseInt("0"+match[i+1], 10, 64)
-		if err != nil || time.Duration(count) > (math.MaxInt64-sum)/unit {
+		whole, fraction, _ := strings.Cut(match[i+1], ".")
+		var ms int64 // of the fraction, by long multiplication from the last digit
+		for j := len(fraction) - 1; j >= 0; j-- {
+			if ms += int64(fraction[j]-'0') * unit.Milliseconds(); ms%10 != 0 {
+				return 0, false
+			}
+			ms /= 10
+		}
+		sum += time.Duration(ms) * time.Millisecond
+		count, err := strconv.ParseInt("0"+whole, 10, 64)
+		if err != nil || sum < 0 || time.Duration(count) > (math.MaxInt64-sum)/unit {
 			return 0, false
 		}
 		sum += time.Duration(count) * unit

@@ -52,6 +52,20 @@ func TestBadOptionsAreExplained(t *testing.T) {
 	}
 }
 
+func TestFractionalDurationsAreExact(t *testing.T) {
+	for text, ms := range map[string]int64{"1.1s": 1100, "1.001": 1001, "0.5d1.5m2.0ms": 43290002,
+		"0.00005m": 3, "1.50000000000000000000000s": 1500, "9223372036.854s": 9223372036854} {
+		d, _ := holdfast.ParseDuration(text)
+		wantEqual(t, d, time.Duration(ms)*time.Millisecond)
+	}
+	for _, text := range []string{".5s", "1.s", "0.5ms", "1.0001s", "1e3", "9223372036.855s",
+		"153722867m16.9s"} {
+		if d, ok := holdfast.ParseDuration(text); ok {
+			t.Errorf("%q was accepted as %v", text, d)
+		}
+	}
+}
+
 func TestBadLockOptionsAreRejectedWithoutARequest(t *testing.T) {
 	client := connect(t, at(serve(t, func(http.ResponseWriter, *http.Request) { t.Error("request") }).URL))
 	for part, options := range map[string][]holdfast.LockOption{

@@ -6,6 +6,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -18,6 +19,17 @@ type RegisterOptions struct {
 	// CheckInterval adds a health check of the kind ttl. The instance becomes critical unless the application
 	// calls SetHealth at least this often, so call it about three times per interval.
 	CheckInterval time.Duration
+	// Shared lets several processes behind one port register the same instance. The instance stays listed
+	// until the last process leaves. See docs/guides/services.md#several-workers-behind-one-port.
+	Shared bool
+}
+
+// A healthReport is the initial health or one call of SetHealth. It is immutable.
+type healthReport struct {
+	health     Health
+	note       string
+	sequence   uint64
+	superseded chan struct{} // closed when a newer report replaces this report
 }
 
 // A Registration keeps an instance registered. If the lease expires, the client registers the instance again.
@@ -27,6 +39,7 @@ type Registration struct {
 	client      *Client
 	service, id string
 	ttl         time.Duration
+	shared      bool
 	stop        context.CancelFunc
 	done        chan struct{}
 	wake        chan struct{}
@@ -35,31 +48,34 @@ type Registration struct {
 	gate         gate
 	instance     object
 	lease        *lease
-	revision     uint64    // of the last registration
-	registeredAt time.Time // zero while the instance must be registered
-	health       Health
-	note         string
-	unreported   bool // the cluster may not have the health
+	revision     uint64        // of the last registration
+	registeredAt time.Time     // zero while the instance must be registered
+	accepted     *healthReport // nil if the health in the cluster is unknown
+	logged       Code          // of the last problem in the log, until the problem is fixed
 
-	mu  sync.Mutex
-	err error
+	reports atomic.Uint64 // counts the calls of SetHealth
+
+	mu     sync.Mutex
+	err    error
+	latest *healthReport // the health that the cluster must have
 
 	closeErr error // constant once done is closed
 }
 
 // Register registers an instance of a service until Close is called, and replaces any instance with the same
-// ID. The context limits only the first registration.
+// ID unless both are shared. The context limits only the first registration.
 func (c *Client) Register(ctx context.Context, service string, instance Instance,
 	options RegisterOptions) (*Registration, error) {
 	r := &Registration{client: c, service: service, id: instance.ID, ttl: options.TTL,
 		done: make(chan struct{}), wake: make(chan struct{}, 1), gate: make(gate, 1),
-		instance: instance.wire(), health: instance.Health, note: instance.Note}
+		instance: instance.wire(), shared: options.Shared}
 	if r.ttl == 0 {
 		r.ttl = defaultTTL
 	}
-	if r.health == "" {
-		r.health = Passing
+	if instance.Health == "" {
+		instance.Health = Passing
 	}
+	r.latest = &healthReport{instance.Health, instance.Note, 0, make(chan struct{})}
 	if net.ParseIP(strings.Trim(instance.Address, "[]")).IsUnspecified() {
 		return nil, reject(ErrInvalidArgument,
 			"%s is a wildcard address; use the address that other machines connect to", instance.Address)
@@ -77,9 +93,9 @@ func (c *Client) Register(ctx context.Context, service string, instance Instance
 		return nil, err
 	}
 	defer leave()
-	if err := r.register(ctx); err != nil {
+	if err := r.register(ctx, r.latest); err != nil {
 		if r.lease != nil {
-			c.cleanUp(func(ctx context.Context) { _ = r.deregister(ctx) })
+			c.cleanUp(c.deadline(), func(ctx context.Context) { _ = r.deregister(ctx) })
 		}
 		return nil, c.explain(err)
 	}
@@ -90,7 +106,8 @@ func (c *Client) Register(ctx context.Context, service string, instance Instance
 }
 
 // register grants a lease if necessary.
-func (r *Registration) register(ctx context.Context) error {
+func (r *Registration) register(ctx context.Context, h *healthReport) error {
+	deadline := r.client.deadline()
 	r.registeredAt = time.Time{}
 	if r.lease == nil || isDone(r.lease.ended) {
 		lease, err := r.client.grant(ctx, r.ttl)
@@ -99,21 +116,47 @@ func (r *Registration) register(ctx context.Context) error {
 		}
 		r.lease = lease
 	}
-	r.instance["lease"], r.instance["health"], r.instance["note"] = r.lease.id, r.health, r.note
+	r.instance["lease"], r.instance["health"], r.instance["note"] = r.lease.id, h.health, h.note
 	body := object{"service": r.service, "instance": r.instance}
 	body.setIf(r.revision != 0, "registeredAt", r.revision)
+	body.setIf(r.shared, "shared", true)
 	var result struct{ Revision number }
-	err := r.client.retry(ctx,
-		&request{method: "registry/register", body: body, result: &result, effect: idempotent})
+	err := r.client.retry(ctx, &request{method: "registry/register", body: body, result: &result,
+		effect: idempotent, deadline: deadline, abandoned: h.superseded})
 	switch {
 	case err == nil:
-		r.revision, r.registeredAt, r.unreported = uint64(result.Revision), time.Now(), false
+		r.revision, r.registeredAt, r.accepted = uint64(result.Revision), time.Now(), h
 	case hasCode(err, ErrLeaseNotFound):
 		r.lease.end("the lease has expired")
 	case hasCode(err, ErrNotEnabled): // The cluster is too old for registeredAt.
 		r.revision = 0
 	}
 	return err
+}
+
+// restore registers an absent instance again, and logs the loss in the first attempt.
+func (r *Registration) restore(ctx context.Context, h *healthReport) error {
+	if r.registeredAt.IsZero() {
+		return r.register(ctx, h)
+	}
+	if cause := r.lease.check(); cause != "" {
+		r.logLoss(cause)
+		return r.register(ctx, h)
+	}
+	err := r.register(ctx, h) // The result shows why the instance is absent.
+	if isAbsent(err) {
+		f := failureOf(err)
+		r.logged = f.Code
+		r.logLoss(f.Message)
+	} else {
+		r.logLoss("the instance was removed from the registry")
+	}
+	return err
+}
+
+func (r *Registration) logLoss(cause string) {
+	r.client.log.Printf("holdfast: lost the registration of instance %q of service %q: %s",
+		r.id, r.service, cause)
 }
 
 func (r *Registration) run(ctx context.Context) {
@@ -143,37 +186,52 @@ func (r *Registration) run(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
-	r.gate.enter(context.Background())
+	closing, cancel := context.WithTimeout(r.client.lingering, r.client.timeout)
+	defer cancel()
+	r.gate.enter(context.Background()) // A SetHealth in progress has an earlier deadline.
 	defer r.gate.leave()
-	closeErr := r.deregister(r.client.lingering)
+	closeErr := r.deregister(closing)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.err, r.closeErr = reject(ErrClosed, "the registration is closed"), closeErr
 }
 
 // repair makes the registry match the registration.
-func (r *Registration) repair(ctx context.Context) error {
+func (r *Registration) repair(ctx context.Context) (err error) {
+	r.mu.Lock()
+	h := r.latest
+	r.mu.Unlock()
 	if r.registeredAt.IsZero() || isDone(r.lease.ended) || r.lease.emptyAfter(r.registeredAt) {
-		return r.register(ctx)
+		err = r.restore(ctx, h)
+	} else if r.accepted != h {
+		err = r.mark(ctx, h)
 	}
-	if r.unreported {
-		return r.mark(ctx)
+	// No member validated the note during the outage. An invalid note must not block the health.
+	if r.accepted != h && h.note != "" && hasCode(err, ErrInvalidArgument, ErrLimitExceeded) {
+		r.keep(&healthReport{h.health, "", h.sequence, make(chan struct{})})
 	}
-	return nil
+	return err
 }
 
-// report logs a problem when it first appears.
+// keep makes the background task deliver a report, unless a newer report exists.
+func (r *Registration) keep(h *healthReport) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if h.sequence >= r.latest.sequence {
+		close(r.latest.superseded)
+		r.latest = h
+	}
+}
+
+// report sets Err, and logs a rejection when it first appears. Outages have their own log messages.
 func (r *Registration) report(err error) {
 	r.mu.Lock()
-	previous := r.err
 	r.err = err
 	r.mu.Unlock()
-	for _, code := range []Code{ErrInstanceNotFound, ErrNotHolder} {
-		if hasCode(err, code) && !hasCode(previous, code) {
-			previous = nil
-		}
-	}
-	if err != nil && previous == nil {
+	if err == nil {
+		r.logged = ""
+	} else if f := failureOf(err); f.class == refused && f.Code != r.logged {
+		r.logged = f.Code
 		r.client.log.Printf("holdfast: instance %q of service %q may not be registered: %v", r.id, r.service,
 			err)
 	}
@@ -197,18 +255,22 @@ func isAbsent(err error) bool {
 	return hasCode(err, ErrServiceNotFound, ErrInstanceNotFound, ErrNotHolder, ErrLeaseNotFound)
 }
 
-// mark registers the instance again if it is absent, which also reveals why it is absent.
-func (r *Registration) mark(ctx context.Context) error {
-	body := object{"service": r.service, "id": r.id, "health": r.health, "note": r.note, "lease": r.lease.id}
-	err := r.client.retry(ctx, &request{method: "registry/mark", body: body, effect: idempotent})
-	if r.unreported = err != nil; isAbsent(err) {
-		return r.register(ctx)
+// mark registers the instance again if it is absent.
+func (r *Registration) mark(ctx context.Context, h *healthReport) error {
+	body := object{"service": r.service, "id": r.id, "health": h.health, "note": h.note, "lease": r.lease.id}
+	err := r.client.retry(ctx,
+		&request{method: "registry/mark", body: body, effect: idempotent, abandoned: h.superseded})
+	if r.accepted = nil; err == nil {
+		r.accepted = h
+	} else if isAbsent(err) {
+		return r.restore(ctx, h)
 	}
 	return err
 }
 
 // SetHealth reports the health of the instance, with a note for people. The client restores this health when
-// it registers the instance again. After ErrUnknown, the client keeps sending the health in the background.
+// it registers the instance again. After ErrUnavailable or ErrUnknown, the client keeps sending the latest
+// health in the background.
 func (r *Registration) SetHealth(ctx context.Context, health Health, note string) error {
 	if health != Passing && health != Warning && health != Critical {
 		return reject(ErrInvalidArgument, "the health %q is not passing, warning or critical", health)
@@ -220,17 +282,18 @@ func (r *Registration) SetHealth(ctx context.Context, health Health, note string
 	defer leave()
 	ctx, cancel := context.WithTimeout(ctx, r.client.timeout)
 	defer cancel()
-	if !r.gate.enter(ctx) {
-		return r.client.explain(interrupted(ctx, "registry/mark"))
+	h := &healthReport{health, note, r.reports.Add(1), make(chan struct{})}
+	if r.gate.enter(ctx) {
+		defer r.gate.leave()
+		if err := r.Err(); hasCode(err, ErrClosed, ErrInstanceNotFound) {
+			return err
+		}
+		err = r.mark(ctx, h)
+	} else {
+		err = interrupted(ctx, "registry/mark")
 	}
-	defer r.gate.leave()
-	if err := r.Err(); hasCode(err, ErrClosed, ErrInstanceNotFound) {
-		return err
-	}
-	oldHealth, oldNote := r.health, r.note
-	r.health, r.note = health, note
-	if err = r.mark(ctx); errors.Is(err, ErrRejected) {
-		r.health, r.note = oldHealth, oldNote
+	if !errors.Is(err, ErrRejected) || hasCode(err, ErrUnavailable) || isAbsent(err) {
+		r.keep(h)
 	}
 	signal(r.wake)
 	return r.client.explain(err)

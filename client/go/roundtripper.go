@@ -3,10 +3,12 @@ package holdfast
 import (
 	"context"
 	"errors"
+	"io"
 	"net"
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -19,9 +21,13 @@ const (
 // A Transport is an http.RoundTripper that calls services by name. It sends a request for the host
 // NAME.service.holdfast to an instance of the service NAME, and any other request to its own host.
 //
-// After a failure, the transport excludes the instance for 5 s and tries up to two more. A request that may
-// have reached an instance is repeated only if its method is GET, HEAD or OPTIONS, or if it has an
-// Idempotency-Key header. A response is never repeated, whatever its status.
+// After a connection error or a timeout, the transport calls Resolver.ReportFailure. Timeouts include
+// http.Client.Timeout and the deadline of the request's context, also while the response body is read. The
+// transport sets no time limit for a response, so a caller needs a timeout to detect a hung instance.
+//
+// While time remains, the transport tries up to two more instances. A request that may have reached an
+// instance is repeated only if its method is GET, HEAD or OPTIONS, or if it has an Idempotency-Key header. A
+// response is never repeated, whatever its status.
 //
 // The instance's port replaces a port in the URL. With https, the instance's certificate must match the
 // instance's address, unless the base transport sets a ServerName.
@@ -70,6 +76,10 @@ func (t *Transport) RoundTrip(request *http.Request) (*http.Response, error) {
 	ctx, body := request.Context(), request.Body
 	resolver, err := t.resolver(ctx, strings.TrimSuffix(host, serviceSuffix))
 	for attempt := 1; err == nil; attempt++ {
+		if isOverdue(ctx) { // No instance is at fault.
+			err = context.DeadlineExceeded
+			break
+		}
 		var instance Instance
 		if instance, err = resolver.Pick(); err != nil {
 			break
@@ -80,10 +90,20 @@ func (t *Transport) RoundTrip(request *http.Request) (*http.Response, error) {
 			routed.Host = request.URL.Host
 		}
 		response, failed := t.base.RoundTrip(routed)
-		if failed == nil || ctx.Err() != nil {
-			return response, failed
+		if failed == nil {
+			// The body of an upgraded connection must remain an io.Writer.
+			if _, upgraded := response.Body.(io.Writer); !upgraded && response.Body != nil &&
+				response.Body != http.NoBody {
+				response.Body = &watchedBody{ReadCloser: response.Body, request: request,
+					report: func() { resolver.ReportFailure(instance) }}
+			}
+			return response, nil
 		}
-		if resolver.Failed(instance); attempt == maxServiceAttempts || !canRepeat(request, failed) {
+		if isCancelled(request) {
+			return nil, failed
+		}
+		resolver.ReportFailure(instance)
+		if hasEnded(ctx) || attempt == maxServiceAttempts || !canRepeat(request, failed) {
 			return nil, failed
 		}
 		if body = nil; request.GetBody != nil {
@@ -94,6 +114,35 @@ func (t *Transport) RoundTrip(request *http.Request) (*http.Response, error) {
 		body.Close()
 	}
 	return nil, err
+}
+
+// isCancelled distinguishes a cancellation from a timeout. http.Client.Timeout sets a deadline, but can close
+// request.Cancel before the context ends.
+func isCancelled(request *http.Request) bool {
+	//lint:ignore SA1019 Callers can still cancel a request with this field.
+	return !isOverdue(request.Context()) && (request.Context().Err() != nil || isDone(request.Cancel))
+}
+
+// A watchedBody reports an instance that hangs or fails after it has sent the response header.
+type watchedBody struct {
+	io.ReadCloser
+	request *http.Request
+	report  func()
+	closed  atomic.Bool
+}
+
+func (b *watchedBody) Read(p []byte) (int, error) {
+	isInTime := !hasEnded(b.request.Context()) // A slow reader is not the fault of the instance.
+	n, err := b.ReadCloser.Read(p)
+	if err != nil && err != io.EOF && isInTime && !b.closed.Load() && !isCancelled(b.request) {
+		b.report()
+	}
+	return n, err
+}
+
+func (b *watchedBody) Close() error {
+	b.closed.Store(true)
+	return b.ReadCloser.Close()
 }
 
 func canRepeat(request *http.Request, err error) bool {

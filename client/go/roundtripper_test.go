@@ -1,14 +1,17 @@
 package holdfast_test
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"sort"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"holdfast"
 	"holdfast/holdfasttest"
@@ -37,8 +40,9 @@ func TestTheTransportBalancesRequestsAndFollowsTheRegistry(t *testing.T) {
 	first := register(client, "web", "a", echo(t, "a"))
 	register(client, "web", "b", echo(t, "b"))
 	request := must(http.NewRequest(http.MethodGet, "http://web.service.holdfast/x?y", nil))
-	wantEqual(t, bodyOf(caller.Do(request)), "a web.service.holdfast/x?y ")
-	wantEqual(t, bodyOf(caller.Do(request)), "b web.service.holdfast/x?y ")
+	bodies := []string{bodyOf(caller.Do(request)), bodyOf(caller.Do(request))}
+	sort.Strings(bodies)
+	wantEqual(t, bodies, []string{"a web.service.holdfast/x?y ", "b web.service.holdfast/x?y "})
 	wantEqual(t, request.URL.Host, "web.service.holdfast")
 
 	wantError(t, first.Close(background), nil)
@@ -63,17 +67,77 @@ func TestTheTransportRepeatsOnlyRequestsThatAreSafeToRepeat(t *testing.T) {
 	register(client, "refusing", "a", stopped.URL)
 	register(client, "refusing", "b", echo(t, "b"))
 	stopped.Close()
-	// A new transport tries the instance a first.
-	newCaller := func() *http.Client { return &http.Client{Transport: client.Transport(nil)} }
-
-	body := bodyOf(newCaller().Post("http://refusing.service.holdfast/", "", strings.NewReader("order")))
-	wantEqual(t, body, "b refusing.service.holdfast/ order")
-	wantEqual(t, bodyOf(newCaller().Get("http://crashing.service.holdfast/"))[:1], "b")
-	_, err := newCaller().Post("http://crashing.service.holdfast/", "", strings.NewReader("order"))
-	if err == nil {
-		t.Error("a POST that had reached an instance was repeated")
+	// Two calls through a new transport try each instance first once.
+	failures := func(method, service string) (count int) {
+		caller, host := http.Client{Transport: client.Transport(nil)}, service+".service.holdfast/"
+		for i := 0; i < 2; i++ {
+			request := must(http.NewRequest(method, "http://"+host, strings.NewReader("order")))
+			response, err := caller.Do(request)
+			if err != nil {
+				count++
+			} else {
+				wantEqual(t, bodyOf(response, nil), "b "+host+" order")
+			}
+		}
+		return count
 	}
+	wantEqual(t, failures(http.MethodPost, "refusing"), 0)
+	wantEqual(t, failures(http.MethodGet, "crashing"), 0)
+	wantEqual(t, failures(http.MethodPost, "crashing"), 1)
 	wantEqual(t, received.Load(), 2)
+}
+
+type roundTripFunc func(*http.Request) (*http.Response, error)
+
+func (f roundTripFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+
+func TestTheTransportAvoidsAHungInstance(t *testing.T) {
+	const limit, target = 300 * time.Millisecond, "http://web.service.holdfast"
+	client := connect(t, at(holdfasttest.Start(t).Endpoint))
+	hung := serve(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/body" {
+			w.(http.Flusher).Flush()
+		}
+		hang(w, r)
+	})
+	register(client, "web", "hung", hung.URL)
+	register(client, "web", "b", "http://127.0.0.1:1")
+	register(client, "web", "c", "http://127.0.0.1:2")
+	// The healthy instances respond from memory, so that a slow machine cannot make them time out.
+	base := roundTripFunc(func(r *http.Request) (*http.Response, error) {
+		if "http://"+r.URL.Host == hung.URL && r.URL.Path != "/open" {
+			return hung.Client().Transport.RoundTrip(r)
+		}
+		return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, nil
+	})
+	failures := func(timeout time.Duration, path string, newContext func() context.Context) (count int) {
+		caller := http.Client{Transport: client.Transport(base)}
+		bodyOf(caller.Get(target + "/open"))
+		caller.Timeout = timeout
+		for i := 0; i < 60; i++ {
+			response, err := caller.Do(must(http.NewRequestWithContext(newContext(), "GET", target+path, nil)))
+			if err == nil {
+				_, err = io.ReadAll(response.Body)
+				response.Body.Close()
+			}
+			if err != nil {
+				count++
+			}
+		}
+		return count
+	}
+	for name, count := range map[string]int{
+		"Client.Timeout": failures(limit, "/", context.Background),
+		"a deadline":     failures(0, "/", func() context.Context { return within(t, limit) }),
+		"a hung body":    failures(limit, "/body", context.Background),
+	} {
+		if t.Logf("with %s, %d of 60 calls failed", name, count); count < 1 || count > 8 {
+			t.Fail()
+		}
+	}
+	cancelled, cancel := context.WithCancel(background)
+	cancel()
+	wantEqual(t, failures(0, "/", func() context.Context { return cancelled }), 20) // No instance is excluded.
 }
 
 func TestAResolverReturnsAllPropertiesAndFiltersByTag(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -51,9 +52,15 @@ type stream struct {
 	heartbeat time.Duration      // 0 selects heartbeatInterval
 	anonymous bool
 	age       *freshness // optional
+	broken    func()     // optional; called after each failed attempt
+	via       *route     // optional; replaces the client's route for one attempt
 
-	established bool // a member has accepted the request, so a rejected secret is probably being rotated
-	ambiguous   bool // an attempt may have taken effect
+	established bool   // a member has accepted the request, so a rejected secret is probably being rotated
+	ambiguous   bool   // an attempt may have taken effect
+	leaderless  bool   // the stream has left a member without a leader, and has not found a leader since
+	responder   *route // the last route that delivered a response
+
+	opening atomic.Pointer[route] // set while an attempt waits for the start of its response
 
 	mu   sync.Mutex
 	last string // the most recent failure
@@ -91,6 +98,9 @@ func (c *Client) runStream(ctx context.Context, s *stream) error {
 				return nil
 			}
 		}
+		if s.broken != nil {
+			s.broken()
+		}
 		if time.Since(opened) >= time.Second {
 			pace, refreshes = backoff{}, 0
 		}
@@ -113,6 +123,14 @@ func (c *Client) runStream(ctx context.Context, s *stream) error {
 }
 
 func (c *Client) streamOnce(parent context.Context, s *stream, token string) *failure {
+	used, f := c.members.pick(parent)
+	if f != nil {
+		c.record(parent, nil, f)
+		return f
+	}
+	if s.via != nil {
+		used, s.via = s.via, nil
+	}
 	ctx, cancel := context.WithCancel(parent)
 	defer cancel()
 	reader := &silenceReader{limit: 3 * s.heartbeat, timer: time.AfterFunc(3*s.heartbeat, cancel)}
@@ -120,12 +138,12 @@ func (c *Client) streamOnce(parent context.Context, s *stream, token string) *fa
 	request := s.body()
 	request["heartbeatMs"] = milliseconds(s.heartbeat)
 	request["call"] = object{"timeoutMs": memberTimeout(c.timeout)}
-	used, _ := c.members.pick()
-	body, f := c.calls.post(ctx, used.address, s.method, token, request)
-	if f == nil {
+	s.opening.Store(used)
+	body, f := used.post(ctx, callPool, s.method, token, request)
+	if s.opening.Store(nil); f == nil {
 		defer body.Close()
-		reader.body = body
-		if f = c.readEvents(s, reader, used.address); f == nil || reader.finished {
+		reader.body, s.responder = body, used
+		if f = s.readEvents(reader, used, func() { c.record(parent, used, nil) }); f == nil || reader.finished {
 			// The member is about to end the response. Reading that end keeps the connection reusable.
 			reader.limit = 50 * time.Millisecond
 			_, _ = io.CopyN(io.Discard, reader, 4096)
@@ -133,39 +151,47 @@ func (c *Client) streamOnce(parent context.Context, s *stream, token string) *fa
 	}
 	if f != nil && parent.Err() == nil {
 		if f.Code == ErrUnavailable && ctx.Err() != nil && !reader.finished {
-			f = fail(f.class, "%s was silent for %v", used.address, 3*s.heartbeat)
+			f = fail(f.class, "%s was silent for %v", used, 3*s.heartbeat)
 		}
-		if f.blamesMember() {
-			c.failOver(used, c.calls)
-		}
+		c.record(parent, used, f)
 	}
 	return f
 }
 
-func (c *Client) readEvents(s *stream, reader *silenceReader, address string) *failure {
+// readEvents calls available for each event that shows that the member has a leader.
+func (s *stream) readEvents(reader *silenceReader, from *route, available func()) *failure {
 	lines := bufio.NewScanner(reader)
 	lines.Buffer(make([]byte, 512), maxMessageBytes)
 	opened := time.Now()
+	var leaveAt time.Time // applies while the member has no leader
 	for watching, hasLeader := false, true; ; {
 		e, err := nextEvent(lines)
 		if err == bufio.ErrTooLong {
 			return &failure{Code: ErrLimitExceeded, Message: "an event is larger than 64 MiB"}
 		} else if err != nil {
-			return fail(ambiguous, "the stream from %s broke: %v", address, err)
+			return fail(ambiguous, "the stream from %s broke: %v", from, err)
 		}
 		switch e.name {
 		case "ended":
 			if reader.finished = true; e.Error == nil {
-				return fail(ambiguous, "%s ended the stream without an error code", address)
+				return fail(ambiguous, "%s ended the stream without an error code", from)
 			}
 			return e.Error.classify(0)
-		case "leaderLost", "leaderFound":
-			hasLeader = e.name == "leaderFound"
+		case "leaderLost":
+			// If the previous member had no leader either, the cluster is probably holding an election.
+			if hasLeader, leaveAt = false, time.Now(); s.leaderless {
+				leaveAt = leaveAt.Add(heartbeatInterval)
+			}
+		case "leaderFound":
+			hasLeader = true
 		case "watching", "queued":
 			s.established, watching = true, true
+		case "granted":
+			available()
 		}
-		if _, hasOthers := c.members.pick(); !hasLeader && hasOthers {
-			return fail(ambiguous, "%s has no leader", address)
+		if !hasLeader && e.name != "granted" && time.Until(leaveAt) <= 0 {
+			s.leaderless = true
+			return fail(ambiguous, "%s has no leader", from)
 		}
 		if err := s.handle(e); err == errFinished {
 			return nil
@@ -179,8 +205,11 @@ func (c *Client) readEvents(s *stream, reader *silenceReader, address string) *f
 		// stream, because leaderLost may be about to follow.
 		isRecent := reader.waited
 		reader.waited = false
-		if s.age != nil && isRecent && watching && hasLeader && time.Since(opened) >= s.heartbeat/2 {
-			s.age.confirm()
+		if isRecent && watching && hasLeader && time.Since(opened) >= s.heartbeat/2 {
+			s.leaderless = false
+			if available(); s.age != nil {
+				s.age.confirm()
+			}
 		}
 	}
 }

@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"math"
 	"sync"
 	"time"
 )
@@ -45,6 +46,9 @@ func (u *subscription) start(ctx context.Context, c *Client, s *stream,
 		err = interrupted(ctx, "opening a watch")
 	case <-timeout.C:
 		err = reject(ErrUnavailable, "no member opened the watch within %v: %s", c.timeout, s.lastFailure())
+	}
+	if ctx.Err() != context.Canceled { // The deadline can be too short for the stream to detect a hung member.
+		c.members.leave(s.opening.Load())
 	}
 	u.close()
 	return err
@@ -102,6 +106,9 @@ func (f *freshness) confirm() {
 func (f *freshness) age() time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if f.confirmed == (instant{}) {
+		return math.MaxInt64
+	}
 	return f.now().since(f.confirmed)
 }
 

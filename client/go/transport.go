@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptrace"
+	"net/netip"
 	"net/url"
 	"sync"
 	"sync/atomic"
@@ -21,83 +22,135 @@ const (
 
 type dialFunc func(ctx context.Context, network, address string) (net.Conn, error)
 
-// A pool sends single attempts over its own HTTP/1.1 connections. It calls http.Transport directly, because
-// http.Client would follow redirects.
-type pool struct {
-	scheme    string
-	transport *http.Transport
+// A dialer opens and tracks all connections to the cluster.
+type dialer struct {
+	secure *tlsDialer // nil without TLS
+	proxy  func(*http.Request) (*url.URL, error)
 
 	mu    sync.Mutex
-	conns map[*pooledConn]struct{} // nil after close
+	conns map[*trackedConn]struct{} // nil after close
 }
 
-func newPool(secure *tlsDialer, proxy func(*http.Request) (*url.URL, error)) *pool {
-	p := &pool{scheme: "http", conns: map[*pooledConn]struct{}{}}
-	p.transport = &http.Transport{
-		Proxy:                  proxy,
-		DialContext:            p.dial,
+type trackedConn struct {
+	net.Conn
+	dialer *dialer
+}
+
+func (c *trackedConn) Close() error {
+	c.dialer.mu.Lock()
+	delete(c.dialer.conns, c)
+	c.dialer.mu.Unlock()
+	return c.Conn.Close()
+}
+
+func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	var limited net.Dialer
+	if _, err := netip.ParseAddrPort(address); err == nil { // The name of a proxy can need a slow lookup.
+		limited.Timeout = connectTimeout
+	}
+	conn, err := limited.DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.conns == nil {
+		conn.Close()
+		return nil, net.ErrClosed
+	}
+	tracked := &trackedConn{conn, d}
+	d.conns[tracked] = struct{}{}
+	return tracked, nil
+}
+
+// close closes every connection. CloseIdleConnections would miss those that are being opened or returned.
+func (d *dialer) close() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for conn := range d.conns {
+		conn.Conn.Close()
+	}
+	d.conns = nil
+}
+
+func (d *dialer) scheme() string {
+	if d.secure == nil {
+		return "http"
+	}
+	return "https"
+}
+
+// usesProxy reports whether the requests for a HOST:PORT go through a proxy.
+func (d *dialer) usesProxy(name string) bool {
+	if d.proxy == nil {
+		return false
+	}
+	proxy, err := d.proxy(&http.Request{Method: http.MethodPost, Header: http.Header{},
+		URL: &url.URL{Scheme: d.scheme(), Host: name, Path: "/v1/"}})
+	return proxy != nil || err != nil
+}
+
+// A pool identifies one of the connection pools of a route.
+type pool int
+
+const (
+	callPool pool = iota
+	renewalPool
+	poolCount
+)
+
+// A route is the set of HTTP/1.1 connections to one endpoint, until the client leaves that endpoint. It calls
+// http.Transport directly, because http.Client would follow redirects.
+type route struct {
+	*endpoint
+	scheme  string
+	pools   [poolCount]*http.Transport
+	retired atomic.Bool
+}
+
+func (d *dialer) newRoute(e *endpoint) *route {
+	return &route{endpoint: e, scheme: d.scheme(),
+		pools: [poolCount]*http.Transport{d.newTransport(e), d.newTransport(e)}}
+}
+
+// newTransport connects to the endpoint's address. URLs contain the host's name, for TLS and the Host header.
+func (d *dialer) newTransport(e *endpoint) *http.Transport {
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		if address == e.host.name { // Any other address is that of a proxy.
+			address = e.address
+		}
+		return d.dial(ctx, network, address)
+	}
+	t := &http.Transport{
+		Proxy:                  d.proxy,
+		DialContext:            dial,
 		DisableCompression:     true,
 		MaxIdleConnsPerHost:    maxCalls,
 		IdleConnTimeout:        time.Minute,
 		MaxResponseHeaderBytes: 64 << 10,
 	}
-	if secure == nil {
-		return p
+	if d.secure != nil && d.proxy != nil {
+		t.TLSClientConfig = d.secure.config.Load().Clone()
+	} else if d.secure != nil {
+		t.DialTLSContext = func(ctx context.Context, _, name string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(ctx, 3*connectTimeout)
+			defer cancel()
+			return d.secure.dial(ctx, dial, name)
+		}
 	}
-	p.scheme = "https"
-	if proxy != nil {
-		p.transport.TLSClientConfig = secure.reload()
-		return p
-	}
-	p.transport.DialTLSContext = func(ctx context.Context, _, address string) (net.Conn, error) {
-		ctx, cancel := context.WithTimeout(ctx, 3*connectTimeout)
-		defer cancel()
-		return secure.dial(ctx, p.dial, address)
-	}
-	return p
+	return t
 }
 
-type pooledConn struct {
-	net.Conn
-	pool *pool
-}
-
-func (c *pooledConn) Close() error {
-	c.pool.mu.Lock()
-	delete(c.pool.conns, c)
-	c.pool.mu.Unlock()
-	return c.Conn.Close()
-}
-
-func (p *pool) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, network, address)
-	if err != nil {
-		return nil, err
+// retire closes the idle connections, and each other connection when its request has finished.
+func (r *route) retire() {
+	r.retired.Store(true)
+	for _, transport := range r.pools {
+		transport.CloseIdleConnections()
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.conns == nil {
-		conn.Close()
-		return nil, net.ErrClosed
-	}
-	pooled := &pooledConn{conn, p}
-	p.conns[pooled] = struct{}{}
-	return pooled, nil
-}
-
-// close closes every connection. CloseIdleConnections would miss those that are being opened or returned.
-func (p *pool) close() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for conn := range p.conns {
-		conn.Conn.Close()
-	}
-	p.conns = nil
 }
 
 // post returns the body of a response with status 200. The caller must close the body.
-func (p *pool) post(ctx context.Context, address, method, token string,
-	body object) (io.ReadCloser, *failure) {
+func (r *route) post(ctx context.Context, p pool, method, token string, body object) (io.ReadCloser, *failure) {
 	text, err := encode(body)
 	if err != nil {
 		return nil, &failure{Code: ErrInvalidArgument, Message: err.Error()}
@@ -107,7 +160,7 @@ func (p *pool) post(ctx context.Context, address, method, token string,
 	// Without GetBody, the transport cannot send the request a second time.
 	request := &http.Request{
 		Method:        http.MethodPost,
-		URL:           &url.URL{Scheme: p.scheme, Host: address, Path: "/v1/" + method},
+		URL:           &url.URL{Scheme: r.scheme, Host: r.host.name, Path: "/v1/" + method},
 		Header:        http.Header{"Content-Type": {"application/json"}, "User-Agent": {"holdfast-go"}},
 		Body:          io.NopCloser(bytes.NewReader(text)),
 		ContentLength: int64(len(text)),
@@ -115,19 +168,22 @@ func (p *pool) post(ctx context.Context, address, method, token string,
 	if token != "" {
 		request.Header.Set("Authorization", "Bearer "+token)
 	}
-	response, err := p.transport.RoundTrip(request.WithContext(httptrace.WithClientTrace(ctx, trace)))
+	response, err := r.pools[p].RoundTrip(request.WithContext(httptrace.WithClientTrace(ctx, trace)))
+	if r.retired.Load() {
+		r.retire() // A new request makes http.Transport keep idle connections again.
+	}
 	if err != nil {
 		// TLS 1.3 reports a rejected client certificate after the handshake, but the member reads no request.
 		if !connected.Load() || isCertificateError(err) {
-			return nil, fail(temporary, "cannot connect to %s: %v", address, err)
+			return nil, fail(temporary, "cannot connect to %s: %v", r, err)
 		}
-		return nil, fail(ambiguous, "no response from %s: %v", address, err)
+		return nil, fail(ambiguous, "no response from %s: %v", r, err)
 	}
 	if response.StatusCode == http.StatusOK {
 		return response.Body, nil
 	}
 	defer response.Body.Close()
-	return nil, readFailure(address, response)
+	return nil, readFailure(r.String(), response)
 }
 
 func readFailure(address string, response *http.Response) *failure {

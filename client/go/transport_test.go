@@ -108,23 +108,41 @@ func TestAWriteWithoutASessionIsSentOnce(t *testing.T) {
 	wantEqual(t, writes.Load(), 1)
 }
 
-func TestAnUnknownOutcomeHidesTheRejectionOfALaterAttempt(t *testing.T) {
+func TestOnlyTheStateMachineSettlesAnAmbiguousWrite(t *testing.T) {
 	member := forwardTo(holdfasttest.Start(t).Endpoint)
-	var writes atomic.Int32
-	front := serve(t, func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case r.URL.Path != "/v1/config/put":
-			member.ServeHTTP(w, r)
-		case writes.Add(1) == 1:
-			http.Error(w, "the balancer timed out", http.StatusServiceUnavailable)
-		default:
-			http.Error(w, `{"error": {"code": "permission_denied", "message": "no"}}`, http.StatusForbidden)
-		}
-	})
-	_, err := connect(t, at(front.URL)).Put(background, "k", "v")
-	wantError(t, err, holdfast.ErrUnknown)
-	var rejected *holdfast.RejectedError
-	wantEqual(t, errors.As(err, &rejected) || errors.Is(err, holdfast.ErrPermissionDenied), false)
+	for code, settles := range map[holdfast.Code]bool{holdfast.ErrRevisionMismatch: true,
+		holdfast.ErrPermissionDenied: false, holdfast.ErrInvalidArgument: false, "future_code": false} {
+		code := code
+		var writes atomic.Int32
+		front := serve(t, func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.URL.Path != "/v1/config/put":
+				member.ServeHTTP(w, r)
+			case writes.Add(1) == 1:
+				http.Error(w, "the balancer timed out", http.StatusServiceUnavailable)
+			default:
+				rejectWith(w, code)
+			}
+		})
+		_, err := connect(t, at(front.URL)).Put(background, "k", "v")
+		wantEqual(t, errors.Is(err, holdfast.ErrUnknown), !settles)
+		var rejected *holdfast.RejectedError
+		wantEqual(t, errors.As(err, &rejected) || errors.Is(err, code), settles)
+	}
+}
+
+// A lateContext is past its deadline, but its timer has not fired.
+type lateContext struct{ context.Context }
+
+func (lateContext) Deadline() (time.Time, bool) { return time.Now().Add(-time.Second), true }
+
+func TestALateTimerCausesNoInvalidTimeout(t *testing.T) {
+	for _, left := range []time.Duration{-time.Second, 0, 1} {
+		wantEqual(t, holdfast.MemberTimeout(left), 1)
+	}
+	client := connect(t, at(serve(t, func(http.ResponseWriter, *http.Request) { t.Error("request") }).URL))
+	_, err := client.Get(lateContext{within(t, 100*time.Millisecond)}, "k")
+	wantError(t, err, holdfast.ErrUnavailable)
 }
 
 func TestUnknownEventsAreIgnoredAndIncompleteEventsAreDiscarded(t *testing.T) {

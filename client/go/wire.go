@@ -77,6 +77,7 @@ type failure struct {
 	Revision number
 
 	class class
+	local bool // the client raised the error, or another request failed with it
 }
 
 func fail(class class, format string, args ...any) *failure {
@@ -89,7 +90,7 @@ func failureOf(err error) *failure {
 	if !ok {
 		return fail(temporary, "%v", err)
 	}
-	return (&failure{Code: rejected.Code, Message: rejected.Message}).classify(0)
+	return (&failure{Code: rejected.Code, Message: rejected.Message, local: true}).classify(0)
 }
 
 // classify sets the class from the code. The status is 0 for an error in an event stream.
@@ -111,6 +112,13 @@ func (f *failure) isBackpressure() bool {
 
 func (f *failure) isInternal() bool {
 	return hasCode(f.Code, "wrong_cluster", "corrupt", "storage", "state_differs", "internal")
+}
+
+// isFromStateMachine reports whether the rejection also settles the earlier attempts of a request.
+func (f *failure) isFromStateMachine() bool {
+	return f.class == refused && !f.local && hasCode(f.Code, ErrKeyNotFound, ErrRevisionMismatch,
+		ErrLeaseNotFound, ErrLockHeld, "lease_exists", ErrNotHolder, ErrWaitTimedOut, ErrCancelled,
+		ErrServiceNotFound, ErrInstanceNotFound, ErrCompacted, "future_revision")
 }
 
 // blamesMember reports whether another member might do better.

@@ -47,7 +47,7 @@ type request struct {
 	Service, Instance, Address, Health string
 	Certs, CA, User                    string
 	Handle                             *int
-	Endpoints, Also                    []string
+	Endpoints, Also, Failing           []string
 	Discovery                          *bool
 	Try, Shared                        bool
 	Value                              value

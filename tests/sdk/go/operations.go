@@ -30,6 +30,9 @@ var operations = map[string]func(*call) (object, error){
 	},
 
 	"register": register, "resolver": resolver, "pick": pick,
+	"is_stale": func(c *call) (object, error) {
+		return object{"stale": c.opened().(*holdfast.Resolver).Stale()}, nil
+	},
 	"set_health": func(c *call) (object, error) {
 		return nil, c.opened().(*holdfast.Registration).SetHealth(c.ctx, holdfast.Health(c.Health), "")
 	},
@@ -314,7 +317,7 @@ func observe(c *call) (object, error) {
 func register(c *call) (object, error) {
 	registration, err := c.client.Register(c.ctx, c.Service,
 		holdfast.Instance{ID: c.Instance, Address: c.Address, Port: c.Port, Weight: c.Weight},
-		holdfast.RegisterOptions{TTL: c.TTL.duration(), CheckInterval: c.Check.duration()})
+		holdfast.RegisterOptions{TTL: c.TTL.duration(), CheckInterval: c.Check.duration(), Shared: c.Shared})
 	c.keep(registration)
 	return nil, err
 }
@@ -326,9 +329,15 @@ func resolver(c *call) (object, error) {
 }
 
 func pick(c *call) (object, error) {
-	instance, err := c.opened().(*holdfast.Resolver).Pick()
+	resolver := c.opened().(*holdfast.Resolver)
+	instance, err := resolver.Pick()
 	if errors.Is(err, holdfast.ErrServiceNotFound) {
 		return object{"instance": nil}, nil
+	}
+	for _, id := range c.Failing {
+		if id == instance.ID {
+			resolver.ReportFailure(instance)
+		}
 	}
 	return object{"instance": instance.ID, "address": instance.Address, "port": instance.Port}, err
 }

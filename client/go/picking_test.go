@@ -1,0 +1,50 @@
+package holdfast
+
+import (
+	"testing"
+	"time"
+)
+
+func TestTheFirstPickIsRandomByWeight(t *testing.T) {
+	counts := map[string]int{}
+	for i := 0; i < 4000; i++ {
+		var r rotation
+		r.replace([]Instance{{ID: "heavy", Weight: 3}, {ID: "light", Weight: 1}, {ID: "standby"}})
+		counts[r.pick(time.Now()).ID]++
+	}
+	if counts["light"] < 750 || counts["light"] > 1250 || counts["standby"] > 0 { // nine standard deviations
+		t.Errorf("got the first picks %v", counts)
+	}
+}
+
+func TestAnExclusionGrowsWhileTheInstanceKeepsFailing(t *testing.T) {
+	var r rotation
+	a, b := Instance{ID: "a", Address: "old", Weight: 1}, Instance{ID: "b"} // b is a standby
+	r.replace([]Instance{a, b})
+	now := time.Now()
+	want := func(id string) {
+		t.Helper()
+		if got := r.pick(now).ID; got != id {
+			t.Fatalf("picked %s, want %s", got, id)
+		}
+	}
+	for _, series := range [][]time.Duration{{5, 10, 20, 40, 80, 80}, {5}} {
+		for _, seconds := range series {
+			r.exclude(a, now)
+			now = now.Add(seconds*time.Second - 1)
+			r.exclude(a, now)
+			want("b")
+			now = now.Add(1)
+			want("a")
+		}
+		now = now.Add(time.Minute)
+	}
+	r.exclude(a, now)
+	moved := Instance{ID: "a", Address: "new", Weight: 1}
+	r.replace([]Instance{moved, b})
+	r.exclude(a, now)
+	want("a")
+	r.exclude(moved, now)
+	r.exclude(b, now)
+	want("a")
+}

@@ -1,0 +1,168 @@
+package holdfast
+
+import (
+	"context"
+	"time"
+)
+
+const (
+	// The cluster lists an instance as lost if its lease expired at most a minute before the last lease.
+	departureMemory = 2 * time.Minute
+	maxDepartures   = 10000
+)
+
+// A serviceWatch updates a resolver. Only the resolver's goroutine uses it.
+type serviceWatch struct {
+	client   *Client
+	resolver *Resolver
+	stream   stream
+	view     serviceView
+
+	acceptsStale       bool // the stream needs no quorum, and finishes after one list
+	hasList, hasLeader bool // in the current attempt
+}
+
+// run watches until an error occurs. If the resolver has no list after quorumWait, run reads a stale list.
+func (w *serviceWatch) run(ctx context.Context, quorumWait time.Duration) error {
+	c, s, ready := w.client, &w.stream, w.resolver.subscription.ready
+	first, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer time.AfterFunc(quorumWait, func() {
+		if !isDone(ready) {
+			c.members.leave(s.opening.Load())
+			cancel()
+		}
+	}).Stop()
+	if err := c.runStream(first, s); first.Err() == nil {
+		return err
+	}
+	if !isDone(ready) {
+		// The other members may be hung, so the stream returns to the last member that responded.
+		w.acceptsStale, s.leaderless, s.via, s.age = true, true, s.responder, nil
+		err := c.runStream(ctx, s)
+		if w.acceptsStale, s.age = false, &w.resolver.freshness; err != nil {
+			return err
+		}
+	}
+	return c.runStream(ctx, s)
+}
+
+func (w *serviceWatch) request() object {
+	w.view.pending, w.view.pendingBytes, w.view.replaces = nil, 0, true
+	w.hasList, w.hasLeader = false, true
+	return object{"service": w.resolver.service, "routable": true, "linearizable": !w.acceptsStale}
+}
+
+func (w *serviceWatch) handle(e *event) error {
+	r := w.resolver
+	if w.view.pendingBytes += e.size; w.view.pendingBytes > maxBatchBytes {
+		return reject(ErrLimitExceeded, "the instances of service %q are larger than 256 MiB", r.service)
+	}
+	if e.name == "leaderLost" || e.name == "leaderFound" {
+		w.hasLeader = e.name == "leaderFound"
+	}
+	instances, complete := w.view.apply(e, time.Now())
+	if complete {
+		w.hasList = true
+		r.mu.Lock()
+		r.rotation.replace(instances)
+		r.mu.Unlock()
+	}
+	isCurrent := w.hasList && w.hasLeader && !w.acceptsStale
+	if isCurrent && complete {
+		r.freshness.confirm()
+	}
+	if r.isCurrent.Store(isCurrent); complete {
+		if r.subscription.setReady(); w.acceptsStale {
+			return errFinished
+		}
+	}
+	return nil
+}
+
+// A serviceView turns the events of a service watch into lists of instances.
+type serviceView struct {
+	tags         []string
+	clusterID    number
+	pending      []wireChange
+	pendingBytes int
+	replaces     bool // the pending changes are the first batch of a watch
+	listed       map[string]Instance
+	departed     map[string]departure // candidates for failing open
+}
+
+type departure struct {
+	instance Instance
+	at       time.Time
+}
+
+// apply returns the instances that should receive traffic if the event completes a batch.
+func (v *serviceView) apply(e *event, now time.Time) (instances []Instance, complete bool) {
+	if e.name == "started" && (e.ClusterID != v.clusterID || v.listed == nil) {
+		v.clusterID, v.listed, v.departed = e.ClusterID, map[string]Instance{}, map[string]departure{}
+	}
+	if v.pending = append(v.pending, e.Changes...); e.name != "service" || !e.Complete || v.listed == nil {
+		return nil, false
+	}
+	if v.replaces {
+		for id := range v.listed {
+			v.depart(id, now)
+		}
+	}
+	for _, change := range v.pending {
+		id := change.Instance.ID
+		if change.Removed {
+			v.depart(id, now)
+		} else {
+			v.listed[id] = change.Instance.instance()
+		}
+		if !change.Removed || change.Unroutable {
+			delete(v.departed, id)
+		}
+	}
+	v.pending, v.pendingBytes, v.replaces = nil, 0, false
+	return v.inUse(e.Lost, now), true
+}
+
+func (v *serviceView) depart(id string, now time.Time) {
+	if instance, ok := v.listed[id]; ok && !instance.StrictHealth && len(v.departed) < maxDepartures {
+		v.departed[id] = departure{instance, now}
+	}
+	delete(v.listed, id)
+}
+
+func (v *serviceView) inUse(lost []string, now time.Time) (instances []Instance) {
+	usable := v.listed
+	if len(usable) == 0 {
+		usable = map[string]Instance{}
+		for _, id := range lost {
+			if gone, ok := v.departed[id]; ok {
+				usable[id] = gone.instance
+			}
+		}
+	}
+	for id, gone := range v.departed {
+		if _, used := usable[id]; !used && now.Sub(gone.at) > departureMemory {
+			delete(v.departed, id)
+		}
+	}
+	for _, id := range sortedKeys(usable) {
+		if hasTags(usable[id], v.tags) {
+			instances = append(instances, usable[id])
+		}
+	}
+	return instances
+}
+
+func hasTags(instance Instance, tags []string) bool {
+	for _, wanted := range tags {
+		found := false
+		for _, tag := range instance.Tags {
+			found = found || tag == wanted
+		}
+		if !found {
+			return false
+		}
+	}
+	return true
+}
