@@ -43,8 +43,8 @@ final class Operations {
             case "campaign" -> campaign(request);
             case "is_safe" -> Message.of("safe", handle(request, Lock.class).isSafe());
             case "leader" -> leader(client.leader(request.text("name")));
-            case "pick" -> handle(request, Resolver.class).pick().map(Operations::instance)
-                    .orElse(Message.of("instance", null));
+            case "is_stale" -> Message.of("stale", handle(request, Resolver.class).isStale());
+            case "pick" -> pick(request).map(Operations::instance).orElse(Message.of("instance", null));
             default -> {
                 runWithoutResult(request);
                 yield new Message();
@@ -177,6 +177,18 @@ final class Operations {
         handles.put(handle, lock);
         lock.onLost(() -> emit(handle, "interrupted", new Message()));
         return Message.of("token", lock.token());
+    }
+
+    // Services
+
+    private Optional<Instance> pick(Message request) {
+        Resolver resolver = handle(request, Resolver.class);
+        Optional<Instance> picked = resolver.pick();
+        if (request.has("failing")) {
+            picked.filter(instance -> request.list("failing", String.class).contains(instance.id()))
+                    .ifPresent(resolver::reportFailure);
+        }
+        return picked;
     }
 
     // Results

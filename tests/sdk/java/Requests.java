@@ -94,6 +94,9 @@ final class Requests {
 
     static RegisterOptions registerOptions(Message request) {
         RegisterOptions options = RegisterOptions.defaults().ttl(request.millis("ttl_ms"));
+        if (request.flag("shared")) {
+            options = options.shared();
+        }
         return request.has("check_ms") ? options.ttlCheck(request.millis("check_ms")) : options;
     }
 }

@@ -14,6 +14,17 @@ maven() {
     -Dmaven.repo.local="$build/repository" -Dholdfast.target="$build/target" "$@"
 }
 
+# The test of virtual threads needs JDK 21. The package's other dependencies serve only graphical programs.
+find_java_21() {
+  [ -z "${SDK_JAVA_21-}" ] || return 0
+  if [ ! -x "$build/jdk21/bin/java" ]; then
+    command -v micromamba >/dev/null || return 0
+    rm -rf "$build/jdk21"
+    micromamba create -y -q -p "$build/jdk21" --override-channels -c conda-forge --no-deps openjdk=21 libzlib
+  fi
+  export SDK_JAVA_21="$build/jdk21/bin/java"
+}
+
 check=${1-}
 [ $# -eq 0 ] || shift
 case $check in
@@ -27,6 +38,7 @@ case $check in
     ;;
   test)
     rm -rf "$build/target/surefire-reports"
+    find_java_21
     maven surefire:test "$@"
     python3 -B tests/run_suite.py junit "$build/target/surefire-reports"
     ;;

@@ -14,40 +14,68 @@ final class Acquisition {
     /** The cluster's clock can lag during an election, so a bounded wait also ends locally. */
     private static final long GRACE_MILLIS = 500;
     /** Lets even a wait limit of zero acquire a free lock. */
-    private static final long MIN_ATTEMPT_MILLIS = 1500;
+    private static final long ZERO_WAIT_MILLIS = 1500;
 
     private final Core core;
     private final String name;
     private final LockOptions options;
+    /** Whether the caller needs to distinguish a busy lock, which is lock_held, from an outage. */
+    private final boolean isTry;
     private final boolean queues;
     private final Deadline waitLimit;
+    /** Limits all steps of the request. */
+    private final Deadline deadline;
     private long token;
+    /** Whether the cluster may have granted the lock to any lease of this request. */
+    private boolean mayBeGranted;
+    private boolean wasBusy;
 
-    Acquisition(Core core, String name, LockOptions options, boolean queues) {
+    Acquisition(Core core, String name, LockOptions options, boolean waits) {
         this.core = core;
         this.name = Arguments.name("the lock name", name);
         this.options = Objects.requireNonNull(options, "options");
-        this.queues = queues;
-        waitLimit = Deadline.in(options.waitMillis());
+        long wait = options.waitMillis();
+        isTry = !waits;
+        queues = waits || options.hasMaxWait() && wait > 0;
+        waitLimit = Deadline.in(wait);
+        deadline = queues ? Deadline.in(wait == 0 ? ZERO_WAIT_MILLIS : wait + GRACE_MILLIS) : core.deadline();
+    }
+
+    Hold run() throws InterruptedException {
+        core.callbacks().reserve(1); // onLost must also run when the process cannot start threads.
+        try {
+            return acquire();
+        } catch (RejectedException e) {
+            if (mayBeGranted && options.fields().has("once")) {
+                throw new UnknownOutcomeException("the run may have been used up, although lock \"" + name
+                        + "\" is not held: " + e.getMessage());
+            } else if (isTry && e.is("wait_timed_out")) {
+                throw new RejectedException(wasBusy ? "lock_held" : "unavailable", e.detail());
+            }
+            throw e;
+        }
     }
 
     /** Fails if no member is reachable at the start, but outlasts outages once the request is waiting. */
-    Hold run() throws InterruptedException {
+    private Hold acquire() throws InterruptedException {
         boolean outlastsOutages = options.fields().text("mode").equals("candidate");
         var backoff = new Backoff();
         while (true) {
             try {
-                return claim(core.leases().inTurn(waitLimit, () -> core.leases().grant(options.ttlMillis())));
+                return claim(core.leases().inTurn(deadline.halfway(), () -> core.leases()
+                        .grant(options.ttlMillis(), deadline.atMost(core.deadline().totalMillis()))));
             } catch (RejectedException e) {
-                if (!e.is("lease_not_found") && !(outlastsOutages && e.is("unavailable"))) {
+                if (queues && waitLimit.hasPassed() && e.is("lease_not_found", "unavailable")) {
+                    throw new RejectedException("wait_timed_out", "lock \"" + name
+                            + "\" was not acquired within " + options.waitMillis() + " ms: " + e.detail());
+                } else if (!e.is("lease_not_found") && !(outlastsOutages && e.is("unavailable"))) {
                     throw e;
                 } else if (!queues) {
                     throw new RejectedException("unavailable",
                             "the lease ended before lock \"" + name + "\" was granted; use a longer TTL");
-                } else if (waitLimit.hasPassed()) {
-                    throw timedOut();
                 }
-                Core.LOG.log(Level.INFO, "still waiting for lock \"" + name + "\": " + e.getMessage());
+                Core.LOG.log(e.is("unavailable") ? Level.DEBUG : Level.INFO,
+                        "still waiting for lock \"" + name + "\": " + e.getMessage());
                 outlastsOutages = true;
                 backoff.pause(waitLimit);
             }
@@ -55,25 +83,25 @@ final class Acquisition {
     }
 
     private Hold claim(Lease lease) throws InterruptedException {
-        Deadline deadline = Deadline.in(!queues ? core.timeoutMillis()
-                : Math.max(waitLimit.remainingMillis() + GRACE_MILLIS, MIN_ATTEMPT_MILLIS));
         var stream = new EventStream(core, HEARTBEAT_MILLIS, true);
         boolean isHeld = false;
         try {
             if (stream.run("streams/acquire", () -> request(lease), this::handle, deadline)) {
+                mayBeGranted = true;
                 var hold = new Hold(core, name, token, lease);
                 isHeld = hold.start(deadline);
                 if (isHeld) {
                     return hold;
                 }
             }
-            if (options.fields().has("once") && (token != 0 || !queues)) {
-                throw new UnknownOutcomeException(
-                        "the run may have been used up, although lock \"" + name + "\" is not held");
-            } else if (lease.hasEnded()) {
-                throw new RejectedException("lease_not_found", lease.endCause());
-            }
-            throw queues ? timedOut() : stream.unavailable();
+            throw lease.hasEnded() ? new RejectedException("lease_not_found", lease.endCause())
+                    : deadline.unavailable(stream.describeFailure());
+        } catch (RejectedException e) {
+            // If this lease held the lock, the cluster would have returned the token instead of these errors.
+            boolean isDenied = e.is("lock_held", "wait_timed_out");
+            mayBeGranted |= stream.isAmbiguous() && !isDenied;
+            wasBusy |= isDenied || stream.isEstablished();
+            throw e;
         } finally {
             if (!isHeld) {
                 Hold.cancel(core, name, lease);
@@ -86,7 +114,7 @@ final class Acquisition {
         boolean isBounded = queues && options.waitMillis() < Deadline.MAX_MILLIS;
         return Json.object().put("acquire", fields.put("lock", name).put("lease", lease.id())
                 .put("attempt", Hold.ATTEMPT).put("queue", queues).putIf(!fields.has("owner"), "owner", OWNER)
-                .putIf(isBounded, "waitMs", waitLimit.remainingMillis()));
+                .putIf(isBounded, "waitMs", Math.max(1, waitLimit.remainingMillis())));
     }
 
     private boolean handle(String event, Json data) {
@@ -95,11 +123,6 @@ final class Acquisition {
             token = data.number("token");
         }
         return isGranted;
-    }
-
-    private RejectedException timedOut() {
-        return new RejectedException("wait_timed_out",
-                "lock \"" + name + "\" was not acquired within " + options.waitMillis() + " ms");
     }
 
     /** Avoids InetAddress.getLocalHost(), which can wait for a DNS server. */

@@ -14,6 +14,11 @@ import java.util.concurrent.CompletableFuture;
  * call. All errors, including invalid arguments, are reported through the future.
  */
 public final class AsyncClient {
+    @FunctionalInterface
+    private interface QueuedCall<T> {
+        T run(HoldfastClient timed) throws InterruptedException;
+    }
+
     private final HoldfastClient client;
     private final Core core;
     private final Tasks tasks;
@@ -26,64 +31,67 @@ public final class AsyncClient {
 
     /** See {@link HoldfastClient#get}. */
     public CompletableFuture<Optional<Entry>> get(String key) {
-        return tasks.enqueue(() -> client.get(key));
+        return enqueue(timed -> timed.get(key));
     }
 
     /** See {@link HoldfastClient#list}. */
     public CompletableFuture<List<Entry>> list(String prefix) {
-        return tasks.enqueue(() -> client.list(prefix));
+        return enqueue(timed -> timed.list(prefix));
     }
 
     /** See {@link HoldfastClient#put(String, String)}. */
     public CompletableFuture<Long> put(String key, String value) {
-        return tasks.enqueue(() -> client.put(key, value));
+        return enqueue(timed -> timed.put(key, value));
     }
 
     /** See {@link HoldfastClient#put(String, byte[])}. */
     public CompletableFuture<Long> put(String key, byte[] value) {
         byte[] copy = copy(value);
-        return tasks.enqueue(() -> client.put(key, copy));
+        return enqueue(timed -> timed.put(key, copy));
     }
 
     /** See {@link HoldfastClient#compareAndSwap(String, String, long)}. */
     public CompletableFuture<Long> compareAndSwap(String key, String value, long expectedRevision) {
-        return tasks.enqueue(() -> client.compareAndSwap(key, value, expectedRevision));
+        return enqueue(timed -> timed.compareAndSwap(key, value, expectedRevision));
     }
 
     /** See {@link HoldfastClient#compareAndSwap(String, byte[], long)}. */
     public CompletableFuture<Long> compareAndSwap(String key, byte[] value, long expectedRevision) {
         byte[] copy = copy(value);
-        return tasks.enqueue(() -> client.compareAndSwap(key, copy, expectedRevision));
+        return enqueue(timed -> timed.compareAndSwap(key, copy, expectedRevision));
     }
 
     /** See {@link HoldfastClient#delete}. */
     public CompletableFuture<Boolean> delete(String key) {
-        return tasks.enqueue(() -> client.delete(key));
+        return enqueue(timed -> timed.delete(key));
     }
 
     /** See {@link HoldfastClient#compareAndDelete}. */
     public CompletableFuture<Void> compareAndDelete(String key, long expectedRevision) {
-        return tasks.enqueue((Tasks.Action) () -> client.compareAndDelete(key, expectedRevision));
+        return enqueue(timed -> {
+            timed.compareAndDelete(key, expectedRevision);
+            return null;
+        });
     }
 
     /** See {@link HoldfastClient#transact}. */
     public CompletableFuture<Transaction.Result> transact(Transaction transaction) {
-        return tasks.enqueue(() -> client.transact(transaction));
+        return enqueue(timed -> timed.transact(transaction));
     }
 
     /** See {@link HoldfastClient#watch(String)}. */
     public CompletableFuture<Watch<Revision>> watch(String prefix) {
-        return tasks.submit(() -> client.watch(prefix), Watch::close);
+        return tasks.call(() -> client.watch(prefix), Watch::close);
     }
 
     /** See {@link HoldfastClient#watch(String, long)}. */
     public CompletableFuture<Watch<Revision>> watch(String prefix, long fromRevision) {
-        return tasks.submit(() -> client.watch(prefix, fromRevision), Watch::close);
+        return tasks.call(() -> client.watch(prefix, fromRevision), Watch::close);
     }
 
     /** See {@link HoldfastClient#follow}. */
     public CompletableFuture<Settings> follow(String prefix) {
-        return tasks.submit(() -> client.follow(prefix), Settings::close);
+        return tasks.call(() -> client.follow(prefix), Settings::close);
     }
 
     /** See {@link HoldfastClient#lock(String)}. */
@@ -130,12 +138,12 @@ public final class AsyncClient {
 
     /** See {@link HoldfastClient#leader}. */
     public CompletableFuture<Optional<Leader>> leader(String name) {
-        return tasks.enqueue(() -> client.leader(name));
+        return enqueue(timed -> timed.leader(name));
     }
 
     /** See {@link HoldfastClient#observe}. */
     public CompletableFuture<Watch<Optional<Leader>>> observe(String name) {
-        return tasks.submit(() -> client.observe(name), Watch::close);
+        return tasks.call(() -> client.observe(name), Watch::close);
     }
 
     /** See {@link HoldfastClient#register(String, Instance)}. */
@@ -152,7 +160,13 @@ public final class AsyncClient {
 
     /** See {@link HoldfastClient#resolver}. */
     public CompletableFuture<Resolver> resolver(String service) {
-        return tasks.submit(() -> client.resolver(service), Resolver::close);
+        return tasks.call(() -> client.resolver(service), Resolver::close);
+    }
+
+    /** Starts the timeout before the call waits in the queue. */
+    private <T> CompletableFuture<T> enqueue(QueuedCall<T> call) {
+        Deadline deadline = core.deadline();
+        return tasks.enqueue(() -> call.run(new HoldfastClient(core, () -> deadline)));
     }
 
     private static void abandon(Lock lock) {

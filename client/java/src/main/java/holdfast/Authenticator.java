@@ -1,6 +1,7 @@
 package holdfast;
 
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 
 /** Supplies the token for each attempt. Concurrent calls share one login, which runs on its own thread. */
 final class Authenticator {
@@ -14,7 +15,10 @@ final class Authenticator {
     private final Core core;
     private final String user;
     private final Secret secret;
-    private CompletableFuture<Login> login; // guarded by this
+    private final Monitor monitor = new Monitor();
+
+    // Guarded by the monitor.
+    private CompletableFuture<Login> login;
 
     Authenticator(Core core, Config config) {
         this.core = core;
@@ -29,7 +33,7 @@ final class Authenticator {
         }
         CompletableFuture<Login> pending = currentLogin();
         if (!Tasks.completes(pending, deadline)) {
-            throw Failure.temporary("no member has responded to the login");
+            throw Failure.temporary("cannot log in: " + core.outage().describe());
         }
         Login outcome = Tasks.join(pending);
         if (outcome.failure() != null) {
@@ -39,25 +43,36 @@ final class Authenticator {
     }
 
     /** Returns whether an attempt that was sent with the token may succeed with fresh credentials. */
-    synchronized boolean recover(Failure failure, String token) {
-        if (!failure.is("invalid_token", "not_logged_in")
-                && !(failure.is("permission_denied") && token.isEmpty())) {
-            return false;
+    boolean recover(Failure failure, String token) {
+        monitor.enter();
+        try (monitor) {
+            if (!failure.is("invalid_token", "not_logged_in")
+                    && !(failure.is("permission_denied") && token.isEmpty())) {
+                return false;
+            }
+            if (user.isEmpty()) {
+                return !secret.reload().equals(token);
+            }
+            if (needsLogin(last -> last.token().equals(token))) {
+                login = null;
+            }
+            return true;
         }
-        if (user.isEmpty()) {
-            return !secret.reload().equals(token);
-        }
-        if (login != null && login.isDone() && Tasks.join(login).token().equals(token)) {
-            login = null;
-        }
-        return true;
     }
 
-    private synchronized CompletableFuture<Login> currentLogin() {
-        if (login == null || login.isDone() && isOutdated(Tasks.join(login))) {
-            login = core.tasks().submit(this::logIn);
+    private CompletableFuture<Login> currentLogin() {
+        monitor.enter();
+        try (monitor) {
+            if (needsLogin(this::isOutdated)) {
+                login = core.tasks().submit(this::logIn);
+            }
+            return login;
         }
-        return login;
+    }
+
+    private boolean needsLogin(Predicate<Login> isUnusable) {
+        return login == null
+                || login.isDone() && (login.isCompletedExceptionally() || isUnusable.test(login.join()));
     }
 
     private boolean isOutdated(Login last) {
@@ -69,7 +84,8 @@ final class Authenticator {
         String password = secret.reload();
         try {
             Json request = Json.object().put("user", user).put("password", password);
-            String token = new Call(core, Call.Kind.LOGIN, "auth/logIn", request).run().text("token");
+            Json response = new Call(core, Call.Kind.LOGIN, "auth/logIn", request).run(core.deadline());
+            String token = Secret.of(true, response.text("token"), null).value(); // must fit in a header
             return new Login(password, token, null, Deadline.never());
         } catch (RejectedException e) {
             if (e.is("auth_off", "not_enabled")) {

@@ -27,6 +27,8 @@ final class Call {
     private boolean isAmbiguous;
     private String token = "";
     private int logins;
+    private volatile Failure cause;
+    private volatile boolean isAbandoned;
 
     Call(Core core, Kind kind, String method, Json body) {
         this.core = core;
@@ -40,31 +42,40 @@ final class Call {
         return isAmbiguous;
     }
 
-    Json run() throws InterruptedException {
-        return run(core.timeoutMillis());
+    /** Lets the current attempt finish, and prevents further attempts. Any thread can call this method. */
+    void abandon() {
+        isAbandoned = true;
     }
 
-    Json run(long timeoutMillis) throws InterruptedException {
+    RejectedException unavailable(Deadline deadline) {
+        return deadline.unavailable(cause == null ? core.outage().describe() : cause.getMessage());
+    }
+
+    Json run(Deadline deadline) throws InterruptedException {
         core.prepare();
-        Deadline deadline = Deadline.in(timeoutMillis);
         var backoff = new Backoff();
         try {
-            while (true) {
+            while (hasTime(deadline) && !isAbandoned) {
                 try {
                     return attempt(deadline);
                 } catch (Failure failure) {
+                    cause = failure.orMoreSpecific(cause);
                     recover(failure);
                     backoff.pause(deadline);
-                    if (deadline.remainingMillis() <= (isAmbiguous ? 0 : MIN_REMAINING_MILLIS)) {
-                        throw isAmbiguous ? unknown(failure) : new RejectedException("unavailable",
-                                "no member responded within " + timeoutMillis + " ms: "
-                                        + failure.getMessage());
-                    }
+                } catch (RuntimeException e) {
+                    throw isAmbiguous ? unknown(e) : e;
                 }
             }
+            throw isAmbiguous ? unknown(cause) : unavailable(deadline);
         } finally {
             closeSlot();
         }
+    }
+
+    /** A late attempt would probably turn a certain failure into an unknown outcome. */
+    private boolean hasTime(Deadline deadline) {
+        long needed = isAmbiguous ? 0 : Math.min(MIN_REMAINING_MILLIS, deadline.totalMillis() / 2);
+        return deadline.remainingMillis() > needed;
     }
 
     private Json attempt(Deadline deadline) throws Failure, InterruptedException {
@@ -73,14 +84,19 @@ final class Call {
             lacksSession = slot == null;
         }
         token = kind == Kind.LOGIN ? "" : core.authenticator().token(deadline);
+        Route route = core.members().current(deadline);
+        if (!hasTime(deadline)) {
+            throw Failure.unreachable("no time was left to send the request");
+        }
         Json request = slot == null ? body : body.copy().put("call", slot.stamp());
-        Deadline limit = lacksSession || !core.members().hasSeveral() ? deadline
+        Deadline limit = lacksSession ? deadline
                 : deadline.atMost(Math.max(deadline.remainingMillis() / 2, MIN_ATTEMPT_MILLIS));
-        String address = core.members().current();
         try {
-            return core.transport().post(address, method, request, token, limit);
+            Json response = core.transport().post(route, method, request, token, limit);
+            core.outage().succeeded(); // Every call of this SDK needs a leader.
+            return response;
         } catch (Failure failure) {
-            core.members().report(address, failure);
+            core.members().report(route, failure);
             throw failure;
         }
     }
@@ -110,7 +126,7 @@ final class Call {
         } else if (!isAmbiguous) {
             throw failure.toRejection();
         } else if (!failure.is("disk_full", "limit_exceeded")) { // Another member may have accepted it.
-            throw failure.settlesEarlierAttempts() ? failure.toRejection() : unknown(failure);
+            throw failure.isFromStateMachine() ? failure.toRejection() : unknown(failure);
         }
     }
 
@@ -121,7 +137,7 @@ final class Call {
         }
     }
 
-    private UnknownOutcomeException unknown(Failure last) {
+    private UnknownOutcomeException unknown(Exception last) {
         return new UnknownOutcomeException(method + " may have taken effect: " + last.getMessage());
     }
 }

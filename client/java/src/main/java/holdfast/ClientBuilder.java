@@ -1,7 +1,6 @@
 package holdfast;
 
 import java.net.ProxySelector;
-import java.net.http.HttpClient;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
@@ -149,13 +148,13 @@ public final class ClientBuilder {
      */
     public HoldfastClient build() {
         List<String> members = endpoints.isEmpty() ? defaultEndpoints() : endpoints;
-        List<String> addresses = members.stream().map(ClientBuilder::address).toList();
+        List<Endpoint> parsed = members.stream().map(ClientBuilder::parse).toList();
         Tls tls = buildTls(members.stream().anyMatch(member -> member.matches("(?is)\\W*https:.*")));
         boolean hasToken = token != null || tokenFile != null;
         String name = user != null || hasToken ? Objects.requireNonNullElse(user, "") : variable("USER");
         Secret secret = secret(name, hasToken);
-        return new HoldfastClient(new Core(new Config(addresses, timeout(), discovery && proxy == null,
-                proxy == null ? HttpClient.Builder.NO_PROXY : proxy, tls, name, secret)));
+        return new HoldfastClient(new Core(
+                new Config(parsed, timeout(), discovery && proxy == null, proxy, tls, name, secret)));
     }
 
     private String variable(String name) {
@@ -180,10 +179,10 @@ public final class ClientBuilder {
         return listed.isEmpty() ? List.of("127.0.0.1:2379") : listed;
     }
 
-    private static String address(String endpoint) {
+    private static Endpoint parse(String endpoint) {
         // The second message would repeat a password.
         Arguments.require(!endpoint.contains("@"), "an endpoint contains a user; call user() instead");
-        return Members.address(Literals.trim(endpoint)).orElseThrow(() -> new IllegalArgumentException(
+        return Endpoint.parse(Literals.trim(endpoint)).orElseThrow(() -> new IllegalArgumentException(
                 "endpoint \"" + endpoint + "\" is not HOST:PORT, such as 127.0.0.1:2379 or [::1]:2379, "
                 + "with a port from 1 to 65535 and a host name without underscores"));
     }
@@ -230,7 +229,7 @@ public final class ClientBuilder {
             mode = hasHttps || hasOptions ? Tls.Mode.REQUIRED : Tls.Mode.OFF;
         }
         if (mode == Tls.Mode.OFF) {
-            return Tls.withoutVerification(mode);
+            return Tls.off();
         }
         Arguments.require(files.isEmpty() || !isAutomatic && sslContext == null,
                 "%s cannot be combined with certificate files; use one or the other",

@@ -3,7 +3,7 @@ package holdfast;
 import java.net.ProxySelector;
 import java.util.List;
 
-/** The validated options of a client. The user is empty if the secret is a token. */
-record Config(List<String> addresses, long timeoutMillis, boolean discovers, ProxySelector proxy, Tls tls,
+/** The validated options of a client. The proxy can be null. The user is empty if the secret is a token. */
+record Config(List<Endpoint> endpoints, long timeoutMillis, boolean discovers, ProxySelector proxy, Tls tls,
         String user, Secret secret) {
 }

@@ -21,14 +21,18 @@ final class Core {
     private static final long MIN_CLEANUP_MILLIS = 1000;
 
     private final Config config;
-    private final Tasks tasks = new Tasks("holdfast-worker");
+    private final Threads threads = new Threads();
+    private final Tasks tasks = new Tasks(threads.newPool("holdfast-worker"));
+    private final Threads.Pool callbacks = threads.newPool("holdfast-callback");
+    private final Outage outage = new Outage(tasks);
     private final Members members;
     private final Transport transport;
     private final Authenticator authenticator;
     private final Leases leases;
     private final Session session = new Session(this);
+    private final Monitor monitor = new Monitor();
 
-    // Guarded by this.
+    // Guarded by the monitor.
     private final Set<Runnable> closeActions = new HashSet<>();
     private final Set<CompletableFuture<?>> jobs = new HashSet<>();
     /** The results of the cancellable calls whose threads are still running. */
@@ -41,14 +45,23 @@ final class Core {
 
     Core(Config config) {
         this.config = config;
-        members = new Members(config.addresses());
-        transport = new Transport(config, tasks);
+        members = new Members(config, tasks, outage);
+        transport = new Transport(config.tls(), Route.Pool.CALLS);
         authenticator = new Authenticator(this, config);
-        leases = new Leases(this, config);
+        leases = new Leases(this, config, threads.newPool("holdfast-renewal"));
     }
 
-    long timeoutMillis() {
-        return config.timeoutMillis();
+    /** Returns the deadline of a call that starts now. */
+    Deadline deadline() {
+        return Deadline.in(config.timeoutMillis());
+    }
+
+    Outage outage() {
+        return outage;
+    }
+
+    Threads.Pool callbacks() {
+        return callbacks;
     }
 
     Tasks tasks() {
@@ -76,19 +89,22 @@ final class Core {
     }
 
     /** Starts member discovery at the first request. */
-    synchronized void prepare() {
-        if (discovery == null && config.discovers() && !isClosing) {
-            discovery = tasks.start(() -> new EventStream(this, DISCOVERY_HEARTBEAT_MILLIS, false)
-                    .watch("cluster", Json::object, (event, data) -> {
-                        members.discovered(data.texts("endpoints"));
-                        return false;
-                    }));
-        }
+    void prepare() {
+        monitor.update(() -> {
+            if (discovery == null && config.discovers() && !isClosing) {
+                discovery = tasks.start(() -> new EventStream(this, DISCOVERY_HEARTBEAT_MILLIS, false)
+                        .watch("cluster", Json::object, (event, data) -> {
+                            members.discovered(data.texts("endpoints"));
+                            return false;
+                        }));
+            }
+        });
     }
 
     /** Runs a call of the application on its own thread. */
     <T> T call(Tasks.Job<T> job) throws InterruptedException {
-        synchronized (this) {
+        monitor.enter();
+        try (monitor) {
             requireOpen();
             runningCalls++;
         }
@@ -97,7 +113,7 @@ final class Core {
 
     /** Like {@link #call}, but also works while held locks keep a closed client running. */
     <T> T callUnderLock(Tasks.Job<T> job) throws InterruptedException {
-        enter();
+        monitor.update(() -> runningCalls++);
         return leaveAfter(job);
     }
 
@@ -105,36 +121,43 @@ final class Core {
      * Runs a call that may wait indefinitely, so closing the client ends it. Closing also waits until a
      * result that the application never received is discarded.
      */
-    synchronized <T> CompletableFuture<T> cancellable(Tasks.Job<T> job, Consumer<? super T> discard) {
-        if (isClosing) {
-            return CompletableFuture.failedFuture(new ClientClosedException("client"));
+    <T> CompletableFuture<T> cancellable(Tasks.Job<T> job, Consumer<? super T> discard) {
+        monitor.enter();
+        try (monitor) {
+            if (isClosing) {
+                return CompletableFuture.failedFuture(new ClientClosedException("client"));
+            }
+            var result = new CompletableFuture<T>();
+            Runnable cancel = () -> tasks.execute(() -> {
+                result.completeExceptionally(new ClientClosedException("client"));
+                // The call may have succeeded instead, and a dependent stage may block its thread.
+                monitor.update(() -> { });
+            });
+            requests.add(result);
+            closeActions.add(cancel);
+            tasks.call(result, job, discard, () -> {
+                forget(cancel);
+                finished(requests, result);
+            });
+            return result;
         }
-        var result = new CompletableFuture<T>();
-        Runnable cancel = () -> tasks.execute(() -> {
-            result.completeExceptionally(new ClientClosedException("client"));
-            wake(); // The call may have succeeded instead, and a dependent stage may block its thread.
-        });
-        requests.add(result);
-        closeActions.add(cancel);
-        tasks.submit(result, job, discard, () -> {
-            forget(cancel);
-            finished(requests, result);
-        });
-        return result;
     }
 
     /** Runs a job of the SDK. The shutdown waits for the job for one timeout, and then cancels it. */
-    synchronized <T> CompletableFuture<T> background(Tasks.Job<T> job) {
-        CompletableFuture<T> result = tasks.submit(job);
-        jobs.add(result);
-        result.whenComplete((value, error) -> finished(jobs, result));
-        return result;
+    <T> CompletableFuture<T> background(Tasks.Job<T> job) {
+        monitor.enter();
+        try (monitor) {
+            CompletableFuture<T> result = tasks.submit(job);
+            jobs.add(result);
+            result.whenComplete((value, error) -> finished(jobs, result));
+            return result;
+        }
     }
 
     /** Runs a callback of the application once a signal completes. */
     void callBack(CompletableFuture<?> signal, Runnable callback) {
         Objects.requireNonNull(callback, "callback");
-        signal.thenRunAsync(() -> runCallback(callback), tasks);
+        signal.thenRunAsync(() -> runCallback(callback), callbacks);
     }
 
     static void runCallback(Runnable callback) {
@@ -146,30 +169,35 @@ final class Core {
     }
 
     /** Registers an action that must not block. Fails if the client is already closed. */
-    synchronized void onClose(Runnable action) {
-        requireOpen();
-        closeActions.add(action);
+    void onClose(Runnable action) {
+        monitor.update(() -> {
+            requireOpen();
+            closeActions.add(action);
+        });
     }
 
-    synchronized void forget(Runnable action) {
-        closeActions.remove(action);
+    void forget(Runnable action) {
+        monitor.update(() -> closeActions.remove(action));
     }
 
-    synchronized void addLock(Runnable signal) {
-        onClose(signal);
-        users++;
+    void addLock(Runnable signal) {
+        monitor.update(() -> {
+            onClose(signal);
+            users++;
+        });
     }
 
     void removeLock(Runnable signal) {
         forget(signal);
         if (removeUser()) {
-            Tasks.join(tasks.start(() -> shutDown(Deadline.in(timeoutMillis()))));
+            tasks.finish(() -> shutDown(deadline()));
         }
     }
 
     void close() {
         List<Runnable> actions;
-        synchronized (this) {
+        monitor.enter();
+        try (monitor) {
             if (isClosing) {
                 return;
             }
@@ -177,18 +205,18 @@ final class Core {
             actions = List.copyOf(closeActions);
         }
         actions.forEach(Runnable::run);
-        Tasks.join(tasks.start(() -> {
-            Deadline deadline = Deadline.in(timeoutMillis());
+        tasks.finish(() -> {
+            Deadline deadline = deadline();
             awaitIdle(deadline);
             if (removeUser()) {
                 shutDown(deadline);
             }
-        }));
+        });
     }
 
     /** Returns whether the caller was the last user, which must shut the client down. */
-    private synchronized boolean removeUser() {
-        return --users == 0;
+    private boolean removeUser() {
+        return monitor.get(() -> --users == 0);
     }
 
     private void shutDown(Deadline deadline) throws InterruptedException {
@@ -196,19 +224,23 @@ final class Core {
         session.close();
         awaitIdle(Deadline.in(Math.max(deadline.remainingMillis(), MIN_CLEANUP_MILLIS)));
         List<CompletableFuture<?>> unfinished;
-        synchronized (this) {
+        monitor.enter();
+        try (monitor) {
             unfinished = new ArrayList<>(jobs);
             Optional.ofNullable(discovery).ifPresent(unfinished::add);
         }
         unfinished.forEach(job -> job.completeExceptionally(new ClientClosedException("client")));
         leases.close();
-        transport.close();
-        tasks.retire();
+        members.close();
+        threads.retire();
     }
 
-    private synchronized void awaitIdle(Deadline deadline) throws InterruptedException {
-        while (!isIdle() && !deadline.hasPassed()) {
-            deadline.waitOn(this);
+    private void awaitIdle(Deadline deadline) throws InterruptedException {
+        monitor.enter();
+        try (monitor) {
+            while (!isIdle() && !deadline.hasPassed()) {
+                monitor.await(deadline);
+            }
         }
     }
 
@@ -228,25 +260,11 @@ final class Core {
         try {
             return job.run();
         } finally {
-            leave();
+            monitor.update(() -> runningCalls--);
         }
     }
 
-    private synchronized void enter() {
-        runningCalls++;
-    }
-
-    private synchronized void leave() {
-        runningCalls--;
-        notifyAll();
-    }
-
-    private synchronized void finished(Set<CompletableFuture<?>> running, CompletableFuture<?> result) {
-        running.remove(result);
-        notifyAll();
-    }
-
-    private synchronized void wake() {
-        notifyAll();
+    private void finished(Set<CompletableFuture<?>> running, CompletableFuture<?> result) {
+        monitor.update(() -> running.remove(result));
     }
 }

@@ -2,13 +2,13 @@ package holdfast;
 
 import java.util.concurrent.TimeUnit;
 
-/** A time limit on the monotonic clock. */
-record Deadline(long nanos) {
+/** A time limit on the monotonic clock, and its original length. */
+record Deadline(long nanos, long totalMillis) {
     /** A century, which keeps differences of nanoseconds from overflowing. */
     static final long MAX_MILLIS = TimeUnit.DAYS.toMillis(36_500);
 
     static Deadline in(long millis) {
-        return new Deadline(System.nanoTime() + Math.min(millis, MAX_MILLIS) * 1_000_000);
+        return new Deadline(System.nanoTime() + Math.min(millis, MAX_MILLIS) * 1_000_000, millis);
     }
 
     static Deadline never() {
@@ -28,12 +28,12 @@ record Deadline(long nanos) {
         return remainingMillis() <= millis ? this : in(millis);
     }
 
-    /** Waits on a monitor that the caller holds. Returns false if the deadline had already passed. */
-    boolean waitOn(Object monitor) throws InterruptedException {
-        long millis = remainingMillis();
-        if (millis > 0) {
-            monitor.wait(millis);
-        }
-        return millis > 0;
+    Deadline halfway() {
+        return in(remainingMillis() / 2);
+    }
+
+    RejectedException unavailable(String cause) {
+        return new RejectedException("unavailable",
+                "no member responded within " + totalMillis + " ms: " + cause);
     }
 }

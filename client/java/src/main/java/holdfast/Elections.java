@@ -13,10 +13,10 @@ final class Elections {
     private Elections() {
     }
 
-    static Optional<Leader> leader(Core core, String name) throws InterruptedException {
+    static Optional<Leader> leader(Core core, String name, Deadline deadline) throws InterruptedException {
         // Holders precede waiters, so the first page suffices.
         Json request = Json.object().put("lock", name).put("page", Json.object().put("limit", 1));
-        return leaderAmong(holders(new Call(core, Call.Kind.READ, "locks/show", request).run()));
+        return leaderAmong(holders(new Call(core, Call.Kind.READ, "locks/show", request).run(deadline)));
     }
 
     static Watch<Optional<Leader>> observe(Core core, String name) throws InterruptedException {

@@ -4,16 +4,19 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
 import java.lang.System.Logger.Level;
+import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Supplier;
 
-/** Reads server-sent events, and reopens the stream on another member when it breaks or becomes stale. */
+/** Reads server-sent events, and reopens the stream on a new connection when it breaks or becomes stale. */
 final class EventStream {
     /** Three silent intervals break a stream, which leaves time to resume on another member within 3 s. */
     static final long HEARTBEAT_MILLIS = 500;
     private static final long STABLE_MILLIS = 1000;
+    private static final long LEADER_WAIT_MILLIS = 1000;
     private static final long DRAIN_MILLIS = 20;
     private static final int MAX_LOGINS = 2;
 
@@ -28,10 +31,15 @@ final class EventStream {
     private final boolean authenticates;
 
     private volatile Timestamp confirmed = Timestamp.now();
-    private volatile String lastFailure = "the request is still pending";
+    private volatile Failure cause;
+    private volatile boolean isLive;
 
     // Owned by the reading thread.
+    private Route route;
     private boolean isEstablished;
+    private boolean isAmbiguous;
+    /** Whether a member has reported leaderLost since the last confirmation. */
+    private boolean missesLeader;
     private String token = "";
 
     EventStream(Core core, long heartbeatMillis, boolean authenticates) {
@@ -49,9 +57,23 @@ final class EventStream {
         return Duration.ofMillis(confirmed.elapsedMillis());
     }
 
-    RejectedException unavailable() {
-        return new RejectedException("unavailable",
-                "no member responded within " + core.timeoutMillis() + " ms: " + lastFailure);
+    /** Returns whether the stream is open, and its member has not reported the loss of the leader. */
+    boolean isLive() {
+        return isLive;
+    }
+
+    /** Returns whether a member has opened the watch or queued the lock request. */
+    boolean isEstablished() {
+        return isEstablished;
+    }
+
+    /** Returns whether an attempt may have taken effect without its last event. */
+    boolean isAmbiguous() {
+        return isAmbiguous;
+    }
+
+    String describeFailure() {
+        return cause == null ? core.outage().describe() : cause.getMessage();
     }
 
     /** Runs one watch until the handler ends it or a member rejects it. Each attempt calls the supplier. */
@@ -74,7 +96,8 @@ final class EventStream {
                 attempt(method, request.get().put("heartbeatMs", heartbeatMillis), handler, deadline);
                 return true;
             } catch (Failure failure) {
-                lastFailure = failure.getMessage();
+                cause = failure.orMoreSpecific(cause);
+                isAmbiguous |= failure.kind() == Failure.Kind.AMBIGUOUS;
                 if (stable.hasPassed()) {
                     backoff.reset();
                     logins = 0;
@@ -94,19 +117,23 @@ final class EventStream {
 
     private void attempt(String method, Json request, Handler handler, Deadline deadline)
             throws Failure, InterruptedException {
-        String address = core.members().current();
+        route = core.members().current(deadline);
         Deadline opening = deadline.atMost(3 * heartbeatMillis);
         Failure failure;
-        try (Response response = core.transport().open(address, method, request, token, opening)) {
+        try (Response response = core.transport().open(route, method, request, token, opening)) {
             readEvents(response, handler, deadline);
-            drain(response);
+            if (request.has("acquire")) { // A watch has no end.
+                drain(response);
+            }
             return;
         } catch (IOException e) {
-            failure = Failure.ambiguous(Transport.describe(address, e));
+            failure = Failure.ambiguous(Transport.describe(route, e));
         } catch (Failure e) {
             failure = e;
+        } finally {
+            isLive = false;
         }
-        core.members().report(address, failure);
+        core.members().report(route, failure);
         throw failure;
     }
 
@@ -115,24 +142,47 @@ final class EventStream {
         // The first events confirm nothing, because leaderLost may be about to follow them.
         Deadline probation = Deadline.in(heartbeatMillis / 2);
         boolean isWatching = false;
-        boolean hasLeader = true;
+        Deadline limit = deadline;
+        isLive = true;
         while (true) {
-            Event event = nextEvent(response, deadline);
+            Event event;
+            try {
+                event = nextEvent(response, limit);
+            } catch (SocketTimeoutException e) {
+                throw isLive ? e : new IOException("the member has no leader");
+            }
             switch (event.name()) {
                 case "ended" -> throw Failure.of(event.data().get("error"), 0);
-                case "leaderLost", "leaderFound" -> hasLeader = event.name().equals("leaderFound");
+                case "leaderLost" -> limit = deadline.atMost(loseLeader());
+                case "leaderFound" -> {
+                    isLive = true;
+                    limit = deadline;
+                }
                 case "watching", "queued" -> isWatching = true;
+                case "granted" -> core.outage().succeeded();
                 default -> { }
             }
             isEstablished |= isWatching;
             if (handler.handle(event.name(), event.data())) {
                 return;
-            } else if (!hasLeader && core.members().hasSeveral()) {
-                throw new IOException("the member has no leader");
-            } else if (isWatching && hasLeader && probation.hasPassed() && !event.data().flag("more")) {
+            } else if (isWatching && isLive && probation.hasPassed() && !event.data().flag("more")) {
                 confirm();
+                missesLeader = false;
+                if (!event.name().equals("cluster")) { // A member reports its own view without a leader.
+                    core.outage().succeeded();
+                }
+                // The connection has outlived any earlier failure of its address, so its own failure counts.
+                route = core.members().latest(route);
             }
         }
+    }
+
+    /** Returns how long to wait for leaderFound. The stream leaves the first such member immediately. */
+    private long loseLeader() {
+        boolean waits = missesLeader;
+        missesLeader = true;
+        isLive = false;
+        return waits ? ThreadLocalRandom.current().nextLong(LEADER_WAIT_MILLIS / 2, LEADER_WAIT_MILLIS) : 0;
     }
 
     private record Event(String name, Json data) {

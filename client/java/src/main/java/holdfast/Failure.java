@@ -8,28 +8,34 @@ final class Failure extends Exception {
     private static final long serialVersionUID = 1;
     private static final Set<String> BUSY = Set.of("overloaded", "not_committed", "session_window_full");
     private static final Set<String> DOWN = Set.of("unavailable", "not_leader", "stopping");
+    private static final Set<String> STATE_MACHINE = Set.of("key_not_found", "revision_mismatch",
+            "lease_not_found", "lock_held", "lease_exists", "not_holder", "wait_timed_out", "cancelled",
+            "service_not_found", "instance_not_found", "compacted", "future_revision");
+    private static final String UNREACHABLE = "unreachable";
 
     enum Kind { TEMPORARY, AMBIGUOUS, REJECTED }
 
     private final Kind kind;
     private final String code;
     private final String reason;
-    private final int status;
 
-    private Failure(Kind kind, String code, String message, String reason, int status) {
+    private Failure(Kind kind, String code, String message, String reason) {
         super(message, null, false, false);
         this.kind = kind;
         this.code = code;
         this.reason = reason;
-        this.status = status;
     }
 
     static Failure temporary(String message) {
-        return new Failure(Kind.TEMPORARY, "unavailable", message, "", 0);
+        return new Failure(Kind.TEMPORARY, "unavailable", message, "");
+    }
+
+    static Failure unreachable(String message) {
+        return new Failure(Kind.TEMPORARY, "unavailable", message, UNREACHABLE);
     }
 
     static Failure ambiguous(String message) {
-        return new Failure(Kind.AMBIGUOUS, "unknown", message, "", 0);
+        return new Failure(Kind.AMBIGUOUS, "unknown", message, "");
     }
 
     /** Classifies a member's error. The status is 0 for an error in an event. */
@@ -41,7 +47,7 @@ final class Failure extends Exception {
         } else if (code.isEmpty() || code.equals("unknown") || status > 501 && !code.equals("disk_full")) {
             kind = Kind.AMBIGUOUS;
         }
-        return new Failure(kind, code, error.text("message"), error.text("reason"), status);
+        return new Failure(kind, code, error.text("message"), error.text("reason"));
     }
 
     /** Converts the failure of a step that precedes an attempt, such as a login. */
@@ -70,9 +76,18 @@ final class Failure extends Exception {
         return kind != Kind.REJECTED && !BUSY.contains(code);
     }
 
-    /** Returns whether this rejection is also the outcome of the earlier attempts of the same write. */
-    boolean settlesEarlierAttempts() {
-        return status != 500 && !isAboutCredentials() && !is("permission_denied", "not_enabled");
+    /** Only such a rejection is also the outcome of the earlier attempts of the same write. */
+    boolean isFromStateMachine() {
+        return kind == Kind.REJECTED && STATE_MACHINE.contains(code);
+    }
+
+    /**
+     * Chooses the failure to report. An unreachable address, such as ::1 for localhost, must not hide the
+     * error from another address. The earlier failure can be null.
+     */
+    Failure orMoreSpecific(Failure earlier) {
+        boolean hides = earlier != null && reason.equals(UNREACHABLE) && !earlier.reason.equals(UNREACHABLE);
+        return hides ? earlier : this;
     }
 
     RejectedException toRejection() {

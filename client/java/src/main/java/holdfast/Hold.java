@@ -1,5 +1,6 @@
 package holdfast;
 
+import java.lang.System.Logger.Level;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 
@@ -14,6 +15,7 @@ final class Hold {
     private final Lease lease;
     private final CompletableFuture<Void> stopSignal = new CompletableFuture<>();
     private final Runnable signalStop = () -> stopSignal.complete(null);
+    private final AtomicBoolean isLossLogged = new AtomicBoolean();
     private final AtomicBoolean isReleasing = new AtomicBoolean();
     private final CompletableFuture<Void> released = new CompletableFuture<>();
 
@@ -26,17 +28,30 @@ final class Hold {
 
     /** Removes a claim. A revocation alone would start the lock delay and keep the minimum hold time. */
     static void cancel(Core core, String name, Lease lease) {
+        lease.endHold();
         Json claim = Json.object().put("lock", name).put("lease", lease.id()).put("attempt", ATTEMPT);
         core.leases().dispose(lease, new Call(core, Call.Kind.IDEMPOTENT, "locks/cancel", claim));
     }
 
     /** Returns false if the lease does not become safe, because a grant can arrive long after it was made. */
     boolean start(Deadline deadline) throws InterruptedException {
-        if (!lease.hold(signalStop, deadline)) {
+        if (!lease.hold(this::signalLoss, deadline)) {
             return false;
         }
         core.addLock(signalStop);
         return true;
+    }
+
+    /** Logs on another thread, because a blocked log handler must not delay renewals. */
+    private void signalLoss() {
+        signalStop.run();
+        core.tasks().execute(this::logLoss);
+    }
+
+    private void logLoss() {
+        if (!isLossLogged.getAndSet(true)) {
+            Core.LOG.log(Level.WARNING, "lost the lock \"" + name + "\": " + lease.endCause());
+        }
     }
 
     String name() {
@@ -90,21 +105,22 @@ final class Hold {
         core.removeLock(signalStop);
     }
 
-    /** Starts the release, which cancelling the result does not stop. Only the first result can fail. */
-    CompletableFuture<Void> release() {
+    /** Only the first release can fail. Later releases wait for the first. */
+    void release() {
         if (isReleasing.getAndSet(true)) {
-            return released.copy();
+            released.join();
+        } else {
+            core.tasks().finish(endWork());
         }
-        boolean wasSafe = lease.endHold();
+    }
+
+    /** Starts the release, which cancelling the result does not stop. */
+    CompletableFuture<Void> releaseAsync() {
+        if (isReleasing.getAndSet(true)) {
+            return released.isDone() ? released.copy() : released.thenRunAsync(() -> { }, core.tasks());
+        }
         var result = new CompletableFuture<Void>();
-        core.tasks().start(() -> {
-            try {
-                sendRelease(wasSafe);
-            } finally {
-                core.removeLock(signalStop);
-            }
-        }).whenCompleteAsync((none, error) -> {
-            released.complete(null);
+        core.tasks().start(endWork()).whenCompleteAsync((none, error) -> {
             if (error == null) {
                 result.complete(null);
             } else {
@@ -114,14 +130,31 @@ final class Hold {
         return result;
     }
 
-    private void sendRelease(boolean wasSafe) throws InterruptedException {
+    /** Returns the job that releases the lock. */
+    private Tasks.Action endWork() {
+        boolean wasSafe = lease.endHold();
+        Deadline deadline = core.deadline();
+        return () -> {
+            try {
+                sendRelease(wasSafe, deadline);
+            } catch (LockLostException e) {
+                logLoss();
+                throw e;
+            } finally {
+                core.removeLock(signalStop);
+                released.complete(null);
+            }
+        };
+    }
+
+    private void sendRelease(boolean wasSafe, Deadline deadline) throws InterruptedException {
         var call = new Call(core, Call.Kind.IDEMPOTENT, "locks/release", identity());
         boolean isSettled = !wasSafe;
         try {
             if (!wasSafe) {
                 throw lose();
             }
-            core.leases().inTurn(Deadline.in(lease.ttlMillis()), call::run);
+            core.leases().inTurn(deadline.halfway(), () -> call.run(deadline));
             isSettled = true;
         } catch (RejectedException e) {
             isSettled = e.is("not_holder", "lease_not_found");

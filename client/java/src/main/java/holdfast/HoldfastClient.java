@@ -22,12 +22,17 @@ import java.util.function.Supplier;
  */
 public final class HoldfastClient implements AutoCloseable {
     private final Core core;
-    private final Keys keys;
+    private final Supplier<Deadline> deadlines;
     private final AsyncClient async;
 
     HoldfastClient(Core core) {
+        this(core, core::deadline);
+    }
+
+    /** Creates a view of the client whose calls use the supplied deadline. */
+    HoldfastClient(Core core, Supplier<Deadline> deadlines) {
         this.core = core;
-        keys = new Keys(core);
+        this.deadlines = deadlines;
         async = new AsyncClient(this, core);
     }
 
@@ -53,12 +58,12 @@ public final class HoldfastClient implements AutoCloseable {
 
     /** Reads a key. The result is empty if the key does not exist. */
     public Optional<Entry> get(String key) throws InterruptedException {
-        return core.call(() -> keys.read(Keys.key(key))).entries().stream().findFirst();
+        return core.call(() -> keys().read(Keys.key(key))).entries().stream().findFirst();
     }
 
     /** Reads all keys that start with a prefix, at one revision and in the order of their bytes. */
     public List<Entry> list(String prefix) throws InterruptedException {
-        return core.call(() -> keys.read(Keys.prefix(prefix))).entries();
+        return core.call(() -> keys().read(Keys.prefix(prefix))).entries();
     }
 
     /** Writes a key, and returns the revision of the write. */
@@ -68,7 +73,7 @@ public final class HoldfastClient implements AutoCloseable {
 
     /** Writes a key, and returns the revision of the write. */
     public long put(String key, byte[] value) throws InterruptedException {
-        return core.call(() -> keys.put(Keys.pair(key, value)));
+        return core.call(() -> keys().put(Keys.pair(key, value)));
     }
 
     /** Like {@link #compareAndSwap(String, byte[], long)}, with a text value. */
@@ -84,12 +89,12 @@ public final class HoldfastClient implements AutoCloseable {
      */
     public long compareAndSwap(String key, byte[] value, long expectedRevision) throws InterruptedException {
         long expected = Arguments.atLeast("the expected revision", expectedRevision, 0);
-        return core.call(() -> keys.put(Keys.pair(key, value).put("expected", expected)));
+        return core.call(() -> keys().put(Keys.pair(key, value).put("expected", expected)));
     }
 
     /** Deletes a key, and returns whether the key existed. */
     public boolean delete(String key) throws InterruptedException {
-        return core.call(() -> keys.delete(Json.object().put("range", Keys.key(key))));
+        return core.call(() -> keys().delete(Json.object().put("range", Keys.key(key))));
     }
 
     /**
@@ -99,12 +104,12 @@ public final class HoldfastClient implements AutoCloseable {
      */
     public void compareAndDelete(String key, long expectedRevision) throws InterruptedException {
         long expected = Arguments.atLeast("the expected revision", expectedRevision, 0);
-        core.call(() -> keys.delete(Json.object().put("range", Keys.key(key)).put("expected", expected)));
+        core.call(() -> keys().delete(Json.object().put("range", Keys.key(key)).put("expected", expected)));
     }
 
     /** Runs a transaction. A false condition is not an error, so check the result. */
     public Transaction.Result transact(Transaction transaction) throws InterruptedException {
-        Json outcome = core.call(() -> keys.transact(transaction));
+        Json outcome = core.call(() -> keys().transact(transaction));
         return Transaction.Result.from(outcome, outcome.number("revision"));
     }
 
@@ -144,7 +149,12 @@ public final class HoldfastClient implements AutoCloseable {
         return tryLock(name, LockOptions.defaults());
     }
 
-    /** Acquires a lock without waiting. The result is empty if the lock is busy. */
+    /**
+     * Acquires a lock if it is free, or if it becomes free within {@link LockOptions#maxWait}. Without that
+     * option, the call does not wait for a holder. The result is empty if the lock is busy.
+     *
+     * @throws RejectedException with {@code unavailable} if no member responds in time
+     */
     public Optional<Lock> tryLock(String name, LockOptions options) throws InterruptedException {
         return await(() -> async.tryLock(name, options));
     }
@@ -165,7 +175,8 @@ public final class HoldfastClient implements AutoCloseable {
 
     /** Returns the current leader of an election. */
     public Optional<Leader> leader(String name) throws InterruptedException {
-        return core.call(() -> Elections.leader(core, Arguments.name("the election name", name)));
+        Arguments.name("the election name", name);
+        return core.call(() -> Elections.leader(core, name, deadlines.get()));
     }
 
     /** Watches an election. The first event is the current leader, and brief states may be skipped. */
@@ -193,19 +204,19 @@ public final class HoldfastClient implements AutoCloseable {
      * Ends all waiting lock requests, watches and registrations, and waits for running calls. A held lock is
      * not released, because its work may still be running. Its {@link Lock#onLost} callbacks run, and the
      * client keeps renewing it until {@link Lock#close}.
-     *
-     * <p>All threads are daemons. On Java 17 to 20, the selector threads and idle connections of
-     * {@code HttpClient} end only at the next garbage collection.
      */
     @Override
     public void close() {
         core.close();
     }
 
+    private Keys keys() {
+        Deadline deadline = deadlines.get();
+        return new Keys(core, () -> deadline);
+    }
+
     private static <T> T await(Supplier<CompletableFuture<T>> call) throws InterruptedException {
-        if (Thread.interrupted()) {
-            throw new InterruptedException();
-        }
+        Tasks.checkInterruption();
         return Tasks.await(call.get());
     }
 }

@@ -3,6 +3,7 @@ package holdfast;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Supplier;
 
 /** The requests that read and write keys. */
 final class Keys {
@@ -11,9 +12,12 @@ final class Keys {
     }
 
     private final Core core;
+    private final Supplier<Deadline> deadline;
 
-    Keys(Core core) {
+    /** Calls the supplier for each request, including each page. */
+    Keys(Core core, Supplier<Deadline> deadline) {
         this.core = core;
+        this.deadline = deadline;
     }
 
     static Json key(String key) {
@@ -34,7 +38,7 @@ final class Keys {
         Json request = first;
         while (true) {
             try {
-                Json page = new Call(core, Call.Kind.READ, "config/get", request).run();
+                Json page = new Call(core, Call.Kind.READ, "config/get", request).run(deadline.get());
                 page.list("entries").forEach(entry -> entries.add(Entry.from(entry)));
                 if (!page.has("next")) {
                     return new Listing(List.copyOf(entries), page.number("revision"), page.number("epoch"));
@@ -63,6 +67,7 @@ final class Keys {
     }
 
     private Json write(String method, String field, Json value) throws InterruptedException {
-        return new Call(core, Call.Kind.WRITE, "config/" + method, Json.object().put(field, value)).run();
+        return new Call(core, Call.Kind.WRITE, "config/" + method, Json.object().put(field, value))
+                .run(deadline.get());
     }
 }

@@ -20,8 +20,9 @@ public final class Leadership extends Lock {
      */
     public void proclaim(String value) throws InterruptedException {
         Json request = hold().identity().put("value", Arguments.text("the value", value));
+        Core core = hold().core();
         try {
-            hold().use(new Call(hold().core(), Call.Kind.WRITE, "locks/proclaim", request)::run);
+            hold().use(() -> new Call(core, Call.Kind.WRITE, "locks/proclaim", request).run(core.deadline()));
         } catch (RejectedException e) {
             throw e.is("not_holder") ? hold().lose() : e;
         }
@@ -29,7 +30,7 @@ public final class Leadership extends Lock {
 
     /** The asynchronous variant of {@link #proclaim}. */
     public CompletableFuture<Void> proclaimAsync(String value) {
-        return hold().core().tasks().start(() -> proclaim(value));
+        return hold().core().tasks().call((Tasks.Action) () -> proclaim(value), unused -> { });
     }
 
     /**

@@ -1,6 +1,6 @@
 package holdfast;
 
-import java.util.Optional;
+import java.util.function.BooleanSupplier;
 
 /** What the client knows about one lease. The time of a renewal counts from when the request was sent. */
 final class Lease {
@@ -10,11 +10,12 @@ final class Lease {
 
     private final long id;
     private final long ttlMillis;
+    private final Monitor monitor = new Monitor();
 
-    // Guarded by this.
+    // Guarded by the monitor.
     private Renewal last;
     private String endCause;
-    /** Non-null while the lease holds a lock. It must not block, because it runs under this monitor. */
+    /** Non-null while the lease holds a lock. It must not block, because it runs under the monitor. */
     private Runnable onLoss;
 
     Lease(long id, long ttlMillis, Timestamp sent) {
@@ -31,75 +32,96 @@ final class Lease {
         return ttlMillis;
     }
 
-    synchronized long millisUntilRenewal() {
-        return ttlMillis / 3 - last.sent().elapsedMillis();
+    long millisUntilRenewal() {
+        return monitor.get(() -> ttlMillis / 3 - last.sent().elapsedMillis());
     }
 
     /** The margin of 10% covers the difference between the clock rates of the client and the leader. */
-    synchronized long safeMillis() {
-        return ttlMillis * 9 / 10 - last.sent().elapsedMillis();
+    long safeMillis() {
+        return monitor.get(() -> ttlMillis * 9 / 10 - last.sent().elapsedMillis());
     }
 
-    synchronized boolean isSafe() {
-        return safeMillis() > 0 && !hasEnded();
+    boolean isSafe() {
+        return monitor.get(() -> safeMillis() > 0 && !hasEnded());
     }
 
     /** Also ends a lock's lease whose safe time has passed, so a late renewal cannot revive the lock. */
-    synchronized boolean hasEnded() {
-        if (onLoss != null && safeMillis() <= 0) {
-            end("its lease was not renewed in time");
+    boolean hasEnded() {
+        monitor.enter();
+        try (monitor) {
+            if (onLoss != null && safeMillis() <= 0) {
+                end("its lease was not renewed in time");
+            }
+            return endCause != null;
         }
-        return endCause != null;
     }
 
-    synchronized String endCause() {
-        return endCause;
+    String endCause() {
+        return monitor.get(() -> endCause);
     }
 
-    synchronized void renewed(Renewal renewal) {
-        if (!hasEnded()) {
-            last = renewal;
-            notifyAll();
-        }
+    void renewed(Renewal renewal) {
+        monitor.update(() -> {
+            if (!hasEnded()) {
+                last = renewal;
+            }
+        });
     }
 
     /** Stops the renewals for good. */
-    synchronized void end(String cause) {
-        if (endCause == null) {
-            endCause = cause;
-            notifyAll();
-            if (onLoss != null) {
-                onLoss.run();
+    void end(String cause) {
+        monitor.update(() -> {
+            if (endCause == null) {
+                endCause = cause;
+                if (onLoss != null) {
+                    onLoss.run();
+                }
+            }
+        });
+    }
+
+    Renewal lastRenewal() {
+        return monitor.get(() -> last);
+    }
+
+    /** Waits for the next renewal, the end of the lease, or a condition that {@link #wake} announces. */
+    void awaitRenewal(BooleanSupplier orCondition) throws InterruptedException {
+        monitor.enter();
+        try (monitor) {
+            Renewal previous = last;
+            while (last == previous && endCause == null && !orCondition.getAsBoolean()) {
+                monitor.await();
             }
         }
     }
 
-    /** Waits for the next renewal. The result is empty if the lease has ended. */
-    synchronized Optional<Renewal> awaitRenewal() throws InterruptedException {
-        Renewal previous = last;
-        while (last == previous && endCause == null) {
-            wait();
-        }
-        return endCause == null ? Optional.of(last) : Optional.empty();
+    void wake() {
+        monitor.update(() -> { });
     }
 
     /** Waits until enough safe time remains to start work. Returns false if the lease or the time ends. */
-    synchronized boolean hold(Runnable lossAction, Deadline deadline) throws InterruptedException {
-        while (endCause == null) {
-            if (safeMillis() > ttlMillis / 3) {
-                onLoss = lossAction;
-                return true;
-            } else if (!deadline.waitOn(this)) {
-                break;
+    boolean hold(Runnable lossAction, Deadline deadline) throws InterruptedException {
+        monitor.enter();
+        try (monitor) {
+            while (endCause == null) {
+                if (safeMillis() > ttlMillis / 3) {
+                    onLoss = lossAction;
+                    return true;
+                } else if (!monitor.await(deadline)) {
+                    break;
+                }
             }
+            return false;
         }
-        return false;
     }
 
     /** Marks the end of the work, and returns whether the lease was safe throughout. */
-    synchronized boolean endHold() {
-        boolean wasSafe = !hasEnded();
-        onLoss = null;
-        return wasSafe;
+    boolean endHold() {
+        monitor.enter();
+        try (monitor) {
+            boolean wasSafe = !hasEnded();
+            onLoss = null;
+            return wasSafe;
+        }
     }
 }

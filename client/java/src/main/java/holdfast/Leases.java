@@ -5,6 +5,8 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
@@ -20,28 +22,69 @@ final class Leases {
     private static final long MAX_SLEEP_MILLIS = 500;
     private static final long MIN_ATTEMPT_MILLIS = 100;
     private static final int MAX_CONCURRENT_CALLS = 32;
+    /** The scheduler and one request keep running when the process cannot start threads. */
+    private static final int RESERVED_THREADS = 2;
 
     private final Core core;
-    private final Tasks tasks = new Tasks("holdfast-renewal");
+    private final Threads.Pool pool;
+    private final Tasks tasks;
     private final Transport transport;
     private final Semaphore turns = new Semaphore(MAX_CONCURRENT_CALLS, true);
+    private final Monitor monitor = new Monitor();
 
-    // Guarded by this.
+    // Guarded by the monitor.
     /** The earliest time of each lease's next attempt, which is never while an attempt is running. */
     private final Map<Lease, Deadline> schedule = new HashMap<>();
     private boolean isScheduling;
     private boolean isClosed;
 
-    Leases(Core core, Config config) {
+    Leases(Core core, Config config, Threads.Pool pool) {
         this.core = core;
-        transport = new Transport(config, tasks);
+        this.pool = pool;
+        tasks = new Tasks(pool);
+        transport = new Transport(config.tls(), Route.Pool.RENEWALS);
     }
 
-    /** Defers an interruption until the grant has ended, because a lease without a known ID would leak. */
-    Lease grant(long ttlMillis) {
+    /**
+     * If the caller gives up, the request finishes in the background and its lease is revoked. Closing the
+     * connection would leak the lease, because only the response contains the ID.
+     */
+    Lease grant(long ttlMillis, Deadline deadline) throws InterruptedException {
+        Call call = grantCall(ttlMillis);
+        if (deadline.hasPassed()) {
+            throw call.unavailable(deadline);
+        }
+        var result = new CompletableFuture<Lease>();
+        core.background((Tasks.Action) () -> {
+            Lease lease = grant(call);
+            if (!result.complete(lease)) {
+                dispose(lease);
+            }
+        }).whenComplete((none, error) -> Optional.ofNullable(error).ifPresent(result::completeExceptionally));
+        try {
+            if (!Tasks.completes(result, deadline)) {
+                result.completeExceptionally(call.unavailable(deadline));
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt(); // The next step resolves the race with the response.
+        }
+        call.abandon();
+        return Tasks.await(result);
+    }
+
+    /** Grants a lease for which several callers can wait. */
+    CompletableFuture<Lease> grantAsync(long ttlMillis) {
+        return core.background(() -> grant(grantCall(ttlMillis)));
+    }
+
+    private Call grantCall(long ttlMillis) {
+        return new Call(core, Call.Kind.READ, "leases/grant", Json.object().put("ttlMs", ttlMillis));
+    }
+
+    private Lease grant(Call call) throws InterruptedException {
+        pool.reserve(RESERVED_THREADS);
         Timestamp sent = Timestamp.now();
-        Json granted = Tasks.join(core.tasks().submit(
-                new Call(core, Call.Kind.READ, "leases/grant", Json.object().put("ttlMs", ttlMillis))::run));
+        Json granted = call.run(core.deadline());
         var lease = new Lease(granted.number("lease"), granted.number("ttlMs"), sent);
         add(lease);
         return lease;
@@ -78,46 +121,53 @@ final class Leases {
     }
 
     private void runUntil(Deadline expiry, Call call) throws InterruptedException {
+        var backoff = new Backoff();
         do {
             try {
-                inTurn(expiry, () -> call.run(Math.max(core.timeoutMillis(), 1000)));
+                inTurn(expiry, () -> call.run(Deadline.in(Math.max(core.deadline().totalMillis(), 1000))));
                 return;
             } catch (RejectedException | UnknownOutcomeException e) {
                 Core.LOG.log(Level.DEBUG, "cleanup of a lease: " + e.getMessage());
                 if (e instanceof RejectedException rejection && !rejection.is("unavailable")) {
                     return;
                 }
-                new Backoff().pause(expiry);
+                backoff.pause(expiry);
             }
         } while (!expiry.hasPassed());
     }
 
-    private synchronized void add(Lease lease) {
-        schedule.put(lease, Deadline.in(0));
-        notifyAll();
-        if (!isScheduling) {
-            isScheduling = true;
-            tasks.start(this::scheduleRenewals);
-        }
+    private void add(Lease lease) {
+        monitor.update(() -> {
+            schedule.put(lease, Deadline.in(0));
+            if (!isScheduling) {
+                isScheduling = true;
+                tasks.start(this::scheduleRenewals);
+            }
+        });
     }
 
-    private synchronized void scheduleRenewals() throws InterruptedException {
-        while (!isClosed && !schedule.isEmpty()) {
-            schedule.keySet().removeIf(Lease::hasEnded);
-            if (schedule.keySet().stream().anyMatch(lease -> millisUntilAttempt(lease) <= 0)) {
-                List<Lease> batch = schedule.keySet().stream().filter(lease -> schedule.get(lease).hasPassed()
-                        && lease.millisUntilRenewal() <= lease.ttlMillis() / 6).limit(MAX_BATCH).toList();
-                batch.forEach(lease -> schedule.put(lease, Deadline.never()));
-                tasks.start(() -> renew(batch));
+    private void scheduleRenewals() throws InterruptedException {
+        monitor.enter();
+        try (monitor) {
+            while (!isClosed && !schedule.isEmpty()) {
+                schedule.keySet().removeIf(Lease::hasEnded);
+                if (schedule.keySet().stream().anyMatch(lease -> millisUntilAttempt(lease) <= 0)) {
+                    List<Lease> batch = schedule.keySet().stream()
+                            .filter(lease -> schedule.get(lease).hasPassed())
+                            .filter(lease -> lease.millisUntilRenewal() <= lease.ttlMillis() / 6)
+                            .limit(MAX_BATCH).toList();
+                    batch.forEach(lease -> schedule.put(lease, Deadline.never()));
+                    tasks.start(() -> renew(batch));
+                }
+                long sleep = MAX_SLEEP_MILLIS;
+                for (Lease lease : schedule.keySet()) {
+                    long safe = lease.safeMillis();
+                    sleep = Math.min(sleep, Math.min(millisUntilAttempt(lease), safe > 0 ? safe : sleep));
+                }
+                monitor.await(Deadline.in(Math.max(sleep, 1)));
             }
-            long sleep = MAX_SLEEP_MILLIS;
-            for (Lease lease : schedule.keySet()) {
-                long safe = lease.safeMillis();
-                sleep = Math.min(sleep, Math.min(millisUntilAttempt(lease), safe > 0 ? safe : sleep));
-            }
-            wait(Math.max(sleep, 1));
+            isScheduling = false;
         }
-        isScheduling = false;
     }
 
     private long millisUntilAttempt(Lease lease) {
@@ -144,18 +194,19 @@ final class Leases {
     private void keepAlive(List<Lease> batch, String token, Deadline deadline)
             throws Failure, InterruptedException {
         Json request = Json.object().put("leases", batch.stream().map(Lease::id).toList());
-        String address = core.members().current();
+        Route route = core.members().current(deadline);
         Timestamp sent = Timestamp.now();
         Json response;
         try {
-            response = transport.post(address, "leases/keepAlive", request, token, deadline);
+            response = transport.post(route, "leases/keepAlive", request, token, deadline);
             if (response.list("ttlMs").size() != batch.size()) {
-                throw Failure.ambiguous(address + " returned a malformed response");
+                throw Failure.ambiguous(route + " returned a malformed response");
             }
         } catch (Failure failure) {
-            core.members().report(address, failure);
+            core.members().report(route, failure);
             throw failure;
         }
+        core.outage().succeeded();
         List<Json> instances = response.list("instances");
         for (int i = 0; i < batch.size(); i++) {
             if (response.list("ttlMs").get(i).number() == 0) {
@@ -167,15 +218,11 @@ final class Leases {
         }
     }
 
-    private synchronized void reschedule(List<Lease> batch, Deadline earliest) {
-        batch.forEach(lease -> schedule.replace(lease, earliest));
-        notifyAll();
+    private void reschedule(List<Lease> batch, Deadline earliest) {
+        monitor.update(() -> batch.forEach(lease -> schedule.replace(lease, earliest)));
     }
 
-    synchronized void close() {
-        isClosed = true;
-        notifyAll();
-        transport.close();
-        tasks.retire();
+    void close() {
+        monitor.update(() -> isClosed = true);
     }
 }

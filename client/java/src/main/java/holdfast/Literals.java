@@ -1,5 +1,6 @@
 package holdfast;
 
+import java.math.BigDecimal;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Objects;
@@ -11,8 +12,8 @@ import java.util.regex.Pattern;
 final class Literals {
     private static final Pattern INTEGER = Pattern.compile("[+-]?\\d+");
     private static final Pattern DECIMAL = Pattern.compile("[+-]?(\\d+(\\.\\d*)?|\\.\\d+)([eE][+-]?\\d+)?");
-    private static final Pattern DURATION =
-            Pattern.compile("(?=.)(?:(\\d+)d)?(?:(\\d+)h)?(?:(\\d+)m)?(?:(\\d+)s)?(?:(\\d+)ms)?|(\\d+)");
+    private static final Pattern DURATION = Pattern.compile(
+            "(?=.)(?:Nd)?(?:Nh)?(?:Nm)?(?:Ns)?(?:Nms)?|N".replace("N", "(\\d{1,64}(?:\\.\\d{1,64})?)"));
     private static final long[] UNIT_MILLIS = {86_400_000, 3_600_000, 60_000, 1000, 1, 1000};
 
     private Literals() {
@@ -47,7 +48,7 @@ final class Literals {
         };
     }
 
-    /** Accepts the durations of the holdfast command: 1500ms, 1m30s, 2d, or a number of seconds. */
+    /** Accepts the durations of the holdfast command: 500ms, 1.5s, 1m30s, 2d, or a number of seconds. */
     static Optional<Duration> duration(String text) {
         Matcher match = DURATION.matcher(text);
         if (!match.matches()) {
@@ -56,11 +57,12 @@ final class Literals {
         try {
             long millis = 0;
             for (int i = 0; i < UNIT_MILLIS.length; i++) {
-                long count = Long.parseLong(Objects.requireNonNullElse(match.group(i + 1), "0"));
-                millis = Math.addExact(millis, Math.multiplyExact(count, UNIT_MILLIS[i]));
+                var count = new BigDecimal(Objects.requireNonNullElse(match.group(i + 1), "0"));
+                long part = count.multiply(BigDecimal.valueOf(UNIT_MILLIS[i])).longValueExact();
+                millis = Math.addExact(millis, part);
             }
             return Optional.of(Duration.ofMillis(millis));
-        } catch (NumberFormatException | ArithmeticException e) {
+        } catch (ArithmeticException e) {
             return Optional.empty();
         }
     }

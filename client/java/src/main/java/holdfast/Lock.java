@@ -50,8 +50,13 @@ public class Lock implements AutoCloseable {
      * @throws LockLostException if the lock is not held, in which case nothing was written
      */
     public final Transaction.Result transact(Transaction transaction) throws InterruptedException {
+        return transact(transaction, hold.core().deadline());
+    }
+
+    private Transaction.Result transact(Transaction transaction, Deadline deadline)
+            throws InterruptedException {
         Transaction fenced = Transaction.when(Compare.holds(name(), token())).then(Step.nested(transaction));
-        Json outcome = hold.use(() -> new Keys(hold.core()).transact(fenced));
+        Json outcome = hold.use(() -> new Keys(hold.core(), () -> deadline).transact(fenced));
         if (!outcome.flag("succeeded")) {
             throw hold.lose();
         }
@@ -61,7 +66,8 @@ public class Lock implements AutoCloseable {
 
     /** The asynchronous variant of {@link #transact}. */
     public final CompletableFuture<Transaction.Result> transactAsync(Transaction transaction) {
-        return hold.core().tasks().enqueue(() -> transact(transaction));
+        Deadline deadline = hold.core().deadline();
+        return hold.core().tasks().enqueue(() -> transact(transaction, deadline));
     }
 
     /**
@@ -73,12 +79,12 @@ public class Lock implements AutoCloseable {
      */
     @Override
     public final void close() {
-        Tasks.join(closeAsync());
+        hold.release();
     }
 
     /** The asynchronous variant of {@link #close}. Cancelling the future does not stop the release. */
     public final CompletableFuture<Void> closeAsync() {
-        return hold.release();
+        return hold.releaseAsync();
     }
 
     @Override

@@ -5,8 +5,9 @@ import java.util.stream.Stream;
 
 /** The immutable options of a lock request. Each method returns a changed copy. See docs/guides/locks.md. */
 public final class LockOptions {
+    private static final long NO_LIMIT = -1;
     private static final LockOptions DEFAULTS =
-            new LockOptions(Leases.DEFAULT_TTL_MILLIS, Deadline.MAX_MILLIS, Json.object());
+            new LockOptions(Leases.DEFAULT_TTL_MILLIS, NO_LIMIT, Json.object());
 
     private final long ttlMillis;
     private final long waitMillis;
@@ -28,7 +29,10 @@ public final class LockOptions {
         return new LockOptions(Arguments.millis("the TTL", ttl, Leases.MIN_TTL_MILLIS), waitMillis, fields);
     }
 
-    /** Limits the wait, after which the request is rejected with {@code wait_timed_out}. */
+    /**
+     * Limits the wait, counted from the call. After that time, {@code lock} and {@code campaign} fail with
+     * {@code wait_timed_out}, and {@code tryLock} returns an empty result if the lock is busy.
+     */
     public LockOptions maxWait(Duration limit) {
         return new LockOptions(ttlMillis, Arguments.millis("the wait limit", limit, 0), fields);
     }
@@ -56,7 +60,8 @@ public final class LockOptions {
 
     /**
      * Grants the lock only once for the named run, and rejects later requests with {@code lock_held}. A
-     * cancelled request may have used up the run.
+     * cancelled request may have used up the run, and so may one that throws
+     * {@link UnknownOutcomeException}.
      */
     public LockOptions once(String run) {
         return with("once", Arguments.name("the name of the run", run));
@@ -80,8 +85,12 @@ public final class LockOptions {
         return ttlMillis;
     }
 
+    boolean hasMaxWait() {
+        return waitMillis != NO_LIMIT;
+    }
+
     long waitMillis() {
-        return waitMillis;
+        return hasMaxWait() ? waitMillis : Deadline.MAX_MILLIS;
     }
 
     /** Returns a copy of the options as fields of the request. */

@@ -10,7 +10,7 @@ import java.util.Objects;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.X509ExtendedTrustManager;
 
-/** Checks the certificates of members. HttpClient uses only the method that receives an SSLEngine. */
+/** Checks the certificates of members. The SDK uses only the method that receives an SSLEngine. */
 final class MemberTrust extends X509ExtendedTrustManager {
     /** Null if every certificate is accepted. */
     private final X509ExtendedTrustManager verifier;

@@ -1,71 +1,186 @@
 package holdfast;
 
-import java.net.URI;
-import java.util.Collections;
+import java.net.UnknownHostException;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
-/** The known addresses. The client uses one until it fails, and then the one that failed longest ago. */
+/**
+ * The addresses of all known endpoints. The client uses one address until it fails, and then the address that
+ * failed longest ago.
+ */
 final class Members {
-    private static final Pattern ENDPOINT = Pattern.compile("(?i)(?:https?://)?([^/?#]+:\\d{1,5})/?");
+    private static final long LOOKUP_INTERVAL_MILLIS = 1000;
 
-    private final List<String> configured;
-    /** The order of each address's last failure, or 0. The configured addresses come first and win ties. */
-    private final Map<String, Long> lastFailures = new LinkedHashMap<>();
+    private final Config config;
+    private final Tasks tasks;
+    private final Outage outage;
+    private final Monitor monitor = new Monitor();
+
+    // Guarded by the monitor. The configured endpoints come first and win ties.
+    private final Map<String, Host> hosts = new LinkedHashMap<>();
+    /** Null if the next attempt must choose a route. */
+    private Route current;
     private long failures;
-    private String current;
+    private String lookupError = "";
+    private boolean isClosed;
 
-    Members(List<String> configured) {
-        this.configured = configured;
-        configured.forEach(address -> lastFailures.put(address, 0L));
-        current = configured.get(0);
+    Members(Config config, Tasks tasks, Outage outage) {
+        this.config = config;
+        this.tasks = tasks;
+        this.outage = outage;
+        config.endpoints().forEach(endpoint -> hosts.put(endpoint.toString(), new Host(endpoint, true)));
     }
 
-    /** Reduces an endpoint to HOST:PORT. The result is empty if java.net.http cannot use the endpoint. */
-    static Optional<String> address(String endpoint) {
-        Matcher match = ENDPOINT.matcher(endpoint);
-        try {
-            int port = match.matches() ? URI.create("http://" + match.group(1)).getPort() : 0;
-            return port > 0 && port <= 65_535 ? Optional.of(match.group(1)) : Optional.empty();
-        } catch (IllegalArgumentException e) {
-            return Optional.empty();
+    /** Returns the route for the next attempt. Waits for a lookup only if no address is known. */
+    Route current(Deadline deadline) throws Failure, InterruptedException {
+        monitor.enter();
+        try (monitor) {
+            hosts.values().forEach(Host::refresh);
+            while (!choose()) {
+                boolean isResolving = hosts.values().stream().anyMatch(host -> host.isResolving);
+                if (!isResolving || !monitor.await(deadline)) {
+                    var failure = Failure.temporary(!isResolving ? lookupError
+                            : "the lookup of " + String.join(", ", hosts.keySet()) + " has not finished");
+                    outage.failed(failure);
+                    throw failure;
+                }
+            }
+            return current;
         }
     }
 
-    synchronized String current() {
-        return current;
+    /** Returns the route that has replaced the given route, or else the same route. */
+    Route latest(Route route) {
+        return monitor.get(() -> Optional.ofNullable(hostOf(route))
+                .flatMap(host -> host.find(route.address())).orElse(route));
     }
 
-    synchronized boolean hasSeveral() {
-        return lastFailures.size() > 1;
+    /** Leaves the member if the failure requires that. Only the first failure of a route counts. */
+    void report(Route route, Failure failure) {
+        if (failure.isFromStateMachine()) {
+            outage.succeeded();
+        } else if (failure.needsAnotherMember()) {
+            outage.failed(failure);
+            monitor.update(() -> {
+                if (hostOf(route) != null && hostOf(route).routes.contains(route)) {
+                    failures++;
+                    hosts.values().forEach(host -> host.leave(route.address()));
+                }
+            });
+        }
     }
 
-    synchronized void report(String address, Failure failure) {
-        if (failure.needsAnotherMember()) {
-            lastFailures.replace(address, ++failures);
-            if (address.equals(current)) {
-                move();
+    void discovered(List<String> endpoints) {
+        Map<String, Host> listed = new LinkedHashMap<>();
+        endpoints.stream().flatMap(text -> Endpoint.parse(text).stream())
+                .forEach(endpoint -> listed.put(endpoint.toString(), new Host(endpoint, false)));
+        monitor.enter();
+        try (monitor) {
+            if (listed.isEmpty() || isClosed) {
+                return;
+            }
+            for (String name : List.copyOf(hosts.keySet())) {
+                if (!hosts.get(name).isConfigured && !listed.containsKey(name)) {
+                    hosts.remove(name).setAddresses(List.of());
+                }
+            }
+            listed.forEach(hosts::putIfAbsent);
+            hosts.values().forEach(Host::refresh);
+        }
+    }
+
+    void close() {
+        monitor.update(() -> {
+            isClosed = true;
+            hosts.values().forEach(host -> host.setAddresses(List.of()));
+            hosts.clear();
+        });
+    }
+
+    private Host hostOf(Route route) {
+        return hosts.get(route.address().endpoint().toString());
+    }
+
+    private boolean choose() {
+        if (isClosed) {
+            throw new ClientClosedException("client");
+        } else if (current == null) {
+            current = hosts.values().stream().flatMap(host -> host.routes.stream())
+                    .min(Comparator.comparingLong(Route::lastFailure)).orElse(null);
+        }
+        return current != null;
+    }
+
+    private void retire(Route route) {
+        route.close();
+        if (current == route) {
+            current = null;
+        }
+    }
+
+    /** The last known addresses of one endpoint. */
+    private final class Host {
+        private final Endpoint endpoint;
+        private final boolean isConfigured;
+        private final List<Route> routes = new ArrayList<>();
+        private Deadline nextLookup = Deadline.in(0);
+        private boolean isOutdated = true;
+        private boolean isResolving;
+
+        Host(Endpoint endpoint, boolean isConfigured) {
+            this.endpoint = endpoint;
+            this.isConfigured = isConfigured;
+        }
+
+        Optional<Route> find(Endpoint.Address address) {
+            return routes.stream().filter(route -> route.address().hasSameTarget(address)).findAny();
+        }
+
+        void leave(Endpoint.Address address) {
+            find(address).ifPresent(route -> {
+                retire(route);
+                routes.set(routes.indexOf(route), new Route(route.address(), failures));
+                isOutdated = true;
+            });
+        }
+
+        void refresh() {
+            boolean isNeeded = isOutdated || routes.isEmpty() && current == null;
+            if (isNeeded && !isResolving && nextLookup.hasPassed()) {
+                isOutdated = false;
+                isResolving = true;
+                nextLookup = Deadline.in(LOOKUP_INTERVAL_MILLIS);
+                if (endpoint.isName() || config.proxy() != null) {
+                    tasks.execute(this::resolve);
+                } else {
+                    resolve();
+                }
             }
         }
-    }
 
-    synchronized void discovered(List<String> endpoints) {
-        List<String> listed = endpoints.stream().flatMap(endpoint -> address(endpoint).stream()).toList();
-        if (listed.isEmpty()) {
-            return;
+        private void resolve() {
+            try {
+                List<Endpoint.Address> addresses = endpoint.resolve(config);
+                monitor.update(() -> setAddresses(addresses));
+            } catch (UnknownHostException e) {
+                monitor.update(() -> lookupError = endpoint + ": unknown host (" + e.getMessage() + ")");
+            } catch (RuntimeException e) { // The proxy selector is application code.
+                monitor.update(() -> lookupError = endpoint + ": " + e);
+            } finally {
+                monitor.update(() -> isResolving = false);
+            }
         }
-        lastFailures.keySet().removeIf(known -> !configured.contains(known) && !listed.contains(known));
-        listed.forEach(address -> lastFailures.putIfAbsent(address, 0L));
-        if (!lastFailures.containsKey(current)) {
-            move();
-        }
-    }
 
-    private void move() {
-        current = Collections.min(lastFailures.entrySet(), Map.Entry.comparingByValue()).getKey();
+        void setAddresses(List<Endpoint.Address> addresses) {
+            List<Route> next = addresses.stream()
+                    .map(address -> find(address).orElseGet(() -> new Route(address, 0))).toList();
+            routes.stream().filter(route -> !next.contains(route)).forEach(Members.this::retire);
+            routes.clear();
+            routes.addAll(next);
+        }
     }
 }

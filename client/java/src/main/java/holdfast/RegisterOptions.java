@@ -5,13 +5,15 @@ import java.time.Duration;
 /** Immutable registration options. Each method returns a changed copy. See docs/guides/services.md. */
 public final class RegisterOptions {
     private static final RegisterOptions DEFAULTS =
-            new RegisterOptions(Leases.DEFAULT_TTL_MILLIS, Json.object()).health(Health.PASSING);
+            new RegisterOptions(Leases.DEFAULT_TTL_MILLIS, false, Json.object()).health(Health.PASSING);
 
     private final long ttlMillis;
+    private final boolean isShared;
     private final Json fields;
 
-    private RegisterOptions(long ttlMillis, Json fields) {
+    private RegisterOptions(long ttlMillis, boolean isShared, Json fields) {
         this.ttlMillis = ttlMillis;
+        this.isShared = isShared;
         this.fields = fields;
     }
 
@@ -22,7 +24,7 @@ public final class RegisterOptions {
 
     /** Sets how long the instance outlives a process that has crashed. The client renews the lease. */
     public RegisterOptions ttl(Duration ttl) {
-        return new RegisterOptions(Arguments.millis("the TTL", ttl, Leases.MIN_TTL_MILLIS), fields);
+        return new RegisterOptions(Arguments.millis("the TTL", ttl, Leases.MIN_TTL_MILLIS), isShared, fields);
     }
 
     /** Sets the initial health. */
@@ -41,6 +43,18 @@ public final class RegisterOptions {
         return with("strictHealth", true);
     }
 
+    /**
+     * Lets several processes register the same instance, which stays listed until the last process leaves.
+     * See docs/guides/services.md#several-workers-behind-one-port.
+     */
+    public RegisterOptions shared() {
+        return new RegisterOptions(ttlMillis, true, fields);
+    }
+
+    boolean isShared() {
+        return isShared;
+    }
+
     long ttlMillis() {
         return ttlMillis;
     }
@@ -51,6 +65,6 @@ public final class RegisterOptions {
     }
 
     private RegisterOptions with(String field, Object value) {
-        return new RegisterOptions(ttlMillis, fields().put(field, value));
+        return new RegisterOptions(ttlMillis, isShared, fields().put(field, value));
     }
 }

@@ -1,9 +1,13 @@
 package holdfast;
 
 import java.lang.System.Logger.Level;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
@@ -15,22 +19,34 @@ public final class Registration implements AutoCloseable {
     /** A server socket that listens on all interfaces reports one of these addresses. */
     private static final Set<String> WILDCARDS = Set.of("0.0.0.0", "::", "[::]", "0:0:0:0:0:0:0:0");
 
+    /** A call of setHealth. A later call has a higher number. */
+    private record Report(long number, Health health, String note) {
+        Json addTo(Json json) {
+            return json.put("health", health.json()).put("note", note);
+        }
+    }
+
     private final Core core;
     private final String service;
     private final String id;
-    private final long ttlMillis;
+    private final RegisterOptions options;
     private final CompletableFuture<Void> deregistered = new CompletableFuture<>();
     private final CompletableFuture<Void> closing = new CompletableFuture<>();
     private final CompletableFuture<Void> closed = new CompletableFuture<>();
     private final Runnable stop = () -> closing.complete(null);
+    private final AtomicLong reports = new AtomicLong();
+    /** The latest report that the background task must send, or null. */
+    private final AtomicReference<Report> pending = new AtomicReference<>();
+    private volatile boolean needsRepair;
 
     /** Sends one request at a time, so that an older health cannot overwrite a newer one. */
-    private final ReentrantLock mutex = new ReentrantLock();
+    private final ReentrantLock mutex = new ReentrantLock(true);
     // Written under the mutex.
     private final Json instance;
     private volatile Lease lease;
     private volatile boolean isListed;
-    private boolean isHealthPending;
+    private long acceptedReport;
+    private String loggedCode = "";
     private long revision;
     private Timestamp listedSince;
 
@@ -42,7 +58,7 @@ public final class Registration implements AutoCloseable {
                 instance.address());
         this.instance = instance.addTo(options.fields());
         id = instance.id();
-        ttlMillis = options.ttlMillis();
+        this.options = options;
     }
 
     Registration open() throws InterruptedException {
@@ -86,14 +102,14 @@ public final class Registration implements AutoCloseable {
      * @throws RejectedException with {@code instance_not_found} if an operator has deregistered the instance
      */
     public void setHealth(Health health, String note) throws InterruptedException {
-        Json request = Json.object().put("health", health.json())
-                .put("note", Arguments.text("the note", note));
-        core.call((Tasks.Action) () -> exclusively(() -> mark(request)));
+        send(new Report(reports.incrementAndGet(), health, note), core.deadline());
     }
 
     /** The asynchronous variant of {@link #setHealth(Health)}. */
     public CompletableFuture<Void> setHealthAsync(Health health) {
-        return core.tasks().start(() -> setHealth(health));
+        var report = new Report(reports.incrementAndGet(), health, "");
+        Deadline deadline = core.deadline();
+        return core.tasks().start(() -> send(report, deadline));
     }
 
     /**
@@ -103,11 +119,13 @@ public final class Registration implements AutoCloseable {
     @Override
     public void close() {
         stop.run();
-        closed.join();
+        core.tasks().finish(() -> Tasks.completes(closed, core.deadline()));
     }
 
-    private void exclusively(Tasks.Action action) throws InterruptedException {
-        mutex.lockInterruptibly();
+    private void exclusively(Deadline deadline, Tasks.Action action) throws InterruptedException {
+        if (!mutex.tryLock(deadline.remainingMillis(), TimeUnit.MILLISECONDS)) {
+            throw deadline.unavailable(core.outage().describe());
+        }
         try {
             action.perform();
         } finally {
@@ -123,62 +141,88 @@ public final class Registration implements AutoCloseable {
         return new Call(core, Call.Kind.IDEMPOTENT, "registry/deregister", identity());
     }
 
-    private void mark(Json report) throws InterruptedException {
+    private void send(Report report, Deadline deadline) throws InterruptedException {
+        Objects.requireNonNull(report.health(), "health");
+        Arguments.text("the note", report.note());
+        try {
+            core.call((Tasks.Action) () -> exclusively(deadline, () -> mark(report, deadline)));
+        } catch (RejectedException | UnknownOutcomeException | InterruptedException e) {
+            if (codeOf(e).equals("unavailable")) {
+                defer(report);
+            }
+            throw e;
+        }
+    }
+
+    private static String codeOf(Exception error) {
+        return error instanceof RejectedException rejection ? rejection.code() : "unavailable";
+    }
+
+    private void defer(Report report) {
+        pending.updateAndGet(other -> other == null || other.number() < report.number() ? report : other);
+        needsRepair = true;
+        lease.wake();
+    }
+
+    private Optional<Report> pendingReport() {
+        return Optional.ofNullable(pending.get()).filter(report -> report.number() > acceptedReport);
+    }
+
+    private void accepted(Report report) {
+        report.addTo(instance);
+        acceptedReport = report.number();
+    }
+
+    private void mark(Report report, Deadline deadline) throws InterruptedException {
         if (closing.isDone()) {
             throw new ClientClosedException("registration");
         } else if (deregistered.isDone()) {
             throw new RejectedException("instance_not_found", this + " was deregistered by an operator");
+        } else if (report.number() < acceptedReport) {
+            return;
         }
-        Json request = identity().put("health", report.get("health")).put("note", report.get("note"));
         try {
-            new Call(core, Call.Kind.IDEMPOTENT, "registry/mark", request).run();
-            remember(report, false);
-        } catch (UnknownOutcomeException | InterruptedException e) {
-            remember(report, true);
-            throw e;
+            new Call(core, Call.Kind.IDEMPOTENT, "registry/mark", report.addTo(identity())).run(deadline);
+            accepted(report);
         } catch (RejectedException e) {
-            boolean isUnlisted =
-                    e.is("service_not_found", "instance_not_found", "lease_not_found", "not_holder");
-            if (isUnlisted || e.is("unavailable")) {
-                remember(report, true);
-            }
-            if (!isUnlisted) { // Otherwise the next registration carries the health.
+            if (!e.is("service_not_found", "instance_not_found", "lease_not_found", "not_holder")) {
                 throw e;
             }
+            lose(e.detail());
+            defer(report); // The next registration carries the health.
         }
     }
 
-    private void remember(Json report, boolean isPending) {
-        instance.put("health", report.get("health")).put("note", report.get("note"));
-        isHealthPending = isPending;
+    private void lose(String reason) {
+        if (isListed && !closing.isDone()) {
+            Core.LOG.log(Level.WARNING, "lost the registration of " + this + ": " + reason);
+        }
+        isListed = false;
     }
 
     private void register() throws InterruptedException {
+        Deadline deadline = core.deadline();
         if (lease == null || lease.hasEnded()) {
-            lease = core.leases().grant(ttlMillis);
+            lease = core.leases().grant(options.ttlMillis(), deadline);
         }
+        Json fields = instance.copy().put("lease", lease.id());
+        Optional<Report> report = pendingReport();
+        report.ifPresent(latest -> latest.addTo(fields));
         Json request = Json.object().put("service", service).putIf(revision != 0, "registeredAt", revision)
-                .put("instance", instance.put("lease", lease.id()));
-        Json response = new Call(core, Call.Kind.IDEMPOTENT, "registry/register", request).run();
+                .putIf(options.isShared(), "shared", true).put("instance", fields);
+        Json response = new Call(core, Call.Kind.IDEMPOTENT, "registry/register", request).run(deadline);
         revision = response.number("revision");
         listedSince = Timestamp.now();
         isListed = true;
-        isHealthPending = false;
+        report.ifPresent(this::accepted);
     }
 
     private void maintain() throws InterruptedException {
         while (!deregistered.isDone()) {
-            Optional<Lease.Renewal> renewal = lease.awaitRenewal();
-            exclusively(() -> {
-                if (renewal.isEmpty() || renewal.get().instances() == 0
-                        && renewal.get().sent().isAfter(listedSince)) {
-                    isListed = false;
-                }
-                if (!isListed || isHealthPending) {
-                    registerAgain();
-                }
-            });
-            if (lease.hasEnded()) {
+            lease.awaitRenewal(() -> needsRepair);
+            needsRepair = false;
+            exclusively(Deadline.never(), this::repair);
+            if (needsRepair || lease.hasEnded()) {
                 Thread.sleep(RETRY_MILLIS);
             }
         }
@@ -186,29 +230,46 @@ public final class Registration implements AutoCloseable {
         core.leases().dispose(lease);
     }
 
-    /** After a failure, the next renewal or the end of the lease causes another attempt. */
-    private void registerAgain() throws InterruptedException {
+    /** Registers again, or sends the pending report. Each renewal causes another attempt. */
+    private void repair() throws InterruptedException {
+        Lease.Renewal renewal = lease.lastRenewal();
+        if (lease.hasEnded()) {
+            lose(lease.endCause());
+        } else if (renewal.instances() == 0 && renewal.sent().isAfter(listedSince)) {
+            lose("another client has replaced or deregistered the instance");
+        }
+        Report report = pendingReport().orElse(null);
         try {
-            register();
+            if (!isListed) {
+                register();
+            } else if (report != null) {
+                mark(report, core.deadline());
+            }
+            loggedCode = "";
         } catch (RejectedException | UnknownOutcomeException e) {
-            switch (e instanceof RejectedException rejection ? rejection.code() : "unavailable") {
-                case "instance_not_found" -> {
-                    isListed = false;
-                    deregistered.complete(null);
-                }
+            String code = codeOf(e);
+            switch (code) {
+                case "instance_not_found" -> deregistered.complete(null);
                 case "lease_not_found" -> lease.end("it has expired");
                 case "not_enabled" -> revision = 0;
-                case "unavailable" -> Core.LOG.log(Level.DEBUG, "cannot register " + this, e);
-                default -> Core.LOG.log(Level.WARNING, "cannot register " + this + ": " + e.getMessage());
+                case "unavailable" -> needsRepair = true;
+                default -> {
+                    Core.LOG.log(code.equals(loggedCode) ? Level.DEBUG : Level.WARNING,
+                            "cannot update " + this + ": " + e.getMessage());
+                    loggedCode = code;
+                    if (code.equals("invalid_argument")) { // An invalid note would block every registration.
+                        pending.compareAndSet(report, null);
+                    }
+                }
             }
         }
     }
 
     /** An instance that disappears only with its lease counts as lost, and may keep receiving traffic. */
     private Void deregister() throws InterruptedException {
-        exclusively(() -> {
+        exclusively(Deadline.never(), () -> {
             try {
-                deregistration().run();
+                deregistration().run(core.deadline());
                 core.leases().dispose(lease);
             } catch (HoldfastException e) {
                 core.leases().dispose(lease, deregistration());

@@ -4,9 +4,11 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
@@ -16,7 +18,10 @@ import java.util.concurrent.ThreadLocalRandom;
 public final class Resolver implements AutoCloseable {
     private final String service;
     private final Subscription subscription;
-    private volatile List<Instance> instances = List.of();
+    private final Exclusions exclusions = new Exclusions(() -> System.nanoTime() / 1_000_000);
+    private final CompletableFuture<Void> firstConfirmation = new CompletableFuture<>();
+    /** Whether the current watch has delivered a linearizable list. */
+    private volatile boolean isConfirmed;
 
     // Owned by the subscription's thread. The maps are indexed by instance ID.
     private final List<Json> incomplete = new ArrayList<>();
@@ -30,15 +35,27 @@ public final class Resolver implements AutoCloseable {
         subscription = new Subscription(core);
     }
 
+    /** Takes any member's list first, so that the resolver can start without a quorum. */
     static Resolver open(Core core, String service) throws InterruptedException {
+        Deadline limit = core.deadline().halfway();
         var resolver = new Resolver(core, service);
-        resolver.subscription.openPersistently("the instances of " + service, resolver::follow);
+        Subscription subscription = resolver.subscription;
+        subscription.openPersistently("the instances of " + service, resolver::follow);
+        try {
+            Tasks.completes(CompletableFuture.anyOf(resolver.firstConfirmation, subscription.ended()), limit);
+        } catch (InterruptedException e) {
+            resolver.close();
+            throw e;
+        }
         return resolver;
     }
 
-    /** Chooses an instance at random, in proportion to the weights. The result is empty if there is none. */
+    /**
+     * Chooses an instance at random, in proportion to the weights. Skips the instances that
+     * {@link #reportFailure} has excluded, unless all are excluded. The result is empty without instances.
+     */
     public Optional<Instance> pick() {
-        List<Instance> candidates = instances;
+        List<Instance> candidates = exclusions.candidates();
         if (candidates.isEmpty()) {
             return Optional.empty();
         }
@@ -54,9 +71,22 @@ public final class Resolver implements AutoCloseable {
         return Optional.of(candidates.get(index));
     }
 
-    /** Returns the instances among which {@link #pick} chooses. */
+    /**
+     * Reports that a call to an instance has failed or timed out. {@link #pick} then excludes the instance
+     * for 5 s, and for up to 80 s if it keeps failing. Do not report a call that you have cancelled.
+     */
+    public void reportFailure(Instance instance) {
+        exclusions.reportFailure(Objects.requireNonNull(instance, "instance"));
+    }
+
+    /** Returns the instances among which {@link #pick} chooses, including the excluded instances. */
     public List<Instance> instances() {
-        return instances;
+        return exclusions.instances();
+    }
+
+    /** Returns whether the list may be out of date, because no member with a leader is updating it. */
+    public boolean isStale() {
+        return !subscription.stream().isLive() || !isConfirmed || subscription.ended().isDone();
     }
 
     /** Returns the time since a member last confirmed that the list is current. It grows in an outage. */
@@ -79,6 +109,7 @@ public final class Resolver implements AutoCloseable {
                 incomplete.addAll(data.list("changes"));
                 if (data.flag("complete")) {
                     apply(data.texts("lost"));
+                    return !isConfirmed; // The next watch is linearizable.
                 }
             }
             return false;
@@ -87,6 +118,7 @@ public final class Resolver implements AutoCloseable {
 
     /** Every new watch starts with all instances, and reports no removals from before its start. */
     private Json request() {
+        isConfirmed = false;
         incomplete.clear();
         listed.clear();
         return Json.object().put("service", service).put("routable", true).put("clusterId", clusterId)
@@ -109,7 +141,11 @@ public final class Resolver implements AutoCloseable {
             usable.clear();
             usable.putAll(listed);
         }
-        instances = usable.values().stream().map(Instance::from).toList();
+        exclusions.setInstances(usable.values().stream().map(Instance::from).toList());
+        if (hasOpened) {
+            isConfirmed = true;
+            firstConfirmation.complete(null);
+        }
         hasOpened = true;
         subscription.markReady();
     }

@@ -1,153 +1,168 @@
 package holdfast;
 
 import java.io.ByteArrayOutputStream;
+import java.io.EOFException;
 import java.io.IOException;
-import java.net.http.HttpResponse;
-import java.net.http.HttpResponse.BodySubscriber;
 import java.nio.ByteBuffer;
-import java.util.ArrayDeque;
-import java.util.Deque;
-import java.util.List;
-import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Flow;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
+import java.util.Locale;
+import java.util.function.Consumer;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
-/**
- * A response that one thread reads as it arrives. Every read has a time limit and honors interruption, which
- * the body handlers of java.net.http do not offer.
- */
-final class Response implements BodySubscriber<Void>, AutoCloseable {
+/** An HTTP/1.1 response that one thread reads as it arrives. Errors never quote the response. */
+final class Response implements AutoCloseable {
     private static final int MAX_MESSAGE_BYTES = 64 << 20;
+    private static final int MAX_HEADER_LINES = 1000;
+    private static final Pattern STATUS = Pattern.compile("(?s)HTTP/1\\.([01]) (\\d{3})(?: .*)?");
 
-    /** A part of the body, or its end. Parts are requested singly, so a slow reader slows the member. */
-    private record Part(List<ByteBuffer> buffers, boolean isLast, Throwable error) {
+    private enum Framing { LENGTH, CHUNKS, UNTIL_CLOSE }
+
+    private final Connection connection;
+    private final Consumer<Connection> pool;
+
+    private Framing framing = Framing.UNTIL_CLOSE;
+    /** The unread bytes of the body or of the current chunk. */
+    private long remaining = Long.MAX_VALUE;
+    private int headerLines;
+    private boolean isAfterChunk;
+    private boolean keepsAlive;
+    private boolean isComplete;
+
+    Response(Connection connection, Consumer<Connection> pool) {
+        this.connection = connection;
+        this.pool = pool;
     }
 
-    private final BlockingQueue<Part> parts = new LinkedBlockingQueue<>();
-    private final CompletableFuture<Integer> status = new CompletableFuture<>();
-    private final CompletableFuture<Flow.Subscription> subscription = new CompletableFuture<>();
-    private final CompletableFuture<Void> aborted = new CompletableFuture<>();
-    private volatile boolean isComplete;
-
-    // Owned by the reading thread.
-    private final Deque<ByteBuffer> unread = new ArrayDeque<>();
-    private boolean isAtEnd;
-
-    Response start(HttpResponse.ResponseInfo head) {
-        status.complete(head.statusCode());
-        return this;
-    }
-
-    /** Runs the action if the response is closed before its end. */
-    void onAbort(Runnable action) {
-        aborted.thenRun(action);
-    }
-
-    @Override
-    public CompletionStage<Void> getBody() {
-        return CompletableFuture.completedFuture(null);
-    }
-
-    @Override
-    public void onSubscribe(Flow.Subscription source) {
-        subscription.complete(source);
-        onAbort(source::cancel);
-        source.request(1);
-    }
-
-    @Override
-    public void onNext(List<ByteBuffer> buffers) {
-        parts.add(new Part(buffers, false, null));
-    }
-
-    @Override
-    public void onError(Throwable error) {
-        status.completeExceptionally(error);
-        parts.add(new Part(List.of(), true, error));
-    }
-
-    @Override
-    public void onComplete() {
-        isComplete = true;
-        parts.add(new Part(List.of(), true, null));
-    }
-
-    int status(Deadline deadline) throws IOException, InterruptedException {
-        try {
-            return status.get(deadline.remainingMillis(), TimeUnit.MILLISECONDS);
-        } catch (ExecutionException e) {
-            throw e.getCause() instanceof IOException cause ? cause : new IOException(e.getCause());
-        } catch (TimeoutException e) {
-            throw new IOException("no response in time", e);
+    /** Skips interim responses, reads the headers, and returns the status. */
+    int readHead(Deadline deadline) throws IOException, InterruptedException {
+        while (true) {
+            Matcher start = STATUS.matcher(headerLine(deadline));
+            if (!start.matches()) {
+                throw malformed();
+            }
+            keepsAlive = start.group(1).equals("1");
+            int status = Integer.parseInt(start.group(2));
+            if (status < 200) {
+                skipHeaders(deadline);
+                continue;
+            }
+            for (String line = headerLine(deadline); !line.isEmpty(); line = headerLine(deadline)) {
+                applyHeader(line.toLowerCase(Locale.ROOT));
+            }
+            isComplete = status == 204 || status == 304;
+            return status;
         }
+    }
+
+    private void applyHeader(String line) throws IOException {
+        String value = line.substring(line.indexOf(':') + 1);
+        if (line.startsWith("transfer-encoding:") && value.endsWith("chunked")) {
+            framing = Framing.CHUNKS;
+            remaining = 0;
+        } else if (line.startsWith("content-length:") && framing != Framing.CHUNKS) {
+            framing = Framing.LENGTH;
+            remaining = parseLength(value, 10);
+        } else if (line.startsWith("connection:") && value.contains("close")) {
+            keepsAlive = false;
+        }
+    }
+
+    private String headerLine(Deadline deadline) throws IOException, InterruptedException {
+        if (++headerLines > MAX_HEADER_LINES) {
+            throw malformed();
+        }
+        return connection.readLine(deadline);
+    }
+
+    private void skipHeaders(Deadline deadline) throws IOException, InterruptedException {
+        String line;
+        do {
+            line = headerLine(deadline);
+        } while (!line.isEmpty());
     }
 
     byte[] readAll(Deadline deadline) throws IOException, InterruptedException {
         var body = new ByteArrayOutputStream();
-        while (fill(deadline)) {
-            take(unread.element().remaining(), body);
+        for (int length = fill(deadline); length > 0; length = fill(deadline)) {
+            take(connection.input(deadline), length, body);
         }
         return body.toByteArray();
     }
 
-    /** Returns the next line without its terminator. Fails if no byte arrives for the given time. */
+    /** Returns the next line with its terminator. Fails if no byte arrives for the given time. */
     byte[] readLine(long silenceMillis, Deadline deadline) throws IOException, InterruptedException {
         var line = new ByteArrayOutputStream();
-        while (fill(deadline.atMost(silenceMillis))) {
-            ByteBuffer buffer = unread.element();
+        boolean isTerminated = false;
+        while (!isTerminated) {
+            int available = fill(deadline.atMost(silenceMillis));
+            if (available == 0) {
+                throw new EOFException("the stream ended early");
+            }
+            ByteBuffer input = connection.input(deadline);
             int length = 0;
-            while (length < buffer.remaining() && buffer.get(buffer.position() + length) != '\n') {
-                length++;
+            while (length < available && !isTerminated) {
+                isTerminated = input.get(input.position() + length++) == '\n';
             }
-            take(length, line);
-            if (buffer.hasRemaining()) {
-                buffer.get();
-                return line.toByteArray();
-            }
+            take(input, length, line);
         }
-        throw new IOException("the stream ended early");
+        return line.toByteArray();
     }
 
-    private void take(int length, ByteArrayOutputStream target) throws IOException {
+    private void take(ByteBuffer input, int length, ByteArrayOutputStream target) throws IOException {
         if (target.size() + length > MAX_MESSAGE_BYTES) {
             throw new IOException("a message is larger than 64 MiB");
         }
-        byte[] bytes = new byte[length];
-        unread.element().get(bytes);
-        target.writeBytes(bytes);
+        target.write(input.array(), input.position(), length);
+        input.position(input.position() + length);
+        remaining -= length;
     }
 
-    /** Makes the first unread buffer non-empty, or returns false at the end of the body. */
-    private boolean fill(Deadline deadline) throws IOException, InterruptedException {
-        while (true) {
-            unread.removeIf(buffer -> !buffer.hasRemaining());
-            if (!unread.isEmpty() || isAtEnd) {
-                return !unread.isEmpty();
-            }
-            Part part = parts.poll(deadline.remainingMillis(), TimeUnit.MILLISECONDS);
-            if (part == null) {
-                throw new IOException("the member is silent");
-            } else if (part.error() != null) {
-                throw new IOException(part.error());
-            }
-            unread.addAll(part.buffers());
-            isAtEnd = part.isLast();
-            if (!isAtEnd) {
-                subscription.join().request(1);
-            }
+    /** Returns how many bytes of the body the connection has buffered, which is 0 only at the body's end. */
+    private int fill(Deadline deadline) throws IOException, InterruptedException {
+        if (!isComplete && remaining == 0 && framing == Framing.CHUNKS) {
+            startChunk(deadline);
         }
+        isComplete |= remaining == 0;
+        if (isComplete) {
+            return 0;
+        }
+        int available = connection.input(deadline).remaining();
+        if (available == 0 && framing != Framing.UNTIL_CLOSE) {
+            throw new EOFException("the connection was closed during the response");
+        }
+        return (int) Math.min(available, remaining);
+    }
+
+    private void startChunk(Deadline deadline) throws IOException, InterruptedException {
+        if (isAfterChunk && !connection.readLine(deadline).isEmpty()) {
+            throw malformed();
+        }
+        isAfterChunk = true;
+        remaining = parseLength(connection.readLine(deadline).split(";", 2)[0], 16);
+        if (remaining == 0) {
+            skipHeaders(deadline);
+        }
+    }
+
+    private static long parseLength(String text, int radix) throws IOException {
+        try {
+            return Integer.toUnsignedLong(Integer.parseUnsignedInt(text.strip(), radix));
+        } catch (NumberFormatException e) {
+            throw malformed();
+        }
+    }
+
+    private static IOException malformed() {
+        return new IOException("the response is not valid HTTP/1.1");
     }
 
     /** Closes the connection unless the response is complete, in which case the pool reuses it. */
     @Override
     public void close() {
-        if (!isComplete) {
-            aborted.complete(null);
+        if (isComplete && keepsAlive) {
+            pool.accept(connection);
+        } else {
+            connection.close();
         }
     }
 }

@@ -10,8 +10,9 @@ final class Session {
     private static final int WINDOW = 1024;
 
     private final Core core;
+    private final Monitor monitor = new Monitor();
 
-    // Guarded by this. The numbers continue under a new lease, because a session accepts any first number.
+    // Guarded by the monitor. The numbers continue under a new lease, which accepts any first number.
     private CompletableFuture<Lease> grant;
     private final TreeSet<Long> open = new TreeSet<>();
     private long next = 1;
@@ -31,7 +32,8 @@ final class Session {
         }
 
         Json stamp() {
-            synchronized (Session.this) {
+            monitor.enter();
+            try (monitor) {
                 return Json.object().put("session", lease.id()).put("sequence", sequence)
                         .put("acknowledgedBelow", open.first());
             }
@@ -42,9 +44,10 @@ final class Session {
         }
 
         void close() {
-            synchronized (Session.this) {
+            monitor.enter();
+            try (monitor) {
                 open.remove(sequence);
-                Session.this.notifyAll();
+                monitor.signalAll();
             }
         }
     }
@@ -53,7 +56,7 @@ final class Session {
     Optional<Slot> open(Deadline deadline) throws Failure, InterruptedException {
         CompletableFuture<Lease> pending = currentGrant();
         if (!Tasks.completes(pending, deadline)) {
-            throw Failure.temporary("cannot open a session at " + core.members().current());
+            throw Failure.temporary("cannot open a session: " + core.outage().describe());
         }
         try {
             return Optional.of(reserve(Tasks.join(pending), deadline));
@@ -65,26 +68,35 @@ final class Session {
         }
     }
 
-    private synchronized CompletableFuture<Lease> currentGrant() {
-        if (grant == null || grant.isCompletedExceptionally() || grant.isDone() && grant.join().hasEnded()) {
-            grant = core.background(() -> core.leases().grant(TTL_MILLIS));
-        }
-        return grant;
-    }
-
-    private synchronized Slot reserve(Lease lease, Deadline deadline) throws Failure, InterruptedException {
-        while (!open.isEmpty() && next - open.first() >= WINDOW) {
-            if (!deadline.waitOn(this)) {
-                throw Failure.temporary(WINDOW + " writes are waiting for an earlier write");
+    private CompletableFuture<Lease> currentGrant() {
+        monitor.enter();
+        try (monitor) {
+            if (grant == null || grant.isDone() && (grant.isCompletedExceptionally()
+                    || grant.join().hasEnded())) {
+                grant = core.leases().grantAsync(TTL_MILLIS);
             }
+            return grant;
         }
-        open.add(next);
-        return new Slot(lease, next++);
     }
 
-    synchronized void close() {
-        if (grant != null) {
-            grant.thenAccept(lease -> core.leases().dispose(lease));
+    private Slot reserve(Lease lease, Deadline deadline) throws Failure, InterruptedException {
+        monitor.enter();
+        try (monitor) {
+            while (!open.isEmpty() && next - open.first() >= WINDOW) {
+                if (!monitor.await(deadline)) {
+                    throw Failure.temporary(WINDOW + " writes are waiting for an earlier write");
+                }
+            }
+            open.add(next);
+            return new Slot(lease, next++);
         }
+    }
+
+    void close() {
+        monitor.update(() -> {
+            if (grant != null) {
+                grant.thenAccept(lease -> core.leases().dispose(lease));
+            }
+        });
     }
 }

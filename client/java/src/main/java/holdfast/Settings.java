@@ -68,7 +68,8 @@ public final class Settings extends Values implements AutoCloseable {
     }
 
     private void follow(Json range) throws InterruptedException {
-        Keys.Listing listing = new Keys(core).read(range);
+        // Each page has its own deadline, so that a large range can always be read again.
+        Keys.Listing listing = new Keys(core, core::deadline).read(range);
         SortedMap<String, Entry> entries = new TreeMap<>();
         listing.entries().forEach(entry -> entries.put(entry.key(), entry));
         publish(listing.revision(), entries);
@@ -94,6 +95,7 @@ public final class Settings extends Values implements AutoCloseable {
 
     private final class Listener {
         private final Consumer<Snapshot> callback;
+        private final Monitor monitor = new Monitor();
         private Snapshot delivered;
         private boolean isRunning;
 
@@ -101,21 +103,25 @@ public final class Settings extends Values implements AutoCloseable {
             this.callback = callback;
         }
 
-        synchronized void wake() {
-            Snapshot newest = snapshot;
-            if (!isRunning && newest != delivered && !subscription.ended().isDone()) {
-                isRunning = true;
-                delivered = newest;
-                core.tasks().execute(() -> {
-                    Core.runCallback(() -> callback.accept(newest));
-                    finish();
-                });
-            }
+        void wake() {
+            monitor.update(() -> {
+                Snapshot newest = snapshot;
+                if (!isRunning && newest != delivered && !subscription.ended().isDone()) {
+                    isRunning = true;
+                    delivered = newest;
+                    core.tasks().execute(() -> {
+                        Core.runCallback(() -> callback.accept(newest));
+                        finish();
+                    });
+                }
+            });
         }
 
-        private synchronized void finish() {
-            isRunning = false;
-            wake();
+        private void finish() {
+            monitor.update(() -> {
+                isRunning = false;
+                wake();
+            });
         }
     }
 }

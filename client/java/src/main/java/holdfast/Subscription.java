@@ -45,10 +45,11 @@ final class Subscription {
 
     /** Starts the feed, and waits for one timeout until the feed is ready. */
     void open(Tasks.Action feed) throws InterruptedException {
+        Deadline deadline = core.deadline();
         start(feed);
         try {
-            if (!Tasks.completes(ready, Deadline.in(core.timeoutMillis()))) {
-                ended.complete(stream.unavailable());
+            if (!Tasks.completes(ready, deadline)) {
+                ended.complete(deadline.unavailable(stream.describeFailure()));
             }
         } catch (InterruptedException e) {
             close("watch");
@@ -57,7 +58,7 @@ final class Subscription {
         Tasks.join(ready);
     }
 
-    /** Like {@link #open}, but restarts a feed that fails after it was ready. */
+    /** Like {@link #open}, but restarts a feed that returns, or that fails after it was ready. */
     void openPersistently(String subject, Tasks.Action feed) throws InterruptedException {
         open(() -> {
             String reported = "";

@@ -1,20 +1,20 @@
 package holdfast;
 
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadFactory;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
-/** Pools of daemon threads. A blocked task never delays another task, except in {@link #enqueue}. */
+/**
+ * Runs blocking jobs as futures. If no thread is available, a job of the SDK waits for a thread. A call of
+ * the application fails with {@code unavailable} instead, because it has a deadline.
+ */
 final class Tasks implements Executor {
     /** Blocking code that ends soon after an interruption. */
     @FunctionalInterface
@@ -36,21 +36,15 @@ final class Tasks implements Executor {
 
     private static final int MAX_QUEUED_THREADS = 128;
 
-    private final ThreadPoolExecutor pool;
-    private final ThreadPoolExecutor queued;
+    private final Threads.Pool pool;
+    private final Monitor monitor = new Monitor();
 
-    Tasks(String name) {
-        var count = new AtomicInteger();
-        ThreadFactory threads = task -> {
-            var thread = new Thread(null, task, name + "-" + count.incrementAndGet(), 0, false);
-            thread.setDaemon(true);
-            return thread;
-        };
-        pool = new ThreadPoolExecutor(0, Integer.MAX_VALUE, 30, TimeUnit.SECONDS, new SynchronousQueue<>(),
-                threads);
-        queued = new ThreadPoolExecutor(MAX_QUEUED_THREADS, MAX_QUEUED_THREADS, 30, TimeUnit.SECONDS,
-                new LinkedBlockingQueue<>(), threads);
-        queued.allowCoreThreadTimeOut(true);
+    // Guarded by the monitor.
+    private final Deque<Runnable> queue = new ArrayDeque<>();
+    private int queueThreads;
+
+    Tasks(Threads.Pool pool) {
+        this.pool = pool;
     }
 
     @Override
@@ -58,41 +52,62 @@ final class Tasks implements Executor {
         pool.execute(task);
     }
 
-    /** Lets each thread exit as soon as it is idle. Late tasks, such as callbacks, still run. */
-    void retire() {
-        pool.setKeepAliveTime(1, TimeUnit.NANOSECONDS);
-        queued.setKeepAliveTime(1, TimeUnit.NANOSECONDS);
-    }
-
     CompletableFuture<Void> start(Action action) {
         return submit(action);
-    }
-
-    <T> CompletableFuture<T> submit(Job<T> job) {
-        return submit(job, unused -> { });
     }
 
     /**
      * Runs a job. Completing the future in any other way, such as by cancellation or a timeout, interrupts
      * the job. The job always starts, so its cleanup always runs.
-     *
-     * @param discard receives a result that the future did not accept
      */
-    <T> CompletableFuture<T> submit(Job<T> job, Consumer<? super T> discard) {
+    <T> CompletableFuture<T> submit(Job<T> job) {
         var result = new CompletableFuture<T>();
-        submit(result, job, discard, () -> { });
+        pool.execute(task(result, job, unused -> { }, () -> { }));
         return result;
     }
 
     /**
-     * Like {@link #submit(Job, Consumer)}, but completes the given future.
+     * Like {@link #submit}, for a call of the application.
+     *
+     * @param discard receives a result that the future did not accept
+     */
+    <T> CompletableFuture<T> call(Job<T> job, Consumer<? super T> discard) {
+        var result = new CompletableFuture<T>();
+        call(result, job, discard, () -> { });
+        return result;
+    }
+
+    /**
+     * Like {@link #call(Job, Consumer)}, but completes the given future.
      *
      * @param onEnd runs after the value was accepted or discarded, or before a failure is reported
      */
-    <T> void submit(CompletableFuture<T> result, Job<T> job, Consumer<? super T> discard, Runnable onEnd) {
+    <T> void call(CompletableFuture<T> result, Job<T> job, Consumer<? super T> discard, Runnable onEnd) {
+        if (!pool.tryExecute(task(result, job, discard, onEnd))) {
+            onEnd.run();
+            result.completeExceptionally(Threads.exhausted());
+        }
+    }
+
+    /** Waits for a cleanup that interruptions must not end. Uses the caller's thread as a last resort. */
+    void finish(Action cleanup) {
+        var result = new CompletableFuture<Void>();
+        Runnable task = task(result, cleanup, unused -> { }, () -> { });
+        if (!pool.tryExecute(task)) {
+            boolean wasInterrupted = Thread.interrupted();
+            task.run();
+            if (wasInterrupted || result.handle((none, e) -> e instanceof InterruptedException).join()) {
+                Thread.currentThread().interrupt();
+            }
+        }
+        join(result);
+    }
+
+    private static <T> Runnable task(CompletableFuture<T> result, Job<T> job, Consumer<? super T> discard,
+            Runnable onEnd) {
         var worker = new Worker();
         result.whenComplete((value, error) -> worker.interrupt());
-        pool.execute(() -> {
+        return () -> {
             try {
                 T value = worker.run(job);
                 if (!result.complete(value)) {
@@ -103,26 +118,56 @@ final class Tasks implements Executor {
                 onEnd.run();
                 result.completeExceptionally(e);
             }
-        });
+        };
     }
 
     /**
-     * Like {@link #submit(Job)}, but limits the number of running jobs, so that a burst of calls cannot use
+     * Like {@link #call}, but limits the number of running jobs, so that a burst of calls cannot use
      * up the threads and descriptors that renewals need. The future's dependents run outside the limit.
+     * The calls have equal timeouts and start in order, so each call starts by its deadline.
      */
     <T> CompletableFuture<T> enqueue(Job<T> job) {
         var result = new CompletableFuture<T>();
         var worker = new Worker();
         result.whenComplete((value, error) -> worker.interrupt());
-        queued.execute(() -> {
+        Runnable task = () -> {
             try {
                 T value = worker.run(job);
                 pool.execute(() -> result.complete(value));
             } catch (InterruptedException | RuntimeException | Error e) {
                 pool.execute(() -> result.completeExceptionally(e));
             }
-        });
+        };
+        monitor.enter();
+        try (monitor) {
+            if (queueThreads < MAX_QUEUED_THREADS && pool.tryExecute(() -> drainQueue(task))) {
+                queueThreads++;
+            } else if (queueThreads > 0) {
+                queue.add(task);
+            } else {
+                result.completeExceptionally(Threads.exhausted());
+            }
+        }
         return result;
+    }
+
+    private void drainQueue(Runnable first) {
+        for (Runnable task = first; task != null; task = monitor.get(this::nextInQueue)) {
+            task.run();
+        }
+    }
+
+    private Runnable nextInQueue() {
+        if (queue.isEmpty()) {
+            queueThreads--;
+        }
+        return queue.poll();
+    }
+
+    static void checkInterruption() throws InterruptedException {
+        if (Thread.interrupted()) {
+            throw new InterruptedException();
+        }
     }
 
     /** Waits for a task, and cancels it on interruption. If the task has won that race, keeps its result. */
@@ -161,6 +206,7 @@ final class Tasks implements Executor {
 
     /** Confines an interruption to one job, so it reaches neither the future's dependents nor a later job. */
     private static final class Worker {
+        private final Monitor monitor = new Monitor();
         private Thread thread;
         private boolean isInterrupted;
 
@@ -174,18 +220,22 @@ final class Tasks implements Executor {
             }
         }
 
-        private synchronized void runOn(Thread current) {
-            thread = current;
-            if (isInterrupted) {
-                interrupt();
-            }
+        private void runOn(Thread current) {
+            monitor.update(() -> {
+                thread = current;
+                if (isInterrupted) {
+                    interrupt();
+                }
+            });
         }
 
-        synchronized void interrupt() {
-            isInterrupted = true;
-            if (thread != null) {
-                thread.interrupt();
-            }
+        void interrupt() {
+            monitor.update(() -> {
+                isInterrupted = true;
+                if (thread != null) {
+                    thread.interrupt();
+                }
+            });
         }
     }
 }

@@ -5,8 +5,12 @@ import java.lang.System.Logger.Level;
 import java.security.GeneralSecurityException;
 import java.util.List;
 import javax.net.ssl.KeyManager;
+import javax.net.ssl.SNIHostName;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLHandshakeException;
+import javax.net.ssl.SSLParameters;
 import javax.net.ssl.TrustManager;
 
 /** The TLS mode of a client, and a context that follows the renewals of its certificate files. */
@@ -16,8 +20,9 @@ final class Tls {
     private final Mode mode;
     /** Null if the context never changes. */
     private final TlsFiles files;
+    private final Monitor monitor = new Monitor();
 
-    // Guarded by this.
+    // Guarded by the monitor.
     private SSLContext context;
     private List<Long> version;
     private Deadline nextCheck = Deadline.in(0);
@@ -34,7 +39,10 @@ final class Tls {
         load();
     }
 
-    /** Also serves plaintext clients, for which HttpClient would otherwise load all of the system's CAs. */
+    static Tls off() {
+        return new Tls(Mode.OFF, (SSLContext) null);
+    }
+
     static Tls withoutVerification(Mode mode) {
         try {
             SSLContext context = SSLContext.getInstance("TLS");
@@ -43,6 +51,23 @@ final class Tls {
         } catch (GeneralSecurityException e) {
             throw new IllegalStateException("this Java runtime does not support TLS", e);
         }
+    }
+
+    /** Uses the endpoint's host for verification and SNI, whichever address the connection has. */
+    static SSLEngine engine(SSLContext context, Endpoint endpoint) throws SSLException {
+        SSLEngine engine = context.createSSLEngine(endpoint.certificateName(), endpoint.port());
+        engine.setUseClientMode(true);
+        SSLParameters parameters = engine.getSSLParameters();
+        parameters.setEndpointIdentificationAlgorithm("HTTPS");
+        try {
+            if (endpoint.isName()) {
+                parameters.setServerNames(List.of(new SNIHostName(endpoint.certificateName())));
+            }
+        } catch (IllegalArgumentException e) {
+            throw new SSLException(e);
+        }
+        engine.setSSLParameters(parameters);
+        return engine;
     }
 
     boolean isOn() {
@@ -55,18 +80,21 @@ final class Tls {
     }
 
     /** Returns a new context after a file has changed, but keeps the old one while the files are unusable. */
-    synchronized SSLContext context() {
-        if (files != null && nextCheck.hasPassed()) {
-            nextCheck = Deadline.in(1000);
-            try {
-                if (!files.version().equals(version)) {
-                    load();
+    SSLContext context() {
+        monitor.enter();
+        try (monitor) {
+            if (files != null && nextCheck.hasPassed()) {
+                nextCheck = Deadline.in(1000);
+                try {
+                    if (!files.version().equals(version)) {
+                        load();
+                    }
+                } catch (IllegalArgumentException e) {
+                    Core.LOG.log(Level.WARNING, "keeping the previous TLS files: " + e.getMessage());
                 }
-            } catch (IllegalArgumentException e) {
-                Core.LOG.log(Level.WARNING, "keeping the previous TLS files: " + e.getMessage());
             }
+            return context;
         }
-        return context;
     }
 
     private void load() {

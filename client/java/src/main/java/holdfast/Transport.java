@@ -1,143 +1,135 @@
 package holdfast;
 
 import java.io.IOException;
-import java.lang.System.Logger.Level;
-import java.net.ConnectException;
-import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpRequest.BodyPublisher;
-import java.net.http.HttpRequest.BodyPublishers;
-import java.nio.channels.UnresolvedAddressException;
-import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
+import java.net.SocketTimeoutException;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLHandshakeException;
 
-/** Sends single attempts over one pool of HTTP/1.1 connections, and classifies their failures. */
+/**
+ * Sends single HTTP/1.1 attempts on the calling thread, and classifies their failures.
+ *
+ * <p>Java 17's HttpClient cannot implement the client protocol. It cannot close idle connections or connect
+ * to a chosen address of a name, and it stops permanently if its selector fails to start a thread.
+ */
 final class Transport {
-    private final Config config;
-    private final Tasks tasks;
+    private static final long CONNECT_MILLIS = 1000;
+    private static final long HANDSHAKE_MILLIS = 2000;
 
-    // Guarded by this.
-    private HttpClient http;
-    private boolean isClosed;
+    private final Tls tls;
+    private final Route.Pool pool;
 
-    Transport(Config config, Tasks tasks) {
-        this.config = config;
-        this.tasks = tasks;
+    Transport(Tls tls, Route.Pool pool) {
+        this.tls = tls;
+        this.pool = pool;
     }
 
-    /** Sends a request, and tells the member to give up shortly before the deadline. */
-    Json post(String address, String method, Json body, String token, Deadline deadline)
+    /** Sends a request with a timeout that ends shortly before the deadline. */
+    Json post(Route route, String method, Json body, String token, Deadline deadline)
             throws Failure, InterruptedException {
         long millis = Math.min(deadline.remainingMillis(), TimeUnit.MINUTES.toMillis(10));
         Json call = body.get("call").copy().put("timeoutMs", Math.max(1, millis - Math.min(millis / 8, 200)));
-        try (Response response = open(address, method, body.copy().put("call", call), token, deadline)) {
+        try (Response response = open(route, method, body.copy().put("call", call), token, deadline)) {
             return Json.parse(response.readAll(deadline));
         } catch (IOException e) {
-            throw Failure.ambiguous(describe(address, e));
+            throw Failure.ambiguous(describe(route, e));
         }
     }
 
     /** Returns a response with status 200, which the caller must close. */
-    Response open(String address, String method, Json body, String token, Deadline deadline)
+    Response open(Route route, String method, Json body, String token, Deadline deadline)
             throws Failure, InterruptedException {
-        var request = HttpRequest.newBuilder().header("Content-Type", "application/json");
-        if (!token.isEmpty()) {
-            request.header("Authorization", "Bearer " + token);
-        }
-        for (boolean usesTls = config.tls().isOn(); ; usesTls = false) {
-            request.uri(URI.create((usesTls ? "https://" : "http://") + address + "/v1/" + method));
-            try {
-                return exchange(address, request, body.encode(), deadline);
-            } catch (SSLHandshakeException e) {
-                if (!usesTls || !config.tls().allowsPlaintextAfter(e)) {
-                    throw Failure.temporary("TLS handshake with " + describe(address, e)
-                            + " (check the certificates, and that the member uses TLS)");
-                }
-            }
-        }
-    }
-
-    private Response exchange(String address, HttpRequest.Builder request, byte[] body, Deadline deadline)
-            throws Failure, InterruptedException, SSLHandshakeException {
-        if (Thread.interrupted()) {
-            throw new InterruptedException();
-        }
-        var isBodyTaken = new AtomicBoolean();
-        Response response = send(request.POST(atMostOnce(body, isBodyTaken)).build());
+        Tasks.checkInterruption();
+        byte[] content = body.encode();
+        SSLContext context = tls.context();
+        Optional<Connection> idle = route.take(pool, context);
+        Connection connection =
+                idle.isPresent() ? idle.get() : connect(route, context, tls.isOn(), deadline);
+        var response = new Response(connection, reusable -> route.put(pool, reusable));
         boolean isOpen = false;
         try {
-            int status = response.status(deadline);
+            try {
+                connection.send(head(route, connection, method, token, content.length), content, deadline);
+            } catch (IOException e) {
+                // A server can reject a large request and close the connection before it has read the body.
+                response = new Response(connection, Connection::close);
+            }
+            int status = response.readHead(deadline);
             if (status != 200) {
-                throw failure(address, status, response.readAll(deadline));
+                throw failure(route, status, response.readAll(deadline));
             }
             isOpen = true;
             return response;
-        } catch (SSLHandshakeException e) {
-            throw e;
         } catch (IOException e) {
-            String message = describe(address, e);
-            throw isBodyTaken.getAndSet(true) ? Failure.ambiguous(message) : Failure.temporary(message);
+            // In TLS 1.3, the rejection of a client certificate arrives in place of the first response.
+            boolean isRejected = idle.isEmpty() && e instanceof SSLHandshakeException;
+            throw isRejected ? handshakeFailure(route, e) : Failure.ambiguous(describe(route, e));
         } finally {
             if (!isOpen) {
-                isBodyTaken.set(true);
                 response.close();
             }
         }
     }
 
-    /**
-     * Publishes the body only to the first party that sets the flag. This defeats the automatic retries of
-     * HttpClient, and proves that a failed request was not sent and never will be.
-     */
-    private static BodyPublisher atMostOnce(byte[] body, AtomicBoolean isTaken) {
-        return BodyPublishers.fromPublisher(subscriber -> {
-            var source = isTaken.getAndSet(true) ? BodyPublishers.noBody() : BodyPublishers.ofByteArray(body);
-            source.subscribe(subscriber);
-        }, body.length);
+    private static String head(Route route, Connection connection, String method, String token, int length) {
+        Endpoint endpoint = route.address().endpoint();
+        String origin = route.address().isProxied() && !connection.isEncrypted() ? "http://" + endpoint : "";
+        return "POST " + origin + "/v1/" + method + " HTTP/1.1\r\nHost: " + endpoint
+                + (token.isEmpty() ? "" : "\r\nAuthorization: Bearer " + token)
+                + "\r\nUser-Agent: holdfast-java\r\nContent-Type: application/json\r\nContent-Length: "
+                + length + "\r\n\r\n";
     }
 
-    /**
-     * Calls the blocking send() on a pool thread, because sendAsync() reports through the common pool, which
-     * the application can exhaust. Interrupting send() closes the connection.
-     */
-    private Response send(HttpRequest request) {
-        HttpClient client = client();
-        var response = new Response();
-        CompletableFuture<Void> sending = tasks.start(() -> {
-            try {
-                client.send(request, response::start);
-            } catch (IOException | RuntimeException e) {
-                response.onError(e);
+    private Connection connect(Route route, SSLContext context, boolean usesTls, Deadline deadline)
+            throws Failure, InterruptedException {
+        Endpoint endpoint = route.address().endpoint();
+        Wire wire = null;
+        boolean isConnected = false;
+        try {
+            var tcp = new TcpWire();
+            wire = tcp;
+            tcp.connect(route.address().socket(), deadline.atMost(CONNECT_MILLIS));
+            if (usesTls) {
+                if (route.address().isProxied()) {
+                    tunnel(new Connection(tcp, null), endpoint, deadline);
+                }
+                var secured = new TlsWire(tcp, Tls.engine(context, endpoint));
+                wire = secured;
+                secured.handshake(deadline.atMost(HANDSHAKE_MILLIS));
             }
-        });
-        response.onAbort(() -> sending.cancel(true));
-        return response;
+            isConnected = true;
+            return new Connection(wire, context);
+        } catch (IOException e) {
+            if (!(wire instanceof TlsWire) || e instanceof SocketTimeoutException) {
+                throw Failure.unreachable("cannot connect to " + describe(route, e));
+            } else if (!(e instanceof SSLHandshakeException alert && tls.allowsPlaintextAfter(alert))) {
+                throw handshakeFailure(route, e);
+            }
+        } finally {
+            if (wire != null && !isConnected) {
+                wire.close();
+            }
+        }
+        return connect(route, context, false, deadline);
     }
 
-    private synchronized HttpClient client() {
-        if (isClosed) {
-            throw new ClientClosedException("client");
+    private static void tunnel(Connection proxy, Endpoint endpoint, Deadline deadline)
+            throws IOException, InterruptedException {
+        String request = "CONNECT " + endpoint + " HTTP/1.1\r\nHost: " + endpoint + "\r\n\r\n";
+        proxy.send(request, new byte[0], deadline);
+        int status = new Response(proxy, Connection::close).readHead(deadline);
+        if (status / 100 != 2) {
+            throw new IOException("the proxy returned HTTP status " + status);
         }
-        SSLContext context = config.tls().context();
-        if (http == null || http.sslContext() != context) {
-            http = HttpClient.newBuilder()
-                    .version(HttpClient.Version.HTTP_1_1) // The default would request an upgrade to h2c.
-                    .followRedirects(HttpClient.Redirect.NEVER)
-                    .proxy(config.proxy())
-                    .sslContext(context)
-                    .connectTimeout(Duration.ofSeconds(config.tls().isOn() ? 2 : 1)) // includes the handshake
-                    .executor(tasks)
-                    .build();
-        }
-        return http;
     }
 
-    private static Failure failure(String address, int status, byte[] body) {
+    private static Failure handshakeFailure(Route route, IOException error) {
+        return Failure.temporary("TLS handshake with " + describe(route, error)
+                + " (check the certificates, and that the member uses TLS)");
+    }
+
+    private static Failure failure(Route route, int status, byte[] body) {
         Json error;
         try {
             error = Json.parse(body).get("error");
@@ -147,38 +139,20 @@ final class Transport {
         if (error.has("code")) {
             return Failure.of(error, status);
         } else if (status == 413) {
-            return Failure.ambiguous(address + " returned HTTP status 413 (the request is too large for a "
+            return Failure.ambiguous(route + " returned HTTP status 413 (the request is too large for a "
                     + "proxy; raise its body limit, such as client_max_body_size in nginx)");
         }
         // A TLS port responds to plaintext with a string in place of the error object.
-        return Failure.ambiguous((address + " returned HTTP status " + status + " " + error.text()).strip());
+        return Failure.ambiguous((route + " returned HTTP status " + status + " " + error.text()).strip());
     }
 
-    static String describe(String address, IOException error) {
-        String text = error instanceof ConnectException ? "cannot connect" : error.toString();
+    static String describe(Route route, IOException error) {
+        String text = error.toString();
         for (Throwable cause = error; cause != null; cause = cause.getCause()) {
-            if (cause instanceof UnresolvedAddressException) {
-                text = "unknown host";
-            } else if (cause.getMessage() != null && !cause.getMessage().isEmpty()) {
+            if (cause.getMessage() != null && !cause.getMessage().isEmpty()) {
                 text = cause.getMessage();
             }
         }
-        return address + ": " + text;
-    }
-
-    /** On Java 17, HttpClient ends its thread and its idle connections only when it is garbage collected. */
-    synchronized void close() {
-        if (http instanceof AutoCloseable closeable) {
-            tasks.submit(() -> {
-                try {
-                    closeable.close();
-                } catch (Exception e) {
-                    Core.LOG.log(Level.DEBUG, "cannot close the HTTP client", e);
-                }
-                return null;
-            });
-        }
-        http = null;
-        isClosed = true;
+        return route + ": " + (error instanceof SocketTimeoutException ? "no response in time" : text);
     }
 }

@@ -40,7 +40,7 @@ public abstract class Values {
         return current().parse(key, "true or false", Literals::bool).orElse(fallback);
     }
 
-    /** Parses a duration such as 500ms, 1m30s or 2d, or a number of seconds. */
+    /** Parses a duration such as 500ms, 1.5s, 1m30s or 2d, or a number of seconds. */
     public final Duration getDuration(String key, Duration fallback) {
         return current().parse(key, "a duration such as 1m30s", Literals::duration).orElse(fallback);
     }

@@ -20,8 +20,9 @@ public final class Watch<T> implements AutoCloseable {
 
     private final Tasks tasks;
     private final Subscription subscription;
+    private final Monitor monitor = new Monitor();
 
-    // Guarded by this.
+    // Guarded by the monitor.
     private final Deque<T> events = new ArrayDeque<>();
     /** The incomplete results of {@link #takeAsync}, in the order of the calls. */
     private final Deque<CompletableFuture<T>> takers = new ArrayDeque<>();
@@ -51,7 +52,8 @@ public final class Watch<T> implements AutoCloseable {
      */
     public CompletableFuture<T> takeAsync() {
         var result = new CompletableFuture<T>();
-        synchronized (this) {
+        monitor.enter();
+        try (monitor) {
             takers.add(result);
         }
         CompletableFuture<T> offer = tasks.submit(() -> offerTo(result));
@@ -75,59 +77,65 @@ public final class Watch<T> implements AutoCloseable {
         subscription.close("watch");
     }
 
-    synchronized void add(T event) throws InterruptedException {
-        while (events.size() >= CAPACITY) {
-            wait();
+    void add(T event) throws InterruptedException {
+        monitor.enter();
+        try (monitor) {
+            while (events.size() >= CAPACITY) {
+                monitor.await();
+            }
+            events.add(event);
+            monitor.signalAll();
         }
-        events.add(event);
-        notifyAll();
     }
 
-    private synchronized Optional<T> next(Deadline deadline) throws InterruptedException {
-        if (!awaitEvent(deadline)) {
-            return Optional.empty();
+    private Optional<T> next(Deadline deadline) throws InterruptedException {
+        monitor.enter();
+        try (monitor) {
+            if (!awaitEvent(deadline)) {
+                return Optional.empty();
+            }
+            monitor.signalAll();
+            return Optional.of(events.remove());
         }
-        notifyAll();
-        return Optional.of(events.remove());
     }
 
-    private synchronized T offerTo(CompletableFuture<T> result) throws InterruptedException {
-        while (takers.stream().takeWhile(taker -> taker != result).anyMatch(taker -> !taker.isDone())) {
-            wait();
+    private T offerTo(CompletableFuture<T> result) throws InterruptedException {
+        monitor.enter();
+        try (monitor) {
+            while (takers.stream().takeWhile(taker -> taker != result)
+                    .anyMatch(taker -> !taker.isDone())) {
+                monitor.await();
+            }
+            awaitEvent(Deadline.never());
+            recipient = result;
+            return events.element();
         }
-        awaitEvent(Deadline.never());
-        recipient = result;
-        return events.element();
     }
 
     private boolean awaitEvent(Deadline deadline) throws InterruptedException {
-        if (Thread.interrupted()) {
-            throw new InterruptedException();
-        }
+        Tasks.checkInterruption();
         do {
             if (recipient != null && recipient.isDone()) {
                 if (!recipient.isCompletedExceptionally() && recipient.join() == events.element()) {
                     events.remove();
                 }
                 recipient = null;
-                notifyAll();
+                monitor.signalAll();
             }
             if (end instanceof ClientClosedException || end != null && events.isEmpty()) {
                 throw end instanceof RuntimeException error ? error : new IllegalStateException(end);
             } else if (recipient == null && !events.isEmpty()) {
                 return true;
             }
-        } while (deadline.waitOn(this));
+        } while (monitor.await(deadline));
         return false;
     }
 
-    private synchronized void end(Throwable cause) {
-        end = cause;
-        notifyAll();
+    private void end(Throwable cause) {
+        monitor.update(() -> end = cause);
     }
 
-    private synchronized void remove(CompletableFuture<T> taker) {
-        takers.remove(taker);
-        notifyAll();
+    private void remove(CompletableFuture<T> taker) {
+        monitor.update(() -> takers.remove(taker));
     }
 }

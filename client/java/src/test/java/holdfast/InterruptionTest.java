@@ -10,10 +10,10 @@ import com.sun.net.httpserver.HttpExchange;
 import java.io.IOException;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.function.ThrowingConsumer;
@@ -38,7 +38,7 @@ class InterruptionTest extends ServerTestBase {
                     reject(exchange);
                 }
             }); var stuck = builder(member.endpoint()).timeout(LIMIT.multipliedBy(2)).build()) {
-                assertInterruptible(() -> call.accept(stuck), () -> !pending.isEmpty());
+                assertInterruptible(() -> call.accept(stuck), thread -> !pending.isEmpty());
                 // Closing the client would otherwise wait for the timeout of a pending lease grant.
                 isSilent.set(false);
                 pending.forEach(HttpExchange::close);
@@ -58,7 +58,7 @@ class InterruptionTest extends ServerTestBase {
     @Test
     void aWatchContinuesAfterAnInterruptedTake() throws Exception {
         try (var watch = client.watch(name)) {
-            assertInterruptible(watch::take, () -> true);
+            assertInterruptible(watch::take, thread -> thread.getState() != Thread.State.RUNNABLE);
             assertEquals(client.put(name, "v"), watch.take().number());
         }
     }
@@ -98,11 +98,11 @@ class InterruptionTest extends ServerTestBase {
         FakeMember.respond(exchange, 403, "{\"error\": {\"code\": \"permission_denied\"}}");
     }
 
-    private static void assertInterruptible(Executable call, Callable<Boolean> hasStarted) throws Exception {
+    private static void assertInterruptible(Executable call, Predicate<Thread> isWaiting) throws Exception {
         var task = new FutureTask<>(() -> assertThrows(InterruptedException.class, call));
         var thread = new Thread(task);
         thread.start();
-        eventually("the call waits", () -> hasStarted.call() && thread.getState() != Thread.State.RUNNABLE);
+        eventually("the call waits", () -> isWaiting.test(thread));
         thread.interrupt();
         await(task);
     }

@@ -50,10 +50,7 @@ class LifetimeTest extends ServerTestBase {
         lock.close();
         assertTrue(leasesBefore.containsAll(leases()), "a lease remains");
         client.close();
-        eventually("the client's threads and sockets are gone", () -> {
-            System.gc(); // Java 17 closes an HttpClient only when it is garbage collected.
-            return before.containsAll(resources());
-        });
+        eventually("the client's threads and sockets are gone", () -> before.containsAll(resources()));
         Reference.reachabilityFence(lock); // A program can keep references to the closed objects.
     }
 
@@ -125,7 +122,7 @@ class LifetimeTest extends ServerTestBase {
     private static Set<String> resources() throws IOException {
         Set<String> resources = sockets();
         Thread.getAllStackTraces().keySet().stream()
-                .filter(thread -> thread.getName().matches("(holdfast|HttpClient)-.*"))
+                .filter(thread -> thread.getName().startsWith("holdfast-"))
                 .forEach(thread -> resources.add(thread.getName() + " " + thread.getId()));
         return resources;
     }

@@ -8,7 +8,6 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.net.ProxySelector;
-import java.net.http.HttpClient;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -90,14 +89,11 @@ class PrivacyTest extends ServerTestBase {
         String truncated = "{\"token\": \"" + SECRET;
         try (var member = new FakeMember(exchange -> FakeMember.respond(exchange, 200, truncated))) {
             // A call usually times out just before its login does, so ask the transport for the failure.
-            var config = new Config(List.of(member.endpoint()), LIMIT.toMillis(), false,
-                    HttpClient.Builder.NO_PROXY, Tls.withoutVerification(Tls.Mode.OFF), "", null);
-            var tasks = new Tasks("test");
-            var transport = new Transport(config, tasks);
-            assertNoSecret(assertThrows(Failure.class, () -> transport.post(member.endpoint(), "auth/logIn",
-                    Json.object(), "", Deadline.in(LIMIT.toMillis()))));
-            transport.close();
-            tasks.retire();
+            var transport = new Transport(Tls.off(), Route.Pool.CALLS);
+            Route route = routeTo(member.address());
+            assertNoSecret(assertThrows(Failure.class,
+                    () -> transport.post(route, "auth/logIn", Json.object(), "", limit())));
+            route.close();
         }
     }
 

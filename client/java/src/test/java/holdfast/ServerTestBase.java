@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import holdfast.testing.TestServer;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.Callable;
@@ -55,6 +56,14 @@ abstract class ServerTestBase {
     static ClientBuilder builder(String endpoint) {
         return HoldfastClient.builder().ignoreEnvironment().endpoints(endpoint)
                 .timeout(LIMIT).discovery(false);
+    }
+
+    static Route routeTo(InetSocketAddress socket) {
+        return new Route(new Endpoint.Address(new Endpoint("member.test", 2379), socket, false), 0);
+    }
+
+    static Deadline limit() {
+        return Deadline.in(LIMIT.toMillis());
     }
 
     static void eventually(String description, Callable<Boolean> condition) throws Exception {

@@ -4,18 +4,25 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import holdfast.testing.TestServer;
+import java.net.ProxySelector;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import javax.net.ssl.ExtendedSSLSession;
+import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** PEM files in the formats that people have, against a member that requires client certificates. */
 class TlsTest extends ServerTestBase {
@@ -109,6 +116,53 @@ class TlsTest extends ServerTestBase {
         }
     }
 
+    @Test
+    void aProxyTunnelsLargeValuesToANameThatOnlyTheProxyResolves() throws Exception {
+        try (var proxy = new RawServer(near -> {
+            assertContains(RawServer.readThrough(near, "\r\n\r\n"), "CONNECT member.test:2379 HTTP/1.1");
+            try (var far = new Socket("127.0.0.1", Endpoint.parse(secured.endpoint()).orElseThrow().port())) {
+                RawServer.write(near, "HTTP/1.0 200 Connection established\r\n\r\n");
+                var responses = far.getInputStream();
+                new Thread(new FutureTask<>(() -> responses.transferTo(near.getOutputStream()))).start();
+                near.getInputStream().transferTo(far.getOutputStream());
+            }
+        }); var proxied = builder("member.test:2379").certs(certs).proxy(ProxySelector.of(proxy.address()))
+                .build()) {
+            String value = "0123456789".repeat(50_000);
+            proxied.put(name, value);
+            assertEquals(value, proxied.get(name).orElseThrow().text());
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"TLSv1.2", "TLSv1.3"})
+    void aConnectionToAnAddressCarriesTheName(String protocol) throws Exception {
+        var tls = new Tls(Tls.Mode.REQUIRED, new TlsFiles(certs, null, null, null, null));
+        var received = new CompletableFuture<String>();
+        try (var member = new RawServer(tcp -> {
+            try (var socket = (SSLSocket) tls.context().getSocketFactory().createSocket(tcp, null, true)) {
+                socket.setEnabledProtocols(new String[] {protocol});
+                received.complete(RawServer.readThrough(socket, "}}")
+                        + ((ExtendedSSLSession) socket.getSession()).getRequestedServerNames());
+                RawServer.write(socket, "HTTP/1.1 200 OK\r\n\r\n{}");
+            }
+        })) {
+            // A handshake has a short time limit, which a loaded machine can miss.
+            eventually("a request succeeds", () -> {
+                try {
+                    new Transport(tls, Route.Pool.CALLS)
+                            .post(routeTo(member.address()), "m", Json.object(), "", limit());
+                    return true;
+                } catch (Failure e) {
+                    assertContains(e.getMessage(), "no response in time");
+                    return false;
+                }
+            });
+            assertContains(await(received), "Host: member.test:2379\r\n");
+            assertContains(await(received), "value=member.test");
+        }
+    }
+
     private ClientBuilder withKey(String file) {
         return builder(secured.endpoint()).ca(certs.resolve("ca.pem"))
                 .clientCertificate(directory.resolve("cert.pem"), directory.resolve(file));
@@ -125,7 +179,7 @@ class TlsTest extends ServerTestBase {
         Files.copy(certs.resolve("ca.pem"), target.resolve("issuer.pem"));
         Files.copy(certs.resolve("ca-key.pem"), target.resolve("issuer-key.pem"));
         openssl(target, "req -x509 -newkey " + algorithm + " -nodes -subj /CN=test -CA issuer.pem"
-                + " -CAkey issuer-key.pem -addext subjectAltName=IP:127.0.0.1"
+                + " -CAkey issuer-key.pem -addext subjectAltName=IP:127.0.0.1,DNS:member.test"
                 + " -addext basicConstraints=CA:FALSE -keyout key.pem -out cert.pem");
     }
 

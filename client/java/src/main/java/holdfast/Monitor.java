@@ -1,0 +1,61 @@
+package holdfast;
+
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Supplier;
+
+/**
+ * A mutex with a condition. The SDK never uses {@code synchronized}, which pins a virtual thread to its
+ * carrier before Java 24. Follow {@link #enter} with {@code try (monitor)}.
+ */
+final class Monitor implements AutoCloseable {
+    private final ReentrantLock lock = new ReentrantLock();
+    private final Condition changed = lock.newCondition();
+
+    void enter() {
+        lock.lock();
+    }
+
+    @Override
+    public void close() {
+        lock.unlock();
+    }
+
+    <T> T get(Supplier<T> section) {
+        enter();
+        try {
+            return section.get();
+        } finally {
+            close();
+        }
+    }
+
+    /** Runs a critical section, and wakes all waiting threads. */
+    void update(Runnable section) {
+        enter();
+        try {
+            section.run();
+            signalAll();
+        } finally {
+            close();
+        }
+    }
+
+    void signalAll() {
+        changed.signalAll();
+    }
+
+    void await() throws InterruptedException {
+        changed.await();
+    }
+
+    /** Returns false if the deadline had already passed. */
+    boolean await(Deadline deadline) throws InterruptedException {
+        long millis = deadline.remainingMillis();
+        if (millis > 0) {
+            changed.await(millis, TimeUnit.MILLISECONDS);
+        }
+        return millis > 0;
+    }
+}

@@ -1,0 +1,81 @@
+package holdfast;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** A deadline includes the queues inside the client, and tryLock honors its wait limit. */
+class DeadlineTest extends ServerTestBase {
+    private static final Duration SHORT = Duration.ofMillis(300);
+
+    @Test
+    void queuedCallsShareOneTimeout() throws Exception {
+        try (var member = new RawServer(socket -> { });
+                var stuck = builder("127.0.0.1:" + member.address().getPort())
+                        .timeout(Duration.ofSeconds(2)).build()) {
+            Deadline bound = limit(); // 50 consecutive timeouts would take 100 s.
+            IntStream.range(0, 50 * 128).mapToObj(i -> stuck.async().put(name, "v")).toList().forEach(
+                    put -> assertEquals("unavailable", assertFails(RejectedException.class, put).code()));
+            assertFalse(bound.hasPassed());
+        }
+    }
+
+    @Test
+    void tryLockDoesNotWaitForOtherLockRequests() throws Exception {
+        var member = new RawServer(socket -> { });
+        var endpoints = List.of(new Endpoint("127.0.0.1", member.address().getPort()));
+        var core = new Core(new Config(endpoints, SHORT.toMillis(), false, null, Tls.off(), "",
+                Secret.of(true, null, null)));
+        var gate = new CompletableFuture<Void>();
+        var turns = new CountDownLatch(32);
+        for (int i = 0; i < 32; i++) {
+            core.tasks().start(() -> core.leases().inTurn(Deadline.never(), () -> {
+                turns.countDown();
+                return gate.join();
+            }));
+        }
+        turns.await();
+        try (var stuck = new HoldfastClient(core); member) {
+            var request = stuck.async().tryLock(name);
+            assertEquals("unavailable", assertFails(RejectedException.class, request).code());
+        } finally {
+            gate.complete(null);
+        }
+    }
+
+    @Test
+    void aWaitLimitEndsARequestThatHasNoLeaseYet() throws Exception {
+        var member = new RawServer(socket -> { });
+        try (var stuck = builder("127.0.0.1:" + member.address().getPort()).timeout(LIMIT.multipliedBy(4))
+                .build(); member) {
+            var lock = stuck.async().lock(name, LONG_TTL.maxWait(SHORT));
+            var tryLock = stuck.async().tryLock(name, LONG_TTL.maxWait(SHORT));
+            assertEquals("wait_timed_out", assertFails(RejectedException.class, lock).code());
+            assertEquals("unavailable", assertFails(RejectedException.class, tryLock).code());
+        }
+    }
+
+    @Test
+    void tryLockWaitsForTheHolderOnlyWithAWaitLimit() throws Exception {
+        Lock holder = client.lock(name, LONG_TTL);
+        assertEquals(Optional.empty(), client.tryLock(name, LONG_TTL.maxWait(Duration.ZERO)));
+        // On a loaded machine, a short wait can end before the member has responded.
+        eventually("a short wait has an empty result", () -> await(client.async()
+                .tryLock(name, LONG_TTL.maxWait(SHORT)).handle((lock, e) -> e == null && lock.isEmpty())));
+        eventually("the queue is empty", () -> waiters() == 0);
+        var request = client.async().tryLock(name, LONG_TTL.maxWait(LIMIT));
+        eventually("the request waits", () -> waiters() == 1);
+        holder.close();
+        try (var lock = await(request).orElseThrow()) {
+            assertTrue(lock.token() > holder.token());
+        }
+    }
+}

@@ -1,0 +1,135 @@
+package holdfast;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Thread limits and virtual threads. Each test runs a program in a JVM of its own. */
+class RuntimeTest extends ServerTestBase {
+    private static final long STACK_BYTES = 256 << 20;
+
+    @TempDir
+    Path directory;
+
+    @Test
+    void aClientWorksAtTheThreadLimitAndRecovers() throws Exception {
+        Programs.java(directory, "-Xss" + STACK_BYTES, AtThreadLimit.class.getName(), server.endpoint(),
+                name);
+    }
+
+    @Test
+    void blockingCallsDoNotPinVirtualThreads() throws Exception {
+        String java = System.getenv("SDK_JAVA_21");
+        assumeTrue(java != null, "install micromamba, or set SDK_JAVA_21 to the java program of JDK 21");
+        String output = Programs.java(Path.of(java), directory, "-Djdk.virtualThreadScheduler.maxPoolSize=1",
+                "-Djdk.tracePinnedThreads=full", OnOneCarrier.class.getName(), server.endpoint(), name);
+        assertFalse(output.contains("<== monitors"), output);
+    }
+
+    /** Limits its address space so that no further stack fits, because root is exempt from RLIMIT_NPROC. */
+    static final class AtThreadLimit {
+        private static final int LISTENERS = 16;
+
+        public static void main(String[] arguments) throws Exception {
+            String name = arguments[1];
+            HoldfastClient client = builder(arguments[0]).build();
+            client.put(name, "before");
+            Settings settings = client.follow(name);
+            Lock released = client.lock(name + "released", LONG_TTL);
+            Lock lost = client.lock(name + "lost", SHORT_TTL);
+            var loss = new CompletableFuture<Void>();
+            lost.onLost(() -> loss.complete(null));
+            Core core = lost.hold().core();
+            Lease lease = core.leases().grant(10_000, limit());
+
+            limitAddressSpace("unlimited"); // Starts the JDK's process reaper.
+            String status = Files.readString(Path.of("/proc/self/status"));
+            long usedBytes = 1024 * Long.parseLong(status.replaceAll("(?s).*VmSize:\\s*(\\d+).*", "$1"));
+            limitAddressSpace(Long.toString(usedBytes + STACK_BYTES * 7 / 8));
+            assertThrows(OutOfMemoryError.class, new Thread()::start);
+            var gate = new CompletableFuture<Void>();
+            var notified = new AtomicInteger();
+            for (int i = 0; i < LISTENERS; i++) { // Occupies all idle workers.
+                settings.onChange(snapshot -> {
+                    gate.join();
+                    notified.addAndGet(snapshot.getString(name, "").equals("during") ? 1 : 0);
+                });
+            }
+            eventually("a call that needs a thread fails", () -> client.async().get(name)
+                    .handle((entry, error) -> error instanceof RejectedException).getNow(false));
+            client.put(name, "during");
+            released.close();
+            new Call(core, Call.Kind.WRITE, "locks/unlock", Json.object().put("lock", lost.name()))
+                    .run(limit());
+            await(loss);
+            Lease.Renewal before = lease.lastRenewal();
+            eventually("a lease is renewed", () -> lease.lastRenewal() != before);
+
+            limitAddressSpace("unlimited");
+            gate.complete(null);
+            eventually("all listeners receive the change", () -> notified.get() == LISTENERS);
+            await(client.async().put(name, "after"));
+            client.tryLock(released.name()).orElseThrow().close();
+            client.close();
+        }
+
+        private static void limitAddressSpace(String bytes) throws Exception {
+            String pid = "--pid=" + ProcessHandle.current().pid();
+            assertEquals(0, new ProcessBuilder("prlimit", pid, "--as=" + bytes + ":").start().waitFor());
+        }
+    }
+
+    /** A call that pins the only carrier keeps every other virtual thread from running. */
+    static final class OnOneCarrier {
+        public static void main(String[] arguments) throws Exception {
+            assertEquals(21, Runtime.version().feature());
+            String name = arguments[1];
+            HoldfastClient client = builder(arguments[0]).build();
+            Watch<Revision> watch = client.watch(name + "idle");
+            Lock lock = client.lock(name, LONG_TTL);
+            var silent = new ServerSocket(0, 50, InetAddress.getByName("127.0.0.1"));
+            var options = builder("127.0.0.1:" + silent.getLocalPort()).timeout(LIMIT.multipliedBy(10));
+            HoldfastClient stuck = options.build();
+            HoldfastClient handshaking = options.sslContext(Tls.withoutVerification(Tls.Mode.REQUIRED)
+                    .context()).build();
+            List<Executable> calls = List.of(watch::take, () -> watch.poll(LIMIT.multipliedBy(10)),
+                    () -> client.lock(name), () -> stuck.get(name), () -> stuck.put(name, "v"),
+                    () -> stuck.follow(name), () -> stuck.resolver(name), () -> handshaking.get(name));
+            for (Executable call : calls) {
+                var blocked = new FutureTask<>(() -> assertThrows(InterruptedException.class, call));
+                Thread thread = startVirtual(blocked);
+                eventually("the call waits", () -> thread.getState() != Thread.State.RUNNABLE);
+                var other = new FutureTask<>(() -> client.put(name, "v"));
+                startVirtual(other);
+                assertTrue(await(other) > 0);
+                thread.interrupt();
+                await(blocked);
+            }
+            silent.close();
+            var closing = new FutureTask<>(() -> {
+                lock.close();
+                client.close();
+            }, null);
+            startVirtual(closing);
+            await(closing);
+        }
+
+        private static Thread startVirtual(Runnable task) throws ReflectiveOperationException {
+            return (Thread) Thread.class.getMethod("startVirtualThread", Runnable.class).invoke(null, task);
+        }
+    }
+}
