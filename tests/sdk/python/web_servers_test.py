@@ -13,10 +13,11 @@ from sdk_case import PATIENCE, SdkCase
 
 # Each worker reports the health that the test writes to the worker's key.
 APPLICATION = """
-import os, holdfast
+import atexit, os, holdfast
 NAME = os.environ["NAME"]
 KEY = f"{NAME}/{os.getpid()}"
 client = holdfast.Client()
+atexit.register(client.close)  # waits longer than the SDK's own exit handler
 client.put(NAME, "a plain call works")
 registration = client.register(NAME, id="web-1", address="127.0.0.1", port=8081, ttl=600, shared=True)
 client.follow(KEY, on_change=lambda settings: registration.set_health(settings[KEY]))
