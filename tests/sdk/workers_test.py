@@ -30,14 +30,16 @@ class Workers(Scenario):
         self.assertEqual(client.logged("lost the registration"), [])
 
     def test_a_starting_worker_does_not_make_the_instance_critical(self) -> None:
-        client = self.connect()
-        first = self.join(client, check_ms=LONG_TTL_MS)
+        """The starting worker uses the HTTP API, because an adapter always registers as passing."""
+        client, lease = self.connect(), self.cluster.grant()
+        self.cluster.call("registry/register", service=self.name, shared=True,
+                          instance={"id": "one", "address": "127.0.0.1", "port": 8081, "lease": lease, "health": "critical"})
         self.assertEqual(self.listed("health"), "critical")
-        self.assertEqual(self.report(client, first, "passing"), "passing")
-        second = self.join(client, check_ms=LONG_TTL_MS)
+        self.join(client)
         self.assertEqual(self.listed("health"), "passing")
         for health, combined in (("critical", "passing"), ("passing", "passing"), ("critical", "critical")):
-            self.assertEqual(self.report(client, second, health), combined)
+            self.cluster.call("registry/mark", service=self.name, id="one", lease=lease, health=health)
+            self.assertEqual(self.listed("health"), combined)
 
     def test_a_worker_expires_with_its_report_and_returns_with_it(self) -> None:
         paused, client = self.connect(), self.connect()
