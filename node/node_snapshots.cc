@@ -1,7 +1,7 @@
+#include <algorithm>
 #include <memory>
 #include <utility>
 
-#include <algorithm>
 #include "base/check.h"
 #include "base/seeded_bug.h"
 #include "node/node_impl.h"

@@ -3,8 +3,8 @@
 #include <functional>
 #include <map>
 #include <optional>
-
 #include <set>
+
 #include "base/logging.h"
 #include "base/time.h"
 #include "node/options.h"

@@ -1,6 +1,7 @@
 #include "raft/outbox.h"
 
 #include <utility>
+
 #include "raft/doubt.h"
 
 namespace holdfast::raft {

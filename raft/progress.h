@@ -1,9 +1,9 @@
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <optional>
 
-#include <algorithm>
 #include "raft/core.h"
 
 namespace holdfast::raft {

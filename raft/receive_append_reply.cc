@@ -1,6 +1,6 @@
 #include <algorithm>
-
 #include <utility>
+
 #include "raft/older_copies.h"
 #include "raft/receive.h"
 #include "raft/replication.h"

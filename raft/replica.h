@@ -4,10 +4,10 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
-#include <utility>
 #include "base/random.h"
 #include "raft/core.h"
 #include "raft/log.h"

@@ -9,10 +9,10 @@
 #include <chrono>
 #include <csignal>
 #include <fstream>
+#include <optional>
 #include <system_error>
 #include <utility>
 
-#include <optional>
 #include "server/start/write_backup.h"
 #include "server/write_lines.h"
 

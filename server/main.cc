@@ -1,12 +1,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <kj/exception.h>
 #include <asio/signal_set.hpp>
 #include <csignal>
 #include <cstdlib>
 #include <iostream>
 
-#include <kj/exception.h>
 #include "net/event_loop.h"
 #include "rpc/http/console.h"
 #include "server/audit_file.h"

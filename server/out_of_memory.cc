@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <poll.h>
 #include <array>
 #include <cerrno>
 #include <cstdio>
@@ -10,7 +11,6 @@
 #include <string>
 #include <tuple>
 
-#include <poll.h>
 #include "server/logging.h"
 
 // Null in a build without mimalloc.

@@ -1,10 +1,10 @@
 #pragma once
 
 #include <functional>
+#include <string>
 #include <utility>
 #include <vector>
 
-#include <string>
 #include "base/blob.h"
 #include "base/callback.h"
 #include "base/ids.h"

@@ -1,8 +1,8 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 
-#include <atomic>
 #include "base/counters.h"
 #include "raft/types.h"
 

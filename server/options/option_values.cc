@@ -2,12 +2,12 @@
 
 #include <cerrno>
 #include <charconv>
+#include <cmath>
 #include <cstring>
 #include <set>
 #include <string_view>
 #include <utility>
 
-#include <cmath>
 #include "base/letter_case.h"
 #include "base/member_name.h"
 #include "base/read_file.h"

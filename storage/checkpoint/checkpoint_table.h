@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 
-#include <optional>
 #include "base/result.h"
 #include "base/rows.h"
 #include "storage/checkpoint/checkpoint_digests.h"

@@ -1,10 +1,10 @@
 #include "storage/checkpoint/history_table.h"
 
 #include <algorithm>
+#include <memory>
 #include <string>
 #include <utility>
 
-#include <memory>
 #include "base/crc32c.h"
 #include "storage/checkpoint/checkpoint_digests.h"
 

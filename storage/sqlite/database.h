@@ -2,10 +2,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
-#include <functional>
 #include "storage/sqlite/pragmas.h"
 #include "storage/sqlite/sqlite.h"
 

@@ -3,14 +3,14 @@
 #include <sqlite3.h>
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <limits>
 #include <new>
+#include <optional>
 #include <string_view>
 #include <utility>
 
-#include <array>
-#include <optional>
 #include "base/check.h"
 #include "storage/sqlite/failure.h"
 #include "storage/sqlite/wal_file.h"

@@ -2,12 +2,12 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include <map>
 #include "base/limits.h"
 #include "base/random.h"
 #include "tests/sim/actors.h"
