@@ -2,6 +2,7 @@
 
 #include "net/connect.h"
 #include "net/kj_time.h"
+#include "state/feature_level.h"
 #include "tests/catch.h"
 
 namespace holdfast::test {
@@ -96,10 +97,13 @@ Cluster::Cluster(std::size_t count, Calls calls, const rpc::RequestLimits& limit
       member->node->peer_connected(other->id, other->endpoint, {"data-" + other->name, raft::Founding::kNew});
     }
   }
+  // A new cluster first records its members and then raises its feature level. Tests rely on both.
   for (auto& member : members) {
     REQUIRE(run_until([&] {
       const auto leader = member->node->leader();
-      return leader && !leader->client_endpoint.empty();
+      const state::Machine& machine = member->node->machine();
+      return leader && !leader->client_endpoint.empty() && machine.members().size() == count &&
+             machine.feature_level() == state::kSupportedLevel;
     }));
   }
 }

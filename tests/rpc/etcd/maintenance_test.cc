@@ -22,7 +22,7 @@ std::int64_t put(Cluster& cluster, const std::string& key, const std::string& va
   cluster.leader().node->propose(std::move(put), {}, milliseconds(5000),
                                  [&](state::Reply said) { reply = std::move(said); });
   REQUIRE(cluster.run_until([&] { return reply.has_value(); }));
-  REQUIRE(*reply);
+  if (!*reply) FAIL(reply->error().message);
   const std::uint64_t revision = std::get<state::Done>(**reply).revision.value();
   REQUIRE(cluster.run_until([&] {
     return std::all_of(cluster.members.begin(), cluster.members.end(), [&](const auto& member) {
