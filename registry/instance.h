@@ -32,6 +32,16 @@ struct Check {
   friend bool operator==(const Check&, const Check&) = default;
 };
 
+/// One worker's part in a shared instance.
+struct Share {
+  LeaseId lease;
+  Health health = Health::kPassing;
+  std::string note = {};
+  bool has_passed = true;  ///< false while the worker has been critical since it started
+
+  friend bool operator==(const Share&, const Share&) = default;
+};
+
 struct Instance {
   std::string id;       ///< unique within its service
   std::string address;  ///< host name or IP address
@@ -62,6 +72,11 @@ struct Instance {
   bool strict_health = false;  ///< it receives no traffic while it is critical
   bool has_passed = true;      ///< false until its process is first reported as passing or warning
   bool unchecked = false;      ///< set only in responses: it needs a check daemon, and none is running
+
+  // From level::kSharedInstances on.
+  std::uint32_t workers = 0;  ///< the number of shares, or zero if the instance is not shared
+  /// Oldest first, and `lease` is the lease of the first share. Changes for watchers omit this list.
+  std::vector<Share> shares = {};
 
   friend bool operator==(const Instance&, const Instance&) = default;
 };

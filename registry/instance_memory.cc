@@ -21,8 +21,13 @@ std::size_t memory_bytes(std::string_view service, const Instance& instance) {
   for (const std::string& tag : instance.tags) text += tag.size();
   for (const auto& [key, value] : instance.metadata) text += key.size() + value.size();
   for (const auto& [name, port] : instance.ports) text += name.size();
-  return kInstanceBytes + text + text / 8 + kTagBytes * instance.tags.size() +
-         kMetadataPairBytes * instance.metadata.size() + kNamedPortBytes * instance.ports.size();
+  const std::size_t row = kInstanceBytes + text + text / 8 + kTagBytes * instance.tags.size() +
+                          kMetadataPairBytes * instance.metadata.size() +
+                          kNamedPortBytes * instance.ports.size();
+  // Each worker has an index entry, and its removal needs a change and an event with the whole instance.
+  std::size_t bytes = row;
+  for (const Share& share : instance.shares) bytes += row + share.note.size();
+  return bytes;
 }
 
 std::size_t mark_memory_bytes(const InstanceKey& instance) {

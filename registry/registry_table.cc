@@ -4,6 +4,7 @@
 
 #include "base/seeded_bug.h"
 #include "registry/instance_memory.h"
+#include "registry/shares.h"
 
 namespace holdfast::registry {
 
@@ -14,6 +15,12 @@ Change removal_of(const InstanceKey& key, Revision revision) {
   change.instance.id = key.second;
   change.instance.mod_revision = revision;
   return change;
+}
+
+Change update_of(const InstanceKey& key, Instance instance, bool kept_out = false) {
+  // If all workers of an instance expire together, copies of their shares would need quadratic memory.
+  instance.shares = std::vector<Share>();
+  return {false, key.first, std::move(instance), kept_out};
 }
 
 void set_health(Instance& instance, Health health, const std::string& note, const Moment& at) {
@@ -49,6 +56,7 @@ void carry_over(const Instance& present, Instance& next) {
 bool is_identical(const Instance& present, Instance next) {
   next.mod_revision = present.mod_revision;
   next.marked = present.marked;
+  next.shares = present.shares;
   next.health_changed = present.health_changed;
   return next == present && !HOLDFAST_SEEDED_BUG(identical_registration_is_a_change);
 }
@@ -79,6 +87,7 @@ void RegistryTable::put(std::string_view service, Instance instance, const Momen
   if (at.has_routing && !is_new && is_identical(present->second, instance)) {
     Instance renewed = present->second;
     renewed.marked = instance.marked;
+    renewed.shares = std::move(instance.shares);
     return replace(present, std::move(renewed), at, changes);
   }
 
@@ -89,7 +98,7 @@ void RegistryTable::put(std::string_view service, Instance instance, const Momen
   row->second = std::move(instance);
   index(*row);
   changes.push_back(row->second.removed ? removal_of(key, at.revision)
-                                        : Change{false, key.first, row->second, kept_out});
+                                        : update_of(key, row->second, kept_out));
 }
 
 /// Having passed belongs to a process. Without a lease, the address and port identify the process.
@@ -121,7 +130,7 @@ Result<void> RegistryTable::remove(std::string_view service, std::string_view id
   }
   const auto found = registered(service, id, lease);
   if (!found) return was_flagged ? Result<void>() : fail(found.error());
-  erase(*found, by_operator ? Ending::kByOperator : Ending::kByOwner, at, changes);
+  leave(*found, lease, by_operator ? Ending::kByOperator : Ending::kByOwner, at, changes);
   return {};
 }
 
@@ -166,7 +175,13 @@ Result<void> RegistryTable::mark(const InstanceKey& key, Health health, const st
   Instance next = (*found)->second;
   const bool renews = next.health != health || !HOLDFAST_SEEDED_BUG(same_mark_does_not_count);
   if (next.check.kind == Check::Kind::kTtl && renews) next.marked = at.time;
-  set_health(next, health, note, at);
+  if (has_share(next, lease)) {
+    put_share(next, {lease, health, note, health != Health::kCritical});
+    const Share& deciding = deciding_share(next);
+    set_health(next, deciding.health, deciding.note, at);
+  } else {
+    set_health(next, health, note, at);
+  }
   replace(*found, std::move(next), at, changes);
   return {};
 }
@@ -196,7 +211,7 @@ std::size_t RegistryTable::end_lease(LeaseId lease, std::size_t most, const Mome
        keys = by_lease_.find(lease)) {
     const auto instance = instances_.find(*keys->second.begin());
     INVARIANT(instance != instances_.end(), "a lease lists an instance that does not exist");
-    erase(instance, Ending::kWithLease, at, changes);
+    leave(instance, lease, Ending::kWithLease, at, changes);
     ++count;
   }
   return count;
@@ -259,9 +274,25 @@ Result<RegistryTable::Table::iterator> RegistryTable::registered(std::string_vie
 Result<RegistryTable::Table::iterator> RegistryTable::registered(std::string_view service,
                                                                  std::string_view id, LeaseId lease) {
   auto found = registered(service, id);
-  if (!found || !lease || lease == (*found)->second.lease) return found;
+  if (!found || !lease || lease == (*found)->second.lease || has_share((*found)->second, lease)) return found;
   return fail(Errc::kNotHolder, "instance \"" + std::string(id) + "\" of service \"" + std::string(service) +
                                     "\" is now registered under another lease, so it was not changed");
+}
+
+void RegistryTable::leave(Table::iterator row, LeaseId lease, Ending ending, const Moment& at,
+                          std::vector<Change>& changes) {
+  const Instance& present = row->second;
+  if (!lease || present.workers < 2) return erase(row, ending, at, changes);
+  Instance next = present;
+  remove_share(next, lease);
+  // An operator's mark or an expired ttl check lasts until the next report, and leaving is not a report.
+  if (const Share& before = deciding_share(present);
+      before.health == present.health && before.note == present.note) {
+    const Share& deciding = deciding_share(next);
+    set_health(next, deciding.health, deciding.note, at);
+  }
+  detach(row->first, lease);
+  replace(row, std::move(next), at, changes);
 }
 
 void RegistryTable::erase(Table::iterator instance, Ending ending, const Moment& at,
@@ -280,15 +311,15 @@ void RegistryTable::replace(Table::iterator row, Instance next, const Moment& at
                             std::vector<Change>& changes) {
   const Instance& present = row->second;
   const bool is_news = next.health != present.health || next.note != present.note ||
-                       next.maintenance != present.maintenance || next.removed != present.removed;
-  if (!is_news && next.marked == present.marked) return;
+                       next.maintenance != present.maintenance || next.removed != present.removed ||
+                       next.workers != present.workers;
+  if (!is_news && next.marked == present.marked && next.shares == present.shares) return;
   changes_.touch(row->first, &present);
   if (present.removed && !next.removed) last_listed_ = at.revision;
   if (is_news) {
     next.mod_revision = at.revision;
     invalidate_snapshot(row->first);
-    changes.push_back(next.removed ? removal_of(row->first, at.revision)
-                                   : Change{false, row->first.first, next});
+    changes.push_back(next.removed ? removal_of(row->first, at.revision) : update_of(row->first, next));
   }
   instance_bytes_ += registry::memory_bytes(row->first.first, next);
   instance_bytes_ -= registry::memory_bytes(row->first.first, present);
@@ -307,7 +338,7 @@ void RegistryTable::index(const Table::value_type& row) {
   invalidate_snapshot(key);
   index_.add(key.first, instance);
   instance_bytes_ += registry::memory_bytes(key.first, instance);
-  if (instance.lease) by_lease_[instance.lease].insert(key);
+  for (const LeaseId lease : leases_of(instance)) by_lease_[lease].insert(key);
 }
 
 void RegistryTable::unindex(const Table::value_type& row) {
@@ -315,8 +346,11 @@ void RegistryTable::unindex(const Table::value_type& row) {
   invalidate_snapshot(key);
   index_.remove(key.first, instance);
   instance_bytes_ -= registry::memory_bytes(key.first, instance);
-  if (!instance.lease) return;
-  const auto keys = by_lease_.find(instance.lease);
+  for (const LeaseId lease : leases_of(instance)) detach(key, lease);
+}
+
+void RegistryTable::detach(const InstanceKey& key, LeaseId lease) {
+  const auto keys = by_lease_.find(lease);
   INVARIANT(keys != by_lease_.end(), "an instance outlived the list of its lease");
   keys->second.erase(key);
   if (keys->second.empty()) by_lease_.erase(keys);

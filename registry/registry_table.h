@@ -135,11 +135,16 @@ class RegistryTable {
   bool inherits_passing(const InstanceKey& key, const Instance& next, bool is_returning,
                         ClusterTime now) const;
   enum class Ending { kByOwner, kByOperator, kWithLease };
+  /// Removes the share of `lease` if other workers remain, and otherwise the instance.
+  void leave(Table::iterator row, LeaseId lease, Ending ending, const Moment& at,
+             std::vector<Change>& changes);
   void erase(Table::iterator instance, Ending ending, const Moment& at, std::vector<Change>& changes);
-  /// Every change of a row that stays. It is one for watchers unless only the time of a mark differs.
+  /// Every change of a row that stays. It is one for watchers unless only the time of a mark or a worker's
+  /// report differs.
   void replace(Table::iterator row, Instance next, const Moment& at, std::vector<Change>& changes);
   void index(const Table::value_type& row);
   void unindex(const Table::value_type& row);
+  void detach(const InstanceKey& key, LeaseId lease);
   void invalidate_snapshot(const InstanceKey& key);
 
   Table instances_;

@@ -497,7 +497,7 @@ interface Handle {
 interface Registry {
   # Service discovery: instances, their health, and watches. See docs/guides/services.md.
 
-  register @0 (call :Call, service :Text, instance :Instance, registeredAt :UInt64, withoutLease :Bool)
+  register @0 (call :Call, service :Text, instance :Instance, registeredAt :UInt64, withoutLease :Bool, shared :Bool)
       -> (outcome :Outcome(Done));
   # Registers a service instance.
   # - service: Required. The name of the service.
@@ -506,12 +506,15 @@ interface Registry {
   #   The request then fails with `instance_not_found` if another client has deregistered the instance since, and with
   #   `not_holder` if another client has registered it. 0 replaces any existing instance with the same ID.
   # - withoutLease: If true, the instance stays until it is deregistered. `instance.lease` must be 0.
+  # - shared: If true, the lease joins the other workers that share this instance, provided that they have the same user,
+  #   address and port. The instance stays until its last worker leaves.
 
   deregister @1 (call :Call, service :Text, id :Text, lease :UInt64) -> (outcome :Outcome(Done));
   # Removes a service instance.
   # - service: Required. The name of the service.
   # - id: Required. The ID of the instance.
   # - lease: Removes the instance only if it is registered under this lease. 0 removes it regardless of its lease.
+  #   A worker's lease removes only that worker from a shared instance.
 
   services @2 (call :Call, serializable :Bool, page :Page) -> (outcome :Outcome(ServiceList));
   # Lists the services with their numbers of instances.
@@ -580,6 +583,9 @@ interface Registry {
     hasPassed @19 :Bool = true;     # False until the instance's health is first `passing` or `warning`. Set by the cluster.
     unchecked @20 :Bool;
     # True if the instance has a check but no lease, and no check daemon is running. Set by `registry/resolve`.
+    workers @21 :UInt32;
+    # The number of workers of a shared instance, whose `lease` is that of its oldest worker. 0 if the instance is not shared.
+    # Set by the cluster.
   }
 
   struct Port {

@@ -58,6 +58,7 @@ struct Command {
     createSession @47 :Catalog.CreateSession;
     editKeys @48 :List(Catalog.KeyEdit);
     correctWallTime @49 :UInt64;   # from feature level 11 on: the right Unix time in milliseconds
+    registerShared @50 :RegisterWithRouting;   # from feature level 11 on
   }
   wallTimeMs @23 :UInt64;          # Unix time by the leader's clock, from feature level 5 on: for people only
   byClient @31 :Bool;              # from feature level 7 on: rights are checked. Not set in the members' own commands

@@ -82,6 +82,7 @@ void write_instance(const Record& instance, auto out) {
     out.setStrictHealth(instance.strict_health);
     out.setHasPassed(instance.has_passed);
     out.setUnchecked(instance.unchecked);
+    out.setWorkers(instance.workers);
     if (has_details(instance)) write_details(instance, out);
   }
 }
@@ -108,6 +109,7 @@ Record read_instance(auto in) {
     instance.strict_health = in.getStrictHealth();
     instance.has_passed = in.getHasPassed();
     instance.unchecked = in.getUnchecked();
+    instance.workers = in.getWorkers();
     read_details(in, instance);
   }
   return instance;

@@ -36,3 +36,7 @@ struct Metadata {
   pairs @0 :List(Pair);
   struct Pair { key @0 :Text; value @1 :Text; }
 }
+struct Shares {
+  shares @0 :List(Share);
+  struct Share { lease @0 :UInt64; health @1 :UInt8; note @2 :Text; hasPassed @3 :Bool; }
+}

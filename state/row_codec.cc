@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "command.capnp.h"
+#include "registry/shares.h"
 #include "schema/auth.h"
 #include "schema/fields.h"
 #include "schema/instance.h"
@@ -58,6 +59,38 @@ void read_details_cell(RowReader& row, registry::Instance& instance) {
         return instance.check.kind <= registry::Check::Kind::kTtl;
       });
   if (!read || !*read) row.fail_with(read ? "its kind of check is unknown" : read.error().message);
+}
+
+/// Empty if the instance is not shared.
+Blob shares_blob(const std::vector<registry::Share>& shares) {
+  if (shares.empty()) return {};
+  capnp::MallocMessageBuilder message(128);
+  auto out = message.initRoot<schema::Shares>().initShares(static_cast<unsigned>(shares.size()));
+  for (unsigned i = 0; i < out.size(); ++i) {
+    out[i].setLease(shares[i].lease.value());
+    out[i].setHealth(static_cast<std::uint8_t>(shares[i].health));
+    out[i].setNote(as_text(shares[i].note));
+    out[i].setHasPassed(shares[i].has_passed);
+  }
+  return blob_of(message);
+}
+
+void read_shares_cell(RowReader& row, registry::Instance& instance) {
+  const Blob bytes = row.bytes();
+  if (bytes.view().empty()) return;
+  const auto is_valid =
+      read_message<schema::Shares>(bytes, [&instance](schema::Shares::Reader from) -> Result<bool> {
+        if (from.getShares().size() > registry::kMaxWorkers) return false;
+        for (const auto share : from.getShares()) {
+          const auto health = static_cast<registry::Health>(share.getHealth());
+          if (share.getLease() == 0 || health > registry::Health::kCritical) return false;
+          registry::put_share(instance, {LeaseId(share.getLease()), health, string_of(share.getNote()),
+                                         share.getHasPassed()});
+        }
+        return true;
+      });
+  if (!is_valid || !*is_valid)
+    row.fail_with(is_valid ? "its list of workers is invalid" : is_valid.error().message);
 }
 
 /// Of a cell that is a message.
@@ -212,7 +245,8 @@ std::vector<TableDescription> first_tables() {
         {"marked_ms", kInteger, level::kHealth},
         {"removed", kInteger, level::kHealth},
         {"strict_health", kInteger, level::kRouting},
-        {"never_passed", kInteger, level::kRouting}},
+        {"never_passed", kInteger, level::kRouting},
+        {"shares", kBytes, level::kSharedInstances}},
        2},
       lock_holders_table(),
       lock_waiters_table(),
@@ -355,7 +389,8 @@ void add_cells(Row& row, const registry::Instance& instance) {
       cell(instance.lease.value()), cell(instance.mod_revision.value()), cell(instance.since));
   add(row, details_blob(instance), cell(instance.health_since), cell(instance.health_changed),
       cell(instance.marked), cell(std::uint64_t{instance.removed}));
-  add(row, cell(std::uint64_t{instance.strict_health}), cell(std::uint64_t{!instance.has_passed}));
+  add(row, cell(std::uint64_t{instance.strict_health}), cell(std::uint64_t{!instance.has_passed}),
+      shares_blob(instance.shares));
 }
 
 void add_cells(Row& row, const lock::Holder& holder) {
@@ -493,6 +528,7 @@ registry::Instance read_instance(RowReader& row, std::string id) {
   instance.removed = row.number() != 0;
   instance.strict_health = row.number() != 0;
   instance.has_passed = row.number() == 0;
+  read_shares_cell(row, instance);
   return instance;
 }
 

@@ -7,6 +7,7 @@
 #include "config/key_memory.h"
 #include "lock/claim_memory.h"
 #include "registry/instance_memory.h"
+#include "registry/shares.h"
 
 namespace holdfast::node {
 
@@ -46,6 +47,12 @@ class DemandEstimator {
     const std::size_t bytes = registry::memory_bytes(request.service, request.instance);
     const registry::Instance* const old = tables_.registry.find(request.service, request.instance.id);
     if (old == nullptr) return {MemoryPriority::kData, bytes};
+    if (request.is_shared) {
+      // Each worker counts as much as the instance itself.
+      const std::size_t workers = old->workers + !registry::has_share(*old, request.instance.lease);
+      return growth(MemoryPriority::kClaim, registry::memory_bytes(request.service, *old),
+                    (workers + 1) * bytes);
+    }
     return growth(MemoryPriority::kClaim, registry::memory_bytes(request.service, *old), bytes);
   }
 

@@ -40,7 +40,7 @@ struct RegisterMethod : AnsweredWithRevision {
       return fail(few.error());
     }
     Request request{string_of(params.getService()), read_instance<registry::Instance>(params.getInstance()),
-                    Revision(params.getRegisteredAt()), params.getWithoutLease()};
+                    Revision(params.getRegisteredAt()), params.getWithoutLease(), params.getShared()};
     // What the tables add is theirs.
     request.instance.mod_revision = {};
     request.instance.since = {};
@@ -48,6 +48,7 @@ struct RegisterMethod : AnsweredWithRevision {
     request.instance.removed = false;
     request.instance.has_passed = true;
     request.instance.unchecked = false;
+    request.instance.workers = 0;
     return request;
   }
   static void write(const Request& request, Params::Builder params) {
@@ -55,6 +56,7 @@ struct RegisterMethod : AnsweredWithRevision {
     write_instance(request.instance, params.initInstance());
     params.setRegisteredAt(request.registered_at.value());
     params.setWithoutLease(request.is_without_lease);
+    params.setShared(request.is_shared);
   }
 };
 

@@ -6,6 +6,7 @@
 #include "base/instance_address.h"
 #include "base/seeded_bug.h"
 #include "base/text.h"
+#include "registry/shares.h"
 
 namespace holdfast::state {
 
@@ -93,8 +94,24 @@ Result<void> check_health_check(const registry::Instance& instance) {
 
 Result<void> check_ownership(const RegisterInstance& wish) {
   if (!wish.is_without_lease) return check_lease("an instance", wish.instance.lease);
+  if (wish.is_shared) return fail(Errc::kInvalidArgument, "a shared instance needs a lease for each worker");
   if (!wish.instance.lease) return {};
   return fail(Errc::kInvalidArgument, "an instance that is registered without a lease must not name one");
+}
+
+/// Whether the request adds a worker to `present` instead of replacing it. Requires: the request's lease
+/// exists.
+bool joins_workers(const RegisterInstance& request, const registry::Instance& present, const Tables& tables) {
+  if (!request.is_shared || present.shares.empty()) return false;
+  const registry::Instance& instance = request.instance;
+  if (instance.address != present.address || instance.port != present.port) return false;
+  if (registry::has_share(present, instance.lease)) return true;
+  const UserId user = tables.leases.find(instance.lease)->owner;
+  return std::ranges::all_of(present.shares, [&](const registry::Share& share) {
+    // A lease has no owner if it was granted before authentication was enabled.
+    const lease::Lease* const lease = tables.leases.find(share.lease);
+    return lease == nullptr || !lease->owner || lease->owner == user;
+  });
 }
 
 }  // namespace
@@ -122,10 +139,34 @@ Result<void> OperationTraits<RegisterInstance>::check_return(const RegisterInsta
     return fail(Errc::kInstanceNotFound, name + "was deregistered");
   }
   const registry::Instance* const present = tables.registry.find(key.first, key.second);
-  if (present && present->lease != wish.instance.lease &&
-      (!present->lease || tables.leases.is_live(present->lease))) {
+  if (present == nullptr || joins_workers(wish, *present, tables)) return {};
+  const auto is_another_process = [&](LeaseId lease) {
+    return lease != wish.instance.lease && (!lease || tables.leases.is_live(lease));
+  };
+  if (is_another_process(present->lease) ||
+      std::ranges::any_of(present->shares, is_another_process, &registry::Share::lease)) {
     return fail(Errc::kNotHolder, name + "is registered by another process");
   }
+  return {};
+}
+
+Result<void> OperationTraits<RegisterInstance>::add_worker(RegisterInstance& request, const Tables& tables) {
+  registry::Instance& instance = request.instance;
+  const registry::Instance* const present = tables.registry.find(request.service, instance.id);
+  if (present != nullptr && joins_workers(request, *present, tables)) instance.shares = present->shares;
+  // A worker that returns under a new lease is not starting, so its critical report counts.
+  const bool is_returning = request.registered_at && !registry::has_share(instance, instance.lease);
+  registry::put_share(instance, {instance.lease, instance.health, instance.note,
+                                 is_returning || instance.health != registry::Health::kCritical});
+  if (instance.workers > registry::kMaxWorkers) {
+    return fail(Errc::kLimitExceeded,
+                "instance \"" + instance.id + "\" of service \"" + request.service +
+                    "\" has reached the limit of " + std::to_string(registry::kMaxWorkers) +
+                    " workers; use fewer workers, or register the instance from their parent process");
+  }
+  const registry::Share& deciding = registry::deciding_share(instance);
+  instance.health = deciding.health;
+  instance.note = deciding.note;
   return {};
 }
 

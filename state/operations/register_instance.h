@@ -14,6 +14,7 @@ struct RegisterInstance {
   /// refused if the instance was deregistered in the meantime. 0: it takes the place of whatever is there.
   Revision registered_at = {};
   bool is_without_lease = false;  ///< said, so that a forgotten lease does not make an instance for ever
+  bool is_shared = false;         ///< the lease is one of several workers that keep the instance registered
 };
 
 constexpr std::size_t kMaxNamedPorts = 64;
@@ -21,6 +22,7 @@ constexpr std::size_t kMaxNamedPorts = 64;
 template <>
 struct OperationTraits<RegisterInstance> {
   static std::uint16_t level_of(const RegisterInstance& wish) {
+    if (wish.is_shared) return level::kSharedInstances;
     if (wish.instance.strict_health) return level::kRouting;
     if (wish.is_without_lease || has_details(wish.instance)) return level::kHealth;
     return wish.registered_at ? level::kThirdRelease : level::kFirst;
@@ -29,8 +31,8 @@ struct OperationTraits<RegisterInstance> {
   static Result<void> validate(const RegisterInstance& wish);
 
   static void encode(const RegisterInstance& wish, auto to) {
-    if (level_of(wish) == level::kRouting) {
-      auto out = to.initRegisterWithRouting();
+    if (level_of(wish) >= level::kRouting) {
+      auto out = wish.is_shared ? to.initRegisterShared() : to.initRegisterWithRouting();
       out.setStrictHealth(wish.instance.strict_health);
       return encode_in_detail(wish, out.initRegistration());
     }
@@ -51,14 +53,19 @@ struct OperationTraits<RegisterInstance> {
   }
   static bool is_in(auto from) {
     return from.isRegisterInstance() || from.isRegisterAgain() || from.isRegisterInDetail() ||
-           from.isRegisterWithRouting();
+           from.isRegisterWithRouting() || from.isRegisterShared();
   }
   static Result<RegisterInstance> decode(auto from, const Blob&) {
     if (from.isRegisterInstance()) return decode_registration(from.getRegisterInstance());
     if (from.isRegisterAgain()) return decode_again(from.getRegisterAgain());
     if (from.isRegisterInDetail()) return decode_in_detail(from.getRegisterInDetail());
-    auto wish = decode_in_detail(from.getRegisterWithRouting().getRegistration());
-    if (wish) wish->instance.strict_health = from.getRegisterWithRouting().getStrictHealth();
+    const auto in = from.isRegisterShared() ? from.getRegisterShared() : from.getRegisterWithRouting();
+    auto wish = decode_in_detail(in.getRegistration());
+    if (!wish) return wish;
+    wish->instance.strict_health = in.getStrictHealth();
+    wish->is_shared = from.isRegisterShared();
+    if (wish->is_shared && wish->is_without_lease)
+      return fail(Errc::kCorrupt, "a command registers a shared instance without a lease");
     return wish;
   }
   static Result<RegisterInstance> decode_in_detail(auto in) {
@@ -85,12 +92,17 @@ struct OperationTraits<RegisterInstance> {
 
   /// Errors: kInstanceNotFound, kNotHolder: see registered_at.
   static Result<void> check_return(const RegisterInstance& wish, const Tables& tables);
+  /// Combines the request's instance with the workers that it joins. Errors: kLimitExceeded.
+  static Result<void> add_worker(RegisterInstance& request, const Tables& tables);
   static Reply apply(RegisterInstance& wish, Tables& tables) {
     if (!wish.is_without_lease && !tables.leases.is_live(wish.instance.lease))
       return no_lease(wish.instance.lease);
     if (auto allowed = check_return(wish, tables); !allowed) return fail(std::move(allowed).error());
     if (auto own = check_not_in_catalog(tables, wish.service, wish.instance.id); !own)
       return fail(own.error());
+    if (wish.is_shared) {
+      if (auto added = add_worker(wish, tables); !added) return fail(std::move(added).error());
+    }
     if (!tables.catalog.all_failing().empty())
       tables.catalog_editor().take_address(wish.instance.address, wish.instance.port);
     tables.registry.put(wish.service, std::move(wish.instance), tables.registry_moment(),

@@ -95,6 +95,11 @@ class RandomCommands {
     wish.instance.lease = any_lease();
     if (random_.chance(20)) wish.registered_at = Revision(any_number(machine.revision().value() + 2));
     if (random_.chance(40)) add_details(wish);
+    wish.is_shared = wish.instance.lease && random_.chance(40);
+    if (wish.is_shared) {
+      wish.instance.address = "127.0.0.1";
+      wish.instance.port = 80;
+    }
     return wish;
   }
   void add_details(RegisterInstance& wish) {

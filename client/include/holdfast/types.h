@@ -142,6 +142,8 @@ struct Instance {
   bool strict_health = false;  ///< it receives no traffic while it is critical, even if all instances are
   bool has_passed = true;      ///< set by the service: false until the instance first passes or warns
   bool unchecked = false;      ///< set by resolve(): it has no lease, and no `holdfast check` is running
+  std::uint32_t workers =
+      0;  ///< set by the service: the number of workers of a shared instance, otherwise zero
   friend bool operator==(const Instance&, const Instance&) = default;
 };
 struct ResolveOptions {
