@@ -203,6 +203,19 @@ constexpr std::int64_t kSecond = 1000;
 constexpr std::pair<std::string_view, std::int64_t> kUnits[] = {
     {"d", 24 * 3600 * kSecond}, {"h", 3600 * kSecond}, {"m", 60 * kSecond}, {"s", kSecond}, {"ms", 1}};
 
+/// Converts the digits after a decimal point without rounding.
+/// Returns: nullopt unless the result is a whole number of milliseconds.
+std::optional<std::int64_t> fraction_of_unit(std::string_view digits, std::int64_t unit) {
+  if (digits.empty()) return std::nullopt;
+  std::int64_t carry = 0;
+  for (auto digit = digits.rbegin(); digit != digits.rend(); ++digit) {
+    carry += (*digit - '0') * unit;
+    if (carry % 10 != 0) return std::nullopt;
+    carry /= 10;
+  }
+  return carry;
+}
+
 }  // namespace
 
 std::optional<milliseconds> parse_duration(std::string_view text) {
@@ -213,10 +226,16 @@ std::optional<milliseconds> parse_duration(std::string_view text) {
     std::int64_t count = 0;
     const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
     if (error != std::errc() || count < 0) break;
-    const std::string_view rest = text.substr(static_cast<std::size_t>(end - text.data()));
+    std::string_view rest = text.substr(static_cast<std::size_t>(end - text.data()));
+    std::optional<std::int64_t> fraction = 0;
+    if (rest.starts_with('.') && !text.starts_with('-')) {
+      const std::string_view digits = rest.substr(1, rest.find_first_not_of("0123456789", 1) - 1);
+      fraction = fraction_of_unit(digits, factor);
+      rest.remove_prefix(1 + digits.size());
+    }
     if (rest.substr(0, rest.find_first_of("0123456789")) != name) continue;
-    if (count > (kMost - sum) / factor) break;
-    sum += count * factor;
+    if (!fraction || *fraction > kMost - sum || count > (kMost - sum - *fraction) / factor) break;
+    sum += count * factor + *fraction;
     text = rest.substr(name.size());
     if (text.empty()) return milliseconds(sum);
   }
@@ -224,7 +243,7 @@ std::optional<milliseconds> parse_duration(std::string_view text) {
 }
 
 std::optional<milliseconds> parse_duration_or_seconds(std::string_view text) {
-  const bool is_number = text.find_first_not_of("0123456789") == std::string_view::npos;
+  const bool is_number = text.find_first_not_of("0123456789.") == std::string_view::npos;
   return parse_duration(std::string(text) + (is_number ? "s" : ""));
 }
 

@@ -40,8 +40,8 @@ void write_base64(std::string_view bytes, std::string& out);
 /// base64; `out` has a part of it then.
 bool read_base64(std::string_view text, std::string& out);
 
-/// Reads whole numbers with their units, the largest first: "1500ms", "10s", "1m30s", "1h", "7d".
-/// Returns: nullopt for anything else.
+/// Reads numbers with their units, the largest first: "1500ms", "1.5s", "1m30s", "1h", "7d".
+/// Returns: nullopt for anything else, including a fraction of a millisecond.
 std::optional<milliseconds> parse_duration(std::string_view text);
 /// The same, and a number alone is seconds.
 std::optional<milliseconds> parse_duration_or_seconds(std::string_view text);

@@ -75,7 +75,7 @@ class Usage(unittest.TestCase):
         self.refused("lock", "x", "echo", says=["echo"])
 
     def test_durations_are_checked(self):
-        for text in ("1m30", "1s1m", "s", "1.5s", "-1s", "10 s", "10w", "99999999999999999999s"):
+        for text in ("1m30", "1s1m", "s", "0.5ms", "-1s", "10 s", "10w", "99999999999999999999s"):
             self.refused("lease", "grant", text, says=["TTL"] if not text.startswith("-") else [])
             self.refused("lock", "x", f"--wait={text}", says=["--wait", text])
             self.refused(f"--timeout={text}", "status", says=["--timeout", text])

@@ -94,7 +94,7 @@ TEST_CASE("a variable that cannot be read is refused by its name") {
                                                        {"HOLDFAST_TIMEOUT", "5s1m"},
                                                        {"HOLDFAST_TIMEOUT", "0s"},
                                                        {"HOLDFAST_TIMEOUT", "-1s"},
-                                                       {"HOLDFAST_TIMEOUT", "1.5s"},
+                                                       {"HOLDFAST_TIMEOUT", "0.5ms"},
                                                        {"HOLDFAST_TIMEOUT", "s"},
                                                        {"HOLDFAST_TIMEOUT", "10w"},
                                                        {"HOLDFAST_TIMEOUT", "99999999999999999999s"},
