@@ -26,6 +26,8 @@ client::Options settings_of(const Options& options) {
       std::clamp<milliseconds>(options.timeout * 3 / 4, milliseconds(1), std::chrono::seconds(1));
   settings.tls = options.tls;
   settings.credentials = options.credentials;
+  settings.discover_members = !options.no_discovery;
+  settings.on_warning = [](const std::string&) {};  // each command reports its own failures
   return settings;
 }
 
@@ -43,6 +45,12 @@ client::Client Context::connect_for_many() const {
   return client::Client(std::move(settings));
 }
 
+client::Client Context::connect_for_watch() const {
+  client::Options settings = settings_of(options);
+  settings.on_warning = complain;
+  return client::Client(std::move(settings));
+}
+
 bool Context::awaits_rotation(const client::Error& error) const {
   return (error.code == Errc::kInvalidToken && !options.credentials.token_file.empty()) ||
          (error.code == Errc::kWrongPassword && !options.credentials.password_file.empty());
@@ -54,6 +62,7 @@ std::vector<std::pair<std::string, std::string>> Context::exports() const {
     endpoints += (endpoints.empty() ? "" : ",") + endpoint;
   auto variables = tls_variables(options.tls);
   variables.emplace_back("HOLDFAST_ENDPOINTS", std::move(endpoints));
+  variables.emplace_back("HOLDFAST_NO_DISCOVERY", options.no_discovery ? "true" : "");
   // Files, never what they have.
   const auto absolute = [](const std::string& path) {
     return path.empty() || path == "-" ? "" : std::filesystem::absolute(path).string();

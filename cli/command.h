@@ -30,6 +30,7 @@ struct Options {
   std::vector<std::string> endpoints = {"127.0.0.1:2379"};
   milliseconds timeout = std::chrono::seconds(5);  ///< reaching the cluster, and every single call
   bool has_timeout = false;                        ///< it was given: by an option, a variable or the file
+  bool no_discovery = false;
   Format format = Format::kText;
   client::TlsOptions tls = {};
   std::string user;
@@ -51,6 +52,8 @@ struct Context {
   /// One for many writes, each of which takes effect once although the leader changes meanwhile. If no
   /// timeout was given, calls wait for a minute.
   client::Client connect_for_many() const;
+  /// Like connect(), and reports the start and end of an outage, during which a watch would only be silent.
+  client::Client connect_for_watch() const;
   /// Whether `error` rejects a secret that is read again, so that a running command should keep trying.
   bool awaits_rotation(const client::Error& error) const;
   /// Variables by which `holdfast` inside of COMMAND reaches the same cluster.

@@ -100,6 +100,9 @@ void add_options(CLI::App& app, Options& options) {
   add_endpoints(app, "--endpoints,--endpoint", options.endpoints,
                 "Addresses of one or more cluster members (default: 127.0.0.1:2379)")
       ->envname("HOLDFAST_ENDPOINTS");
+  app.add_flag("--no-discovery", options.no_discovery,
+               "Connect only to --endpoints and never to other members, for use behind a load balancer")
+      ->envname("HOLDFAST_NO_DISCOVERY");
   add_duration(app, "--timeout", options.timeout, Zero::kRefused,
                "Timeout for connecting and for each request (default: 5s)")
       ->envname("HOLDFAST_TIMEOUT");

@@ -248,6 +248,7 @@ Json format_json(const client::Instance& instance) {
   json["strict_health"] = instance.strict_health;
   json["has_passed"] = instance.has_passed;
   json["unchecked"] = instance.unchecked;
+  json["workers"] = instance.workers;
   return json;
 }
 
@@ -258,6 +259,7 @@ std::string health_cell(const client::Instance& instance) {
     text += " for " + about(std::max(now - instance.health_since, milliseconds(0)));
   }
   if (!instance.has_passed) text += ", never passed";
+  if (instance.workers > 1) text += ", " + std::to_string(instance.workers) + " workers";
   if (instance.unchecked) text += ", unchecked";
   return text + (instance.maintenance ? ", in maintenance" : "") + (instance.removed ? ", removed" : "");
 }
@@ -409,7 +411,7 @@ client::Result<Instances> await_instances(client::Client& client, const ResolveA
 }
 
 int resolve(Context& context, const ResolveArguments& arguments) {
-  client::Client client = context.connect();
+  client::Client client = arguments.watch ? context.connect_for_watch() : context.connect();
   if (arguments.watch) return watch_service(context, client, arguments);
   // Also before a wait: the member has then caught up, which the first list of a watch does not ask for.
   auto found = client.resolve(arguments.service, arguments.asked());

@@ -196,8 +196,8 @@ struct HealthArguments {
 std::string format_text(const std::vector<client::EndpointHealth>& endpoints) {
   Table table({"ENDPOINT", "MEMBER", "CONDITION"});
   for (const client::EndpointHealth& endpoint : endpoints) {
-    table.add(
-        {endpoint.endpoint, or_dash(endpoint.name), condition_text(endpoint.healthy, endpoint.conditions)});
+    table.add({endpoint.endpoint + (endpoint.ip.empty() ? "" : " at " + endpoint.ip), or_dash(endpoint.name),
+               condition_text(endpoint.healthy, endpoint.conditions)});
   }
   return table.text();
 }
@@ -213,6 +213,7 @@ Json format_json(const std::vector<client::EndpointHealth>& endpoints) {
     one["name"] = endpoint.name;
     one["healthy"] = endpoint.healthy;
     one["conditions"] = conditions_json(endpoint.conditions);
+    if (!endpoint.ip.empty()) one["ip"] = endpoint.ip;
   }
   return json;
 }

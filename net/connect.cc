@@ -49,7 +49,7 @@ class Connector::State : public std::enable_shared_from_this<State> {
         encryption_(std::move(encryption)),
         done_(std::move(done)) {}
 
-  void start();
+  void start(const std::string& ip);
   void abandon();
 
  private:
@@ -78,14 +78,14 @@ class Connector::State : public std::enable_shared_from_this<State> {
   Callback<void(Result<Socket>)> done_;  // empty: nobody waits any more
 };
 
-void Connector::State::start() {
+void Connector::State::start(const std::string& ip) {
   deadline_.expires_after(timeout_);
   deadline_.async_wait([self = shared_from_this()](asio::error_code error) {
     if (!error) {
       self->give_up();
     }
   });
-  if (Addresses known = known_addresses(endpoint_.host); !known.empty()) {
+  if (Addresses known = known_addresses(ip.empty() ? endpoint_.host : ip); !known.empty()) {
     return connect_to(std::move(known));
   }
   asio::use_service<Resolver>(io_).resolve(endpoint_.host,
@@ -208,9 +208,9 @@ void Connector::State::abandon() {
 }
 
 Connector::Connector(EventLoop& loop, const Endpoint& endpoint, milliseconds timeout,
-                     Callback<void(Result<Socket>)> done, Encryption encryption)
+                     Callback<void(Result<Socket>)> done, Encryption encryption, const std::string& ip)
     : state_(std::make_shared<State>(loop, endpoint, timeout, std::move(done), std::move(encryption))) {
-  state_->start();
+  state_->start(ip);
 }
 
 Connector::~Connector() { state_->abandon(); }
@@ -222,7 +222,7 @@ class PromisedConnection {
  public:
   PromisedConnection(kj::PromiseFulfiller<kj::Own<MessageStream>>& fulfiller, EventLoop& loop,
                      const Endpoint& endpoint, milliseconds timeout, const Encryption& encryption,
-                     FramedStreamOptions options)
+                     FramedStreamOptions options, const std::string& ip)
       : connector_(
             loop, endpoint, timeout,
             [&fulfiller, options](Result<Socket> socket) {
@@ -234,7 +234,7 @@ class PromisedConnection {
                     kj::heapString(socket.error().message.data(), socket.error().message.size())));
               }
             },
-            encryption) {}
+            encryption, ip) {}
 
  private:
   Connector connector_;
@@ -243,9 +243,10 @@ class PromisedConnection {
 }  // namespace
 
 kj::Promise<kj::Own<MessageStream>> connect(EventLoop& loop, const Endpoint& endpoint, milliseconds timeout,
-                                            const Encryption& encryption, FramedStreamOptions options) {
+                                            const Encryption& encryption, FramedStreamOptions options,
+                                            const std::string& ip) {
   return new_adapted_promise<kj::Own<MessageStream>, PromisedConnection>(loop, endpoint, timeout, encryption,
-                                                                         options);
+                                                                         options, ip);
 }
 
 }  // namespace holdfast::net

@@ -3,6 +3,7 @@
 #include <kj/async.h>
 
 #include <memory>
+#include <string>
 
 #include "base/callback.h"
 #include "base/endpoint.h"
@@ -23,8 +24,9 @@ class Connector {
   /// `done` runs on the loop, never inside the constructor, and may destroy the connector.
   /// Errors: kUnavailable, "cannot connect to 10.0.0.7:2379: connection refused".
   /// The handshake of TLS is part of the attempt.
+  /// With `ip`, the connector uses only that address, and the endpoint's host only for TLS.
   Connector(EventLoop& loop, const Endpoint& endpoint, milliseconds timeout,
-            Callback<void(Result<Socket>)> done, Encryption encryption = {});
+            Callback<void(Result<Socket>)> done, Encryption encryption = {}, const std::string& ip = {});
   ~Connector();
   Connector(const Connector&) = delete;
   Connector& operator=(const Connector&) = delete;
@@ -38,6 +40,7 @@ class Connector {
 /// Errors: a kj exception of type DISCONNECTED with the connector's message. Dropping the promise gives up.
 kj::Promise<kj::Own<MessageStream>> connect(EventLoop& loop, const Endpoint& endpoint, milliseconds timeout,
                                             const Encryption& encryption = {},
-                                            FramedStreamOptions options = caller_stream());
+                                            FramedStreamOptions options = caller_stream(),
+                                            const std::string& ip = {});
 
 }  // namespace holdfast::net

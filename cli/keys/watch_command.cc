@@ -66,7 +66,7 @@ int watch(Context& context, const WatchArguments& arguments) {
   unsetenv(kKeyVariable);
   unsetenv(kValueVariable);
   std::signal(SIGCHLD, SIG_DFL);
-  client::Client client = context.connect();
+  client::Client client = context.connect_for_watch();
   client::WatchOptions options = arguments.options;
   options.puts = !arguments.no_puts;
   options.deletes = !arguments.no_deletes;
@@ -89,7 +89,7 @@ struct CompactArguments {
 };
 
 int compact(Context& context, const CompactArguments& arguments) {
-  client::Client client = context.connect();
+  client::Client client = context.connect_for_watch();
   // A script that has worked out 0 does not mean all there is.
   const std::uint64_t wanted = arguments.revision ? std::max<std::uint64_t>(*arguments.revision, 1) : 0;
   const auto first = client.compact(wanted);

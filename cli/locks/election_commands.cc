@@ -40,7 +40,7 @@ int nobody_leads(const std::string& election) {
 }
 
 int run_observe(Context& context, const ElectionArguments& arguments) {
-  client::Client client = context.connect();
+  client::Client client = arguments.once ? context.connect() : context.connect_for_watch();
   if (arguments.once) {
     const auto leader = client.leader(arguments.name);
     if (!leader) return fail(leader.error());

@@ -210,7 +210,7 @@ int check_token(Context& context, const std::string& name, std::uint64_t token) 
 
 /// A terminal has one picture, which is drawn again; elsewhere each follows the last after an empty line.
 int watch_locks(Context& context, const LocksArguments& arguments) {
-  client::Client client = context.connect();
+  client::Client client = context.connect_for_watch();
   auto watch = client.watch_locks(arguments.name, arguments.options());
   if (!watch) return fail(watch.error());
   const std::string home = context.output.is_terminal() ? "\x1b[H\x1b[J" : "";

@@ -27,13 +27,6 @@ constexpr milliseconds kProbeAfter{250};
 constexpr milliseconds kWayBack{200};
 constexpr Duration kLongestAttempt = std::chrono::hours(24);
 
-Duration attempt_limit(Duration left, bool may_try_elsewhere) {
-  if (!may_try_elsewhere) {
-    return left;
-  }
-  return std::max<Duration>(left / 2, std::min<Duration>(left, kFairChance));
-}
-
 milliseconds for_the_member(Duration limit) {
   Duration told = limit - std::min<Duration>(limit / 8, kWayBack);
   return std::max(milliseconds(1), std::chrono::duration_cast<milliseconds>(told));
@@ -47,6 +40,13 @@ Request with_stamp(Request request, bool have_sessions) {
 }
 
 }  // namespace
+
+Duration attempt_limit(Duration left, bool may_try_elsewhere) {
+  if (!may_try_elsewhere) {
+    return left;
+  }
+  return std::max<Duration>(left / 2, std::min<Duration>(left, kFairChance));
+}
 
 void Attempt::fill(schema::Call::Builder call) const {
   call.setTimeoutMs(static_cast<std::uint32_t>(std::min(timeout, limits::kMaxCallTimeout).count()));
@@ -166,6 +166,8 @@ void Call::attempt() {
 }
 
 void Call::send() {
+  if (auto supported = link_->check_level(request_.feature_level); !supported)
+    return attempted(Got::answer(std::move(supported.error())));
   const Instant start = now();
   const Duration left = std::clamp<Duration>(request_.deadline - start, Duration(0), kLongestAttempt);
   limit_ = attempt_limit(left, request_.repeat != Repeat::kNever && caller_.channel_.has_choice());

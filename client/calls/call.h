@@ -27,8 +27,12 @@ struct Request {
   Instant deadline = kNever;
   /// The request names a lease other than the session's, so lease_not_found may mean that one.
   bool names_lease = false;
-  bool is_login = false;  ///< or carries a password itself: needs no login and no session
+  bool is_login = false;            ///< or carries a password itself: needs no login and no session
+  std::uint16_t feature_level = 0;  ///< that the member must support
 };
+
+/// How much of a call's remaining time one attempt may take.
+Duration attempt_limit(Duration left, bool may_try_elsewhere);
 
 /// One try at one member.
 struct Attempt {

@@ -13,6 +13,7 @@
 #include "client/calls/wire.h"
 #include "client/clock.h"
 #include "client/link/link.h"
+#include "client/link/name_lookup.h"
 #include "net/connect.h"
 #include "schema/api.capnp.h"
 #include "schema/lease.h"
@@ -197,15 +198,13 @@ kj::Promise<EndpointHealth> ask(Link& link, EndpointHealth health, bool alive, m
       });
 }
 
-kj::Promise<EndpointHealth> ask(Engine& engine, const std::string& address, bool alive) {
-  EndpointHealth health;
-  health.endpoint = address;
-  const auto endpoint = parse_endpoint(address);
+kj::Promise<EndpointHealth> ask(Engine& engine, EndpointHealth health, bool alive, milliseconds limit) {
+  const auto endpoint = parse_endpoint(health.endpoint);
   if (!endpoint) return unwell(std::move(health), "unreachable", endpoint.error().message);
 
-  const milliseconds limit = engine.options().call_timeout;
   const milliseconds for_the_read = limit * 4 / 5;  // so that its answer is back before the limit
-  auto asked = net::connect(engine.loop(), *endpoint, engine.options().connect_timeout, engine.encryption())
+  auto asked = net::connect(engine.loop(), *endpoint, engine.options().connect_timeout, engine.encryption(),
+                            net::caller_stream(), health.ip)
                    .then([&engine, health, alive, for_the_read](kj::Own<net::MessageStream> stream) {
                      auto link = kj::refcounted<Link>(engine.loop(), kj::mv(stream), health.endpoint);
                      Link& used = *link;
@@ -220,6 +219,28 @@ kj::Promise<EndpointHealth> ask(Engine& engine, const std::string& address, bool
   return asked.exclusiveJoin(kj::mv(too_late));
 }
 
+kj::Promise<kj::Array<EndpointHealth>> check_every_address(Engine& engine, const std::string& endpoint,
+                                                           bool alive) {
+  using Ips = Result<std::vector<std::string>>;
+  const milliseconds limit = engine.options().call_timeout;
+  if (!needs_lookup(endpoint)) return kj::joinPromises(kj::arr(ask(engine, {endpoint, ""}, alive, limit)));
+  auto too_late = engine.loop().timer().afterDelay(delay(limit)).then([limit]() -> Ips {
+    return fail(Errc::kUnavailable,
+                "the name was not resolved within " + std::to_string(limit.count()) + " ms");
+  });
+  return look_up_ips(engine.loop(), endpoint)
+      .exclusiveJoin(kj::mv(too_late))
+      .then([&engine, endpoint, alive,
+             deadline = engine.call_deadline()](const Ips& ips) -> kj::Promise<kj::Array<EndpointHealth>> {
+        if (!ips) return kj::arr(unwell({endpoint, ""}, "unreachable", ips.error().message));
+        const auto left = std::max(std::chrono::ceil<milliseconds>(deadline - now()), milliseconds(1));
+        kj::Vector<kj::Promise<EndpointHealth>> checks;
+        for (const std::string& ip : *ips)
+          checks.add(ask(engine, {.endpoint = endpoint, .name = "", .ip = ip}, alive, left));
+        return kj::joinPromises(checks.releaseAsArray());
+      });
+}
+
 }  // namespace
 
 std::vector<client::Condition> read_conditions(schema::Cluster::MemberStatus::Reader member) {
@@ -229,13 +250,16 @@ std::vector<client::Condition> read_conditions(schema::Cluster::MemberStatus::Re
 }
 
 kj::Promise<Result<std::vector<EndpointHealth>>> health(Engine& engine, client::HealthOptions options) {
-  kj::Vector<kj::Promise<EndpointHealth>> answers;
+  kj::Vector<kj::Promise<kj::Array<EndpointHealth>>> answers;
   for (const std::string& address : engine.options().endpoints) {
-    answers.add(ask(engine, address, options.alive));
+    answers.add(check_every_address(engine, address, options.alive));
   }
   return kj::joinPromises(answers.releaseAsArray())
-      .then([](kj::Array<EndpointHealth> answered) -> Result<std::vector<EndpointHealth>> {
-        return std::vector<EndpointHealth>(answered.begin(), answered.end());
+      .then([](kj::Array<kj::Array<EndpointHealth>> answered) -> Result<std::vector<EndpointHealth>> {
+        std::vector<EndpointHealth> all;
+        for (const auto& of_endpoint : answered)
+          all.insert(all.end(), of_endpoint.begin(), of_endpoint.end());
+        return all;
       });
 }
 

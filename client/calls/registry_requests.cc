@@ -38,18 +38,22 @@ client::Instance instance_of(schema::Registry::Instance::Reader in) {
 namespace {
 
 kj::Promise<Result<Revision>> send_instance(Engine& engine, std::string service, client::Instance instance,
-                                            LeaseId lease, Revision registered_at, Instant deadline) {
+                                            LeaseId lease, Revision registered_at, Instant deadline,
+                                            bool shared) {
   Request about{"register \"" + service + "/" + instance.id + "\"", Repeat::kHarmless, deadline, bool(lease)};
+  constexpr std::uint16_t kSharedInstancesLevel = 11;
+  if (shared) about.feature_level = kSharedInstancesLevel;
   instance.lease = {lease.value()};
   return engine.caller().call<Revision>(
-      std::move(about),
-      [service = std::move(service), instance = std::move(instance), registered_at](const Attempt& attempt) {
+      std::move(about), [service = std::move(service), instance = std::move(instance), registered_at,
+                         shared](const Attempt& attempt) {
         auto request = attempt.link.registry().registerRequest();
         attempt.fill(request.initCall());
         request.setService(as_text(service));
         write_instance(instance, request.initInstance());
         request.setRegisteredAt(registered_at.value());
         request.setWithoutLease(!instance.lease);
+        request.setShared(shared);
         return ask_for_outcome<Revision>(
             kj::mv(request), [](schema::Done::Reader done) { return Revision(done.getRevision()); });
       });
@@ -70,11 +74,12 @@ kj::Promise<Result<Revision>> confirm_strict_health(Engine& engine, std::string 
 
 kj::Promise<Result<Revision>> register_instance(Engine& engine, std::string service,
                                                 client::Instance instance, LeaseId lease,
-                                                Revision registered_at, Instant deadline) {
+                                                Revision registered_at, Instant deadline, bool shared) {
   if (!instance.strict_health || registered_at) {
-    return send_instance(engine, std::move(service), std::move(instance), lease, registered_at, deadline);
+    return send_instance(engine, std::move(service), std::move(instance), lease, registered_at, deadline,
+                         shared);
   }
-  return send_instance(engine, service, instance, lease, registered_at, deadline)
+  return send_instance(engine, service, instance, lease, registered_at, deadline, shared)
       .then([&engine, service, id = instance.id](Result<Revision> done) -> kj::Promise<Result<Revision>> {
         if (!done) return done;
         return confirm_strict_health(engine, service, id, *done);

@@ -19,7 +19,8 @@ namespace holdfast::sdk {
 /// one.
 kj::Promise<Result<Revision>> register_instance(Engine& engine, std::string service,
                                                 client::Instance instance, LeaseId lease,
-                                                Revision registered_at, Instant deadline);
+                                                Revision registered_at, Instant deadline,
+                                                bool shared = false);
 /// `lease` zero: whoever registered it; then it is stamped, for a repetition could hit a successor. With a
 /// lease, an instance that is gone when an earlier attempt may have removed it counts as removed.
 kj::Promise<Result<void>> deregister(Engine& engine, std::string service, std::string id, LeaseId lease,

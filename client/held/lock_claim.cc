@@ -54,12 +54,46 @@ kj::Promise<Result<HeldLock>> LockClaim::acquire() {
   cancelled_ = kj::mv(cancelled.fulfiller);
   auto given_up = cancelled.promise.then(
       [this]() { return Held(fail(named(Errc::kCancelled, "the wait was cancelled"))); });
-  return with_new_lease().exclusiveJoin(kj::mv(given_up)).then([this](Held held) {
-    if (!held) {
-      abandon();
-    }
-    return held;
+  if (deadline_ != kNever) given_up = given_up.exclusiveJoin(end_of_wait());
+  return with_new_lease().exclusiveJoin(kj::mv(given_up)).then([this](Held held) -> Held {
+    if (held) return held;
+    abandon();
+    return fail(with_honest_outcome(std::move(held.error())));
   });
+}
+
+kj::Promise<Result<HeldLock>> LockClaim::end_of_wait() {
+  // A wait of zero is a single attempt, which gets the time of an ordinary call.
+  const milliseconds wait = clamp_limit(options_.wait.value_or(milliseconds(0)));
+  Instant end = wait > milliseconds(0) ? now() + wait : engine_.call_deadline();
+  if (!options_.queue) end = std::min(end, deadline_);
+  return after(end - now(), &LockClaim::end_after_grace);
+}
+
+kj::Promise<Result<HeldLock>> LockClaim::end_after_grace() {
+  // On a healthy cluster, even a wait that is shorter than the login and the lease grant gets one attempt.
+  kj::Promise<bool> may_continue =
+      asked_ ? kj::Promise<bool>(false) : engine_.calls().has_leader(now() + kGrace);
+  return engine_.loop()
+      .timer()
+      .afterDelay(delay(Duration(kGrace)))
+      .then([may_continue = may_continue.eagerlyEvaluate(nullptr)]() mutable { return kj::mv(may_continue); })
+      .then([this](bool continues) -> kj::Promise<Held> {
+        if (continues) return end_after_grace();
+        const std::string reason = "no member responded in time: " + engine_.calls().describe();
+        if (!asked_) return Held(fail(named(Errc::kUnavailable, reason)));
+        if (options_.queue && engine_.calls().is_serving())
+          return Held(fail(named(Errc::kWaitTimedOut, "the wait timed out")));
+        return Held(fail(named(Errc::kUnknown, "the lock may still be granted: " + reason)));
+      });
+}
+
+Error LockClaim::with_honest_outcome(Error error) const {
+  const bool may_own_run = !options_.once.empty() && (may_have_lost_grant_ || possible_grants_ > 0);
+  if (!may_own_run || error.code == Errc::kCancelled) return error;
+  return {Errc::kUnknown,
+          error.message + "; the run may have been granted to this request, so check whether the job has run",
+          {}};
 }
 
 kj::Promise<Result<HeldLock>> LockClaim::with_new_lease() {
@@ -131,6 +165,9 @@ kj::Promise<Result<HeldLock>> LockClaim::try_once() {
       .call<LockGrant>(std::move(about), [this](const Attempt& attempt) { return ask(attempt); })
       .then([this](Result<LockGrant> grant) -> kj::Promise<Held> {
         if (!grant) {
+          // The rejection covers all attempts, unless an earlier grant may have ended with the lease.
+          const Errc code = grant.error().code;
+          if (!is_unknown(code)) possible_grants_ = code == Errc::kLeaseNotFound ? possible_grants_ - 1 : 0;
           return Held(fail(std::move(grant.error())));
         }
         return granted(*grant);
@@ -170,12 +207,7 @@ kj::Promise<Result<HeldLock>> LockClaim::wait_over(kj::Own<Link> link) {
                   return Ended{fail(Errc::kUnknown, exception.getDescription().cStr()), true};
                 })
           .exclusiveJoin(kj::mv(useless));
-  if (deadline_ != kNever) {
-    Instant end = std::max(deadline_, now()) + kGrace;
-    waiting = waiting.exclusiveJoin(engine_.loop().timer().afterDelay(delay(now(), end)).then([this]() {
-      return Ended{fail(named(Errc::kWaitTimedOut, "the wait timed out")), false};
-    }));
-  }
+
   // The link goes with this attempt: there may be thousands of them before the lock is granted.
   return waiting.then([this, link = kj::mv(link), sent_at = now()](Ended ended) mutable {
     return after_attempt(*link, std::move(ended.outcome), ended.silent, sent_at);
@@ -184,9 +216,10 @@ kj::Promise<Result<HeldLock>> LockClaim::wait_over(kj::Own<Link> link) {
 
 Exchange<LockGrant> LockClaim::ask(const Attempt& attempt) {
   asked_ = true;
+  ++possible_grants_;
   std::optional<milliseconds> wait;
   if (options_.queue && deadline_ != kNever) {
-    wait = std::chrono::duration_cast<milliseconds>(deadline_ - now());
+    wait = std::max(std::chrono::duration_cast<milliseconds>(deadline_ - now()), milliseconds(0));
   }
   return ask_for_lock(attempt, wish_, lease_, number_, wait);
 }
@@ -197,6 +230,12 @@ kj::Promise<Result<HeldLock>> LockClaim::after_attempt(Link& link, Result<LockGr
     return granted(*outcome);
   }
   Error& error = outcome.error();
+  // A repeated request would have returned an earlier grant, so these two errors cover all attempts.
+  if (error.code == Errc::kLockHeld || error.code == Errc::kWaitTimedOut) {
+    possible_grants_ = 0;
+  } else if (!is_unknown(error.code)) {
+    --possible_grants_;
+  }
   if (engine_.login().retries_after(error.code, sent_at)) {
     return engine_.login().ensure().then([this](Result<void> done) -> kj::Promise<Held> {
       if (!done && !outlasts(done.error())) return Held(fail(named(done.error().code, done.error().message)));
@@ -232,7 +271,6 @@ kj::Promise<Result<HeldLock>> LockClaim::after(Duration pause, kj::Promise<Held>
   return engine_.loop().timer().afterDelay(delay(pause)).then([this, step]() { return (this->*step)(); });
 }
 
-/// A short wait leaves as long to reach the cluster at first as any call has.
 Instant LockClaim::reach_deadline() const {
   const bool bounded = options_.outlast_outages && (asked_ || in_outage_);
   return bounded ? std::min(engine_.call_deadline(), deadline_) : engine_.call_deadline();
@@ -494,6 +532,7 @@ void LockClaim::lease_lost(Error why) {
     return;  // it is being released
   }
   lease_state_->lose(why);
+  engine_.warn("lost the lock \"" + name_ + "\": " + why.message);
   release_remote_claim(false);
   for (const auto& guard : guards_) {
     if (guard.second.on_lost) {
@@ -505,6 +544,7 @@ void LockClaim::lease_lost(Error why) {
 }
 
 void LockClaim::forget_lease() {
+  if (std::exchange(possible_grants_, 0) > 0) may_have_lost_grant_ = true;
   engine_.keeper().drop(lease_);
   lease_ = LeaseId();
 }

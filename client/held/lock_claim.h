@@ -82,6 +82,11 @@ class LockClaim final : public Task {
     bool is_reader;
   };
 
+  /// Ends a limited wait in whichever step it is.
+  kj::Promise<Held> end_of_wait();
+  kj::Promise<Held> end_after_grace();
+  /// Reports kUnknown instead of a rejection if this request may have used up its `once` run.
+  Error with_honest_outcome(Error error) const;
   kj::Promise<Held> with_new_lease();
   kj::Promise<Error> all_refuse();
   kj::Promise<Held> queue();
@@ -131,6 +136,8 @@ class LockClaim final : public Task {
   bool asked_ = false;  ///< under the present lease: there may be a claim
   LeaseId lease_;       ///< the claim's own lease; none for a nested reader
   Token token_;
+  int possible_grants_ = 0;  ///< the attempts under the present lease that the cluster has not rejected
+  bool may_have_lost_grant_ = false;         ///< under an earlier lease
   std::shared_ptr<LeaseState> lease_state_;  // owners: see HeldLock
   std::map<std::uint64_t, Guard> guards_;
   Downgrade downgrade_ = Downgrade::kNone;

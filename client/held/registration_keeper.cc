@@ -111,7 +111,9 @@ kj::Promise<void> RegistrationKeeper::look_for_predecessor(Instant deadline) {
                     .then([this](Result<std::vector<client::Instance>> found) {
                       if (!found) return;
                       for (const client::Instance& other : *found) {
-                        if (other.id == instance_.id)
+                        const bool joins = options_.shared && other.workers > 0 &&
+                                           other.address == instance_.address && other.port == instance_.port;
+                        if (other.id == instance_.id && !joins)
                           predecessor_ = Endpoint{other.address, other.port}.to_string();
                       }
                     });
@@ -150,10 +152,10 @@ kj::Promise<Result<void>> RegistrationKeeper::send_registration(client::Instance
     return Result<void>(
         fail(Errc::kLeaseNotFound, named("its lease expired or was revoked before it was registered")));
   }
-  return register_instance(engine_, service_, instance, lease_, registered_at_, deadline)
+  return register_instance(engine_, service_, instance, lease_, registered_at_, deadline, options_.shared)
       .then([this, instance, deadline](Result<Revision> done) -> kj::Promise<Result<void>> {
         if (!done && done.error().code == Errc::kNotEnabled && registered_at_ && !has_details(instance) &&
-            !instance.strict_health) {
+            !instance.strict_health && !options_.shared) {
           registered_at_ = {};  // below feature level 6 it takes the place of whatever is there
           return send_registration(instance, deadline);
         }
@@ -184,11 +186,14 @@ kj::Promise<Result<void>> RegistrationKeeper::send_update(client::Instance insta
              deadline](Result<std::vector<client::Instance>> found) -> kj::Promise<Result<void>> {
         if (!found) return Result<void>(fail(std::move(found.error())));
         const auto own = std::find_if(found->begin(), found->end(), [this](const client::Instance& one) {
-          return one.id == instance_.id && lease_ && one.lease.value == lease_.value();
+          return one.id == instance_.id && lease_ &&
+                 (one.lease.value == lease_.value() || (options_.shared && one.workers > 0));
         });
         if (own == found->end()) {
           return Result<void>(fail(Errc::kInstanceNotFound, named("it is not currently registered")));
         }
+        // The health of a shared instance may be another worker's report.
+        if (options_.shared) return send_registration(with_present_health(instance), deadline);
         client::Instance next = instance;
         next.health = own->health;
         next.note = own->note;
@@ -319,6 +324,7 @@ void RegistrationKeeper::check_changed() {
 }
 
 void RegistrationKeeper::listed() {
+  is_loss_logged_ = false;
   engine_.keeper().expect_instance(lease_, [this]() { instance_missing(); });
   if (!std::exchange(is_listed_, true)) {
     report(Event::kListed, named("it is registered"));
@@ -454,6 +460,7 @@ kj::Promise<void> RegistrationKeeper::register_again() {
 }
 
 void RegistrationKeeper::tell(const Error& why) {
+  if (!std::exchange(is_loss_logged_, true)) engine_.warn("lost the registration: " + why.message);
   if (options_.on_lost) {
     engine_.notify([on_lost = options_.on_lost, told = to_public(why)]() { on_lost(told); });
   }

@@ -103,6 +103,7 @@ class RegistrationKeeper final : public Task {
   std::shared_ptr<LeaseState> lease_state_;  // owners: see Registered
   bool was_taken_ = false;                   ///< it has succeeded once
   bool is_listed_ = false;                   ///< as the owner was told last
+  bool is_loss_logged_ = false;              ///< since the instance was last listed
   bool is_warming_up_;
   std::string predecessor_;                    ///< the address of the instance that had its id; empty: none
   std::optional<client::CheckResult> marked_;  ///< last, by its check or its owner

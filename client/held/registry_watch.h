@@ -28,6 +28,8 @@ class RegistryWatch : public Subscription {
   virtual void take(RegistryUpdate update) = 0;
   kj::Promise<Result<schema::Handle::Client>> subscribe(const Attempt& attempt) override;
   void unsubscribed() override;
+  /// Reads the next list from the member's own state, which needs no quorum.
+  void accept_stale_list() { wish_.is_linearizable = false; }
 
  private:
   class Receiver;

@@ -86,19 +86,19 @@ kj::Promise<void> Subscription::serve_over(kj::Own<Link> link) {
   member_ended_ = kj::mv(member_ended.fulfiller);
   Link& used = *link;
   sent_at_ = now();
+  const milliseconds limit = attempt_timeout();
   auto subscribed =
-      kj::evalNow([this, &used]() {
-        return subscribe(Attempt{used, engine_.login().token(), engine_.options().call_timeout, {}});
+      kj::evalNow([this, &used, limit]() {
+        return subscribe(Attempt{used, engine_.login().token(), limit, {}});
       })
           .catch_([](kj::Exception&& exception) -> Handle {
             return fail(Errc::kUnknown, exception.getDescription().cStr());
           })
-          .exclusiveJoin(engine_.loop()
-                             .timer()
-                             .afterDelay(delay(Duration(engine_.options().call_timeout)))
-                             .then([]() -> Handle { return fail(Errc::kUnknown, "no response in time"); }));
-  if (begun_ && engine_.calls().has_choice()) {
-    // Resuming can need a quorum, so a partitioned member would hold the request until the timeout.
+          .exclusiveJoin(engine_.loop().timer().afterDelay(delay(Duration(limit))).then([]() -> Handle {
+            return fail(Errc::kUnknown, "no response in time");
+          }));
+  if (engine_.calls().has_choice()) {
+    // A watch can need a quorum, so a partitioned member would hold the request until the timeout.
     subscribed = subscribed.exclusiveJoin(
         member_failed(used).then([](Error why) -> Handle { return fail(std::move(why)); }));
   }
@@ -120,6 +120,12 @@ kj::Promise<void> Subscription::serve_over(kj::Own<Link> link) {
         return again(&used, std::move(error));
       })
       .attach(kj::mv(link));
+}
+
+milliseconds Subscription::attempt_timeout() const {
+  if (begun_) return engine_.options().call_timeout;
+  return std::chrono::ceil<milliseconds>(attempt_limit(
+      std::max<Duration>(retry_.deadline() - now(), milliseconds(1)), engine_.calls().has_choice()));
 }
 
 kj::Promise<Error> Subscription::member_failed(Link& link) {

@@ -42,6 +42,7 @@ class Subscription : public Task {
  private:
   kj::Promise<void> serve();
   kj::Promise<void> serve_over(kj::Own<Link> link);
+  milliseconds attempt_timeout() const;
   kj::Promise<Error> member_failed(Link& link);
   kj::Promise<void> again(Link* link, Error error);
   void give_up(Error error);

@@ -5,6 +5,7 @@
 
 #include "base/endpoint.h"
 #include "client/clock.h"
+#include "client/link/name_lookup.h"
 #include "net/connect.h"
 
 namespace holdfast::sdk {
@@ -12,15 +13,18 @@ namespace {
 
 // As between the addresses of one name: net/connect.cc.
 constexpr milliseconds kBetweenAttempts{250};
+constexpr milliseconds kNameRefreshPause{1000};
+constexpr milliseconds kLeaderPollInterval{500};
 
 }  // namespace
 
 Channel::Channel(net::EventLoop& loop, session::Endpoints endpoints, milliseconds connect_timeout,
-                 net::Encryption encryption)
+                 net::Encryption encryption, OutageLog& outage)
     : loop_(loop),
       connect_timeout_(connect_timeout),
       encryption_(std::move(encryption)),
       endpoints_(std::move(endpoints)),
+      outage_(outage),
       tasks_(*this) {}
 
 kj::Own<Link> Channel::current() {
@@ -48,17 +52,28 @@ kj::Promise<Result<kj::Own<Link>>> Channel::link(Instant deadline) {
       .exclusiveJoin(loop_.timer().afterDelay(delay(start, deadline)).then(std::move(unreachable)));
 }
 
+kj::Promise<bool> Channel::has_leader(Instant deadline) {
+  return link(deadline)
+      .then([](Result<kj::Own<Link>> linked) -> kj::Promise<bool> {
+        if (!linked) return false;
+        Link& used = **linked;
+        return used.has_leader().attach(kj::mv(*linked));
+      })
+      .exclusiveJoin(loop_.timer().afterDelay(delay(now(), deadline)).then([] { return false; }));
+}
+
 void Channel::leave(const Link& link, std::string why) {
   // Of all the calls on a link that failed, the first one's word is enough.
   if (current_.get() == &link) {
-    endpoints_.failed(link.address(), std::move(why), now());
+    const std::string address = link.address();
     retire();
+    record_failure(address, std::move(why));
     reconnect();
   }
 }
 
 kj::Promise<bool> Channel::move_to(std::string address) {
-  if (current_.get() != nullptr && current_->address() == address) {
+  if (current_.get() != nullptr && endpoints_.route(current_->address()).endpoint == address) {
     return true;
   }
   endpoints_.learn(address);
@@ -95,6 +110,7 @@ kj::Promise<void> Channel::connect() {
   if (current_.get() != nullptr) {
     return kj::READY_NOW;
   }
+  refresh_names();
   const Instant start = now();
   auto address = endpoints_.next(start);
   if (!address) {
@@ -108,8 +124,42 @@ kj::Promise<void> Channel::connect() {
       .then([this]() { return connect(); });
 }
 
+void Channel::refresh_names() {
+  for (const std::string& endpoint : endpoints_.endpoints()) {
+    if (!needs_lookup(endpoint) || !refreshing_.insert(endpoint).second) continue;
+    tasks_.add(
+        look_up(endpoint)
+            .then([this](const Result<void>&) { return loop_.timer().afterDelay(delay(kNameRefreshPause)); })
+            .then([this, endpoint] { refreshing_.erase(endpoint); }));
+  }
+}
+
+kj::Promise<Result<void>> Channel::look_up(const std::string& endpoint) {
+  return look_up_ips(loop_, endpoint)
+      .then([this, endpoint](Result<std::vector<std::string>> ips) -> Result<void> {
+        if (!ips) return fail(std::move(ips.error()));
+        endpoints_.resolved(endpoint, *ips);
+        if (other_ != nullptr) other_->endpoints_.resolved(endpoint, *ips);
+        return {};
+      });
+}
+
 kj::Promise<bool> Channel::try_address(std::string address, Adopt adopt_link) {
-  auto endpoint = parse_endpoint(address);
+  const session::Endpoints::Route route = endpoints_.route(address);
+  if (!route.ip.empty() || !needs_lookup(address)) return try_route(route, adopt_link);
+  endpoints_.set_trying(address, true);
+  return look_up(address)
+      .attach(kj::defer([this, address] { endpoints_.set_trying(address, false); }))
+      .then([this, address, adopt_link](Result<void> found) -> kj::Promise<bool> {
+        if (found) return try_route(endpoints_.route(address), adopt_link);
+        record_failure(address, std::move(found.error().message));
+        return false;
+      });
+}
+
+kj::Promise<bool> Channel::try_route(const session::Endpoints::Route& route, Adopt adopt_link) {
+  const std::string address = session::Endpoints::address_of(route);
+  auto endpoint = parse_endpoint(route.endpoint);
   if (!endpoint) {
     endpoints_.failed(address, endpoint.error().message, now());
     return false;
@@ -120,7 +170,7 @@ kj::Promise<bool> Channel::try_address(std::string address, Adopt adopt_link) {
   const auto is_needed = [this, adopt_link]() {
     return adopt_link == Adopt::kAlways || current_.get() == nullptr;
   };
-  return net::connect(loop_, *endpoint, connect_timeout_, encryption_)
+  return net::connect(loop_, *endpoint, connect_timeout_, encryption_, net::caller_stream(), route.ip)
       .then([this, address, is_needed](kj::Own<net::MessageStream> stream) -> kj::Promise<kj::Own<Link>> {
         if (!is_needed()) {
           return kj::Own<Link>();
@@ -143,9 +193,26 @@ kj::Promise<bool> Channel::try_address(std::string address, Adopt adopt_link) {
             return true;
           },
           [this, address](kj::Exception&& exception) {
-            endpoints_.failed(address, exception.getDescription().cStr(), now());
+            record_failure(address, exception.getDescription().cStr());
             return false;
           });
+}
+
+void Channel::record_failure(const std::string& address, std::string reason) {
+  if (current_.get() == nullptr) outage_.failed(reason, now());
+  endpoints_.failed(address, std::move(reason), now());
+}
+
+kj::Promise<void> Channel::await_leader() {
+  outage_.failed("the member at " + current_->address() + " has no leader", now());
+  return loop_.timer().afterDelay(delay(kLeaderPollInterval)).then([this] {
+    return current_->has_leader().then([this](bool found) -> kj::Promise<void> {
+      if (found) outage_.recovered(now());
+      // The other channel may have found a member that has a leader.
+      if (!outage_.is_failing()) return kj::READY_NOW;
+      return await_leader();
+    });
+  });
 }
 
 /// A member may refuse a client after the connection was made: with TLS 1.3 it judges the client's
@@ -173,6 +240,12 @@ kj::Promise<kj::Own<Link>> Channel::check(kj::Own<Link> link) {
 void Channel::adopt(kj::Own<Link> link) {
   retire();
   current_ = kj::mv(link);
+  has_other_members_ = current_->has_other_members();
+  if (current_->had_leader()) {
+    outage_.recovered(now());
+  } else {
+    awaiting_leader_ = await_leader().eagerlyEvaluate([](kj::Exception&&) {});
+  }
   if (linked_.get() != nullptr) {
     linked_->fulfill();
   }
@@ -190,9 +263,7 @@ void Channel::adopt(kj::Own<Link> link) {
   // The branch does not keep the link alive; it is gone before the link is, for tasks_ ends first.
   tasks_.add(current_->ended().then([this, watched]() {
     if (current_.get() == watched) {
-      endpoints_.failed(watched->address(), "the connection was lost", now());
-      retire();
-      reconnect();
+      leave(*watched, "the connection was lost");
     } else {
       prune_later();
     }
@@ -205,6 +276,7 @@ void Channel::members_are(ClusterId cluster, const std::vector<std::string>& end
 }
 
 void Channel::retire() {
+  awaiting_leader_ = nullptr;
   if (current_.get() != nullptr) {
     retired_.push_back(kj::mv(current_));
     prune_later();

@@ -3,12 +3,14 @@
 #include <kj/async.h>
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "base/result.h"
 #include "base/time.h"
 #include "client/link/link.h"
+#include "client/link/outage_log.h"
 #include "client/session/endpoints.h"
 #include "net/encryption.h"
 #include "net/event_loop.h"
@@ -22,7 +24,7 @@ namespace holdfast::sdk {
 class Channel final : private kj::TaskSet::ErrorHandler {
  public:
   Channel(net::EventLoop& loop, session::Endpoints endpoints, milliseconds connect_timeout,
-          net::Encryption encryption);
+          net::Encryption encryption, OutageLog& outage);
 
   /// The link in use; null: there is none at the moment.
   kj::Own<Link> current();
@@ -30,8 +32,12 @@ class Channel final : private kj::TaskSet::ErrorHandler {
   kj::Promise<Result<kj::Own<Link>>> link(Instant deadline);
   /// The member did not serve well: further calls go elsewhere, at least for a while.
   void leave(const Link& link, std::string why);
-  /// There is another member to try.
-  bool has_choice() const { return endpoints_.size() > 1; }
+  /// Whether a new connection may reach another member. A single address can be a load balancer.
+  bool has_choice() const { return endpoints_.size() > 1 || has_other_members_ || !discovers_members_; }
+  /// Whether the client is connected and knows of no failure that still lasts.
+  bool is_serving() const { return current_.get() != nullptr && !outage_.is_failing(); }
+  /// Whether a member reports a leader before the deadline.
+  kj::Promise<bool> has_leader(Instant deadline);
   std::string describe() const { return endpoints_.describe(); }
   bool is_refused() const { return endpoints_.are_refused(); }
 
@@ -51,7 +57,16 @@ class Channel final : private kj::TaskSet::ErrorHandler {
   void reconnect();
   void stay_connected();
   kj::Promise<void> connect();
+  /// Looks up all names in the background, each at most once per second.
+  void refresh_names();
+  /// Updates the addresses of both channels. After an error, the last addresses stay in use.
+  kj::Promise<Result<void>> look_up(const std::string& endpoint);
+  /// Waits for a lookup first if `address` is a name without known IP addresses.
   kj::Promise<bool> try_address(std::string address, Adopt adopt_link);
+  kj::Promise<bool> try_route(const session::Endpoints::Route& route, Adopt adopt_link);
+  void record_failure(const std::string& address, std::string reason);
+  /// Polls the current member until it has a leader, which ends an outage.
+  kj::Promise<void> await_leader();
   /// Fails unless the member answers, and is of the cluster that named its address.
   kj::Promise<kj::Own<Link>> check(kj::Own<Link> link);
   void adopt(kj::Own<Link> link);
@@ -64,15 +79,19 @@ class Channel final : private kj::TaskSet::ErrorHandler {
   const milliseconds connect_timeout_;
   const net::Encryption encryption_;
   session::Endpoints endpoints_;
-  ClusterId cluster_;         ///< the last that named its members
-  Channel* other_ = nullptr;  ///< null: none
+  OutageLog& outage_;
+  std::set<std::string> refreshing_;  ///< the endpoints with a running or recent lookup
+  ClusterId cluster_;                 ///< the last that named its members
+  Channel* other_ = nullptr;          ///< null: none
   bool discovers_members_ = true;
+  bool has_other_members_ = false;  ///< according to the latest link
 
   kj::Own<Link> current_;  ///< null: none
   std::vector<kj::Own<Link>> retired_;
   bool connecting_ = false;
   kj::Own<kj::PromiseFulfiller<void>> linked_;  ///< ends connect(); null: it was never called
   kj::ForkedPromise<void> connected_ = nullptr;
+  kj::Promise<void> awaiting_leader_ = nullptr;  ///< uses current_
   kj::TaskSet tasks_;
 };
 

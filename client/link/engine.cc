@@ -1,7 +1,11 @@
 #include "client/link/engine.h"
 
 #include <kj/timer.h>
+#include <poll.h>
+#include <unistd.h>
 
+#include <algorithm>
+#include <climits>
 #include <utility>
 
 #include "client/calls/errors.h"
@@ -15,9 +19,10 @@ Engine::Engine(net::EventLoop& loop, const client::Options& options, net::Encryp
     : loop_(loop),
       options_(options),
       encryption_(std::move(encryption)),
-      calls_(loop, session::Endpoints(options.endpoints, Random(seed)), options.connect_timeout, encryption_),
+      calls_(loop, session::Endpoints(options.endpoints, Random(seed)), options.connect_timeout, encryption_,
+             outage_),
       keepalives_(loop, session::Endpoints(options.endpoints, Random(seed + 1)), options.connect_timeout,
-                  encryption_),
+                  encryption_, outage_),
       caller_(loop, calls_, login_, Random(seed + 2)),
       login_(caller_, options.credentials, options.call_timeout,
              [this](const Error& why) {
@@ -64,6 +69,19 @@ void Engine::notify(std::function<void()> callback) {
       callback();
     }
   }));
+}
+
+void Engine::warn(std::string message) {
+  std::ranges::replace_if(
+      message, [](unsigned char byte) { return byte < ' '; }, ' ');
+  if (options_.on_warning) {
+    return notify([on_warning = options_.on_warning, message = std::move(message)] { on_warning(message); });
+  }
+  // This thread renews leases, so it drops the line instead of waiting for a full pipe.
+  pollfd output{STDERR_FILENO, POLLOUT, 0};
+  if (::poll(&output, 1, 0) != 1 || output.revents != POLLOUT) return;
+  const std::string line = ("holdfast: " + message).substr(0, PIPE_BUF - 1) + "\n";
+  [[maybe_unused]] const auto written = ::write(STDERR_FILENO, line.data(), line.size());
 }
 
 void Engine::discard(std::uint64_t number) {

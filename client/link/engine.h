@@ -71,6 +71,8 @@ class Engine final : private kj::TaskSet::ErrorHandler {
   void wake(std::shared_ptr<const Waiter> waiter);
   /// Runs a callback of the user's where he wants it.
   void notify(std::function<void()> callback);
+  /// Passes a message to Options::on_warning, or writes it to standard error.
+  void warn(std::string message);
 
   template <typename T, typename... Args>
   T& make(std::uint64_t number, Args&&... args) {
@@ -100,6 +102,7 @@ class Engine final : private kj::TaskSet::ErrorHandler {
   const net::Encryption encryption_;
   const std::string default_owner_ = client::default_owner();
   Wakeups wakeups_;
+  OutageLog outage_{[this](std::string message) { warn(std::move(message)); }};
   Channel calls_;
   Channel keepalives_;
   Caller caller_;

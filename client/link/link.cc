@@ -54,6 +54,14 @@ void Link::ask_if_there() {
                          .eagerlyEvaluate(nullptr);
 }
 
+kj::Promise<bool> Link::has_leader() {
+  return kj::evalNow([this] {
+           return cluster_.selfRequest().send().then(
+               [](auto&& response) { return response.getMember().getLeader().size() != 0; });
+         })
+      .catch_([](kj::Exception&&) { return false; });
+}
+
 bool Link::is_silent() const { return asked_if_there_ && loop_.now() - *asked_if_there_ >= kSilencePatience; }
 
 kj::Promise<ClusterId> Link::cluster_id() {
@@ -64,6 +72,9 @@ kj::Promise<ClusterId> Link::cluster_id() {
                         const auto member = response.getMember();
                         if (member.getMaxMessageBytes() != 0)
                           max_message_bytes_ = member.getMaxMessageBytes();
+                        max_feature_level_ = member.getMaxFeatureLevel();
+                        had_leader_ = member.getLeader().size() != 0;
+                        has_other_members_ = member.getOthers().size() != 0;
                         return ClusterId(member.getClusterId());
                       })
                       .fork();
@@ -77,6 +88,13 @@ Result<void> Link::check_size(std::size_t bytes) const {
               "the request is " + std::to_string(bytes) + " bytes, but the member accepts at most " +
                   std::to_string(max_message_bytes_) +
                   " per message; send less data per request, or raise holdfastd --max-request-bytes");
+}
+
+Result<void> Link::check_level(std::uint16_t level) const {
+  if (level <= max_feature_level_) return {};
+  return fail(Errc::kNotEnabled, "the request needs feature level " + std::to_string(level) +
+                                     ", which the member at " + address_ +
+                                     " does not support; upgrade all members");
 }
 
 void Link::follow_members(Learn learn) {

@@ -57,6 +57,14 @@ class Link final : public kj::Refcounted {
   void follow_members(Learn learn);
   /// The last probe found the member in touch with a leader.
   bool in_touch() const { return in_touch_; }
+  /// Queries the member. False if the connection fails.
+  kj::Promise<bool> has_leader();
+  /// Whether the member reported a leader when the connection was made.
+  bool had_leader() const { return had_leader_; }
+  /// Whether the member reported other members when the connection was made.
+  bool has_other_members() const { return has_other_members_; }
+  /// Errors: kNotEnabled if the member would ignore the request fields of that feature level.
+  Result<void> check_level(std::uint16_t level) const;
 
  private:
   struct ProbePolicy {
@@ -89,6 +97,9 @@ class Link final : public kj::Refcounted {
   std::optional<Instant> asked_if_there_;  ///< and not answered yet
   kj::Promise<void> asking_if_there_ = nullptr;
   bool in_touch_ = false;
+  std::uint16_t max_feature_level_ = 0;
+  bool had_leader_ = false;
+  bool has_other_members_ = false;
   Learn learn_;
   kj::Promise<void> following_ = nullptr;
 };

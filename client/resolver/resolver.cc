@@ -69,7 +69,7 @@ class ResolverState {
   }
 
   /// `asked_at`: when its member was asked for the list. Returns: whether on_change is due.
-  bool apply(const RegistryUpdate& update, Instant asked_at) {
+  bool apply(const RegistryUpdate& update, Instant asked_at, bool is_stale) {
     InstancesInUse used;
     {
       const std::lock_guard guard(known_mutex_);
@@ -78,7 +78,8 @@ class ResolverState {
     }
     const std::lock_guard guard(mutex_);
     if (update.is_whole) current_at_ = asked_at;
-    has_heard_ = is_served_ = is_unsaved_ = true;
+    has_heard_ = is_unsaved_ = true;
+    is_served_ = !is_stale;
     changed_.notify_all();
     if (used.basis == in_use_.basis && are_equal(used.instances, in_use_.instances)) return false;
     use(std::move(used));
@@ -212,14 +213,17 @@ namespace {
 
 class ResolverTask final : public RegistryWatch {
  public:
-  ResolverTask(Engine& engine, std::uint64_t number, std::shared_ptr<ResolverState> state)
+  ResolverTask(Engine& engine, std::uint64_t number, std::shared_ptr<ResolverState> state,
+               bool may_start_stale)
       : RegistryWatch(engine, number, {.service = state->service(), .is_of_any_cluster = true}),
-        state_(std::move(state)) {}
+        state_(std::move(state)),
+        stale_from_(may_start_stale ? now() + engine.options().call_timeout * 2 / 5 : kNever) {}
 
  private:
   kj::Promise<Result<schema::Handle::Client>> subscribe(const Attempt& attempt) override {
     link_ = &attempt.link;
     asked_at_ = now();
+    if (asked_at_ >= stale_from_) accept_stale_list();
     return RegistryWatch::subscribe(attempt);
   }
 
@@ -230,8 +234,12 @@ class ResolverTask final : public RegistryWatch {
   }
 
   void take(RegistryUpdate update) override {
+    const bool is_stale = asked_at_ >= std::exchange(stale_from_, kNever);
     if (update.is_whole) confirming_ = confirm().eagerlyEvaluate([](kj::Exception&&) {});
-    if (state_->apply(update, asked_at_)) engine().notify([state = state_] { state->call_on_change(); });
+    if (state_->apply(update, asked_at_, is_stale))
+      engine().notify([state = state_] { state->call_on_change(); });
+    // The next subscription is linearizable again.
+    if (is_stale) ended({Errc::kUnavailable, "no member with a leader has confirmed the list", {}});
   }
 
   void finish(Error error) override { state_->cut_off(to_public(std::move(error))); }
@@ -248,6 +256,7 @@ class ResolverTask final : public RegistryWatch {
   }
 
   const std::shared_ptr<ResolverState> state_;  // owners: see Resolver::Impl
+  Instant stale_from_;                          ///< from when any member's list is better than none
   Link* link_ = nullptr;                        ///< valid while subscribed
   Instant asked_at_;
   kj::Promise<void> confirming_ = nullptr;
@@ -279,11 +288,12 @@ class Resolver::Impl {
   Impl& operator=(const Impl&) = delete;
 
   /// Errors: kUnavailable: it goes on trying.
-  Result<void> follow() {
+  Result<void> follow(bool may_start_stale) {
     // This thread waits meanwhile.
-    Result<void> begun = runtime_->run<void>([this](sdk::Engine& engine) {
+    Result<void> begun = runtime_->run<void>([this, may_start_stale](sdk::Engine& engine) {
       number_ = engine.next_number();
-      return engine.make<sdk::ResolverTask>(number_, state).begin(sdk::Subscription::IfUnavailable::kGoOn);
+      return engine.make<sdk::ResolverTask>(number_, state, may_start_stale)
+          .begin(sdk::Subscription::IfUnavailable::kGoOn);
     });
     if (state->wait_for_list(begun ? runtime_->options().call_timeout : milliseconds(0))) return {};
     if (auto error = state->error()) return tl::unexpected(*std::move(error));
@@ -328,6 +338,7 @@ Result<Resolver> Resolver::open(Client& client, std::string service, ResolverOpt
   if (auto refused = client.impl_->runtime->begin()) return tl::unexpected(*std::move(refused));
   const bool has_cache = !options.cache_file.empty();
   const bool may_fall_back = has_cache && options.open_from_cache;
+  const bool may_start_stale = options.open_from_cache;
   if (has_cache) {
     std::error_code failure;
     const auto path =
@@ -337,7 +348,8 @@ Result<Resolver> Resolver::open(Client& client, std::string service, ResolverOpt
   auto impl = std::make_unique<Impl>(client.impl_->runtime, std::move(service), std::move(options));
   // Also if a member serves: the file has the instances that the member names as lost.
   const auto cached = has_cache ? impl->state->load_cache() : holdfast::Result<void>();
-  if (auto followed = impl->follow(); !followed) {
+  // The cache file may be newer than the list of a member without a leader.
+  if (auto followed = impl->follow(may_start_stale && !(has_cache && cached)); !followed) {
     Error& error = followed.error();
     if (may_fall_back && !cached && error.code == Errc::kUnavailable)
       error.message += "; " + cached.error().message;

@@ -9,6 +9,7 @@ namespace holdfast::session {
 namespace {
 // A cluster has few members; what they announce over the years must not pile up.
 constexpr std::size_t kMostMembers = 64;
+constexpr std::size_t kMaxAddressesPerName = 32;
 // Further ones say nothing new: one that failed so often takes turns with others like it.
 constexpr int kMostFailuresThatCount = 3;
 }  // namespace
@@ -64,7 +65,8 @@ void Endpoints::set_trying(std::string_view address, bool trying) {
 }
 
 void Endpoints::learn(std::string_view address) {
-  if (!address.empty() && find(address) == nullptr && members_.size() < kMostMembers) {
+  const std::set<std::string> known = endpoints();
+  if (!address.empty() && !known.contains(std::string(address)) && known.size() < kMostMembers) {
     members_.push_back(Member{.address = std::string(address), .learnt = true});
   }
 }
@@ -74,7 +76,7 @@ void Endpoints::members_are(const std::vector<std::string>& addresses) {
     return;
   }
   auto is_named = [&](const Member& member) {
-    return std::find(addresses.begin(), addresses.end(), member.address) != addresses.end();
+    return std::find(addresses.begin(), addresses.end(), member.route.endpoint) != addresses.end();
   };
   std::erase_if(members_, [&](const Member& member) { return member.learnt && !is_named(member); });
   for (const std::string& address : addresses) {
@@ -84,6 +86,46 @@ void Endpoints::members_are(const std::vector<std::string>& addresses) {
     const bool was_named = std::exchange(member.named, is_named(member));
     member.former = !member.named && (member.former || was_named);
   }
+}
+
+void Endpoints::resolved(const std::string& endpoint, std::vector<std::string> ips) {
+  const auto is_of_endpoint = [&](const Member& member) { return member.route.endpoint == endpoint; };
+  const auto first = std::ranges::find_if(members_, is_of_endpoint);
+  if (first == members_.end() || ips.empty()) return;
+  ips.resize(std::min(ips.size(), kMaxAddressesPerName));
+  std::vector<Member> entries;
+  for (std::string& ip : ips) {
+    Route route{endpoint, std::move(ip)};
+    const Member fresh{.address = address_of(route),
+                       .route = route,
+                       .learnt = first->learnt,
+                       .named = first->named,
+                       .former = first->former};
+    const Member* const known = find(fresh.address);
+    entries.push_back(known != nullptr ? *known : fresh);
+  }
+  const auto position = first - members_.begin();
+  std::erase_if(members_, is_of_endpoint);
+  members_.insert(members_.begin() + position, entries.begin(), entries.end());
+}
+
+Endpoints::Route Endpoints::route(std::string_view address) const {
+  const Member* best = nullptr;
+  for (const Member& member : members_) {
+    if (member.address != address && member.route.endpoint != address) continue;
+    if (best == nullptr || member.failures < best->failures) best = &member;
+  }
+  return best != nullptr ? best->route : Route{std::string(address)};
+}
+
+std::string Endpoints::address_of(const Route& route) {
+  return route.ip.empty() ? route.endpoint : route.endpoint + " at " + route.ip;
+}
+
+std::set<std::string> Endpoints::endpoints() const {
+  std::set<std::string> endpoints;
+  for (const Member& member : members_) endpoints.insert(member.route.endpoint);
+  return endpoints;
 }
 
 void Endpoints::succeeded(std::string_view address) {
@@ -119,7 +161,10 @@ std::string Endpoints::describe() const {
   std::string text;
   for (const Member& member : members_) {
     text += (text.empty() ? "" : ", ") + member.address + " (" +
-            (member.last.empty() ? "not tried" : member.last) + ")";
+            (!member.last.empty() ? member.last
+             : member.trying      ? "still resolving or connecting"
+                                  : "not tried") +
+            ")";
   }
   return text.empty() ? "no endpoints" : text;
 }

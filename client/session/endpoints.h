@@ -1,6 +1,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,11 +22,19 @@ namespace holdfast::session {
 ///
 /// A configured address that the cluster never named may be a proxy's or another name of a member: it counts
 /// like a member's.
+///
+/// Once a host name is resolved, each of its IP addresses is an entry of its own, called "NAME:PORT at IP".
 class Endpoints {
  public:
   struct Backoff {
     Duration first = milliseconds(50);
     Duration longest = std::chrono::seconds(2);
+  };
+
+  /// Where an entry leads.
+  struct Route {
+    std::string endpoint = {};  ///< as it was configured or discovered
+    std::string ip = {};        ///< empty unless the endpoint is a resolved name
   };
 
   Endpoints(std::vector<std::string> addresses, Random random)
@@ -44,6 +53,9 @@ class Endpoints {
   void learn(std::string_view address);
   /// The cluster says where its members are reached; an empty list says nothing.
   void members_are(const std::vector<std::string>& addresses);
+  /// Replaces the IP addresses of an endpoint. The addresses that remain keep their failure counts. An empty
+  /// list is ignored.
+  void resolved(const std::string& endpoint, std::vector<std::string> ips);
   /// It comes first from now on.
   void succeeded(std::string_view address);
   void failed(std::string_view address, std::string why, Instant now);
@@ -54,10 +66,16 @@ class Endpoints {
   bool are_refused() const;
   std::size_t size() const { return members_.size(); }
   bool is_configured(std::string_view address) const;
+  /// For the endpoint of a resolved name, returns the route of the IP address with the fewest failures.
+  Route route(std::string_view address) const;
+  static std::string address_of(const Route& route);
+  /// Without their IP addresses.
+  std::set<std::string> endpoints() const;
 
  private:
   struct Member {
     std::string address = {};
+    Route route = {address};
     bool learnt = false;
     bool trying = false;
     bool named = false;   ///< by the cluster, the last time it said who its members are

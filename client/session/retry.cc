@@ -11,6 +11,13 @@ using Action = Decision::Action;
 namespace {
 /// Of a call's time, the least that is worth another attempt.
 constexpr Duration kLeastAttempt = milliseconds(50);
+
+/// Whether a member can return the error without looking up the outcome of earlier attempts.
+bool precedes_state_machine(Errc code) {
+  return is_access_refusal(code) || code == Errc::kInvalidArgument || code == Errc::kNotEnabled ||
+         code == Errc::kWrongCluster || code == Errc::kCorrupt || code == Errc::kStorage ||
+         code == Errc::kStateDiffers;
+}
 }  // namespace
 
 Retry::Retry(Repeat repeat, Instant deadline, Random random, Pause pause)
@@ -36,8 +43,7 @@ Decision Retry::after(Outcome outcome, Instant now) {
     case Outcome::Kind::kError:
       break;
   }
-  // The right may have ended after an earlier attempt took effect.
-  if (is_access_refusal(outcome.code) && ambiguous_) return {.action = Action::kGiveUnknown};
+  if (ambiguous_ && precedes_state_machine(outcome.code)) return {.action = Action::kGiveUnknown};
   if (is_unknown(outcome.code)) {
     return lost(now);
   }

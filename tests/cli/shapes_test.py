@@ -178,14 +178,14 @@ class Registry(SingleNode):
         first, second = sorted(found["instances"], key=lambda one: one["id"])
         self.assert_keys(first, "id", "address", "port", "tags", "metadata", "weight", "health", "maintenance", "lease",
                          "since", "ports", "zone", "version", "note", "health_since", "removed", "check",
-                         "strict_health", "has_passed", "unchecked")
+                         "strict_health", "has_passed", "unchecked", "workers")
         for moment in ("since", "health_since"):
             self.assertLess(abs(first.pop(moment) - time.time()), 600)
         self.assertEqual(first, {"id": "web-1", "address": "10.0.0.1", "port": 8080, "tags": ["blue", "eu"],
                                  "metadata": {"zone": "a", "note": "x=y"}, "weight": 1, "health": "passing",
                                  "maintenance": False, "lease": registered["lease"], "ports": {}, "zone": "", "version": "",
                                  "note": "", "removed": False, "check": None, "strict_health": False, "has_passed": True,
-                                 "unchecked": False})
+                                 "unchecked": False, "workers": 0})
         self.assertEqual((second["tags"], second["metadata"]), (["green"], {}))
         for words, expected in ((["--tag", "blue"], ["web-1"]), (["--tag", "blue", "--tag", "green"], []),
                                 (["--healthy"], ["web-1", "web-2"])):

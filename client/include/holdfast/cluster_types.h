@@ -66,6 +66,7 @@ struct EndpointHealth {
   std::string name;  ///< of the member there; empty if it did not answer
   bool healthy = false;
   std::vector<Condition> conditions = {};  ///< a healthy member can have the warning "low_memory"
+  std::string ip = {};  ///< the address that was checked, if the endpoint is a name that needs a lookup
 };
 struct HealthOptions {
   /// Only whether they answer: for a liveness probe, which must not restart a member because others are away.

@@ -28,6 +28,9 @@ struct Options {
   Credentials credentials = {};
   /// False: connect only to `endpoints`, for example behind a proxy, and never to other members' addresses.
   bool discover_members = true;
+  /// Receives one line when a lock or a registration is lost, and when an outage starts or ends. Runs on the
+  /// executor. By default, the lines go to standard error.
+  std::function<void(const std::string&)> on_warning = {};
 };
 
 /// What variables say: HOLDFAST_ENDPOINTS, HOLDFAST_TIMEOUT, HOLDFAST_USER, _PASSWORD_FILE, _TOKEN_FILE, and

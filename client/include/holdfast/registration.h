@@ -50,6 +50,9 @@ struct RegisterOptions {
   /// passing, 1 a warning, any other a failure. The function runs on a thread of its own.
   std::string check_command = {};
   std::function<CheckResult()> check_function = {};
+  /// Shares the instance with other workers that register the same ID, address and port with this option. The
+  /// instance stays listed until its last worker leaves.
+  bool shared = false;
 };
 
 /// An instance that is registered as long as this object lives, unless somebody else deregisters it.

@@ -66,7 +66,8 @@ class Picked {
 class [[nodiscard]] Resolver {
  public:
   /// Waits for the service's list, which has every write acknowledged before. If no member serves within the
-  /// call timeout it begins with its cache file. Errors: kUnavailable without one; kPermissionDenied.
+  /// call timeout, it starts with its cache file or a stale list. Errors: kUnavailable without either;
+  /// kPermissionDenied.
   static Result<Resolver> open(Client& client, std::string service, ResolverOptions options = {});
   Resolver(Resolver&&) noexcept;
   Resolver& operator=(Resolver&&) noexcept;

@@ -164,3 +164,30 @@ TEST_CASE("addresses that answer nothing do not keep the others from being tried
   }
   CHECK(attempts == 3);
 }
+
+TEST_CASE("each address of a name has its own failures, which outlast a new lookup") {
+  Endpoints endpoints({"store:1"}, Random(1));
+  endpoints.resolved("store:1", {"10.0.0.1", "10.0.0.2"});
+  const std::string first = *endpoints.next(at(0));
+  CHECK(endpoints.route(first).endpoint == "store:1");
+  CHECK(endpoints.route(first).ip == "10.0.0.1");
+  endpoints.failed(first, "no leader", at(0));
+  CHECK(endpoints.route("store:1").ip == "10.0.0.2");
+
+  endpoints.resolved("store:1", {"10.0.0.1", "10.0.0.3"});
+  endpoints.resolved("store:1", {});
+  endpoints.learn("store:1");
+  CHECK(endpoints.size() == 2);
+  CHECK(endpoints.next(at(5000)) == "store:1 at 10.0.0.3");
+  CHECK(endpoints.is_configured("store:1 at 10.0.0.3"));
+}
+
+TEST_CASE("the addresses of a discovered name are forgotten with that name") {
+  Endpoints endpoints({"a:1"}, Random(1));
+  endpoints.members_are({"a:1", "b:1"});
+  endpoints.resolved("b:1", {"10.0.0.1", "10.0.0.2"});
+  endpoints.members_are({"a:1", "b:1"});
+  CHECK(endpoints.size() == 3);
+  endpoints.members_are({"a:1"});
+  CHECK(endpoints.size() == 1);
+}

@@ -159,3 +159,14 @@ TEST_CASE("pauses grow up to a bound, differ by chance, and never reach over the
   CHECK(attempts > 120);
   CHECK(attempts < 300);
 }
+
+TEST_CASE("only a rejection by the state machine settles an ambiguous write") {
+  const auto after_lost_response = [](Errc code) {
+    Retry retry(Repeat::kStamped, kNever, Random(1));
+    retry.after({Outcome::Kind::kLost}, Instant());
+    return retry.after(Outcome::error(code), Instant()).action;
+  };
+  CHECK(after_lost_response(Errc::kRevisionMismatch) == Decision::Action::kGiveAnswer);
+  for (const Errc code : {Errc::kInvalidArgument, Errc::kNotEnabled, Errc::kCorrupt, Errc::kPermissionDenied})
+    CHECK(after_lost_response(code) == Decision::Action::kGiveUnknown);
+}

@@ -176,6 +176,7 @@ class Adapter {
                                                                 {"register", &Adapter::register_instance},
                                                                 {"set_health", &Adapter::set_health},
                                                                 {"resolver", &Adapter::resolver},
+                                                                {"is_stale", &Adapter::is_stale},
                                                                 {"pick", &Adapter::pick}};
     return (this->*operations.at(op))(request);
   }
@@ -369,7 +370,8 @@ class Adapter {
     instance.weight = request.value("weight", instance.weight);
     if (request.contains("check_ms"))
       instance.check = {.kind = HealthCheck::Kind::kTtl, .interval = duration_field(request, "check_ms")};
-    const RegisterOptions options{.ttl = duration_field(request, "ttl_ms")};
+    const RegisterOptions options{.ttl = duration_field(request, "ttl_ms"),
+                                  .shared = request.value("shared", false)};
     open(request)->registration =
         client()->register_instance(request.at("service"), instance, options).value();
     return {};
@@ -387,10 +389,17 @@ class Adapter {
     return {};
   }
 
+  Json is_stale(const Json& request) {
+    return {{"stale", find(request)->resolver.value().resolution().age.count() > 0}};
+  }
+
   Json pick(const Json& request) {
     const auto picked = find(request)->resolver.value().pick();
     if (!picked && picked.error().code == Errc::kServiceNotFound) return {{"instance", nullptr}};
     const Instance& instance = picked.value().instance();
+    for (const Json& id : request.value("failing", Json::array())) {
+      if (id == instance.id) picked->failed();
+    }
     return {{"instance", instance.id}, {"address", instance.address}, {"port", instance.port}};
   }
 

@@ -1,0 +1,28 @@
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/time.h"
+
+namespace holdfast::sdk {
+
+/// Logs the start and the end of an outage, once each. A quick move to another member is not an outage.
+class OutageLog {
+ public:
+  explicit OutageLog(std::function<void(std::string)> warn) : warn_(std::move(warn)) {}
+
+  void failed(const std::string& reason, Instant now);
+  /// A member that has a leader has responded.
+  void recovered(Instant now);
+  bool is_failing() const { return failing_since_.has_value(); }
+
+ private:
+  const std::function<void(std::string)> warn_;
+  std::optional<Instant> failing_since_;
+  bool is_logged_ = false;
+};
+
+}  // namespace holdfast::sdk
