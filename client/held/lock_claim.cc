@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/calls/cluster_requests.h"
 #include "client/calls/errors.h"
 #include "client/calls/lock_requests.h"
 #include "client/calls/requests.h"
@@ -162,13 +163,15 @@ kj::Promise<Error> LockClaim::all_refuse() {
 kj::Promise<Result<HeldLock>> LockClaim::try_once() {
   Request about{"lock \"" + name_ + "\"", Repeat::kHarmless, deadline_, true};
   return engine_.caller()
-      .call<LockGrant>(std::move(about), [this](const Attempt& attempt) { return ask(attempt); })
+      .call<LockGrant>(std::move(about),
+                       [this](const Attempt& attempt) {
+                         possible_grants_ = attempt.repeated ? 1 : 0;
+                         return ask(attempt);
+                       })
       .then([this](Result<LockGrant> grant) -> kj::Promise<Held> {
         if (!grant) {
-          // The rejection covers all attempts, unless an earlier grant may have ended with the lease.
-          const Errc code = grant.error().code;
-          if (!is_unknown(code)) possible_grants_ = code == Errc::kLeaseNotFound ? possible_grants_ - 1 : 0;
-          return Held(fail(std::move(grant.error())));
+          if (!is_unknown(grant.error().code)) --possible_grants_;
+          return rejected(std::move(grant.error()));
         }
         return granted(*grant);
       });
@@ -230,12 +233,7 @@ kj::Promise<Result<HeldLock>> LockClaim::after_attempt(Link& link, Result<LockGr
     return granted(*outcome);
   }
   Error& error = outcome.error();
-  // A repeated request would have returned an earlier grant, so these two errors cover all attempts.
-  if (error.code == Errc::kLockHeld || error.code == Errc::kWaitTimedOut) {
-    possible_grants_ = 0;
-  } else if (!is_unknown(error.code)) {
-    --possible_grants_;
-  }
+  if (!is_unknown(error.code)) --possible_grants_;
   if (engine_.login().retries_after(error.code, sent_at)) {
     return engine_.login().ensure().then([this](Result<void> done) -> kj::Promise<Held> {
       if (!done && !outlasts(done.error())) return Held(fail(named(done.error().code, done.error().message)));
@@ -262,9 +260,21 @@ kj::Promise<Result<HeldLock>> LockClaim::after_attempt(Link& link, Result<LockGr
   if (outlasts(error)) {
     return after(kDuringOutage, &LockClaim::queue);
   }
-  return Held(fail(
-      again ? named(Errc::kUnknown, "stopped retrying, but the lock may still be granted: " + error.message)
-            : std::move(error)));
+  if (!again) return rejected(std::move(error));
+  return Held(
+      fail(named(Errc::kUnknown, "stopped retrying, but the lock may still be granted: " + error.message)));
+}
+
+kj::Promise<Result<HeldLock>> LockClaim::rejected(Error error) {
+  const bool is_busy = error.code == Errc::kLockHeld || error.code == Errc::kWaitTimedOut;
+  if (!is_busy || options_.once.empty() || possible_grants_ <= 0) return Held(fail(std::move(error)));
+  // The repeated request would have returned an earlier grant, unless an operator has unlocked it. The
+  // cluster does not renew the lease after that.
+  return keep_alive(engine_, {{lease_.value()}})
+      .then([this, error = std::move(error)](const Result<std::vector<milliseconds>>& ttls) -> Held {
+        if (ttls && ttls->size() == 1 && ttls->front() > milliseconds(0)) possible_grants_ = 0;
+        return fail(error);
+      });
 }
 
 kj::Promise<Result<HeldLock>> LockClaim::after(Duration pause, kj::Promise<Held> (LockClaim::*step)()) {

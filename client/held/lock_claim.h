@@ -93,6 +93,7 @@ class LockClaim final : public Task {
   kj::Promise<Held> wait_over(kj::Own<Link> link);
   Exchange<LockGrant> ask(const Attempt& attempt);
   kj::Promise<Held> after_attempt(Link& link, Result<LockGrant> outcome, bool silent, Instant sent_at);
+  kj::Promise<Held> rejected(Error error);
   kj::Promise<Held> granted(LockGrant grant, bool is_renewed = false);
   kj::Promise<Held> granted_nested(LockGrant grant);
   Held start_holding(Token token);
