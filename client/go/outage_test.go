@@ -4,9 +4,7 @@ import (
 	"context"
 	"log"
 	"net/http"
-	"net/http/httptest"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -49,34 +47,6 @@ func TestLockCallsEndOnTimeDuringAnOutage(t *testing.T) {
 	if elapsed := time.Since(start); elapsed > patience/2 {
 		t.Errorf("the calls took %v", elapsed)
 	}
-}
-
-func TestARunWhoseGrantWasLostIsUnknown(t *testing.T) {
-	server := holdfasttest.Start(t)
-	member := forwardTo(server.Endpoint)
-	var oneAtATime sync.Mutex
-	faults := make(chan func(), 1) // Each fault runs after the loss of one response.
-	client := connect(t, at(serve(t, func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/v1/streams/acquire" {
-			oneAtATime.Lock()
-			defer oneAtATime.Unlock()
-			select {
-			case fault := <-faults:
-				member.ServeHTTP(httptest.NewRecorder(), r.WithContext(within(t, patience)))
-				fault()
-				panic(http.ErrAbortHandler)
-			default:
-			}
-		}
-		member.ServeHTTP(w, r)
-	}).URL))
-	attempt := func(run string, fault func()) error {
-		faults <- fault
-		_, err := client.Lock(background, "a", holdfast.Once(run), longTTL)
-		return err
-	}
-	wantError(t, attempt("monday", func() { server.LoseLock(t, "a") }), holdfast.ErrUnknown)
-	wantError(t, attempt("monday", func() {}), holdfast.ErrLockHeld)
 }
 
 func TestTheLatestHealthIsSentAfterAnOutageEvenWithAnInvalidNote(t *testing.T) {

@@ -36,6 +36,10 @@ class Mutations(unittest.TestCase):
         self.check("_locks.py", "self._may_have_lost_grant = self._may_have_claim", "pass",
                    "outages_test: grant_and_lease_are_lost", "lock must fail as unknown")
 
+    def test_an_unlocked_run_is_reported_as_held(self):
+        self.check("_locks.py", "await self.core.leases.is_renewable(self.lease, end)", "True",
+                   "outages_test: lost_and_unlocked", "lock must fail as unknown")
+
     def test_a_lease_is_trusted_beyond_its_ttl(self):
         self.check("_leases.py", "_SAFE_FRACTION = 0.9", "_SAFE_FRACTION = 9",
                    "locks_test: paused_past_its_ttl", "an expired lock is reported as safe")

@@ -55,6 +55,26 @@ class Outages(Scenario):
         self.proxy.heal()
         client.error(lock, "unknown")
 
+    def test_a_run_whose_grant_is_lost_and_unlocked_is_unknown(self) -> None:
+        client = self.connect()
+        for run, options in (("monday", {}), ("tuesday", {"try": True})):
+            self.rename()
+            self.proxy.stall_after(run)
+            lock = self.lock(client, once=run, **options)
+            until(lambda: self.cluster.tokens(self.name), "the run is granted")
+            self.proxy.refuse()
+            self.cluster.call("locks/unlock", lock=self.name, atOnce=True, tolerate=["not_holder", "lock_not_found"])
+            self.proxy.heal()
+            client.error(lock, "unknown")
+
+            # A lost rejection is not a lost grant.
+            self.proxy.stall_after(run)
+            lock = self.lock(client, once=run, **options)
+            until(lambda: self.proxy.stall_marker is None, "the request is sent")
+            self.proxy.refuse()
+            self.proxy.heal()
+            client.error(lock, "rejected", "lock_held")
+
     def test_an_outage_is_logged_once_and_the_latest_health_is_sent_afterward(self) -> None:
         client = self.connect(timeout_ms=4000)
         follower = client.open("follow", prefix=self.prefix)

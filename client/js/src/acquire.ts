@@ -169,15 +169,23 @@ async function claim(core: Core, request: Request, lease: Lease, grants: Possibl
     if (!lease.ended.aborted) return token;
   } catch (error) {
     if (!hasCode(error, "lease_not_found")) {
+      // A retry would have returned a grant under this lease, unless an operator has unlocked that grant.
+      if (request.once !== undefined && grants.has(lease.id) && hasCode(error, "lock_held", "wait_timed_out")
+        && await isRenewable(core, lease, limits)) grants.delete(lease.id);
       const cancellation = { lock: request.lock, lease: lease.id, attempt: ATTEMPT };
       leases.revoke(lease, (cleanup) => rpc.call("locks/cancel", cancellation, cleanup));
-      // A repeated request would have found a grant under this lease, but not under an earlier lease.
-      if (hasCode(error, "lock_held", "wait_timed_out")) grants.delete(lease.id);
       throw error;
     }
   }
   lease.end();
   return undefined;
+}
+
+/** True if the cluster confirms that the lease has neither expired nor been unlocked. */
+function isRenewable({ rpc, config }: Core, lease: Lease, { signal, deadline }: Limits): Promise<boolean> {
+  const limits = { signal, deadline: Math.min(deadline, now() + config.timeoutMs) };
+  return rpc.call("leases/keepAlive", { leases: [lease.id] }, limits)
+    .then(({ ttlMs }) => Number(ttlMs[0]) > 0, () => false);
 }
 
 /** A grant can arrive long after it was made. Waits until the lease is safe or has ended. */

@@ -78,6 +78,15 @@ class Leases:
         if not task.cancelled() and not task.exception():
             self.revoke(task.result())
 
+    async def is_renewable(self, lease: Lease, give_up: float) -> bool:
+        """True if the cluster confirms that the lease has neither expired nor been unlocked."""
+        deadline = min(give_up, self._transport.deadline())
+        try:
+            result = await self._transport.call("leases/keepAlive", {"leases": [lease.id]}, deadline)
+        except HoldfastError:
+            return False
+        return any(map(int, result["ttlMs"]))
+
     def monitor(self, lease: Lease) -> None:
         """Makes the lease guard a lock: a lapse is final, and is reported on time."""
         lease.guards_lock = True

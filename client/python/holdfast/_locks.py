@@ -114,6 +114,7 @@ class Hold(Resource):
         outlasts_outages = self._terms["mode"] == "candidate"
         backoff = Backoff()
         while not self._is_stopped:
+            had_claim = self._may_have_claim
             try:
                 if not self.lease:
                     leases = self.core.leases
@@ -128,7 +129,11 @@ class Hold(Resource):
                     self._may_have_lost_grant = self._may_have_claim
                     self._withdraw()
                 elif not (outlasts_outages and (is_transient(error) or self._awaits_secret(error))):
-                    raise self._outcome(error, is_settled=code_of(error) in STATE_MACHINE_CODES) from None
+                    is_settled = code_of(error) in STATE_MACHINE_CODES
+                    if is_settled and had_claim and "once" in self._terms and self.lease:
+                        # The retry would have returned an earlier grant, unless an operator has unlocked that grant.
+                        is_settled = await self.core.leases.is_renewable(self.lease, end)
+                    raise self._outcome(error, is_settled) from None
                 await backoff.pause(end)
                 if now() >= end - MIN_ATTEMPT_TIME:
                     raise self._outcome(self._timeout(error), is_settled=False) from None

@@ -113,22 +113,6 @@ describeWithMember("safety", (member) => {
     await leadership.release({ timeoutMs: LIMIT_MS });
   });
 
-  it("a once run is unknown if its grant is lost and its lease then ends", async (test) => {
-    const proxy = await serve(test, async (request, response) => {
-      const [body, headers] = [await text(request), { "content-type": "application/json" }];
-      const reply = await fetch(`http://${member.endpoint}${request.url}`, { method: "POST", headers, body });
-      const result = await reply.text();
-      if (!result.includes("event: granted")) return response.writeHead(reply.status).end(result);
-      await member.call("leases/revoke", { lease: JSON.parse(body).acquire.lease });
-      response.destroy();
-    });
-    const client = connect(test, proxy);
-    await assert.rejects(client.lock("invoices", { once: "march" }),
-      (error) => error.name === "UnknownOutcomeError" && error.cause.code === "lock_held");
-    await assert.rejects(client.lock("invoices", { once: "march" }), { code: "lock_held" });
-    await client.close();
-  });
-
   it("only a rejection by the state machine settles a write whose response was lost", async (test) => {
     for (const code of ["revision_mismatch", "invalid_argument", "lease_not_found", "a_future_code"]) {
       let attempts = 0;

@@ -62,8 +62,8 @@ final class Acquisition {
         var backoff = new Backoff();
         while (true) {
             try {
-                return claim(core.leases().inTurn(deadline.halfway(), () -> core.leases()
-                        .grant(options.ttlMillis(), deadline.atMost(core.deadline().totalMillis()))));
+                return claim(core.leases().inTurn(deadline.halfway(),
+                        () -> core.leases().grant(options.ttlMillis(), stepDeadline())));
             } catch (RejectedException e) {
                 if (queues && waitLimit.hasPassed() && e.is("lease_not_found", "unavailable")) {
                     throw new RejectedException("wait_timed_out", "lock \"" + name
@@ -97,9 +97,11 @@ final class Acquisition {
             throw lease.hasEnded() ? new RejectedException("lease_not_found", lease.endCause())
                     : deadline.unavailable(stream.describeFailure());
         } catch (RejectedException e) {
-            // If this lease held the lock, the cluster would have returned the token instead of these errors.
             boolean isDenied = e.is("lock_held", "wait_timed_out");
-            mayBeGranted |= stream.isAmbiguous() && !isDenied;
+            if (stream.isAmbiguous() && !mayBeGranted && options.fields().has("once")) {
+                // A retry would have returned an earlier grant, unless an operator has unlocked that grant.
+                mayBeGranted = !isDenied || !core.leases().isRenewable(lease, stepDeadline());
+            }
             wasBusy |= isDenied || stream.isEstablished();
             throw e;
         } finally {
@@ -107,6 +109,10 @@ final class Acquisition {
                 Hold.cancel(core, name, lease);
             }
         }
+    }
+
+    private Deadline stepDeadline() {
+        return deadline.atMost(core.deadline().totalMillis());
     }
 
     private Json request(Lease lease) {

@@ -90,6 +90,17 @@ final class Leases {
         return lease;
     }
 
+    /** Returns whether the cluster confirms that the lease has neither expired nor been unlocked. */
+    boolean isRenewable(Lease lease, Deadline deadline) throws InterruptedException {
+        Json request = Json.object().put("leases", List.of(lease.id()));
+        try {
+            Json response = new Call(core, Call.Kind.READ, "leases/keepAlive", request).run(deadline);
+            return response.list("ttlMs").stream().anyMatch(ttl -> ttl.number() > 0);
+        } catch (RejectedException e) {
+            return false;
+        }
+    }
+
     /**
      * Paces a burst of grants, releases and revocations, which would otherwise delay each other past their
      * timeouts. A call that reaches its wait limit runs without a turn.
