@@ -26,17 +26,17 @@ class Position(NamedTuple):
     cluster_id: int = 0
 
 
-async def _read(core: Core, keys: Json, deadline: float | None) -> tuple[Listing, Position]:
-    """Without a deadline, each page has the timeout of one call, and the caller handles a compaction."""
+async def _read(core: Core, keys: Json, deadline: float) -> tuple[Listing, Position]:
+    """The deadline applies to the first page. Each further page has the timeout of one call."""
     first: Json = {"get": {"range": keys}}
     listing, request = Listing(), first
     while True:
         try:
-            page = await core.transport.call("config/get", request, deadline)
+            page = await core.transport.call("config/get", request, deadline if request is first else None)
         except RejectedError as error:
-            if error.code not in HISTORY_CODES or deadline is None or now() > deadline:
+            if error.code not in HISTORY_CODES or now() > deadline:
                 raise
-            listing, request = Listing(), first
+            listing, request = Listing(), dict(first)  # A repeated first page has a new timeout too.
             continue
         listing.extend(map(entry_from, page["entries"]))
         listing.revision = int(page["revision"])
@@ -138,7 +138,7 @@ class KeyView(View[Snapshot]):
 
     async def request(self) -> Json:
         if self._position is None:
-            listing, position = await _read(self.core, self._keys, None)
+            listing, position = await _read(self.core, self._keys, self.core.transport.deadline())
             self.confirmed = now()
             values = {entry.key: StoredValue(entry.text) for entry in listing}
             self.publish(Snapshot(values, listing.revision, self._scope))

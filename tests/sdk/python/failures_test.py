@@ -50,9 +50,11 @@ class Names(SdkCase):
         self.may_respond.clear()
         client = self.client()
         self.assertRaisesRegex(holdfast.RejectedError, "unavailable", client.lock, self.name, wait=1)
-        self.may_respond.set()
-        client.put(self.name, "x")
+        eventually(lambda: self.lookups, "the lookup starts", PATIENCE)
         self.assertEqual(self.lookups, 1)
+        with mock.patch("socket.getaddrinfo", side_effect=socket.gaierror):  # Only the running lookup can succeed.
+            self.may_respond.set()
+            client.put(self.name, "x")
 
     def test_a_name_is_resolved_again_after_failures_but_only_once_per_second(self) -> None:
         self.addresses, client, began = [], self.client(), time.monotonic()
@@ -75,6 +77,18 @@ class Deadlines(SdkCase):
         core.start()
         core.runtime.post(lambda: (eventually(lambda: core.calls, "the call is submitted"), time.sleep(0.3)))
         self.assertRaisesRegex(holdfast.RejectedError, "unavailable.*before its request was sent", client.put, self.name, "x")
+
+    def test_each_page_of_a_list_has_its_own_timeout(self) -> None:
+        client, pages = self.connect(timeout=PATIENCE), [{"next": {"get": {}}}] * 2 + [{}]
+        clock = self.enterContext(mock.patch("holdfast._transport.now", return_value=1))
+
+        async def read_slowly(_method: str, _request: object, deadline: float, _limit: float) -> dict[str, Any]:
+            clock.return_value += 0.9 * PATIENCE
+            self.assertLess(clock.return_value, deadline)
+            return {"entries": [], "revision": 7, "epoch": 1, **pages.pop(0)}
+
+        with mock.patch.object(client._core.transport, "_queued_attempt", read_slowly):
+            self.assertEqual((client.list(self.name).revision, pages), (7, []))
 
 
 class Picking(SdkCase):

@@ -211,8 +211,7 @@ public final class HoldfastClient implements AutoCloseable {
     }
 
     private Keys keys() {
-        Deadline deadline = deadlines.get();
-        return new Keys(core, () -> deadline);
+        return new Keys(core, deadlines.get());
     }
 
     private static <T> T await(Supplier<CompletableFuture<T>> call) throws InterruptedException {

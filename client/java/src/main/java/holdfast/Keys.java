@@ -3,7 +3,6 @@ package holdfast;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.Supplier;
 
 /** The requests that read and write keys. */
 final class Keys {
@@ -12,10 +11,10 @@ final class Keys {
     }
 
     private final Core core;
-    private final Supplier<Deadline> deadline;
+    private final Deadline deadline;
 
-    /** Calls the supplier for each request, including each page. */
-    Keys(Core core, Supplier<Deadline> deadline) {
+    /** The deadline applies to the first request. Each further page has the timeout of one call. */
+    Keys(Core core, Deadline deadline) {
         this.core = core;
         this.deadline = deadline;
     }
@@ -36,9 +35,9 @@ final class Keys {
         Json first = Json.object().put("get", Json.object().put("range", range));
         List<Entry> entries = new ArrayList<>();
         Json request = first;
-        while (true) {
+        for (Deadline limit = deadline; ; limit = core.deadline()) {
             try {
-                Json page = new Call(core, Call.Kind.READ, "config/get", request).run(deadline.get());
+                Json page = new Call(core, Call.Kind.READ, "config/get", request).run(limit);
                 page.list("entries").forEach(entry -> entries.add(Entry.from(entry)));
                 if (!page.has("next")) {
                     return new Listing(List.copyOf(entries), page.number("revision"), page.number("epoch"));
@@ -68,6 +67,6 @@ final class Keys {
 
     private Json write(String method, String field, Json value) throws InterruptedException {
         return new Call(core, Call.Kind.WRITE, "config/" + method, Json.object().put(field, value))
-                .run(deadline.get());
+                .run(deadline);
     }
 }

@@ -56,7 +56,7 @@ public class Lock implements AutoCloseable {
     private Transaction.Result transact(Transaction transaction, Deadline deadline)
             throws InterruptedException {
         Transaction fenced = Transaction.when(Compare.holds(name(), token())).then(Step.nested(transaction));
-        Json outcome = hold.use(() -> new Keys(hold.core(), () -> deadline).transact(fenced));
+        Json outcome = hold.use(() -> new Keys(hold.core(), deadline).transact(fenced));
         if (!outcome.flag("succeeded")) {
             throw hold.lose();
         }

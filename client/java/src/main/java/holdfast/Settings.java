@@ -68,8 +68,7 @@ public final class Settings extends Values implements AutoCloseable {
     }
 
     private void follow(Json range) throws InterruptedException {
-        // Each page has its own deadline, so that a large range can always be read again.
-        Keys.Listing listing = new Keys(core, core::deadline).read(range);
+        Keys.Listing listing = new Keys(core, core.deadline()).read(range);
         SortedMap<String, Entry> entries = new TreeMap<>();
         listing.entries().forEach(entry -> entries.put(entry.key(), entry));
         publish(listing.revision(), entries);

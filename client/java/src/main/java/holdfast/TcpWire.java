@@ -13,8 +13,11 @@ final class TcpWire implements Wire {
     /** The JDK copies each write into a native buffer of the same size, which the thread then keeps. */
     private static final int MAX_WRITE_BYTES = 64 << 10;
     private static final long MAX_POLL_MILLIS = 10;
+    /** A late thread can still read a response that has arrived, but a peer cannot prolong a call forever. */
+    private static final int MAX_LATE_READS = 64;
 
     private final SocketChannel channel;
+    private int lateReads;
 
     TcpWire() throws IOException {
         channel = SocketChannel.open();
@@ -33,6 +36,10 @@ final class TcpWire implements Wire {
 
     @Override
     public boolean read(ByteBuffer target, Deadline deadline) throws IOException, InterruptedException {
+        lateReads = deadline.hasPassed() ? lateReads + 1 : 0;
+        if (lateReads > MAX_LATE_READS) {
+            throw new SocketTimeoutException();
+        }
         try {
             channel.configureBlocking(true);
             channel.socket().setSoTimeout(timeout(deadline));

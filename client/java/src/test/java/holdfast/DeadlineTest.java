@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -29,11 +30,29 @@ class DeadlineTest extends ServerTestBase {
     }
 
     @Test
+    void eachPageOfAListHasItsOwnTimeout() throws Exception {
+        List<Long> timeouts = new CopyOnWriteArrayList<>();
+        try (var member = new RawServer(socket -> {
+            try (socket) {
+                RawServer.readThrough(socket, "\"timeoutMs\":");
+                timeouts.add(Long.valueOf(RawServer.readThrough(socket, "}}").replace("}", "")));
+                String page = timeouts.size() == 1 ? "{\"next\":{\"get\":{}}}" : "{}";
+                RawServer.write(socket, "HTTP/1.1 200 OK\r\n\r\n" + page);
+            }
+        })) {
+            // The call has spent most of its timeout before the first page, as in a queue.
+            Deadline rest = limit();
+            try (var late = new HoldfastClient(coreFor(member, LIMIT.multipliedBy(10)), () -> rest)) {
+                late.list(name);
+            }
+            assertEquals(List.of(false, true), timeouts.stream().map(ms -> ms > LIMIT.toMillis()).toList());
+        }
+    }
+
+    @Test
     void tryLockDoesNotWaitForOtherLockRequests() throws Exception {
         var member = new RawServer(socket -> { });
-        var endpoints = List.of(new Endpoint("127.0.0.1", member.address().getPort()));
-        var core = new Core(new Config(endpoints, SHORT.toMillis(), false, null, Tls.off(), "",
-                Secret.of(true, null, null)));
+        Core core = coreFor(member, SHORT);
         var gate = new CompletableFuture<Void>();
         var turns = new CountDownLatch(32);
         for (int i = 0; i < 32; i++) {
@@ -77,5 +96,11 @@ class DeadlineTest extends ServerTestBase {
         try (var lock = await(request).orElseThrow()) {
             assertTrue(lock.token() > holder.token());
         }
+    }
+
+    private static Core coreFor(RawServer member, Duration timeout) {
+        var endpoints = List.of(new Endpoint("127.0.0.1", member.address().getPort()));
+        return new Core(new Config(endpoints, timeout.toMillis(), false, null, Tls.off(), "",
+                Secret.of(true, null, null)));
     }
 }

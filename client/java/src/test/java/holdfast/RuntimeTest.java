@@ -10,6 +10,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
@@ -50,11 +51,11 @@ class RuntimeTest extends ServerTestBase {
             client.put(name, "before");
             Settings settings = client.follow(name);
             Lock released = client.lock(name + "released", LONG_TTL);
-            Lock lost = client.lock(name + "lost", SHORT_TTL);
+            Lock lost = client.lock(name + "lost", LONG_TTL.ttl(Duration.ofSeconds(15)));
             var loss = new CompletableFuture<Void>();
             lost.onLost(() -> loss.complete(null));
             Core core = lost.hold().core();
-            Lease lease = core.leases().grant(10_000, limit());
+            Lease lease = core.leases().grant(15_000, limit());
 
             limitAddressSpace("unlimited"); // Starts the JDK's process reaper.
             String status = Files.readString(Path.of("/proc/self/status"));

@@ -6,6 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.io.IOException;
+import java.net.SocketTimeoutException;
+import java.nio.ByteBuffer;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -50,6 +52,23 @@ class TransportTest extends ServerTestBase {
     void aWriteToAHungMemberEndsAtItsDeadline() throws Exception {
         try (var member = new RawServer(socket -> { })) {
             assertContains(failLargeRequest(member, Deadline.in(500)), "no response in time");
+        }
+    }
+
+    @Test
+    void readsEndAfterTheDeadlineEvenIfInputIsAvailable() throws Exception {
+        var wire = new TcpWire();
+        try (var member = new RawServer(socket -> RawServer.write(socket, "x".repeat(1000)))) {
+            wire.connect(member.address(), limit());
+            wire.read(ByteBuffer.allocate(1), limit());
+            wire.read(ByteBuffer.allocate(1), Deadline.in(0));
+            assertThrows(SocketTimeoutException.class, () -> {
+                for (int i = 0; i < 500; i++) {
+                    wire.read(ByteBuffer.allocate(1), Deadline.in(0));
+                }
+            });
+        } finally {
+            wire.close();
         }
     }
 
