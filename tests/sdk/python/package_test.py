@@ -70,7 +70,7 @@ class Package(SdkCase):
         for guide in ("keys", "locks", "services"):
             with self.subTest(guide), holdfast.testing.start_server() as server:
                 self.endpoint = server.endpoints[0]  # The comments assume an empty cluster.
-                (example,) = re.findall(r"```python\n(.*?)```", (ROOT / f"docs/guides/{guide}.md").read_text(), re.S)
+                (example,) = re.findall(r"```python\n(import .*?)```", (ROOT / f"docs/guides/{guide}.md").read_text(), re.S)
                 self.assertEqual(self.run_program(example), re.search(r"# prints (.*\n)", example)[1])
 
     def test_the_top_level_readme_shows_code_that_tests_run(self):
