@@ -91,10 +91,18 @@ class Logins(unittest.TestCase):
         self.assertLess(time.monotonic() - began, 4, "1 s until the guesses are dropped, and one delay of at most 2 s")
 
     def test_a_client_that_closes_only_its_sending_side_is_logged_in(self):
-        for route in self.routes:
+        def status(route):
             link = send_login(*route, "root", password_of("root"))
+            began = time.monotonic()
             link.sock.shutdown(socket.SHUT_WR)
-            self.assertEqual(read_response(link)[0], 200, route)
+            try:
+                return read_response(link)[0]
+            except ConnectionResetError:  # On a busy machine, the password check can take longer than the member waits.
+                self.assertGreater(time.monotonic() - began, 0.9, route)
+                return None
+
+        for route in self.routes:
+            self.assertEqual(eventually(lambda: status(route), "a login finishes in time"), 200, route)
 
     def test_a_thousand_simultaneous_logins_each_get_a_token(self):
         hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]

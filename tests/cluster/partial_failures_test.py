@@ -134,6 +134,8 @@ class Damage(unittest.TestCase):
             for name in ("n1", "n2"):  # The checkpoint compacts the log.
                 request(cluster.endpoint(name), "/v3/maintenance/defragment", {}).close()
             flip_bit(cluster.dir / "n1" / "state.db", b"vermilion")
+            for name in ("n2", "n1"):  # n1 discards any intact snapshot that it made for n3 before the damage.
+                eventually(lambda: cluster.run("leader", "transfer", name).status == 0, f"{name} leads")
             cluster.start("n3")
             eventually(lambda: "event=snapshot_installed" in cluster.log("n3"), "n3 receives a snapshot", limit=40)
             self.assertIn("damaged", conditions(cluster, "n1"))
