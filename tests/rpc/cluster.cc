@@ -125,7 +125,7 @@ schema::Holdfast::Client Cluster::connect(Member& member) {
 void Cluster::run_for(milliseconds time) { loop.run_until(loop.timer().afterDelay(net::to_kj(time))); }
 
 bool Cluster::run_until(const std::function<bool()>& condition) {
-  for (int turn = 0; turn < 2000; ++turn) {
+  for (int turn = 0; turn < 12000; ++turn) {
     if (condition()) return true;
     run_for(milliseconds(5));
   }

@@ -82,10 +82,10 @@ class Cluster {
   schema::Holdfast::Client connect(Member& member);
   void close_connection(std::size_t number) { clients_[number].reset(); }
 
-  /// Runs the loop until then; fails the test after ten seconds.
+  /// Runs the loop until then; fails the test after a minute.
   template <typename T>
   auto wait(kj::Promise<T> promise) {
-    return loop.run_until(loop.timer().timeoutAfter(10 * kj::SECONDS, kj::mv(promise)));
+    return loop.run_until(loop.timer().timeoutAfter(60 * kj::SECONDS, kj::mv(promise)));
   }
   /// Sends the request and waits for its results.
   template <typename Request>

@@ -74,6 +74,6 @@ class Workers(Scenario):
                 self.join(client, **{field: value})
                 throughout(2.5, lambda: (self.listed(field), self.listed("health")) == (value, "passing"), "the successor stays")
                 self.await_logged(client, "lost the registration", times=losses)
-                for worker in replaced:
-                    client.release(worker)
+                for worker in replaced:  # The C++ library reports the replacement as an error.
+                    client.response(client.send("release", handle=worker))
                 self.assertEqual(self.listed(field), value)
