@@ -45,15 +45,25 @@ std::string apply_tls(const std::string& text, Options& options) {
   return "'" + abbreviated(text) + "' is not off, optional or required";
 }
 
-std::string apply_auto_tls(const std::string& text, Options& options) {
+std::string read_switch(const std::string& text, bool& is_on) {
   const auto is_one_of = [&text](std::initializer_list<std::string_view> words) {
     return std::find(words.begin(), words.end(), text) != words.end();
   };
-  const bool is_on = is_one_of({"true", "1", "yes", "on"});
+  is_on = is_one_of({"true", "1", "yes", "on"});
   if (!is_on && !is_one_of({"false", "0", "no", "off"}))
     return "'" + abbreviated(text) + "' is not true or false";
-  options.tls.auto_tls = is_on;
   return "";
+}
+
+std::string apply_auto_tls(const std::string& text, Options& options) {
+  return read_switch(text, options.tls.auto_tls);
+}
+
+std::string apply_no_discovery(const std::string& text, Options& options) {
+  bool is_on = false;
+  std::string problem = read_switch(text, is_on);
+  options.discover_members = !is_on;
+  return problem;
 }
 
 template <std::string TlsOptions::*kFile>
@@ -82,6 +92,7 @@ constexpr struct {
 } kVariables[] = {
     {"HOLDFAST_ENDPOINTS", apply_endpoints},
     {"HOLDFAST_TIMEOUT", apply_timeout},
+    {"HOLDFAST_NO_DISCOVERY", apply_no_discovery},
     {"HOLDFAST_TLS", apply_tls},
     {"HOLDFAST_CERTS", apply_file<&TlsOptions::certs>},
     {"HOLDFAST_CA", apply_file<&TlsOptions::ca>},

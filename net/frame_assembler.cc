@@ -32,6 +32,11 @@ Result<std::optional<FrameHeader>> read_frame_header(std::span<const std::byte> 
   // The wire holds the number less one; in 64 bits FF FF FF FF cannot wrap around to zero segments.
   const std::uint64_t segments = std::uint64_t{little_endian(bytes, 0)} + 1;
   if (segments > limits::kMaxFrameSegments) {
+    if (std::memcmp(bytes.data(), "HTTP", 4) == 0) {
+      return fail(Errc::kLimitExceeded,
+                  "the peer sent an HTTP response; a load balancer must forward Holdfast's native protocol "
+                  "in TCP mode");
+    }
     return fail(Errc::kLimitExceeded,
                 "a message of " + std::to_string(segments) + " segments was rejected: at most " +
                     std::to_string(limits::kMaxFrameSegments) + " segments are accepted");

@@ -14,10 +14,10 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr const char* kNames[] = {"HOLDFAST_ENDPOINTS",     "HOLDFAST_TIMEOUT",   "HOLDFAST_TLS",
-                                  "HOLDFAST_CERTS",         "HOLDFAST_CA",        "HOLDFAST_CERT",
-                                  "HOLDFAST_KEY",           "HOLDFAST_CRL",       "HOLDFAST_AUTO_TLS",
-                                  "HOLDFAST_PASSWORD_FILE", "HOLDFAST_TOKEN_FILE"};
+constexpr const char* kNames[] = {"HOLDFAST_ENDPOINTS",     "HOLDFAST_TIMEOUT",    "HOLDFAST_TLS",
+                                  "HOLDFAST_CERTS",         "HOLDFAST_CA",         "HOLDFAST_CERT",
+                                  "HOLDFAST_KEY",           "HOLDFAST_CRL",        "HOLDFAST_AUTO_TLS",
+                                  "HOLDFAST_PASSWORD_FILE", "HOLDFAST_TOKEN_FILE", "HOLDFAST_NO_DISCOVERY"};
 
 /// With these variables alone.
 Result<Options> read(const std::map<std::string, std::string>& variables, Options defaults = {}) {
@@ -42,6 +42,7 @@ TEST_CASE("what no variable names is as in the defaults") {
     CHECK(options->tls.use == TlsOptions::Use::kDefault);
     CHECK(options->tls.ca == "ca.pem");
     CHECK(options->tls.auto_tls);
+    CHECK_FALSE(read({{"HOLDFAST_NO_DISCOVERY", "true"}})->discover_members);
   }
 }
 

@@ -48,6 +48,7 @@ TEST_CASE("a peer reads why its message was refused, with the limit, before the 
       {std::string("\x40\0\0\0", 4) + std::string(300, '\0'), "65 segments was rejected: at most 64"},
       {std::string("\0\0\0\0\0\0\x10\0", 8), "8388616 bytes was rejected: at most 4194304"},
       {std::string("\0\0\0\0\0\0\0\0", 8), "malformed"},
+      {"HTTP/1.1 400 Bad request\r\n\r\n", "in TCP mode"},
   }));
   Rpc rpc(GENERATE(Route::kRpcSystem, Route::kDirect));
   RawPeer peer(rpc.loop, rpc.listener->endpoint());

@@ -201,7 +201,7 @@ class Adapter {
     Options options = request.size() == 2 ? options_from_environment().value() : Options();
     options.endpoints = request.value("endpoints", options.endpoints);
     options.call_timeout = duration_field(request, "timeout_ms", options.call_timeout);
-    options.discover_members = request.value("discovery", true);
+    options.discover_members = request.value("discovery", options.discover_members);
     options.tls.certs = request.value("certs", options.tls.certs);
     options.tls.ca = request.value("ca", options.tls.ca);
     options.credentials.user = request.value("user", options.credentials.user);
