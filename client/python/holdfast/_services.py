@@ -32,7 +32,7 @@ class Registrar(Resource):
     """One task sends all registrations and marks, so that an older request cannot overwrite a newer one."""
 
     def __init__(self, core: Core, service: str, instance: Json, health: Health, ttl: float, shared: bool,
-                 on_lost: Callable[[RejectedError], object] | None, loop: Loop | None) -> None:
+                 outlast_outages: bool, on_lost: Callable[[RejectedError], object] | None, loop: Loop | None) -> None:
         super().__init__(core)
         self.is_registered = False
         self.lease: Lease | None = None
@@ -40,6 +40,7 @@ class Registrar(Resource):
         self._label = f"instance {instance['id']!r} of {service!r}"
         self._instance = instance
         self._is_shared = flag("shared", shared)
+        self._outlasts_outages = flag("outlast_outages", outlast_outages)
         self._ttl = seconds("ttl", ttl, minimum=0.1)
         on_lost = callback("on_lost", on_lost)
         self._on_lost = on_lost and Notifier(core.runtime, on_lost, loop, backlog=16)
@@ -48,6 +49,7 @@ class Registrar(Resource):
         self._revision = 0
         self._checked = 0.0  # Only a renewal that was sent later shows that the instance is missing.
         self._may_be_registered = False
+        self._is_unsettled = False  # The last registration has neither succeeded nor been rejected.
         self.end: RejectedError | None = None  # why the registration has ended
         self._reported_code = ""
         self._changed = Signal()
@@ -55,11 +57,17 @@ class Registrar(Resource):
         self._removal: asyncio.Task[None] | None = None
 
     async def _open(self, deadline: float) -> None:
-        await self._register(deadline)
+        try:
+            await self._register(deadline)
+        except HoldfastError as error:
+            if not (self._outlasts_outages and is_transient(error)):
+                raise
+            self.core.runtime.warn(f"{self._label} will be registered in the background: {error}")
         self.core.resources.add(self)
         self._task = self.core.runtime.spawn(self._maintain())
 
     async def _register(self, deadline: float) -> None:
+        self._is_unsettled = True
         if self.lease is None or self.lease.has_ended:
             self.lease = await self.core.leases.grant(self._ttl, deadline)
             self.lease.on_change = self._changed.notify
@@ -72,7 +80,7 @@ class Registrar(Resource):
         self._may_be_registered = True
         result = await self.core.transport.call("registry/register", request, deadline, Write())
         self._revision, self._stored, self._checked = int(result["revision"]), health, now()
-        self.is_registered, self._reported_code = True, ""
+        self.is_registered, self._is_unsettled, self._reported_code = True, False, ""
 
     async def _register_again(self) -> None:
         if self.is_registered:
@@ -84,7 +92,8 @@ class Registrar(Resource):
 
     def _is_missing(self) -> bool:
         lease = self.lease
-        return not lease or lease.has_ended or (lease.instances == 0 and lease.renewed > self._checked)
+        return (self._is_unsettled or not lease or lease.has_ended
+                or (lease.instances == 0 and lease.renewed > self._checked))
 
     async def _maintain(self) -> None:
         while not self.end:
@@ -118,6 +127,7 @@ class Registrar(Resource):
     def _handle(self, error: HoldfastError) -> None:
         if not isinstance(error, RejectedError) or is_transient(error):
             return
+        self._is_unsettled = False
         if error.code == "lease_not_found" and self.lease:
             return self.core.leases.end(self.lease)
         if error.code == "not_enabled" and not self._is_shared:

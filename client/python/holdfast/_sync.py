@@ -293,17 +293,21 @@ class Client(BaseClient, Blocking):
                  tags: Iterable[str] = (), metadata: Mapping[str, str] | None = None,
                  ports: Mapping[str, int] | None = None, zone: str = "", version: str = "",
                  health: Health = "passing", strict_health: bool = False, check_ttl: float | None = None,
-                 shared: bool = False, on_lost: Callable[[RejectedError], object] | None = None) -> Registration:
+                 shared: bool = False, outlast_outages: bool = False,
+                 on_lost: Callable[[RejectedError], object] | None = None) -> Registration:
         """Registers an instance, and registers it again after its lease has expired.
 
         check_ttl: The instance becomes critical unless `set_health()` is called within this interval.
         shared: Several workers register this instance, which stays listed until the last worker leaves.
+        outlast_outages: If the cluster is unavailable for the client's timeout, return anyway and register the
+            instance in the background. A rejection within the timeout is raised, and a later one goes to `on_lost`.
         on_lost: Called if the instance cannot be registered again. "instance_not_found" means that an operator
             has deregistered the instance, which is final. "not_holder" means that another process uses the ID.
         """
         instance = instance_json(id, address, port, weight, tags, metadata, ports, zone, version, strict_health,
                                  check_ttl)
-        return _open(Registration(self, Registrar(self._core, service, instance, health, ttl, shared, on_lost, None)))
+        return _open(Registration(
+            self, Registrar(self._core, service, instance, health, ttl, shared, outlast_outages, on_lost, None)))
 
     def resolver(self, service: str, *, tags: Iterable[str] = ()) -> Resolver:
         """Follows the routable instances that have all the tags. Keep the resolver for later requests."""

@@ -320,12 +320,12 @@ class Client(BaseClient, Asynchronous):
                  tags: Iterable[str] = (), metadata: Mapping[str, str] | None = None,
                  ports: Mapping[str, int] | None = None, zone: str = "", version: str = "",
                  health: Health = "passing", strict_health: bool = False, check_ttl: float | None = None,
-                 shared: bool = False,
+                 shared: bool = False, outlast_outages: bool = False,
                  on_lost: Callable[[RejectedError], object] | None = None) -> Opening[Registration]:
         instance = instance_json(id, address, port, weight, tags, metadata, ports, zone, version, strict_health,
                                  check_ttl)
         return Opening(lambda loop: Registration(
-            self, Registrar(self._core, service, instance, health, ttl, shared, on_lost, loop)))
+            self, Registrar(self._core, service, instance, health, ttl, shared, outlast_outages, on_lost, loop)))
 
     def resolver(self, service: str, *, tags: Iterable[str] = ()) -> Opening[Resolver]:
         return Opening(lambda _: Resolver(self, ServiceView(self._core, service, tags)))

@@ -1,4 +1,5 @@
-"""Failures that need a replaced name service or clock, or a stalled I/O thread."""
+"""Failures that need a replaced name service, transport or clock, or a stalled I/O thread."""
+import asyncio
 import re
 import socket
 import threading
@@ -89,6 +90,49 @@ class Deadlines(SdkCase):
 
         with mock.patch.object(client._core.transport, "_queued_attempt", read_slowly):
             self.assertEqual((client.list(self.name).revision, pages), (7, []))
+
+
+class RegisteringDuringAnOutage(SdkCase):
+    INSTANCE = {"id": "a", "address": WORKING, "port": 1, "ttl": 600}
+
+    def outage(self, client: Any, lost_response: str = "") -> Any:
+        """Makes all calls time out, or loses only the responses of one method."""
+        real = client._core.transport.call
+
+        async def call(method: str, *arguments: Any, **options: Any) -> Any:
+            if not lost_response:
+                raise holdfast.RejectedError("unavailable", "no leader")
+            result = await real(method, *arguments, **options)
+            if method == lost_response:
+                raise holdfast.UnknownOutcomeError("no response")
+            return result
+
+        return mock.patch.object(client._core.transport, "call", call)
+
+    def await_listed(self, registration: Any, service: str) -> None:
+        eventually(lambda: registration.is_registered, "the instance is registered", PATIENCE)
+        self.assertEqual(self.connect().resolver(service).pick().id, "a")
+
+    def test_the_instance_is_registered_afterwards(self) -> None:
+        client = self.connect()
+        for service, lost_response in (("no-lease", ""), ("no-response", "registry/register")):
+            with self.outage(client, lost_response):
+                self.assertRaises(holdfast.HoldfastError, client.register, "default", **self.INSTANCE)
+                registration = client.register(service, **self.INSTANCE, outlast_outages=True)
+                self.assertFalse(registration.is_registered)
+            self.await_listed(registration, service)
+
+    def test_asyncio_has_the_same_option(self) -> None:
+        async def run() -> None:
+            async with holdfast.aio.Client(self.endpoint, timeout=PATIENCE) as client:
+                with self.outage(client):
+                    registration = await client.register("asyncio", **self.INSTANCE, outlast_outages=True)
+                await asyncio.to_thread(self.await_listed, registration, "asyncio")
+
+        asyncio.run(run())
+
+    def test_a_rejection_is_raised(self) -> None:
+        self.assertRaises(holdfast.InvalidArgumentError, self.connect().register, "", **self.INSTANCE, outlast_outages=True)
 
 
 class Picking(SdkCase):

@@ -83,7 +83,8 @@ class Arguments(SdkCase):
         client = self.connect()
         calls = [("prefix", client.delete), ("prefix", client.watch), ("shared", client.lock),
                  ("prefix", lambda key, prefix: client.transact([holdfast.Delete(key, prefix)])),
-                 *((name, functools.partial(client.register, id="a", address="127.0.0.1", port=1)) for name in ("strict_health", "shared")),
+                 *((name, functools.partial(client.register, id="a", address="127.0.0.1", port=1))
+                   for name in ("strict_health", "shared", "outlast_outages")),
                  *((name, holdfast.Client) for name in ("discover", "auto_tls", "proxy_from_environment"))]
         for name, call in calls:
             self.assertRaisesRegex(holdfast.InvalidArgumentError, name + " must be True or False", call, self.endpoint, **{name: "false"})
