@@ -74,7 +74,7 @@ func (c *Client) retry(parent context.Context, r *request) error {
 			return err
 		}
 		// An attempt with almost no time would probably turn a certain failure into an unknown outcome.
-		if pace.wait(ctx) && !r.ambiguous && timeLeft(ctx) < 50*time.Millisecond {
+		if (f.skipsPause || pace.wait(ctx)) && !r.ambiguous && timeLeft(ctx) < 50*time.Millisecond {
 			<-ctx.Done()
 		}
 	}
@@ -197,6 +197,7 @@ func (c *Client) record(ctx context.Context, used *route, f *failure) {
 		c.outages.end()
 	case f.blamesMember() && ctx.Err() != context.Canceled:
 		c.members.leave(used)
+		f.skipsPause = f.unsent && c.members.hasUntried()
 		c.outages.failed(f)
 	}
 }

@@ -283,7 +283,7 @@ func (k *keeper) renew(ctx context.Context, batch []*lease) {
 	var result struct{ TTLMs, Instances []number }
 	sent, sentAt := k.now(), time.Now()
 	r := &request{method: "leases/keepAlive", body: object{"leases": ids}, result: &result}
-	ok := k.client.attempt(ctx, renewalPool, r) == nil && len(result.TTLMs) == len(batch)
+	f := k.client.attempt(ctx, renewalPool, r)
 
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -293,7 +293,8 @@ func (k *keeper) renew(ctx context.Context, batch []*lease) {
 		l.renewing = false
 		l.expireLocked(now) // A late response must not revive a lock.
 		switch {
-		case !ok:
+		case f != nil && f.skipsPause: // The renewal is still due.
+		case f != nil || len(result.TTLMs) != len(batch):
 			l.retryAt = time.Now().Add(shorter(ttl/20, 250*time.Millisecond))
 		case result.TTLMs[i] == 0:
 			l.endLocked("the lease has expired or was revoked")

@@ -35,6 +35,7 @@ type members struct {
 	hosts    []*host       // the configured hosts come first
 	current  *route        // nil until a host has an address
 	resolved chan struct{} // closed and replaced after each lookup
+	failures int           // of routes, since the last success
 }
 
 func newMembers(connected context.Context, names []string, d *dialer, lookup lookupFunc) *members {
@@ -100,7 +101,7 @@ func (m *members) succeeded(used *route) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if used == m.current {
-		used.penalty, used.avoidUntil = 0, time.Time{}
+		used.penalty, used.avoidUntil, m.failures = 0, time.Time{}, 0
 	}
 }
 
@@ -112,6 +113,7 @@ func (m *members) leave(used *route) {
 	if used == nil || used != m.current {
 		return
 	}
+	m.failures++
 	used.penalty = shorter(longer(2*used.penalty, 50*time.Millisecond), 2*time.Second)
 	used.avoidUntil = time.Now().Add(jitter(used.penalty))
 	for _, h := range m.hosts {
@@ -120,6 +122,17 @@ func (m *members) leave(used *route) {
 		}
 	}
 	m.move()
+}
+
+// hasUntried reports whether there are more addresses than failures since the last success.
+func (m *members) hasUntried() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	addresses := 0
+	for _, h := range m.hosts {
+		addresses += len(h.endpoints)
+	}
+	return m.failures < addresses
 }
 
 // move opens a route to the endpoint whose penalty ends first, at another address if there is one. The caller

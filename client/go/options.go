@@ -35,7 +35,8 @@ type Options struct {
 	Token     Secret
 	TokenFile string
 
-	// DisableDiscovery restricts the client to Endpoints. By default, the client learns of all members.
+	// DisableDiscovery (HOLDFAST_NO_DISCOVERY) restricts the client to Endpoints. By default, the client
+	// learns of all members.
 	DisableDiscovery bool
 	// Proxy selects an HTTP proxy, and disables discovery. Proxy variables are ignored unless you set this
 	// field to http.ProxyFromEnvironment. With a proxy, the TLS files are read only once.
@@ -58,6 +59,17 @@ func (Secret) MarshalText() ([]byte, error) { return []byte("[redacted]"), nil }
 
 func variable(name string) string { return trim(os.Getenv("HOLDFAST_" + name)) }
 
+// readFlag sets an option from its variable, unless the option is true.
+func readFlag(name string, option *bool) error {
+	if text := variable(name); text != "" && !*option {
+		var ok bool
+		if *option, ok = parseBool(text); !ok {
+			return reject(ErrInvalidArgument, "HOLDFAST_%s: %q is not true or false", name, text)
+		}
+	}
+	return nil
+}
+
 func (o *Options) readEnvironment() error {
 	if len(o.Endpoints) == 0 {
 		o.Endpoints = strings.Fields(strings.ReplaceAll(variable("ENDPOINTS"), ",", " "))
@@ -68,6 +80,9 @@ func (o *Options) readEnvironment() error {
 				"HOLDFAST_TIMEOUT: %q is not a duration greater than zero, such as 1500ms, 10s or 1m30s",
 				text)
 		}
+	}
+	if err := readFlag("NO_DISCOVERY", &o.DisableDiscovery); err != nil {
+		return err
 	}
 	if o.Token == "" && o.TokenFile == "" {
 		if o.User == "" && o.Password == "" && o.PasswordFile == "" {

@@ -86,7 +86,7 @@ func (c *Client) runStream(ctx context.Context, s *stream) error {
 	if s.heartbeat == 0 {
 		s.heartbeat = heartbeatInterval
 	}
-	for pace, refreshes := (backoff{}), 0; ctx.Err() == nil; pace.wait(ctx) {
+	for pace, refreshes := (backoff{}), 0; ctx.Err() == nil; {
 		var token string
 		var f *failure
 		if !s.anonymous {
@@ -118,6 +118,9 @@ func (c *Client) runStream(ctx context.Context, s *stream) error {
 		s.mu.Lock()
 		s.last = f.Message
 		s.mu.Unlock()
+		if !f.skipsPause {
+			pace.wait(ctx)
+		}
 	}
 	return waitEnded(ctx, s.method)
 }

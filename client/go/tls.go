@@ -51,13 +51,7 @@ func (o *TLSOptions) readEnvironment() error {
 	}
 	o.Certs, o.CA, o.CRL = variable("CERTS"), variable("CA"), variable("CRL")
 	o.Cert, o.Key = variable("CERT"), variable("KEY")
-	if text := variable("AUTO_TLS"); text != "" {
-		var ok bool
-		if o.Auto, ok = parseBool(text); !ok {
-			return reject(ErrInvalidArgument, "HOLDFAST_AUTO_TLS: %q is not true or false", text)
-		}
-	}
-	return nil
+	return readFlag("AUTO_TLS", &o.Auto)
 }
 
 // A tlsDialer opens TLS connections with the newest usable files.

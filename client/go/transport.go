@@ -175,7 +175,9 @@ func (r *route) post(ctx context.Context, p pool, method, token string, body obj
 	if err != nil {
 		// TLS 1.3 reports a rejected client certificate after the handshake, but the member reads no request.
 		if !connected.Load() || isCertificateError(err) {
-			return nil, fail(temporary, "cannot connect to %s: %v", r, err)
+			f := fail(temporary, "cannot connect to %s: %v", r, err)
+			f.unsent = true
+			return nil, f
 		}
 		return nil, fail(ambiguous, "no response from %s: %v", r, err)
 	}

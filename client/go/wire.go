@@ -78,6 +78,9 @@ type failure struct {
 
 	class class
 	local bool // the client raised the error, or another request failed with it
+
+	unsent     bool // the connection failed before the request was sent
+	skipsPause bool // the request was not sent, and another address has not failed yet
 }
 
 func fail(class class, format string, args ...any) *failure {

@@ -1,9 +1,10 @@
-"""Options, HOLDFAST_* variables, TLS and logins."""
+"""Options, HOLDFAST_* variables, unreachable addresses, TLS and logins."""
+import socket
 import socketserver
 import threading
 
 from fault_proxy import FaultProxy
-from scenario import SHORT_TTL_MS, Scenario, throughout
+from scenario import SHORT_TTL_MS, Scenario, throughout, until
 from with_users import password_of
 
 
@@ -18,6 +19,14 @@ class Connecting(Scenario):
     def assert_invalid(self, error, culprit):
         self.assertEqual(error["code"], "invalid_argument", error)
         self.assertIn(culprit, error["message"])
+
+    def serve(self, handler):
+        server = socketserver.ThreadingTCPServer(("127.0.0.1", 0), handler)
+        server.daemon_threads = True
+        threading.Thread(target=server.serve_forever).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        return f"127.0.0.1:{server.server_address[1]}"
 
     def connect_with_variables(self, **variables):
         client = self.start(HOLDFAST_ENDPOINTS=self.proxy.address, HOLDFAST_TIMEOUT="20s", **variables)
@@ -43,6 +52,8 @@ class Options(Connecting):
         self.assert_invalid(self.first_error(self.start(), endpoints=[self.proxy.address], ca=missing), missing)
         client = self.start(HOLDFAST_ENDPOINTS=self.proxy.address, HOLDFAST_TIMEOUT="soon")
         self.assert_invalid(self.first_error(client), "HOLDFAST_TIMEOUT")
+        client = self.start(HOLDFAST_ENDPOINTS=self.proxy.address, HOLDFAST_NO_DISCOVERY="maybe")
+        self.assert_invalid(self.first_error(client), "HOLDFAST_NO_DISCOVERY")
 
     def test_proxy_variables_are_ignored(self):
         down = FaultProxy(0)
@@ -58,13 +69,44 @@ class Options(Connecting):
                 words = self.request.recv(65536).split()
                 location = b"http://" + member + (words[1] if words[:1] == [b"POST"] else b"/")
                 self.request.sendall(b"HTTP/1.1 307 Temporary Redirect\r\nLocation: %s\r\nContent-Length: 0\r\n\r\n" % location)
-        server = socketserver.ThreadingTCPServer(("127.0.0.1", 0), Redirect)
-        server.daemon_threads = True
-        threading.Thread(target=server.serve_forever).start()
-        self.addCleanup(server.server_close)
-        self.addCleanup(server.shutdown)
-        client = self.connect(endpoints=[f"127.0.0.1:{server.server_address[1]}"], timeout_ms=1000)
+        client = self.connect(endpoints=[self.serve(Redirect)], timeout_ms=1000)
         client.rejected(None, "get", key=self.key)
+
+
+class RefusingAddresses(Scenario):
+    def setUp(self):
+        """A pause after each of these addresses would add up to at least 25 s."""
+        super().setUp()
+        self.refusing = []
+        for _ in range(100):
+            bound = self.enterContext(socket.socket())
+            bound.bind(("127.0.0.1", 0))
+            self.refusing.append(f"127.0.0.1:{bound.getsockname()[1]}")
+
+    def test_a_call_does_not_pause_between_addresses(self):
+        client = self.connect(endpoints=[*self.refusing, self.proxy.address], discovery=False)
+        with self.on_time():
+            client.put(self.key, "")
+
+    def test_a_watch_does_not_pause_between_addresses(self):
+        client = self.connect_with_spare()
+        watch = self.watch(client)
+        self.proxy.refuse()
+        revision = self.connect(endpoints=[self.spare.address]).put(self.key, "moved")
+        with self.on_time():
+            self.expect_revision(client, watch, revision, {self.key: "moved"})
+
+    def test_a_renewal_does_not_pause_between_addresses(self):
+        client = self.connect_with_spare()
+        lock = self.hold(client, ttl_ms=15_000)
+        self.proxy.refuse()
+        until(self.spare.greetings, "the client reaches the last address")
+        self.assertTrue(client.is_safe(lock))
+
+    def connect_with_spare(self):
+        self.spare = FaultProxy(self.cluster.client_ports["n1"])
+        self.addCleanup(self.spare.refuse)
+        return self.connect(endpoints=[self.proxy.address, *self.refusing, self.spare.address], discovery=False)
 
 
 class Tls(Connecting):
@@ -100,6 +142,13 @@ class Tls(Connecting):
         alias = FaultProxy(self.cluster.client_ports["n1"], host="127.0.0.2")
         self.addCleanup(alias.refuse)
         self.assert_no_access(certs=str(self.certs), endpoints=[alias.address])
+
+    def test_the_client_pauses_once_every_address_has_failed(self):
+        """A failed handshake precedes the request like a refused connection, but can be counted."""
+        attempts = []
+        endpoints = [self.serve(lambda *_: attempts.append(1)) for _ in range(2)]
+        self.assert_no_access(certs=str(self.certs), endpoints=endpoints, discovery=False)
+        self.assertLess(len(attempts), 100)
 
     def test_a_client_without_a_certificate_is_rejected(self):
         self.assert_no_access(ca=str(self.certs / "ca.pem"))

@@ -54,8 +54,12 @@ class ListFailover(Failover, Scenario):
         self.check_watch_moves(self.cluster.partition)
 
     def test_other_members_are_discovered_unless_discovery_is_off(self):
-        confined = self.connect(endpoints=[self.proxy.address], discovery=False, timeout_ms=2000)
-        until(lambda: "ok" in confined.response(confined.send("get", key=self.key)), "the client connects")
+        by_option = self.start(HOLDFAST_NO_DISCOVERY="false")
+        by_option.call("connect", endpoints=[self.proxy.address], discovery=False, timeout_ms=2000)
+        by_variable = self.start(HOLDFAST_ENDPOINTS=self.proxy.address, HOLDFAST_TIMEOUT="2s", HOLDFAST_NO_DISCOVERY="true")
+        by_variable.call("connect")
+        for confined in (by_option, by_variable):
+            until(lambda: "ok" in confined.response(confined.send("get", key=self.key)), "the client connects")
         self.proxy.look_for(self.cluster.proxies["n3"].address)
         client = self.connect(endpoints=[self.proxy.address])
         client.call("get", key=self.key)
@@ -63,4 +67,5 @@ class ListFailover(Failover, Scenario):
         client.call("get", key=self.key)  # Gives the proxy time to deliver that list.
         self.proxy.refuse()
         client.put(self.key, "through another member")
-        confined.rejected("unavailable", "get", key=self.key)
+        for confined in (by_option, by_variable):
+            confined.rejected("unavailable", "get", key=self.key)

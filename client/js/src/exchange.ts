@@ -78,7 +78,9 @@ export class Exchange {
   failure(error: unknown): Failure {
     // OpenSSL surrounds its reason with addresses and source locations.
     const detail = messageOf(this.#error ?? error).replace(/^.*:SSL routines:[^:]*:([^:]*):.*$/s, "$1");
-    return new Failure(this.#isSent ? "ambiguous" : "temporary", `${this.#member.name}: ${detail}`);
+    const failure = new Failure(this.#isSent ? "ambiguous" : "temporary", `${this.#member.name}: ${detail}`);
+    failure.isUnsent = !this.#isSent;
+    return failure;
   }
 
   /** A connection with an unread response is destroyed instead of reused. */

@@ -19,6 +19,10 @@ export class Failure extends Error {
   hasNewCredentials = false;
   /** Set if a proxy has returned status 413, which a repeated request would receive again. */
   exceedsProxyLimit = false;
+  /** Set if the connection failed before the request was sent. */
+  isUnsent = false;
+  /** Set if the request was not sent, and another address has not failed yet. */
+  skipsPause = false;
 
   constructor(
     readonly kind: "temporary" | "ambiguous" | "rejected",

@@ -18,10 +18,16 @@ export class Members {
   #members: Member[] = [];
   #current: Member | undefined;
   #isUsed = false;
+  #failures = 0;
 
   constructor(addresses: readonly Address[]) {
     this.#endpoints = withoutDuplicates(addresses.map((address) => new Endpoint(address, true)));
     this.#update();
+  }
+
+  /** True while there are more addresses than failures since the last success. */
+  get hasUntried(): boolean {
+    return this.#failures < this.#members.length;
   }
 
   /** Returns undefined until an endpoint has an IP address. */
@@ -41,13 +47,14 @@ export class Members {
   }
 
   succeeded({ member, pool }: Route): void {
-    if (pool === member.pool) member.consecutiveFailures = member.avoidUntil = 0;
+    if (pool === member.pool) member.consecutiveFailures = member.avoidUntil = this.#failures = 0;
   }
 
   /** The next attempt uses a new connection, which a load balancer can send to another member. */
   leave({ member, pool }: Route): void {
     // Concurrent requests that fail together count as one failure.
     if (pool !== member.pool) return;
+    this.#failures++;
     pool.drain();
     member.pool = new Pool();
     member.avoidUntil = now() + backoffMs(++member.consecutiveFailures, 50, 2000);

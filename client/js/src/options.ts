@@ -65,7 +65,7 @@ export function configure(options: ClientOptions): Config {
     addresses: endpoints.map(parseAddress),
     timeoutMs,
     sessionTtlMs: options.sessionTtlMs ?? 30_000,
-    discover: options.discover ?? true,
+    discover: options.discover ?? !parsedVariable("NO_DISCOVERY", BOOLEAN),
     tls: configureTls(options, endpoints.some((endpoint) => /^https:/i.test(endpoint))),
     credentials: configureCredentials(options),
     warn(message) {

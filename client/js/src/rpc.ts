@@ -68,7 +68,7 @@ export class Rpc {
 
   /** Repeats an attempt that throws Failure, and throws only the SDK's errors or the signal's reason. */
   async retry<T>(call: Call, attempt: () => Promise<T>): Promise<T> {
-    for (let failures = 0, logins = 0; ;) {
+    for (let failures = 0, pauses = 0, logins = 0; ;) {
       const minimumMs = call.isAmbiguous || failures === 0 ? 0 : MIN_ATTEMPT_MS;
       if (call.signal.aborted || call.deadline - now() <= minimumMs) {
         const cause: unknown = call.signal.aborted ? call.signal.reason : this.timedOut();
@@ -80,8 +80,10 @@ export class Rpc {
         if (!(error instanceof Failure)) throw call.isAmbiguous ? unknownOutcome(error) : error;
         if (error.hasNewCredentials && ++logins <= MAX_LOGINS) continue;
         throwUnlessRepeatable(call, error);
+        failures++;
+        if (error.skipsPause) continue;
       }
-      await pause(Math.min(backoffMs(++failures), call.deadline - now()), call.signal);
+      await pause(Math.min(backoffMs(++pauses), call.deadline - now()), call.signal);
     }
   }
 
@@ -178,6 +180,7 @@ export class Rpc {
     if (error.kind !== "rejected") this.#lastProblem = error.message;
     if (error.suggestsAnotherMember) {
       this.members.leave(route);
+      error.skipsPause = error.isUnsent && this.members.hasUntried;
       this.#outage.failed(error.message);
     } else if (error.isFromStateMachine && error.code !== "compacted") {
       // A member can end a watch with `compacted` without a leader.

@@ -59,6 +59,7 @@ export class Subscription {
         }
       } catch (error) {
         if (!(error instanceof Failure)) throw error;
+        if (error.skipsPause) continue;
         if (error.kind === "rejected" && !(error.hasNewCredentials && ++logins <= 2)) {
           deniedAt ??= now();
           const mayRotate = this.#isEstablished && error.concernsCredentials;

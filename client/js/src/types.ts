@@ -26,7 +26,10 @@ export interface ClientOptions {
   timeoutMs?: number | undefined;
   /** The TTL of the session that makes retried writes take effect once. The default is 30 s. */
   sessionTtlMs?: number | undefined;
-  /** Whether to learn the addresses of the other members. Pass false behind a load balancer. */
+  /**
+   * Whether to learn the addresses of the other members. Pass false behind a load balancer.
+   * The default is true, unless HOLDFAST_NO_DISCOVERY is true.
+   */
   discover?: boolean | undefined;
   /** The default writes to `console.warn`. */
   logger?: Logger | undefined;

@@ -48,7 +48,7 @@ class Asynchronous:
 
 class BaseClient:
     def __init__(self, endpoints: str | Iterable[str] | None = None, *, timeout: float | None = None,
-                 discover: bool = True, session_ttl: float = 30,
+                 discover: bool | None = None, session_ttl: float = 30,
                  user: str | None = None, password: str | None = None, password_file: Path | None = None,
                  token: str | None = None, token_file: Path | None = None,
                  tls: Literal["off", "optional", "required"] | None = None, certs: Path | None = None,
@@ -60,10 +60,12 @@ class BaseClient:
         options mean the same as in the holdfast command, and durations are seconds.
 
         timeout: The limit for a call, including its retries. The default is 5.
-        discover: Also use the addresses that the cluster reports.
+        discover: Also use the addresses that the cluster reports. On unless HOLDFAST_NO_DISCOVERY is true.
         session_ttl: The TTL of the lease that makes retried writes take effect once.
         proxy_from_environment: Connect through HTTP_PROXY or HTTPS_PROXY with CONNECT. Turns discovery off.
         """
+        if discover is None:
+            discover = not _options.variable("NO_DISCOVERY", parse_bool)
         flag("discover", discover)
         flag("proxy_from_environment", proxy_from_environment)
         texts = _options.split_endpoints(endpoints)

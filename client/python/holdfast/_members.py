@@ -79,6 +79,7 @@ class Members:
         self._endpoints: dict[tuple[Address, Target], Endpoint] = {}
         self._current: Endpoint | None = None
         self._last_failed: Endpoint | None = None
+        self._failures = 0  # since the last success
         self._changed = Signal()
 
     async def resolve(self, deadline: float) -> None:
@@ -99,7 +100,7 @@ class Members:
             raise unavailable("; ".join(errors()) or f"the host name {hosts} could not be resolved in time")
 
     async def borrow(self, for_renewal: bool, deadline: float) -> Loan:
-        """Tries the addresses of a name without a pause, because one IP version is often unreachable."""
+        """Tries all addresses of a name, and the addresses that have not failed yet, without a pause."""
         errors: dict[Endpoint, str] = {}
         while True:
             await self.resolve(deadline)
@@ -119,7 +120,8 @@ class Members:
                 self.leave(loan, error)
                 is_repeated = endpoint in errors
                 errors[endpoint] = f"{endpoint}: {error}"
-                if is_repeated or len(errors) >= len(endpoint.name.targets) or now() >= deadline:
+                has_untried = len(errors) < len(endpoint.name.targets) or self._failures < len(self._endpoints)
+                if is_repeated or not has_untried or now() >= deadline:
                     raise unavailable("; ".join(errors.values())) from None
             except BaseException:
                 connection.close()
@@ -135,12 +137,13 @@ class Members:
     def succeeded(self, loan: Loan) -> None:
         self._outage.end()
         if loan.is_current():
-            loan.endpoint.failures, loan.endpoint.avoid_until = 0, 0
+            loan.endpoint.failures, loan.endpoint.avoid_until, self._failures = 0, 0, 0
 
     def leave(self, loan: Loan, error: Exception) -> None:
         """Makes the next attempt use a new connection. A burst of failures counts once."""
         if not loan.is_current():
             return
+        self._failures += 1
         self._last_failed = endpoint = loan.endpoint
         endpoint.avoid_until = now() + min(0.05 * 2 ** endpoint.failures, 2) * random.uniform(0.5, 1)
         endpoint.failures = min(endpoint.failures + 1, 6)

@@ -180,7 +180,7 @@ class Transport:
                 elif leave_at == math.inf and (name == "heartbeat" or now() > started + 3 * heartbeat):
                     # A busy stream has no heartbeats. Its first events prove nothing, because leaderLost can follow.
                     loan.confirm()
-                    self.outage.end()
+                    self.members.succeeded(loan)
                 if await on_event(name, event, len(data)):
                     break
             with contextlib.suppress(OSError):  # The end of the response makes the connection reusable.

@@ -15,6 +15,12 @@ final class Backoff {
         Thread.sleep(Math.min(pause, deadline.remainingMillis()));
     }
 
+    void pauseAfter(Failure failure, Deadline deadline) throws InterruptedException {
+        if (!failure.skipsPause()) {
+            pause(deadline);
+        }
+    }
+
     void reset() {
         millis = FIRST_MILLIS;
     }

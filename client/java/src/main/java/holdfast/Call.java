@@ -61,7 +61,7 @@ final class Call {
                 } catch (Failure failure) {
                     cause = failure.orMoreSpecific(cause);
                     recover(failure);
-                    backoff.pause(deadline);
+                    backoff.pauseAfter(failure, deadline);
                 } catch (RuntimeException e) {
                     throw isAmbiguous ? unknown(e) : e;
                 }
@@ -93,7 +93,7 @@ final class Call {
                 : deadline.atMost(Math.max(deadline.remainingMillis() / 2, MIN_ATTEMPT_MILLIS));
         try {
             Json response = core.transport().post(route, method, request, token, limit);
-            core.outage().succeeded(); // Every call of this SDK needs a leader.
+            core.members().succeeded(); // Every call of this SDK needs a leader.
             return response;
         } catch (Failure failure) {
             core.members().report(route, failure);

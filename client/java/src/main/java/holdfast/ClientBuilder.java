@@ -21,7 +21,7 @@ public final class ClientBuilder {
     private Map<String, String> environment = System.getenv();
     private List<String> endpoints = List.of();
     private Long timeoutMillis;
-    private boolean discovery = true;
+    private Boolean discovery;
     private ProxySelector proxy;
     private Tls.Mode tlsMode;
     private Path certs;
@@ -51,7 +51,10 @@ public final class ClientBuilder {
         return this;
     }
 
-    /** Sets whether the client learns of all members, which is the default. Disable it behind a balancer. */
+    /**
+     * Sets whether the client learns of all members. Disable discovery behind a load balancer. The default is
+     * true, unless {@code HOLDFAST_NO_DISCOVERY} is true.
+     */
     public ClientBuilder discovery(boolean isOn) {
         discovery = isOn;
         return this;
@@ -154,7 +157,7 @@ public final class ClientBuilder {
         String name = user != null || hasToken ? Objects.requireNonNullElse(user, "") : variable("USER");
         Secret secret = secret(name, hasToken);
         return new HoldfastClient(new Core(
-                new Config(parsed, timeout(), discovery && proxy == null, proxy, tls, name, secret)));
+                new Config(parsed, timeout(), discovers() && proxy == null, proxy, tls, name, secret)));
     }
 
     private String variable(String name) {
@@ -171,6 +174,14 @@ public final class ClientBuilder {
         Arguments.require(text.isEmpty() || value.isPresent(), "HOLDFAST_%s: \"%s\" is not %s", name, text,
                 expected);
         return value;
+    }
+
+    private boolean flagVariable(String name) {
+        return variable(name, Literals::bool, "true or false").orElse(false);
+    }
+
+    private boolean discovers() {
+        return discovery != null ? discovery : !flagVariable("NO_DISCOVERY");
     }
 
     private List<String> defaultEndpoints() {
@@ -217,7 +228,7 @@ public final class ClientBuilder {
         if (files.isEmpty() && sslContext == null) {
             files = new TlsFiles(pathVariable("CERTS"), pathVariable("CA"), pathVariable("CERT"),
                     pathVariable("KEY"), pathVariable("CRL"));
-            isAutomatic = variable("AUTO_TLS", Literals::bool, "true or false").orElse(false);
+            isAutomatic = flagVariable("AUTO_TLS");
             mode = mode != null ? mode : variable("TLS", text -> Arrays.stream(Tls.Mode.values())
                     .filter(each -> each.name().equalsIgnoreCase(text)).findAny(),
                     "off, optional or required").orElse(null);

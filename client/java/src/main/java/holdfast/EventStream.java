@@ -109,7 +109,7 @@ final class EventStream {
                         && !(isEstablished && failure.isAboutCredentials())) {
                     throw failure.toRejection();
                 }
-                backoff.pause(deadline);
+                backoff.pauseAfter(failure, deadline);
             }
         }
         return false;
@@ -159,7 +159,7 @@ final class EventStream {
                     limit = deadline;
                 }
                 case "watching", "queued" -> isWatching = true;
-                case "granted" -> core.outage().succeeded();
+                case "granted" -> core.members().succeeded();
                 default -> { }
             }
             isEstablished |= isWatching;
@@ -169,7 +169,7 @@ final class EventStream {
                 confirm();
                 missesLeader = false;
                 if (!event.name().equals("cluster")) { // A member reports its own view without a leader.
-                    core.outage().succeeded();
+                    core.members().succeeded();
                 }
                 // The connection has outlived any earlier failure of its address, so its own failure counts.
                 route = core.members().latest(route);

@@ -12,12 +12,14 @@ final class Failure extends Exception {
             "lease_not_found", "lock_held", "lease_exists", "not_holder", "wait_timed_out", "cancelled",
             "service_not_found", "instance_not_found", "compacted", "future_revision");
     private static final String UNREACHABLE = "unreachable";
+    private static final String HANDSHAKE = "handshake";
 
     enum Kind { TEMPORARY, AMBIGUOUS, REJECTED }
 
     private final Kind kind;
     private final String code;
     private final String reason;
+    private boolean skipsPause;
 
     private Failure(Kind kind, String code, String message, String reason) {
         super(message, null, false, false);
@@ -32,6 +34,10 @@ final class Failure extends Exception {
 
     static Failure unreachable(String message) {
         return new Failure(Kind.TEMPORARY, "unavailable", message, UNREACHABLE);
+    }
+
+    static Failure handshake(String message) {
+        return new Failure(Kind.TEMPORARY, "unavailable", message, HANDSHAKE);
     }
 
     static Failure ambiguous(String message) {
@@ -70,6 +76,16 @@ final class Failure extends Exception {
     boolean isSessionExpired() {
         // The SDK's writes name no lease except the session, so a missing reason means the same.
         return is("lease_not_found") && (reason.isEmpty() || reason.equals("session_expired"));
+    }
+
+    /** Records that another address has not failed yet. */
+    void noteUntriedAddress() {
+        skipsPause = reason.equals(UNREACHABLE) || reason.equals(HANDSHAKE);
+    }
+
+    /** Returns whether the request was not sent, and another address has not failed yet. */
+    boolean skipsPause() {
+        return skipsPause;
     }
 
     boolean needsAnotherMember() {

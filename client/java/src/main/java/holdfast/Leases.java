@@ -197,6 +197,7 @@ final class Leases {
         } catch (Failure failure) {
             Core.LOG.log(Level.DEBUG, "cannot renew leases: " + failure.getMessage());
             core.authenticator().recover(failure, token);
+            pause = failure.skipsPause() ? 0 : pause;
         } finally {
             reschedule(batch, Deadline.in(pause));
         }
@@ -217,7 +218,7 @@ final class Leases {
             core.members().report(route, failure);
             throw failure;
         }
-        core.outage().succeeded();
+        core.members().succeeded();
         List<Json> instances = response.list("instances");
         for (int i = 0; i < batch.size(); i++) {
             if (response.list("ttlMs").get(i).number() == 0) {

@@ -25,6 +25,9 @@ final class Members {
     /** Null if the next attempt must choose a route. */
     private Route current;
     private long failures;
+    /** Volatile, so that a success needs no lock. */
+    private volatile boolean hasSucceeded;
+    private long failuresSinceSuccess;
     private String lookupError = "";
     private boolean isClosed;
 
@@ -59,16 +62,28 @@ final class Members {
                 .flatMap(host -> host.find(route.address())).orElse(route));
     }
 
+    /** Records a response that needed a leader. */
+    void succeeded() {
+        hasSucceeded = true;
+        outage.succeeded();
+    }
+
     /** Leaves the member if the failure requires that. Only the first failure of a route counts. */
     void report(Route route, Failure failure) {
         if (failure.isFromStateMachine()) {
-            outage.succeeded();
+            succeeded();
         } else if (failure.needsAnotherMember()) {
             outage.failed(failure);
             monitor.update(() -> {
                 if (hostOf(route) != null && hostOf(route).routes.contains(route)) {
                     failures++;
+                    failuresSinceSuccess = hasSucceeded ? 1 : failuresSinceSuccess + 1;
+                    hasSucceeded = false;
                     hosts.values().forEach(host -> host.leave(route.address()));
+                }
+                int addresses = hosts.values().stream().mapToInt(host -> host.routes.size()).sum();
+                if (failuresSinceSuccess < addresses) {
+                    failure.noteUntriedAddress();
                 }
             });
         }

@@ -125,7 +125,7 @@ final class Transport {
     }
 
     private static Failure handshakeFailure(Route route, IOException error) {
-        return Failure.temporary("TLS handshake with " + describe(route, error)
+        return Failure.handshake("TLS handshake with " + describe(route, error)
                 + " (check the certificates, and that the member uses TLS)");
     }
 
