@@ -225,7 +225,7 @@ func (c *Client) claimUnder(waiting, parent context.Context, cl *claim, lease *l
 	return nil, err
 }
 
-// limit applies the deadline of the request, if it has one.
+// limit applies the deadline of the request, if any.
 func (cl *claim) limit(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	switch {
 	case cl.bounded && (cl.queue || cl.wait > 0 && cl.wait < timeout-waitMargin):

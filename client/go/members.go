@@ -135,7 +135,7 @@ func (m *members) hasUntried() bool {
 	return m.failures < addresses
 }
 
-// move opens a route to the endpoint whose penalty ends first, at another address if there is one. The caller
+// move opens a route to the endpoint whose penalty ends first, at another address if possible. The caller
 // must hold m.mu.
 func (m *members) move() {
 	old := m.current

@@ -20,7 +20,7 @@ type RegisterOptions struct {
 	// calls SetHealth at least this often, so call it about three times per interval.
 	CheckInterval time.Duration
 	// Shared lets several processes behind one port register the same instance. The instance stays listed
-	// until the last process leaves. See docs/guides/services.md#several-workers-behind-one-port.
+	// until the last process leaves. See docs/guides/services.md#shared-registrations.
 	Shared bool
 }
 

@@ -27,7 +27,7 @@ class Position(NamedTuple):
 
 
 async def _read(core: Core, keys: Json, deadline: float) -> tuple[Listing, Position]:
-    """The deadline applies to the first page. Each further page has the timeout of one call."""
+    """The deadline applies to the first page. Each further page has its own timeout."""
     first: Json = {"get": {"range": keys}}
     listing, request = Listing(), first
     while True:

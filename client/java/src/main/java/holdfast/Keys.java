@@ -13,7 +13,7 @@ final class Keys {
     private final Core core;
     private final Deadline deadline;
 
-    /** The deadline applies to the first request. Each further page has the timeout of one call. */
+    /** The deadline applies to the first request. Each further page has its own timeout. */
     Keys(Core core, Deadline deadline) {
         this.core = core;
         this.deadline = deadline;

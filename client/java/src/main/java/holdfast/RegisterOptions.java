@@ -45,7 +45,7 @@ public final class RegisterOptions {
 
     /**
      * Lets several processes register the same instance, which stays listed until the last process leaves.
-     * See docs/guides/services.md#several-workers-behind-one-port.
+     * See docs/guides/services.md#shared-registrations.
      */
     public RegisterOptions shared() {
         return new RegisterOptions(ttlMillis, true, fields);
