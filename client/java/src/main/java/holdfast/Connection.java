@@ -15,7 +15,7 @@ final class Connection {
     private final SSLContext context;
     private final ByteBuffer input;
 
-    /** The context was configured when the connection was opened, or null without TLS. */
+    /** The context is the TLS configuration at the time of connecting, or null without TLS. */
     Connection(Wire wire, SSLContext context) {
         this.wire = wire;
         this.context = context;
