@@ -45,8 +45,8 @@ func (r *rotation) replace(instances []Instance) {
 
 // pick returns nil only if the rotation is empty.
 func (r *rotation) pick(now time.Time) *target {
-	for _, now := range []time.Time{now, {}} { // The second round includes the excluded instances.
-		for _, minWeight := range []float64{0, 1} {
+	for _, minWeight := range []float64{0, 1} { // The second round runs only if all weights are 0.
+		for _, now := range []time.Time{now, {}} { // The zero time includes the excluded instances.
 			if picked := r.advance(now, minWeight); picked != nil {
 				return picked
 			}

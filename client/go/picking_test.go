@@ -19,13 +19,17 @@ func TestTheFirstPickIsRandomByWeight(t *testing.T) {
 
 func TestAnExclusionGrowsWhileTheInstanceKeepsFailing(t *testing.T) {
 	var r rotation
-	a, b := Instance{ID: "a", Address: "old", Weight: 1}, Instance{ID: "b"} // b is a standby
+	a, b := Instance{ID: "a", Address: "old", Weight: 1}, Instance{ID: "b", Weight: 1}
 	r.replace([]Instance{a, b})
 	now := time.Now()
-	want := func(id string) {
+	wantPicksOfA := func(want bool) {
 		t.Helper()
-		if got := r.pick(now).ID; got != id {
-			t.Fatalf("picked %s, want %s", got, id)
+		got := false
+		for i := 0; i < 10; i++ {
+			got = r.pick(now).ID == "a" || got
+		}
+		if got != want {
+			t.Fatalf("picked a: %t, want %t", got, want)
 		}
 	}
 	for _, series := range [][]time.Duration{{5, 10, 20, 40, 80, 80}, {5}} {
@@ -33,9 +37,9 @@ func TestAnExclusionGrowsWhileTheInstanceKeepsFailing(t *testing.T) {
 			r.exclude(a, now)
 			now = now.Add(seconds*time.Second - 1)
 			r.exclude(a, now)
-			want("b")
+			wantPicksOfA(false)
 			now = now.Add(1)
-			want("a")
+			wantPicksOfA(true)
 		}
 		now = now.Add(time.Minute)
 	}
@@ -43,8 +47,8 @@ func TestAnExclusionGrowsWhileTheInstanceKeepsFailing(t *testing.T) {
 	moved := Instance{ID: "a", Address: "new", Weight: 1}
 	r.replace([]Instance{moved, b})
 	r.exclude(a, now)
-	want("a")
+	wantPicksOfA(true)
 	r.exclude(moved, now)
 	r.exclude(b, now)
-	want("a")
+	wantPicksOfA(true)
 }

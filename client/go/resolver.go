@@ -47,7 +47,7 @@ func (c *Client) Resolver(ctx context.Context, service string, tags ...string) (
 }
 
 // Pick returns an instance by weighted round robin from a random start, or fails with ErrServiceNotFound. An
-// instance with weight 0 is used only if no other instance is available. Do not modify the instance's slices
+// instance with weight 0 is used only if all instances have weight 0. Do not modify the instance's slices
 // and maps.
 func (r *Resolver) Pick() (Instance, error) {
 	r.mu.Lock()

@@ -104,6 +104,15 @@ class Resolver(Scenario):
         picks = [self.client.call("pick", handle=resolver, failing=["failing", "healthy"])["instance"] for _ in range(40)]
         self.assertEqual(set(picks[2:]), {"failing", "healthy"})
 
+    def test_weight_0_is_picked_only_if_all_weights_are_0(self):
+        self.add("drained", weight=0)
+        self.add("failing")
+        resolver = self.client.open("resolver", service=self.name)
+        picks = {self.client.call("pick", handle=resolver, failing=["failing"])["instance"] for _ in range(10)}
+        self.assertEqual(picks, {"failing"})
+        self.cluster.call("registry/deregister", service=self.name, id="failing")
+        self.await_picks(resolver, "drained")
+
     def test_a_new_port_ends_an_exclusion(self):
         def returns_first():
             """A loaded machine can outlast both exclusions, so one of several attempts must succeed."""

@@ -29,8 +29,10 @@ export class Picker<T extends Target & { readonly weight: number }> {
   pick(): T | undefined {
     const time = now();
     const all = [...this.#candidates.values()];
-    const included = all.filter(({ exclusion }) => !exclusion || exclusion.until <= time);
-    const choices = included.length > 0 ? included : all;
+    const positive = all.filter(({ instance }) => instance.weight > 0);
+    const eligible = positive.length > 0 ? positive : all;
+    const included = eligible.filter(({ exclusion }) => !exclusion || exclusion.until <= time);
+    const choices = included.length > 0 ? included : eligible;
     let rest = Math.random() * choices.reduce((sum, { instance }) => sum + instance.weight, 0);
     const weighted = choices.find(({ instance }) => (rest -= instance.weight) < 0);
     return (weighted ?? choices[Math.floor(Math.random() * choices.length)])?.instance;

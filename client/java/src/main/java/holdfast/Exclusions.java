@@ -28,6 +28,7 @@ final class Exclusions {
 
     // Replaced under the monitor, and never modified.
     private volatile List<Instance> instances = List.of();
+    private volatile List<Instance> eligible = List.of(); // without weight 0, unless all weights are 0
     private volatile Map<Target, Exclusion> exclusions = Map.of();
 
     Exclusions(LongSupplier clockMillis) {
@@ -40,7 +41,9 @@ final class Exclusions {
 
     /** Forgets the failures of the instances that were removed or have moved. */
     void setInstances(List<Instance> current) {
+        List<Instance> weighted = current.stream().filter(instance -> instance.weight() > 0).toList();
         monitor.update(() -> {
+            eligible = weighted.isEmpty() ? current : weighted;
             instances = current;
             if (!exclusions.isEmpty()) {
                 publish(new HashMap<>(exclusions));
@@ -63,9 +66,9 @@ final class Exclusions {
         });
     }
 
-    /** Returns the instances that are not excluded, or all instances if all are excluded. */
+    /** Returns the eligible instances that are not excluded, or all of them if all are excluded. */
     List<Instance> candidates() {
-        List<Instance> all = instances;
+        List<Instance> all = eligible;
         if (exclusions.isEmpty()) {
             return all;
         }

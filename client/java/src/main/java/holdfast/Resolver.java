@@ -53,6 +53,7 @@ public final class Resolver implements AutoCloseable {
     /**
      * Chooses an instance at random, in proportion to the weights. Skips the instances that
      * {@link #reportFailure} has excluded, unless all are excluded. The result is empty without instances.
+     * An instance with weight 0 is chosen only if all instances have weight 0.
      */
     public Optional<Instance> pick() {
         List<Instance> candidates = exclusions.candidates();
