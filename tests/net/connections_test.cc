@@ -6,6 +6,7 @@
 
 #include "tests/net/loopback.h"
 #include "tests/sanitized.h"
+#include "tests/server/ports.h"
 #include "tests/skip.h"
 
 namespace holdfast::net::test {
@@ -160,12 +161,8 @@ TEST_CASE("a listener may be destroyed by what it has accepted") {
 
 TEST_CASE("a refused connection says who refused it") {
   EventLoop loop;
-  Endpoint endpoint;
-  {
-    auto listener = Listener::open(loop, kAnyPort, {}, [](Socket) {});
-    REQUIRE(listener);
-    endpoint = (*listener)->endpoint();
-  }
+  const ::holdfast::test::Ports refusing(1);
+  const Endpoint endpoint{"127.0.0.1", refusing[0]};
   const Error error = failure_of(loop, endpoint, kSoon);
   CHECK(error.code == Errc::kUnavailable);
   CHECK(error.message == "cannot connect to " + endpoint.to_string() + ": connection refused");

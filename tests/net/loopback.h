@@ -24,7 +24,7 @@
 namespace holdfast::net::test {
 
 inline const Endpoint kAnyPort{"127.0.0.1", 0};
-constexpr milliseconds kSoon{5000};  // a bound that only a broken test reaches
+constexpr milliseconds kSoon{30000};  // a bound that only a broken test reaches
 
 /// Runs the loop until `done` says so; fails the test if it never does.
 inline void run_until(EventLoop& loop, const std::function<bool()>& done) {

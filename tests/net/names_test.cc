@@ -4,6 +4,7 @@
 #include <future>
 
 #include "tests/net/loopback.h"
+#include "tests/server/ports.h"
 
 namespace holdfast::net::test {
 namespace {
@@ -174,14 +175,21 @@ TEST_CASE("an address that is silent or refuses does not keep a name's other add
   }
   SECTION("each has its turn, however short the timeout") {
     const FullBacklog silent(loop, Endpoint{"127.0.200.2", port});
-    auto stream = wait_for(loop, connect(loop, Endpoint{"n1", port}, milliseconds(240)));
+    // The working address has its turn after 0.2 s. The usual 250 ms per address would exceed the timeout.
+    resolve_by(loop, [](const std::string&) -> Result<Addresses> {
+      Addresses addresses(500, kElsewhere);
+      addresses[21] = kHere;
+      return addresses;
+    });
+    auto stream = wait_for(loop, connect(loop, Endpoint{"n1", port}, milliseconds(5000)));
     CHECK(stream->remote().host == "127.0.0.1");
   }
 }
 
 TEST_CASE("if no address of a name can be reached, the error says what the first one answered") {
   EventLoop loop;
-  std::uint16_t port = listen(loop)->endpoint().port;  // free again
+  const ::holdfast::test::Ports refusing(1);
+  const std::uint16_t port = refusing[0];
   resolve_by(loop, [](const std::string&) -> Result<Addresses> { return Addresses{kHere, kElsewhere}; });
   CHECK(failure_of(loop, Endpoint{"n1", port}, kSoon).message ==
         "cannot connect to n1:" + std::to_string(port) + ": connection refused");

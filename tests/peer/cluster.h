@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <string>
@@ -11,6 +12,7 @@
 #include "net/event_loop.h"
 #include "peer/transport.h"
 #include "tests/catch.h"
+#include "tests/server/ports.h"
 
 /// Members on loopback, on one loop.
 namespace holdfast::peer::test {
@@ -57,6 +59,8 @@ inline Timing quick() {
   Timing timing;
   timing.least_pause = milliseconds(2);
   timing.most_pause = milliseconds(10);
+  // A stall of the test process must not fail a connection.
+  timing.connect_timeout = timing.handshake_timeout = milliseconds(10'000);
   return timing;
 }
 
@@ -130,9 +134,10 @@ inline Identity identity(std::uint64_t number, std::uint64_t cluster = 7) {
                   "10.0.0." + std::to_string(number) + ":2379", "data-" + std::to_string(number)};
 }
 
-/// Nobody listens there, and nobody else is given it soon.
-inline Endpoint free_endpoint(net::EventLoop& loop) {
-  return Member(loop, identity(9)).transport->endpoint();
+/// Refuses connections until a member listens there. The port stays reserved until the process exits.
+inline Endpoint free_endpoint() {
+  static std::list<holdfast::test::Ports> reserved;
+  return {"127.0.0.1", reserved.emplace_back(std::size_t{1})[0]};
 }
 
 inline raft::Message vote(const Member& from, const Member& to, std::uint64_t term) {

@@ -85,7 +85,7 @@ TEST_CASE("a copy whose original has fallen silent is let in") {
   one.open(loop);
   Member copy = process_of_two({1, 3});
   copy.open(loop);
-  one.start({Peer{MemberId(2), "n2", free_endpoint(loop)}});
+  one.start({Peer{MemberId(2), "n2", free_endpoint()}});
 
   // The original's machine is gone: its connection stays, and nothing comes over it.
   asio::ip::tcp::socket original(loop.io());
@@ -126,7 +126,7 @@ TEST_CASE(
   Peer record = wiped.as_peer();
   record.data_id = "data-2";
   Peer first = one.as_peer();
-  (is_dialled ? first : record).endpoint = free_endpoint(loop);
+  (is_dialled ? first : record).endpoint = free_endpoint();
   one.start({});
   one.transport->set_peers({record}, Index(4));
   wiped.start({first});

@@ -19,8 +19,8 @@ Peer on_record(const Member& member, const Endpoint& endpoint) {
 
 TEST_CASE("a member that has moved dials the others, and they find it where it says") {
   net::EventLoop loop;
-  const Endpoint before = free_endpoint(loop);
-  const Endpoint after = free_endpoint(loop);
+  const Endpoint before = free_endpoint();
+  const Endpoint after = free_endpoint();
   Member one(loop, identity(1));
   Member moved = member_at(2, after);
   one.start({on_record(moved, before)});
@@ -40,7 +40,7 @@ TEST_CASE("a member that has moved dials the others, and they find it where it s
 TEST_CASE("members that have all moved at once find each other by the new list") {
   net::EventLoop loop;
   std::vector<Endpoint> before, after;
-  for (int i = 0; i < 6; ++i) (i % 2 ? before : after).push_back(free_endpoint(loop));
+  for (int i = 0; i < 6; ++i) (i % 2 ? before : after).push_back(free_endpoint());
   std::vector<Member> members;
   for (std::uint64_t i = 0; i < 3; ++i) members.push_back(member_at(i + 1, after[i]));
   for (std::size_t i = 0; i < 3; ++i) {
@@ -61,7 +61,7 @@ TEST_CASE("members that have all moved at once find each other by the new list")
 
 TEST_CASE("another member at one of a member's places does not speak for it") {
   net::EventLoop loop;
-  const Endpoint place = free_endpoint(loop);
+  const Endpoint place = free_endpoint();
   Member three(loop, identity(3));
   Member one;
   one.self = identity(1);

@@ -135,7 +135,7 @@ TEST_CASE("connections end when another data id comes on record than the one the
 TEST_CASE("whoever knows a later membership is heard by one that lags, and dialled back") {
   net::EventLoop loop;
   Member lags(loop, identity(1));
-  const Endpoint where = Member(loop, identity(9)).transport->endpoint();  // free again
+  const Endpoint where = free_endpoint();
   Member leads;
   leads.self = identity(4);
   leads.self.peer_address = where.to_string();
@@ -158,7 +158,7 @@ TEST_CASE(
     "a member that knows a later membership stays connected when an older one without it is installed") {
   net::EventLoop loop;
   Member lags(loop, identity(1));
-  const Endpoint where = Member(loop, identity(9)).transport->endpoint();  // free again
+  const Endpoint where = free_endpoint();
   Member leads;
   leads.self = identity(2);
   leads.self.peer_address = where.to_string();

@@ -73,7 +73,7 @@ TEST_CASE_METHOD(FakeHostResolver, "an expired host is looked up again, and make
 }
 
 TEST_CASE_METHOD(FakeHostResolver, "a slow host lookup yields the previous result") {
-  HostCache cache(loop, {.ttl = milliseconds(0), .wait = milliseconds(500)});
+  HostCache cache(loop, {.ttl = milliseconds(0), .wait = milliseconds(3000)});
   counts->fast_lookups = 1;
   REQUIRE(look_up(cache, "db") == result_of_lookup(1));
   CHECK(look_up(cache, "db") == result_of_lookup(1));

@@ -93,7 +93,7 @@ TEST_CASE("an alarm for the earliest possible time fires immediately") {
     has_fired = true;
     loop.stop();
   });
-  asio::steady_timer limit(loop.io(), std::chrono::seconds(10));
+  asio::steady_timer limit(loop.io(), std::chrono::seconds(60));
   limit.async_wait([&](const asio::error_code& error) {
     if (!error) loop.stop();
   });

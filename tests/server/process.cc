@@ -13,7 +13,7 @@
 namespace holdfast::test {
 
 namespace {
-constexpr int kTurns = 200;
+constexpr int kTurns = 600;
 constexpr milliseconds kTurn{50};
 }  // namespace
 

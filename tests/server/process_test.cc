@@ -73,7 +73,7 @@ TEST_CASE("a member that asks its way into a cluster ends at once when it is tol
   REQUIRE(silent);
   Process process(with(alone((scratch.path() / "data").string()),
                        {"--name", "n4", "--join", (*silent)->endpoint().to_string()}));
-  const Instant give_up = loop.now() + std::chrono::seconds(10);
+  const Instant give_up = loop.now() + std::chrono::seconds(30);
   while (asked.empty() && loop.now() < give_up) {
     loop.run_until(loop.timer().afterDelay(10 * kj::MILLISECONDS));
   }

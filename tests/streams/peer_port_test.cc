@@ -27,6 +27,7 @@ std::vector<raft::Message> random_appends(Random& random) {
 TEST_CASE("a member receives the same Raft messages however they are split") {
   const bool uses_tls = GENERATE(false, true);
   const Transport transport(uses_tls);
+  const Endpoint absent = peer::test::free_endpoint();
   for (const std::uint64_t seed : split_seeds()) {
     CAPTURE(seed, uses_tls);
     net::EventLoop loop;
@@ -34,7 +35,6 @@ TEST_CASE("a member receives the same Raft messages however they are split") {
     member.self = peer::test::identity(1);
     member.encryption = transport.server(/*between_members=*/true);
     member.open(loop);
-    const Endpoint absent = peer::test::free_endpoint(loop);
     member.start({{MemberId(2), "n2", absent}});
 
     Random random(seed);
