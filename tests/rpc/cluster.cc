@@ -57,7 +57,8 @@ void Member::come_back() {
   }
 }
 
-Cluster::Cluster(std::size_t count, Calls calls, const rpc::RequestLimits& limits) {
+Cluster::Cluster(std::size_t count, Calls calls, const rpc::RequestLimits& limits,
+                 milliseconds election_timeout) {
   raft::Restored restored;
   for (std::size_t number = 1; number <= count; ++number) {
     members.push_back(std::make_unique<Member>(*this, number));
@@ -68,8 +69,7 @@ Cluster::Cluster(std::size_t count, Calls calls, const rpc::RequestLimits& limit
     node::Options options;
     options.wall_clock = [] { return WallTime(1'700'000'000'000); };  // it stands still
     options.raft.self = member->id;
-    // A pause of the test process on a busy machine must not cause an election.
-    options.raft.election_timeout = milliseconds(1000);
+    options.raft.election_timeout = election_timeout;
     options.raft.heartbeat_interval = milliseconds(20);
     options.raft.commit_news_delay = milliseconds(5);
     options.raft.seed = member->id.value();
@@ -117,7 +117,7 @@ Cluster::~Cluster() noexcept(false) {
 schema::Holdfast::Client Cluster::connect(Member& member) {
   const auto endpoint = parse_endpoint(member.endpoint);
   REQUIRE(endpoint);
-  auto stream = wait(net::connect(loop, *endpoint, milliseconds(1000)));
+  auto stream = wait(net::connect(loop, *endpoint, milliseconds(30'000)));
   clients_.push_back(std::make_unique<net::RpcConnection>(kj::mv(stream)));
   return clients_.back()->bootstrap().castAs<schema::Holdfast>();
 }

@@ -74,8 +74,10 @@ class Cluster {
  public:
   enum class Calls { kBetweenMembers, kAsClients };
 
+  /// A test that runs for seconds needs a longer `election_timeout`, or a stall of the process causes an
+  /// election.
   explicit Cluster(std::size_t members = 1, Calls calls = Calls::kBetweenMembers,
-                   const rpc::RequestLimits& limits = {});
+                   const rpc::RequestLimits& limits = {}, milliseconds election_timeout = milliseconds(1000));
   ~Cluster() noexcept(false);
 
   /// A new connection to the member. It lives as long as the cluster.

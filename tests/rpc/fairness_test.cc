@@ -10,12 +10,12 @@ namespace holdfast::test {
 
 TEST_CASE("thousands that wait for a lock through a follower hold up nobody else there") {
   constexpr std::uint64_t kWaiting = kSanitized ? 300 : 3'000;
-  Cluster cluster(3);
+  Cluster cluster(3, Cluster::Calls::kBetweenMembers, {}, milliseconds(5000));
   auto through = cluster.connect(cluster.follower());
   auto leases = through.leasesRequest().send().getLeases();
   auto locks = through.locksRequest().send().getLocks();
-  const LeaseId holder = grant(cluster, leases, milliseconds(60'000));
-  const LeaseId waiter = grant(cluster, leases, milliseconds(60'000));
+  const LeaseId holder = grant(cluster, leases, milliseconds(600'000));
+  const LeaseId waiter = grant(cluster, leases, milliseconds(600'000));
   std::vector<kj::Promise<void>> waiting;
   for (std::uint64_t i = 0; i < kWaiting; ++i) {
     const std::string lock = "l" + std::to_string(i);

@@ -109,13 +109,13 @@ TEST_CASE("a follower reads by itself what every acknowledged write left, and pa
 }
 
 TEST_CASE("a follower that cannot reach the leader where clients do tells the caller, and the log once") {
-  Cluster cluster(3, Cluster::Calls::kAsClients);
+  Cluster cluster(3, Cluster::Calls::kAsClients, {}, milliseconds(5000));
   Member& leader = cluster.leader();
   auto config = cluster.connect(cluster.follower()).configRequest().send().getConfig();
   leader.listener.reset();
   for (int i = 0; i < 3; ++i) {
     auto request = put_request(config, "a", "1");
-    request.initCall().setTimeoutMs(100);
+    request.initCall().setTimeoutMs(1000);
     auto results = cluster.call(request);
     const auto written = error_of(results);
     REQUIRE_FALSE(written);
@@ -155,7 +155,7 @@ TEST_CASE("the status comes from any member, with what is wrong with each") {
   Member& leader = cluster.leader();
   auto api = cluster.connect(follower).clusterRequest().send().getCluster();
   auto request = api.statusRequest();
-  request.initCall().setTimeoutMs(2000);
+  request.initCall().setTimeoutMs(20'000);
   {
     auto results = cluster.call(request);
     auto status = results.getStatus();

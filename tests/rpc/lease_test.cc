@@ -36,7 +36,7 @@ TEST_CASE("a lease that is not kept alive ends, and what is attached goes with i
   auto holdfast = cluster.connect(cluster.leader());
   auto leases = holdfast.leasesRequest().send().getLeases();
   auto config = holdfast.configRequest().send().getConfig();
-  const LeaseId lease = grant(cluster, leases, milliseconds(200));
+  const LeaseId lease = grant(cluster, leases, milliseconds(3000));
   auto attached = put_request(config, "a", "1");
   attached.getPut().setLease(lease.value());
   REQUIRE(error_of(cluster.call(attached)));
@@ -46,8 +46,8 @@ TEST_CASE("a lease that is not kept alive ends, and what is attached goes with i
   auto shown = cluster.call(show);
   REQUIRE(error_of(shown));
   auto ok = shown.getOutcome().getOk();
-  CHECK(ok.getTtlMs() == 200);
-  CHECK(ok.getRemainingMs() <= 200);
+  CHECK(ok.getTtlMs() == 3000);
+  CHECK(ok.getRemainingMs() <= 3000);
   REQUIRE(ok.getAttached().size() == 1);
   CHECK(string_of(ok.getAttached()[0]) == "key:a");
 

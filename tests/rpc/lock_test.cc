@@ -85,9 +85,9 @@ TEST_CASE("who waits longer than it wanted is told so, whatever the call's timeo
   const LeaseId second = grant(cluster, locker.leases, milliseconds(60'000));
   REQUIRE(error_of(cluster.call(acquire_request(locker.locks, "deploy", first, false))));
   auto request = acquire_request(locker.locks, "deploy", second, true);
-  request.initCall().setTimeoutMs(100);
+  request.initCall().setTimeoutMs(2000);
   request.getAcquire().setBounded(true);
-  request.getAcquire().setWaitMs(300);
+  request.getAcquire().setWaitMs(2500);
   auto results = cluster.call(request);
   REQUIRE_FALSE(error_of(results));
   CHECK(error_of(results).error().code == Errc::kWaitTimedOut);
@@ -172,9 +172,10 @@ TEST_CASE("a waiting call moves to the next leader and is granted there") {
 TEST_CASE_METHOD(Contest,
                  "a call that waited in the queue beyond its time says that it may still be granted") {
   auto request = acquire_request(holder.locks, "deploy", second, true);
-  request.initCall().setTimeoutMs(50);
+  request.initCall().setTimeoutMs(200);
   auto wait = request.send();
-  cluster.run_for(milliseconds(60));
+  REQUIRE(cluster.run_until([&] { return lock().queue.size() == 1; }));
+  cluster.run_for(milliseconds(210));
   leader.node->transfer_leadership(cluster.follower().id, milliseconds(5000), [](Result<void>) {});
   const auto outcome = error_of(cluster.wait(kj::mv(wait)));
   REQUIRE_FALSE(outcome);

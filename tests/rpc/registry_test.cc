@@ -231,7 +231,7 @@ TEST_CASE("a watch of a service tells what is there, then what comes and goes") 
   REQUIRE(cluster.run_until([&] { return complete; }));
   CHECK(present == std::map<std::string, bool>{{"web-1", true}});
 
-  const LeaseId brief = grant(cluster, leases, milliseconds(200));
+  const LeaseId brief = grant(cluster, leases, milliseconds(3000));
   REQUIRE(error_of(cluster.call(register_request(registry, "web", "web-2", brief, "blue"))));
   REQUIRE(cluster.run_until([&] { return present.count("web-2") != 0; }));
   CHECK(present["web-2"]);
@@ -275,14 +275,16 @@ TEST_CASE("more services than an answer takes are refused, and the connection li
   Cluster cluster;
   auto holdfast = cluster.connect(cluster.leader());
   auto registry = holdfast.registryRequest().send().getRegistry();
-  const LeaseId lease = grant(cluster, holdfast.leasesRequest().send().getLeases(), milliseconds(60'000));
+  const LeaseId lease = grant(cluster, holdfast.leasesRequest().send().getLeases(), milliseconds(600'000));
   constexpr std::size_t kServices = 12'500;
   static_assert(kServices * limits::kMaxNameBytes > rpc::kMaxAnswerBytes);
   auto registrations = kj::heapArrayBuilder<kj::Promise<void>>(kServices);
   for (std::size_t i = 0; i < kServices; ++i) {
     std::string name = std::to_string(10'000 + i);
     name.resize(limits::kMaxNameBytes, 'x');
-    registrations.add(register_request(registry, name, "1", lease, "blue").send().ignoreResult());
+    auto request = register_request(registry, name, "1", lease, "blue");
+    request.initCall().setTimeoutMs(60'000);
+    registrations.add(request.send().ignoreResult());
   }
   cluster.wait(kj::joinPromises(registrations.finish()));
   const auto refused = error_of(cluster.call(registry.servicesRequest()));

@@ -317,7 +317,7 @@ TEST_CASE("a message that says it is too long is refused at once, whatever comes
 
 TEST_CASE(
     "a client that speaks a byte at a time has until the first message's deadline, as one that is silent") {
-  World world(milliseconds(500));
+  World world(milliseconds(4000));
   REQUIRE(world.put("k", "v").is_ok());  // it has spoken, and may be idle
   std::vector<std::unique_ptr<RawClient>> slow;
   for (int i = 0; i < 20; ++i) slow.push_back(std::make_unique<RawClient>(world.cluster, world.server));

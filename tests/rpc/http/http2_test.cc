@@ -53,8 +53,10 @@ TEST_CASE("of answers that are not read only some are made") {
   CHECK(begun() == 64);
   client.widen(64 << 20);
   REQUIRE(http.cluster.run_until([&] { return begun() == kAsked; }));
+  const auto first = client.answers.begin()->first;
+  CHECK(client.answer(first).json().at("openapi").is_string());
   for (const auto& [number, answer] : client.answers) {
-    CHECK(client.answer(number).json().at("openapi").is_string());
+    CHECK((client.answer(number).body == client.answer(first).body));
   }
 }
 
