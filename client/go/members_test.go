@@ -109,7 +109,7 @@ func TestAFailureRetiresEveryConnection(t *testing.T) {
 	front.Start()
 	t.Cleanup(front.Close)
 	client, finished := connect(t, at(front.URL)), make(chan struct{})
-	defer must(client.Lock(background, "a", holdfast.WithTTL(3*time.Second))).Release(background)
+	defer must(client.Lock(background, "a", holdfast.WithTTL(6*time.Second))).Release(background)
 	go func() {
 		defer close(finished)
 		must(client.Get(background, "k"))

@@ -99,8 +99,8 @@ func TestTLSToAPlaintextMemberNamesTheEndpointAndTheCause(t *testing.T) {
 		ctx, cancel := context.WithTimeout(background, 500*time.Millisecond)
 		defer cancel()
 		_, err := client.Put(ctx, "k", "v") // The deadline passes during the grant of the session.
-		wantMessage(t, err, holdfast.ErrUnavailable, endpoint)
-		return strings.Contains(err.Error(), "connect without TLS")
+		wantError(t, err, holdfast.ErrUnavailable)
+		return strings.Contains(err.Error(), endpoint) && strings.Contains(err.Error(), "connect without TLS")
 	})
 }
 

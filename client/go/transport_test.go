@@ -49,7 +49,7 @@ func TestShortRequestsAreLimitedButRenewalsAndStreamsAreNot(t *testing.T) {
 		}
 		member.ServeHTTP(w, r)
 	}).URL))
-	defer must(client.Lock(background, "a", holdfast.WithTTL(6*time.Second))).Release(background)
+	defer must(client.Lock(background, "a", holdfast.WithTTL(12*time.Second))).Release(background)
 	results := make(chan error, calls)
 	func() {
 		defer close(resume)

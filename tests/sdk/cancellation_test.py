@@ -34,7 +34,7 @@ class Cancellation(Scenario):
         self.assertEqual(self.cluster.lock_state(self.name)["delayMs"], 0, "the cancellation started the lock delay")
 
     def assert_still_renewed(self, client, lock):
-        throughout(SHORT_TTL_MS * 1.2 / 1000, lambda: self.cluster.tokens(self.name) == [client.token(lock)], "the lock is held")
+        throughout(SHORT_TTL_MS / 1000 + 0.6, lambda: self.cluster.tokens(self.name) == [client.token(lock)], "the lock is held")
 
     def assert_released(self):
         state = self.cluster.lock_state(self.name)

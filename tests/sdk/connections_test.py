@@ -4,7 +4,7 @@ import socketserver
 import threading
 
 from fault_proxy import FaultProxy
-from scenario import SHORT_TTL_MS, Scenario, throughout, until
+from scenario import Scenario, throughout, until
 from with_users import password_of
 
 
@@ -171,13 +171,13 @@ class Logins(Connecting):
 
     def test_a_rotated_password_interrupts_neither_writes_nor_locks_nor_watches(self):
         client = self.connect(user=self.user, password_file=str(self.password_file))
-        watch, lock = self.watch(client), self.hold(client, ttl_ms=2 * SHORT_TTL_MS)
+        watch, lock = self.watch(client), self.hold(client, ttl_ms=9000)
         self.expect_revision(client, watch, client.put(self.key, "before"), {self.key: "before"})
         rotated = self.cluster.file("rotated", "\ufeff" + password_of("rotated") + "\r\n")
         self.cluster.ok("user", "passwd", self.user, "--password-file", rotated)
         rotated.replace(self.password_file)
         self.proxy.disconnect()  # An open connection could continue with the revoked login.
-        throughout(2 * SHORT_TTL_MS / 1000, lambda: client.is_safe(lock), "the lock is safe")
+        throughout(9, lambda: client.is_safe(lock), "the lock is safe")
         self.expect_revision(client, watch, client.put(self.key, "after"), {self.key: "after"})
         self.assertEqual(self.cluster.entry(self.key)["changedBy"], self.user)
         client.release(lock)

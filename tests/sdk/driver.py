@@ -3,11 +3,19 @@ import collections
 import contextlib
 import itertools
 import json
+import os
+import signal
 import subprocess
 import threading
 
-from cluster import Running
+from cluster import Running, eventually
 from members import LIMIT
+
+
+def pause_process(pid: int) -> None:
+    """Returns once all threads of the child have stopped. On a loaded machine, some threads keep running long after kill()."""
+    os.kill(pid, signal.SIGSTOP)
+    eventually(lambda: os.waitid(os.P_PID, pid, os.WSTOPPED | os.WNOHANG), "the process stops", LIMIT)
 
 
 class AdapterFailure(Exception):
@@ -61,8 +69,11 @@ class Driver:
     def logged(self, phrase):
         return [line for line in self.log().splitlines() if phrase in line]
 
-    def signal(self, number):
-        self.running.send(number)
+    def pause(self) -> None:
+        pause_process(self.running.pid)
+
+    def resume(self) -> None:
+        self.running.send(signal.SIGCONT)
 
     def stop(self):
         """Checks the exit status, which is how sanitizers and race detectors report their findings."""

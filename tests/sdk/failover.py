@@ -4,7 +4,7 @@ from collections.abc import Callable
 from driver import Driver
 from scenario import throughout, until
 
-TTL_MS = 9000
+TTL_MS = 12_000  # Leaves time for a failed renewal, an election and a stall of 3 s.
 
 
 class Failover:

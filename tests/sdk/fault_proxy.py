@@ -33,7 +33,7 @@ class FaultProxy:
         self.changed = threading.Condition()  # Guards the fields below.
         self.connections = set()
         self.listener = None
-        self.response_marker, self.has_seen_marker = None, False
+        self.response_marker, self.has_seen_marker, self.has_sent_marker = None, False, False
         self.heal()
 
     def heal(self):
@@ -69,9 +69,9 @@ class FaultProxy:
             self.bytes_until_cut = size
 
     def look_for(self, marker):
-        """Sets `has_seen_marker` when a response contains `marker`."""
+        """Sets `has_seen_marker` before a response that contains `marker` is forwarded, and `has_sent_marker` afterward."""
         with self.changed:
-            self.response_marker, self.has_seen_marker = marker.encode(), False
+            self.response_marker, self.has_seen_marker, self.has_sent_marker = marker.encode(), False, False
 
     def greetings(self):
         """Returns the first bytes of all open connections."""
@@ -136,6 +136,8 @@ class FaultProxy:
                 if not data or connection.is_closed:
                     break
                 destination.sendall(data)
+                if destination is connection.client and self.response_marker and self.response_marker in recent:
+                    self.has_sent_marker = True
         with self.changed:
             connection.close()
             self.changed.notify_all()

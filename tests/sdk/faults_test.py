@@ -63,8 +63,8 @@ class ListFailover(Failover, Scenario):
         self.proxy.look_for(self.cluster.proxies["n3"].address)
         client = self.connect(endpoints=[self.proxy.address])
         client.call("get", key=self.key)
-        until(lambda: self.proxy.has_seen_marker, "the client receives the list of members")
-        client.call("get", key=self.key)  # Gives the proxy time to deliver that list.
+        until(lambda: self.proxy.has_sent_marker, "the client receives the list of members")
+        client.call("get", key=self.key)  # Gives the client time to read that list.
         self.proxy.refuse()
         client.put(self.key, "through another member")
         for confined in (by_option, by_variable):

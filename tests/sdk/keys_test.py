@@ -67,7 +67,7 @@ class Keys(Scenario):
 class Outcomes(Scenario):
     def put_without_response(self, client):
         """Returns the request and the revision of a put that was applied, and then overwritten by another client."""
-        self.proxy.withhold_response(self.key)
+        self.proxy.stall_after(self.key)  # Also holds back a retry on another connection.
         request = client.send("put", **put_step(self.key, "first"))
         revision = until(lambda: self.cluster.entry(self.key), "the put is applied")["modRevision"]
         self.cluster.write({self.key: "newer"})
@@ -81,6 +81,7 @@ class Outcomes(Scenario):
         client = self.connect()
         request, revision = self.put_without_response(client)
         self.proxy.disconnect()
+        self.proxy.heal()
         result = client.result(request)
         self.assert_applied_once()
         self.assertEqual(result["revision"], revision)
@@ -95,7 +96,8 @@ class Outcomes(Scenario):
         self.assertTrue(client.result(request)["succeeded"])
 
     def test_a_write_stays_unknown_when_its_retries_are_refused(self):
-        client = self.connect(timeout_ms=3000)
+        client = self.connect(timeout_ms=5000)
+        until(lambda: "ok" in client.response(client.send("put", key=self.name, value="")), "the client opens its session")
         request, _ = self.put_without_response(client)
         self.proxy.refuse()
         client.error(request, "unknown")
@@ -107,6 +109,7 @@ class Outcomes(Scenario):
         for lease in self.cluster.leases():
             self.cluster.revoke(lease)
         self.proxy.disconnect()
+        self.proxy.heal()
         client.error(request, "unknown")
         self.assert_applied_once()
 

@@ -1,5 +1,4 @@
 """Locks in every mode, elections, and the loss of a lock."""
-import signal
 import time
 
 from scenario import LONG_TTL_MS, SHORT_TTL_MS, Scenario, throughout, until
@@ -129,11 +128,11 @@ class Safety(Scenario):
     def test_a_client_that_was_paused_past_its_ttl_knows_that_the_lock_is_lost(self):
         client = self.connect()
         lock = self.hold(client, ttl_ms=SHORT_TTL_MS)
-        client.signal(signal.SIGSTOP)
+        client.pause()
         self.await_expiry()
         self.proxy.stall()
         checks = [client.send("is_safe", handle=lock) for _ in range(5)]
-        client.signal(signal.SIGCONT)
+        client.resume()
         self.assertFalse(any(client.result(check)["safe"] for check in checks), "an expired lock is reported as safe")
         client.event(lock, "interrupted")
         self.proxy.heal()
@@ -162,19 +161,19 @@ class Safety(Scenario):
         client = self.connect()
         token = self.cluster.acquire(self.name)
         lock = self.enqueue(client, ttl_ms=SHORT_TTL_MS)
-        client.signal(signal.SIGSTOP)
+        client.pause()
         self.cluster.call("locks/release", lock=self.name, token=token)
         self.await_expiry()
-        client.signal(signal.SIGCONT)
+        client.resume()
         self.assertEqual([client.token(lock)], self.cluster.tokens(self.name), "the client uses an expired grant")
 
     def test_a_blocked_callback_does_not_stop_renewals(self):
         client = self.connect()
         lock = self.hold(client, ttl_ms=SHORT_TTL_MS)
-        follower = client.send("follow", prefix=self.prefix, block_ms=SHORT_TTL_MS * 3 // 2)
+        follower = client.send("follow", prefix=self.prefix, block_ms=SHORT_TTL_MS + 1500)
         until(lambda: client.events(follower) or not client.is_pending(follower), "the client follows the prefix")
         self.cluster.write({self.key: "runs the callback"})
-        throughout(SHORT_TTL_MS * 1.5 / 1000, lambda: self.cluster.tokens(self.name) == [client.token(lock)], "the lock is held")
+        throughout(SHORT_TTL_MS / 1000 + 1.5, lambda: self.cluster.tokens(self.name) == [client.token(lock)], "the lock is held")
         client.event(follower, "changed")
         self.assertTrue(client.is_safe(lock))
 

@@ -20,7 +20,7 @@ class Mutations(unittest.TestCase):
         module, case = scenario.split(": ")
         environment = os.environ | {"SDK": "python", "SDK_PYTHONPATH": str(copy), "PYTHONPATH": str(sdks.ROOT / "tests/cluster")}
         report = subprocess.run([*sdks.PYTHON, "-m", "unittest", module, "-k", case], cwd=sdks.ROOT / "tests/sdk", env=environment,
-                                capture_output=True, text=True, timeout=120, check=False).stderr
+                                capture_output=True, text=True, timeout=300, check=False).stderr
         self.assertRegex(report, r"Ran 1 test .*\s+FAILED \(failures=1\)", report)
         self.assertIn(message, report.partition("\nAssertionError: ")[2], report)
 

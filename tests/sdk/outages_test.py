@@ -76,7 +76,7 @@ class Outages(Scenario):
             client.error(lock, "rejected", "lock_held")
 
     def test_an_outage_is_logged_once_and_the_latest_health_is_sent_afterward(self) -> None:
-        client = self.connect(timeout_ms=4000)
+        client = self.connect(timeout_ms=6000)
         follower = client.open("follow", prefix=self.prefix)
         registration = client.open("register", service=self.name, instance="one", address="127.0.0.1", port=8081, ttl_ms=LONG_TTL_MS)
         lock = self.hold(client, ttl_ms=SHORT_TTL_MS)

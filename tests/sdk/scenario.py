@@ -11,7 +11,7 @@ from members import LIMIT, Members
 from routes import AddressList
 
 LONG_TTL_MS = 120_000  # Does not expire during a scenario, so expiry cannot hide a leak.
-SHORT_TTL_MS = 3000
+SHORT_TTL_MS = 6000  # A renewal is due after 2 s and safety ends after 5.4 s, so the lease survives a stall of 3 s.
 NUMBERS = itertools.count(1)
 
 

@@ -1,6 +1,5 @@
 """Registrations and the resolver."""
 import collections
-import signal
 import time
 
 from scenario import LONG_TTL_MS, SHORT_TTL_MS, Scenario, throughout, until
@@ -45,11 +44,11 @@ class Registration(Scenario):
     def test_a_deregistration_during_a_pause_outlasts_the_lost_lease(self):
         client = self.connect()
         self.register(client, ttl_ms=SHORT_TTL_MS)
-        client.signal(signal.SIGSTOP)
+        client.pause()
         lease = self.instance()["lease"]
         self.cluster.call("registry/deregister", service=self.name, id="one")
         self.cluster.revoke(lease)
-        client.signal(signal.SIGCONT)
+        client.resume()
         throughout(SHORT_TTL_MS / 1000, lambda: not self.instance(), "the instance stays deregistered")
 
 

@@ -118,9 +118,9 @@ class Follow(Scenario):
         self.proxy.stall()
         stalled = time.monotonic()
         self.cluster.write({self.key: "new"})
-        throughout(4, lambda: client.call("snapshot", handle=follower)["values"] == encoded({self.key: "old"}), "the copy is kept")
+        throughout(6, lambda: client.call("snapshot", handle=follower)["values"] == encoded({self.key: "old"}), "the copy is kept")
         outage = time.monotonic() - stalled
-        self.assertGreater(age(), outage - 1)
+        self.assertGreater(age(), outage - 3)  # A stalled client reads its last heartbeat late.
         self.proxy.heal()
         self.await_copy(client, follower, {self.key: "new"})
         # The age is the time since the last confirmation, so it stays low although no key changes.

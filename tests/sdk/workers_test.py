@@ -1,6 +1,4 @@
 """Workers that share one instance. Each shared registration is a worker, also within one process."""
-import signal
-
 from driver import Driver
 from scenario import LONG_TTL_MS, SHORT_TTL_MS, Scenario, throughout, until
 
@@ -45,11 +43,11 @@ class Workers(Scenario):
         paused, client = self.connect(), self.connect()
         returning, staying = self.join(paused, ttl_ms=SHORT_TTL_MS), self.join(client)
         self.assertEqual(self.report(paused, returning, "warning"), "warning")
-        paused.signal(signal.SIGSTOP)
-        self.addCleanup(paused.signal, signal.SIGCONT)
+        paused.pause()
+        self.addCleanup(paused.resume)
         until(lambda: self.listed("health") != "warning", "the worker expires")
         self.assertEqual(self.listed("health"), "passing")
-        paused.signal(signal.SIGCONT)
+        paused.resume()
         until(lambda: self.listed("health") == "warning", "the worker returns")
         paused.release(returning)
         self.assertEqual(self.listed("health"), "passing")
@@ -72,7 +70,7 @@ class Workers(Scenario):
                 replaced = [self.join(client, ttl_ms=SHORT_TTL_MS) for _ in range(2)]
                 self.report(client, replaced[0], "warning")
                 self.join(client, **{field: value})
-                throughout(2.5, lambda: (self.listed(field), self.listed("health")) == (value, "passing"), "the successor stays")
+                throughout(4.5, lambda: (self.listed(field), self.listed("health")) == (value, "passing"), "the successor stays")
                 self.await_logged(client, "lost the registration", times=losses)
                 for worker in replaced:  # The C++ library reports the replacement as an error.
                     client.response(client.send("release", handle=worker))

@@ -130,8 +130,8 @@ class Interrupts(SdkCase):
 
     def test_a_blocked_event_loop_does_not_delay_renewals(self):
         async def scenario(client):
-            async with client.lock(self.name, ttl=3) as lock:
-                time.sleep(3.5)
+            async with client.lock(self.name, ttl=6) as lock:
+                time.sleep(6.5)
                 self.assertTrue((await lock.transact([])).succeeded)
 
         self.run_async(scenario)

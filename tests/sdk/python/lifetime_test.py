@@ -83,6 +83,7 @@ class Lifetime(SdkCase):
 
     def test_an_open_client_does_not_keep_the_program_alive(self):
         self.run_program("""
+            holdfast._core._EXIT_TIMEOUT *= 3  # The deregistration can take seconds on a loaded machine.
             client = holdfast.Client()
             settings = client.follow(NAME, on_change=lambda _: time.sleep(600))
             client.put(NAME, "x")

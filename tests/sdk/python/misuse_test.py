@@ -159,8 +159,8 @@ class Process(SdkCase):
             import resource
             resource.setrlimit(resource.RLIMIT_NOFILE, (24, 24))
             endpoint = os.environ["HOLDFAST_ENDPOINTS"].replace("127.0.0.1", "localhost")
-            client, watches = holdfast.Client(endpoint, timeout=3, discover=False), []
-            with client.lock(NAME, ttl=6) as lock:
+            client, watches = holdfast.Client(endpoint, timeout=5, discover=False), []
+            with client.lock(NAME, ttl=9) as lock:
                 try:
                     while True:
                         watches.append(client.watch(NAME))

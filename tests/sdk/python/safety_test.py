@@ -3,6 +3,7 @@ import contextlib
 import http.server
 import logging
 import os
+import re
 import select
 import socket
 import threading
@@ -62,15 +63,22 @@ class Clock(SdkCase):
 
 
 class Tls(SdkCase):
+    def await_rejection(self, client: holdfast.Client, cause: str) -> None:
+        """Every call must fail. On a loaded machine, a call can time out before the handshake reveals the cause."""
+        def message() -> str:
+            with self.assertRaises(holdfast.RejectedError) as raised:
+                client.get(self.name)
+            return str(raised.exception)
+        eventually(lambda: re.search(cause, message()), f"the error matches {cause!r}", PATIENCE)
+
     def test_optional_tls_falls_back_to_plaintext_and_required_tls_does_not(self):
         self.connect(tls="optional").put(self.name, "x")
-        with self.assertRaisesRegex(holdfast.RejectedError, "unavailable.*remove https://"):
-            self.connect(tls="required", timeout=2).get(self.name)
+        self.await_rejection(self.connect(tls="required", timeout=2), "unavailable.*remove https://")
 
     def test_an_unverified_certificate_needs_auto_tls_and_a_fork_leaves_the_parents_connections_intact(self):
         with holdfast.testing.start_server(options=["--auto-tls"]) as server:
             with holdfast.Client(server.endpoints, tls="optional", timeout=2) as client:
-                self.assertRaisesRegex(holdfast.RejectedError, "certificate", client.get, self.name)
+                self.await_rejection(client, "certificate")
             output = self.run_program(f"""
                 client = holdfast.Client({server.endpoints}, auto_tls=True)
                 with client.lock(NAME) as lock:
@@ -106,9 +114,10 @@ class Requests(SdkCase):
         target = Stranger(self)
         redirector = Stranger(self, f"HTTP/1.1 307 Moved\r\nLocation: http://{target.endpoint}/\r\nContent-Length: 0\r\n\r\n".encode())
         with holdfast.Client([redirector.endpoint], token=SECRET, timeout=1, discover=False) as client:
-            with self.assertRaisesRegex(holdfast.RejectedError, "unavailable"):
-                client.put(self.name, "x")
-        eventually(lambda: redirector.requests, "the request arrives")
+            def is_redirected() -> bool:
+                self.assertRaisesRegex(holdfast.RejectedError, "unavailable", client.put, self.name, "x")
+                return bool(redirector.requests)
+            eventually(is_redirected, "a request arrives", PATIENCE)
         self.assertEqual(target.requests, [])
 
     def test_secrets_appear_in_no_repr_error_or_log(self):

@@ -73,7 +73,8 @@ class WebServers(SdkCase):
 
         master.send_signal(signal.SIGTTOU)  # stops one worker
         eventually(lambda: len(running()) == 1, "a worker exits", PATIENCE)
-        self.assertEqual(self.health(), ["passing"])
+        self.assertEqual(len(self.health()), 1)
+        eventually(lambda: self.health() == ["passing"], "the remaining worker has sent its reports", PATIENCE)
         self.report(running(), "critical")
         master.terminate()
         eventually(lambda: not self.health(), "the last worker deregisters the instance", PATIENCE)

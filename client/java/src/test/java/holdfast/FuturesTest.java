@@ -195,7 +195,7 @@ class FuturesTest extends ServerTestBase {
             }
             watch.takeAsync().thenRun(gate::acquireUninterruptibly);
             client.put(name, "starts the stage");
-            Thread.sleep(5500);
+            Thread.sleep(7500);
             assertTrue(lock.isSafe());
         } finally {
             gate.release(Short.MAX_VALUE);

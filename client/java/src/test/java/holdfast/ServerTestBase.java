@@ -28,7 +28,7 @@ abstract class ServerTestBase {
     static final Duration LIMIT = Duration.ofSeconds(60);
     /** Does not expire during a test, so expiry cannot hide a leak. */
     static final LockOptions LONG_TTL = LockOptions.defaults().ttl(Duration.ofMinutes(10));
-    static final LockOptions SHORT_TTL = LockOptions.defaults().ttl(Duration.ofSeconds(5));
+    static final LockOptions SHORT_TTL = LockOptions.defaults().ttl(Duration.ofSeconds(7));
     private static final AtomicInteger NUMBERS = new AtomicInteger();
 
     static TestServer server;
