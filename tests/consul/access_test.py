@@ -3,7 +3,7 @@ import json
 import subprocess
 import unittest
 
-from cluster import PATIENCE
+from cluster import PATIENCE, STABLE_LEADER
 from consul_api import ClusterTest, ConsulCluster, decoded, in_background
 from http2_client import Http2
 
@@ -56,7 +56,7 @@ class Routes(ClusterTest):
 
 class Tls(unittest.TestCase):
     def test_http1_and_http2_work_over_tls(self):
-        with ConsulCluster(tls=True) as cluster:
+        with ConsulCluster(tls=True, options=STABLE_LEADER) as cluster:
             follower = cluster.follower()
             api = cluster.api(follower, source="127.0.0.2")
             api.register("web", Port=443)
@@ -75,7 +75,7 @@ class WithTokens(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(ConsulCluster(options=("--log-level", "debug", *cls.options)))
+        cls.cluster = cls.enterClassContext(ConsulCluster(options=("--log-level", "debug", *STABLE_LEADER, *cls.options)))
         cls.anonymous = cls.cluster.api(cls.cluster.follower(), source="127.0.0.2")
         for key in ("shop/a", "bank/a"):
             cls.anonymous.write(f"kv/{key}", "1")

@@ -55,8 +55,8 @@ class Faults(unittest.TestCase):
             stale_query = in_background(api.get, "kv/color?stale", index=index)
             time.sleep(0.5)
 
-            cluster.partition(isolated)
             start = time.monotonic()
+            cluster.partition(isolated)
             self.assertEqual(query.result(5 + PATIENCE).status, 500)
             self.assertGreater(time.monotonic() - start, 4)
             stale = api.get("kv/color?stale")

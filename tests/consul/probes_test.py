@@ -143,7 +143,7 @@ class Results(Probes):
         expect(self.client, "passing", HTTP=self.instance.url)
         with Instance() as clock:
             register(self.client, HTTP=clock.url)
-            clock.await_requests(1)
+            clock.await_requests(3)  # A run that was in progress ends in this time.
             count = self.instance.connections
             clock.await_requests(3)
         self.assertEqual(self.instance.connections, count)
@@ -258,7 +258,7 @@ class Addresses(Probes):
         self.assertEqual(self.instance.requests[0].headers["Host"], f"localhost:{self.instance.port}")
 
     def test_the_ports_of_members_are_not_called(self):
-        with ConsulCluster(3, options=("--check-networks", "127.0.0.0/8")) as cluster:
+        with ConsulCluster(3, options=("--check-networks", "127.0.0.0/8", *STABLE_LEADER)) as cluster:
             for port in (*cluster.client_ports.values(), *cluster.peer_ports.values()):
                 expect(cluster.api(), "critical", "belongs to a member", TCP=f"localhost:{port}")
             with Instance("127.0.0.1") as local:
@@ -375,7 +375,7 @@ class Members(unittest.TestCase):
             self.cluster.kill(follower)
             killed, count = time.monotonic(), instance.connections
             eventually(lambda: leader.read("health/checks/web")[0]["Status"] == "critical", "the check is critical", 45)
-            self.assertGreater(time.monotonic() - killed, 28)
+            self.assertGreater(time.monotonic() - killed, 24)  # 30 s after the last contact, which a stall makes earlier
             self.assertIn(f"member {follower} has been unreachable", leader.read("health/checks/web")[0]["Output"])
             self.assertLessEqual(instance.connections, count + 1)
             self.cluster.start(follower)

@@ -24,7 +24,7 @@ def conda_program(name):
             if not shutil.which("micromamba"):
                 raise unittest.SkipTest(f"install micromamba to test with {name} from conda-forge")
             subprocess.run(["micromamba", "create", "-y", "-q", "-p", prefix, "--override-channels", "-c", "conda-forge", name],
-                           timeout=200, check=True)
+                           timeout=500, check=True)
     return str(prefix / "bin" / name)
 
 

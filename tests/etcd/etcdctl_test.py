@@ -7,7 +7,7 @@ import unittest
 
 from cluster import BIN
 from etcdctl import Etcdctl
-from servers import AGAINST, three_members
+from servers import AGAINST, clusters, scratch, three_members
 from side_by_side import SideBySide
 
 
@@ -92,7 +92,7 @@ class Commands(SideBySide):
         for side in self.sides:
             side.revoke_leases()
         self.same("lease list", "lease grant 600", "lease grant 6000", "get a", "lease list", "lease list -w json", member=1)
-        self.same("lease grant 0", "lease grant", "lease grant 9000000001", "lease grant 60 -w json",
+        self.same("lease grant 300", "lease grant", "lease grant 9000000001", "lease grant 60 -w json",
                   "put a 1 --lease=LEASE1", "put c 1 --lease=LEASE2", "put a 1 --lease=1234", "get a -w json", "get a -w fields",
                   "put a 2 --ignore-lease", "lease timetolive LEASE2", "lease timetolive LEASE1 --keys -w json", "lease timetolive 1234",
                   "lease timetolive 1234 -w json", "lease keep-alive --once LEASE1", "lease keep-alive --once LEASE1 -w json",
@@ -161,6 +161,14 @@ class Commands(SideBySide):
         self.same("user list", "role list", "user list -w json", "role list -w json", "user get joe", "role get reader", "user delete joe", "role delete reader",
                   "user grant-role joe reader", "user revoke-role joe reader", "role grant-permission reader read a", "role revoke-permission reader a",
                   "auth enable", "auth disable", "--user=joe:secret get a")
+
+
+class DefaultTiming(SideBySide):
+    def test_the_minimum_ttl(self) -> None:
+        """etcd derives its minimum TTL from the election timeout, which the other tests change."""
+        kinds = (clusters.Etcd, clusters.Etcd if AGAINST == "etcd" else clusters.Holdfast)
+        self.sides = [Etcdctl(self.enterContext(kind(BIN, scratch(), 1))) for kind in kinds]
+        self.same("lease grant 0")
 
 
 if __name__ == "__main__":

@@ -123,7 +123,7 @@ class Kubernetes(unittest.TestCase):
         """A lease has a thousand events. Nobody keeps it alive in Kubernetes, where it lasts an hour; here it is, until all are written."""
         server, prefix = self.servers[0], b"/registry/events/"
         cache = self.watches[2].follow(prefix)
-        lease = server.grant(leases.LeaseGrantRequest(TTL=5))
+        lease = server.grant(leases.LeaseGrantRequest(TTL=8))
         written, renewed = threading.Event(), []
 
         def renewals():

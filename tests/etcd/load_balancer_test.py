@@ -46,7 +46,8 @@ class LoadBalancer(unittest.TestCase):
     def are_up(self):
         """The members that HAProxy takes for well."""
         with socket.socket(socket.AF_UNIX) as admin:
-            admin.connect(str(self.admin))
+            if admin.connect_ex(str(self.admin)):  # HAProxy creates the socket before it listens.
+                return set()
             admin.sendall(b"show stat\n")
             lines = admin.makefile().read().splitlines()
         columns = lines[0].removeprefix("# ").split(",")

@@ -8,7 +8,7 @@ import signal
 import time
 import unittest
 
-from cluster import PATIENCE, Cluster, eventually
+from cluster import PATIENCE, STABLE_LEADER, Cluster, eventually
 
 ROUNDS = 30
 APP = {"key": "app/", "range_end": "app0"}
@@ -51,7 +51,7 @@ class Connection(http.client.HTTPConnection):
 class OwnWrites(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(3))
+        cls.cluster = cls.enterClassContext(Cluster(3, options=STABLE_LEADER))
 
     def setUp(self):
         leader = self.cluster.leader()
@@ -105,7 +105,7 @@ class OwnWrites(unittest.TestCase):
 
 class Partition(unittest.TestCase):
     def test_a_member_that_cannot_apply_the_write_serves_reads_after_a_second(self):
-        cluster = self.enterContext(Cluster(3))
+        cluster = self.enterContext(Cluster(3, options=STABLE_LEADER))
         leader = cluster.leader()
         follower = next(name for name in cluster.names if name != leader)
         link = Connection(self, cluster, follower)

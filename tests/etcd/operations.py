@@ -105,7 +105,7 @@ class Generator:
         return operation | {"key": self.random.choice(KEYS), "if_revision": revision}
 
     def grant(self) -> Operation:
-        seconds = self.random.choice([60, 3600, LARGEST_TTL_SECONDS, LARGEST_TTL_SECONDS + 1]) if self.chance(0.2) else 600
+        seconds = self.random.choice([1800, 3600, LARGEST_TTL_SECONDS, LARGEST_TTL_SECONDS + 1]) if self.chance(0.2) else 600
         return {"op": "grant", "lease": self.random.choice(LEASES), "ttl_seconds": seconds}
 
     def lease(self) -> Operation:

@@ -157,9 +157,9 @@ class Client(unittest.TestCase):
     def test_the_end_of_a_lease(self):
         events, cancel = self.second.watch("/leased")
         start = time.monotonic()
-        self.etcd.put("/leased", "x", lease=self.etcd.lease(ttl=2))
+        self.etcd.put("/leased", "x", lease=self.etcd.lease(ttl=5))
         self.assertEqual([type(event) for event in itertools.islice(events, 2)], [etcd3.events.PutEvent, etcd3.events.DeleteEvent])
-        self.assertGreaterEqual(time.monotonic() - start, 2)
+        self.assertGreaterEqual(time.monotonic() - start, 5)
         cancel()
 
     def test_locks(self):

@@ -3,7 +3,7 @@ for etcd's lock takes over. What changes while the member is away is not missed 
 import signal
 import unittest
 
-from cluster import Cluster, Running, eventually
+from cluster import STABLE_LEADER, Cluster, Running, eventually
 from etcdctl import ENVIRONMENT, PATIENTLY
 
 
@@ -14,7 +14,7 @@ class QuietWatches(unittest.TestCase):
         return running
 
     def test_a_restart_after_the_end_of_the_history_ends_no_watch_and_no_wait_for_a_lock(self):
-        with Cluster(3) as cluster:
+        with Cluster(3, options=STABLE_LEADER) as cluster:
             at_first = cluster.endpoint("n1")
             watches = [cluster.spawn("watch", "app/color", endpoints=at_first), cluster.spawn("watch", "app/", "--prefix", endpoints=at_first),
                        self.etcdctl(cluster, "n1", "watch", "app/color")]

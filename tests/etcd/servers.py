@@ -24,14 +24,16 @@ ROOM_BYTES = 2**30
 AGAINST = os.environ.get("AGAINST", "holdfast")
 
 
-def alone(cluster: clusters.Cluster, heartbeat: str, election: str) -> list[str]:
-    """Options with which a single member leads as soon as it has started; several on a busy machine would lose their leaders."""
-    return ["--heartbeat-interval", heartbeat, "--election-timeout", election] if cluster.nodes == 1 else []
+def timing(cluster: clusters.Cluster, heartbeat: str, short_election: str, long_election: str) -> list[str]:
+    """Options with which a single member leads as soon as it has started, and several members keep their leader during a stall."""
+    if cluster.nodes == 1:
+        return ["--heartbeat-interval", heartbeat, "--election-timeout", short_election]
+    return ["--election-timeout", long_election]
 
 
 class Etcd(clusters.Etcd):
     def command(self, node: int) -> list[str]:
-        return [*super().command(node), *alone(self, "10", "100"), "--bcrypt-cost", "4"]
+        return [*super().command(node), *timing(self, "10", "100", "3000"), "--bcrypt-cost", "4"]
 
     def stop(self) -> None:
         """At once: the last one of several would wait 7 s for others to lead."""
@@ -47,7 +49,7 @@ class Holdfast(clusters.Holdfast):
         return "".join(f"{log.name} ends with:\n{log.read_text(errors='replace')[-2000:]}" for log in logs)
 
     def command(self, node: int) -> list[str]:
-        return [*super().command(node), *alone(self, "50ms", "300ms")]
+        return [*super().command(node), *timing(self, "50ms", "300ms", "3s")]
 
 
 def scratch() -> pathlib.Path:
