@@ -10,8 +10,10 @@ import {
 
 const cluster = await startCluster({ size: 3 });
 const [member, ...others] = cluster.members;
+// A single member has no elections, which would fail requests while the browser loads the machine.
+const single = await startCluster();
 
-const put = (key) => cluster.call("config/put", { put: { key, value: "1" } });
+const put = (key, target = cluster) => target.call("config/put", { put: { key, value: "1" } });
 const listed = (page, key) => page.getByRole("main").getByText(key, { exact: true }).first().waitFor();
 const live = (page) => page.getByRole("banner").getByText("Live", { exact: true }).waitFor();
 
@@ -24,8 +26,8 @@ function setHidden(page, hidden) {
 }
 
 test("a tab has one stream, which is closed while the tab is hidden", async (t) => {
-  await put("first");
-  const page = await openPage(t, member, "#/services");
+  await put("first", single);
+  const page = await openPage(t, single, "#/services");
   const open = new Set();
   let requests = 0;
   page.on("request", (request) => {
@@ -40,7 +42,7 @@ test("a tab has one stream, which is closed while the tab is hidden", async (t) 
   await setHidden(page, true);
   await eventually(() => assert.equal(open.size, 0));
   const requestsWhenHidden = requests;
-  await put("while-hidden");
+  await put("while-hidden", single);
   await page.waitForTimeout(2500); // Longer than the silence that a visible tab would report.
   assert.equal(requests, requestsWhenHidden);
   assert.equal(await page.getByRole("alert").count(), 0);
@@ -51,13 +53,13 @@ test("a tab has one stream, which is closed while the tab is hidden", async (t) 
 });
 
 test("six visible tabs stay live and leave a connection for a seventh", async (t) => {
-  const pages = [await openPage(t, member, "#/keys")];
+  const pages = [await openPage(t, single, "#/keys")];
   while (pages.length < 7) {
     await live(pages.at(-1));
-    pages.push(await openPage(t, member, "#/keys", { context: pages[0].context() }));
+    pages.push(await openPage(t, single, "#/keys", { context: pages[0].context() }));
   }
   for (const key of ["seen-by-all", "seen-again"]) {
-    await put(key);
+    await put(key, single);
     for (const page of pages) await listed(page, key);
   }
   for (const page of pages) await live(page);
@@ -91,7 +93,7 @@ async function timeToReport(page, cause) {
 
 for (const [name, { cause, repair, message }] of Object.entries(faults)) {
   test(`a member that is ${name} is reported within 3 s, and the page recovers`, async (t) => {
-    await put("before");
+    await eventually(() => put("before"));
     const page = await openPage(t, member, "#/keys");
     expectFailedRequests(page, /\/v1\//);
     await listed(page, "before");

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkView, eventually, expectFailedRequests, openPage, startCluster } from "./harness.mjs";
 
-const cluster = await startCluster({ size: 3, options: ["--election-timeout", "1500ms"] });
+const cluster = await startCluster({ size: 3, options: ["--election-timeout", "3s"] });
 
 const verdict = (page, title) => page.getByRole("heading", { name: title }).waitFor();
 const health = (page) => page.getByRole("region", { name: "Health" });
@@ -102,6 +102,7 @@ test("without a quorum, a newly opened page explains how to recover", async (t) 
   restoreAfter(t);
   const [survivor, ...lost] = cluster.members;
   for (const member of lost) await member.kill();
+  await eventually(async () => assert.notEqual((await survivor.call("cluster/self")).member.role, "leader"));
   const page = await openPage(t, survivor);
   await verdict(page, "The cluster has no leader");
   await health(page).getByText("Available voters: 1 of 3. A quorum needs 2.").waitFor();

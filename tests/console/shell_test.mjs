@@ -68,7 +68,7 @@ async function startNginx(upstream, prefix) {
 }
 
 test("every view works behind nginx with TLS, and stays under the path prefix", async (t) => {
-  const proxied = await startCluster({ size: 2, options });
+  const proxied = await startCluster({ size: 2, options: [...options, "--election-timeout", "4s"] });
   await put("color", proxied);
   const base = await startNginx(new URL("/", await consoleUrl(proxied)).href, "/tools/holdfast/");
   const page = await openPage(t, `${base}ui`, "#/keys", { ignoreHTTPSErrors: true });
