@@ -30,10 +30,10 @@ holdfast_process_tests("etcd itself" python_client go_client kubernetes)
 set_tests_properties("etcd itself: python_client" "etcd itself: go_client" "etcd itself: kubernetes" PROPERTIES LABELS etcd ENVIRONMENT_MODIFICATION "AGAINST=set:etcd")
 set_property(TEST "etcd: kubernetes" "etcd itself: kubernetes" "etcd: load_balancer" "etcd: auth_streams" APPEND PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_append:${messages}")
 
-# `today` draws other operations each day, for a cluster of three; a failure prints its number.
+# The seeds are fixed, so that the result of a commit does not depend on the date. compare.py accepts any --seed.
 set(members_1 1)
-set(members_today 3)
-foreach(seed 1 today)
+set(members_2 3)
+foreach(seed 1 2)
   foreach(through library gateway)
     set(name "etcd: Holdfast answers as etcd through the ${through}, seed ${seed}")
     add_test(NAME ${name}
