@@ -160,9 +160,9 @@ class Register(WithChecks):
         add(self.cluster, "removed", "127.0.0.1:1", name="other")
         site = Site(self)
         site.status = 500
-        self.register("removed", site.address, "--check", "http=/", *QUICK, "--remove-after", "300ms", "--ttl", "1500ms")
+        self.register("removed", site.address, "--check", "http=/", *QUICK, "--remove-after", "300ms", "--ttl", "6s")
         eventually(lambda: not shown(self.cluster, "removed"), "it is removed")
-        site.await_requests(8)  # longer than between two keepalives, which must not miss it
+        site.await_requests(25)  # longer than between two keepalives, which must not miss it
         self.assertEqual(shown(self.cluster, "removed"), {})
         site.status = 200
         await_health(self.cluster, "removed", "passing")
@@ -214,7 +214,7 @@ class Daemon(WithChecks):
 
     def test_a_second_one_takes_over_and_the_first_marks_nothing_after_its_lock_was_lost(self) -> None:
         add(self.cluster, "pair", "127.0.0.1:1")
-        first = self.spawn("check", "pair", "--every", "100ms", "--ttl", "2s", "--exec", "echo first")
+        first = self.spawn("check", "pair", "--every", "100ms", "--ttl", "6s", "--exec", "echo first")
         await_health(self.cluster, "pair", "passing", "first")
         second = self.spawn("check", "pair", "--every", "100ms", "--exec", "echo second")
         eventually(lambda: "standing by" in second.errors(), "the second stands by")
@@ -233,8 +233,8 @@ class OwnCluster(unittest.TestCase):
         site = Site(self)
         with Cluster(members=1) as cluster:
             add(cluster, "db", site.address, "--check", "http=/", *QUICK)
-            daemon = cluster.spawn("check", "db", "--ttl", "2s")
-            own = cluster.spawn("register", "web", "--id", "one", "--address", site.address, "--check", "http=/", *QUICK, "--timeout", "1s")
+            daemon = cluster.spawn("check", "db", "--ttl", "8s")
+            own = cluster.spawn("register", "web", "--id", "one", "--address", site.address, "--check", "http=/", *QUICK, "--timeout", "3s")
             for service in ("db", "web"):
                 await_health(cluster, service, "passing")
             cluster.kill("n1")

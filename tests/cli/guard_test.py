@@ -66,27 +66,27 @@ class Guard(SingleNode):
         self.assertRegex(self.log.read_text(), "^a+b{5}$")
 
     def test_a_killed_wrapper_takes_everything_along_before_the_lock_is_free(self):
-        wrapper, family = self.start_family("killed", "--ttl", "3s")
+        wrapper, family = self.start_family("killed", "--ttl", "6s")
         wrapper.send(signal.SIGKILL)
         self.assert_next_never_overlaps("killed")
         self.assertFalse(any(runs(pid) for pid in family))
 
     def test_a_stopped_guard_is_no_different(self):
         # The wrapper's time to kill the command is a fraction of the TTL. With 1 s, a busy machine can miss it.
-        wrapper, _ = self.start_family("stopped", "--ttl", "5s")
+        wrapper, _ = self.start_family("stopped", "--ttl", "8s")
         os.kill(*children(wrapper.pid), signal.SIGSTOP)
         self.assert_next_never_overlaps("stopped")
         self.assertEqual(wrapper.end(), 1)
 
     def test_a_killed_process_group_of_the_wrapper_spares_the_guard(self):
-        wrapper, family = self.start_family("group", "--ttl", "3s")
+        wrapper, family = self.start_family("group", "--ttl", "6s")
         os.killpg(wrapper.pid, signal.SIGKILL)
         self.assert_next_never_overlaps("group")
         self.assertFalse(any(runs(pid) for pid in family))
 
     def test_a_killed_session_of_the_wrapper_spares_the_guard(self):
         """What has left the session too is not ended by that."""
-        wrapper, family = self.start_family("session", "--ttl", "3s")
+        wrapper, family = self.start_family("session", "--ttl", "6s")
         for pid in of_session(wrapper.pid):
             os.kill(pid, signal.SIGKILL)
         self.assert_next_never_overlaps("session")
@@ -100,7 +100,7 @@ class Guard(SingleNode):
         eventually(lambda: self.log.exists() and self.log.read_text() == "cleaned\n", "it has cleaned up")
 
     def test_if_the_guard_is_killed_the_wrapper_ends_everything(self):
-        wrapper, family = self.start_family("unguarded", "--ttl", "3s")
+        wrapper, family = self.start_family("unguarded", "--ttl", "6s")
         guard, = children(wrapper.pid)
         os.kill(guard, signal.SIGKILL)
         self.assertEqual(wrapper.end(), 1)
@@ -109,7 +109,7 @@ class Guard(SingleNode):
         self.assert_next_never_overlaps("unguarded")
 
     def test_a_stopped_guard_is_replaced_when_the_lock_is_lost(self):
-        wrapper, family = self.start_family("frozen", "--ttl", "3s")
+        wrapper, family = self.start_family("frozen", "--ttl", "6s")
         guard, = children(wrapper.pid)
         os.kill(guard, signal.SIGSTOP)
         self.ok("lease", "revoke", self.ok("locks", "frozen")["locks"][0]["holders"][0]["lease"])

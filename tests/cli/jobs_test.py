@@ -26,14 +26,14 @@ class Jobs(Claims):
 
     def check_it_counts_from_the_grant(self, name, ttl):
         first = self.claim("first", "lock", name)
-        second = self.claim("second", "lock", name, "--at-least", "2s", "--ttl", ttl, "--", "true")
+        second = self.claim("second", "lock", name, "--at-least", "4s", "--ttl", ttl, "--", "true")
         eventually(lambda: self.lock(name)["queue"][0]["waiting_ms"] > 600, "it has waited")
         began = time.monotonic()
         first.process.stdin.close()
         self.assertEqual(second.end(), 0)
         second.process.stdout.read()  # nothing keeps the pipe open
         eventually(lambda: self.is_free(name), "the time is over")
-        self.assertGreaterEqual(time.monotonic() - began, 2)
+        self.assertGreaterEqual(time.monotonic() - began, 4)
 
     def check_it_adds_nothing_to_a_longer_command_or_one_that_cannot_start(self, name):
         self.ok("lock", name, "--at-least", "100ms", "--", "sleep", "0.3")
@@ -69,15 +69,15 @@ class MinimumHold(Jobs):
         self.assertFalse(self.is_free("clean"))
 
     def test_the_lease_keeps_its_ttl_so_the_holder_notices_unlock_now(self):
-        job = self.claim("job", "lock", "noticed", "--at-least", "1h", "--ttl", "2s", "--lost-status", "9", "--", "sleep", "60")
-        self.assertEqual(self.ok("lease", "show", job.json()["lease"])["ttl_ms"], 2000)
+        job = self.claim("job", "lock", "noticed", "--at-least", "1h", "--ttl", "8s", "--lost-status", "9", "--", "sleep", "60")
+        self.assertEqual(self.ok("lease", "show", job.json()["lease"])["ttl_ms"], 8000)
         self.assertGreater(self.lock("noticed")["holders"][0]["at_least_ms"], 3_500_000)
         self.ok("unlock", "noticed", "--now")
         self.assertEqual(job.end(), 9)
         self.assertTrue(self.is_free("noticed"))
 
     def test_it_survives_a_killed_holder(self):
-        job = self.claim("killed", "lock", "survives", "--at-least", "1h", "--ttl", "2s", "--", "sh", "-c", "echo started; exec sleep 60")
+        job = self.claim("killed", "lock", "survives", "--at-least", "1h", "--ttl", "5s", "--", "sh", "-c", "echo started; exec sleep 60")
         self.assertEqual((job.json()["lock"], job.line()), ("survives", "started"))
         job.send(signal.SIGKILL)
         eventually(lambda: not self.owners("survives"), "the lease expires")
@@ -101,7 +101,7 @@ class MinimumHoldBelowLevel10(Jobs):
         self.assertEqual(self.ok("lease", "show", self.lock("cron")["holders"][0]["lease"])["ttl_ms"], 60_000)
 
     def test_it_counts_from_the_grant_with_a_shorter_and_a_longer_ttl(self):
-        for ttl in ("1s", "1h"):
+        for ttl in ("3s", "1h"):
             self.check_it_counts_from_the_grant("least", ttl)
 
     def test_it_adds_nothing_to_a_longer_command_or_one_that_cannot_start(self):

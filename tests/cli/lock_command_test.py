@@ -160,12 +160,12 @@ class LockCommand(SingleNode):
         self.assertTrue(self.is_free("interrupted"))
 
     def test_a_lost_lease_ends_the_whole_group_and_exits_1(self):
-        running = self.spawn("lock", "lost", "--ttl", "2s", "--", "sh", "-c", STUBBORN, options=())
+        running = self.spawn("lock", "lost", "--ttl", "8s", "--", "sh", "-c", STUBBORN, options=())
         group = int(running.line())
         lease = self.ok("locks", "lost")["locks"][0]["holders"][0]["lease"]
         self.ok("lease", "revoke", lease)
         self.assertEqual(running.end(), 1)
-        eventually(lambda: group_is_gone(group), "the group is gone", 2)
+        eventually(lambda: group_is_gone(group), "the group is gone")
         self.assertIn("lost", running.errors())
 
     def test_a_command_that_heeds_sigterm_may_clean_up(self):
@@ -180,17 +180,17 @@ class LockCommand(SingleNode):
         return self.ok("locks", name)["locks"][0]["holders"][0]
 
     def test_a_stopped_wrapper_keeps_the_lock_for_as_long_as_its_command_runs(self):
-        running = self.spawn("lock", "paused", "--ttl", "2s", "--", "sh", "-c", "echo on; read line; exit 6", options=(), stdin=subprocess.PIPE)
+        running = self.spawn("lock", "paused", "--ttl", "8s", "--", "sh", "-c", "echo on; read line; exit 6", options=(), stdin=subprocess.PIPE)
         self.assertEqual(running.line(), "on")
         running.send(signal.SIGSTOP)
-        self.assertEqual(self.run_cli("lock", "paused", "--wait", "4500ms").status, 1)
+        self.assertEqual(self.run_cli("lock", "paused", "--wait", "9s").status, 1)
         running.process.stdin.close()
         self.ok("lock", "paused", "--wait", "10s")
         running.send(signal.SIGCONT)
         self.assertEqual(running.end(), 6)
 
     def test_busy_lost_and_failed_can_be_told_apart(self):
-        statuses = ("--busy-status", "75", "--lost-status", "76", "--ttl", "2s")
+        statuses = ("--busy-status", "75", "--lost-status", "76", "--ttl", "8s")
         for command in ((), ("--", "sleep", "1000")):
             running = self.spawn("lock", "apart", *statuses, *command)
             lease = running.json()["lease"]
@@ -217,7 +217,7 @@ class LockCommand(SingleNode):
         self.assertEqual(self.run_under("script", script, "a b").out, b"ran a b\n")
 
     def test_the_timeout_does_not_bound_the_command(self):
-        done = self.cluster.run("lock", "long", "--", "sh", "-c", "sleep 3; exit 4", options=("--timeout", "1s"), text=True)
+        done = self.cluster.run("lock", "long", "--", "sh", "-c", "sleep 5; exit 4", options=("--timeout", "3s"), text=True)
         self.assertEqual(done.status, 4)
 
 
@@ -269,8 +269,8 @@ class SignalCommandOnly(SingleNode):
 class ClusterGone(SingleNode):
     def test_the_group_is_killed_before_the_lease_could_expire(self):
         """The only server stops answering: nobody says that the lock is lost, the clock alone does."""
-        ttl = 6.0
-        running = self.spawn("lock", "silent", "--ttl", "6s", "--", "sh", "-c", STUBBORN, options=("--timeout", "1s"))
+        ttl = 12.0
+        running = self.spawn("lock", "silent", "--ttl", "12s", "--", "sh", "-c", STUBBORN, options=("--timeout", "3s"))
         group = int(running.line())
         self.addCleanup(self.cluster.kill, "n1", signal.SIGCONT)
         self.cluster.kill("n1", signal.SIGSTOP)

@@ -6,6 +6,9 @@ import unittest
 from claims import Claims
 from cluster import BIN, eventually
 
+# A watch of locks repeats its request after 5 s, and would then find a change that it was not notified of.
+BEFORE_NEXT_POLL = 4
+
 
 class Modes(Claims):
     def test_every_mode_can_try_wait_and_give_up(self):
@@ -96,29 +99,29 @@ class Modes(Claims):
         watch = self.spawn("locks", "watched", "--watch")
         self.assertEqual(watch.json(), {"locks": []})
         holder = self.claim("a", "lock", "watched")
-        self.assertEqual(watch.json(2)["locks"][0]["holders"][0]["owner"], "a")
+        self.assertEqual(watch.json(BEFORE_NEXT_POLL)["locks"][0]["holders"][0]["owner"], "a")
         self.finish(holder)
-        self.assertEqual(watch.json(2), {"locks": []})
+        self.assertEqual(watch.json(BEFORE_NEXT_POLL), {"locks": []})
 
 
 class Losses(Claims):
     def test_no_delay_follows_a_release_nor_the_end_of_at_least(self):
         self.ok("lock", "clean", "--lock-delay", "1m", "--", "true")
-        self.ok("lock", "clean", "--try", "--lock-delay", "1m", "--ttl", "2s", "--at-least", "2s", "--", "true")
+        self.ok("lock", "clean", "--try", "--lock-delay", "1m", "--ttl", "4s", "--at-least", "4s", "--", "true")
         self.ok("lock", "clean", "--wait", "10s", "--", "true")
 
     def test_the_delay_follows_a_holder_that_was_killed(self):
-        holder = self.claim("killed", "lock", "delayed", "--ttl", "2s", "--lock-delay", "2s")
+        holder = self.claim("killed", "lock", "delayed", "--ttl", "4s", "--lock-delay", "4s")
         waiter = self.claim("next", "lock", "delayed")
         holder.send(signal.SIGKILL)
         killed = time.monotonic()
         eventually(lambda: "delay_ms" in self.lock("delayed"), "the delay")
         waiter.json()
-        self.assertGreater(time.monotonic() - killed, 2)
+        self.assertGreater(time.monotonic() - killed, 4)
         self.assertEqual(self.ok("locks", "delayed", "--past")["past"][0]["ending"], "lost")
 
     def test_the_delay_follows_a_command_that_was_ended_although_a_member_answers_again_in_time(self):
-        holder = self.claim("cut-off", "lock", "outage", "--ttl", "4s", "--lock-delay", "1m", "--", "sleep", "60")
+        holder = self.claim("cut-off", "lock", "outage", "--ttl", "6s", "--lock-delay", "1m", "--", "sleep", "60")
         holder.json()
         self.cluster.kill("n1", signal.SIGSTOP)
         try:
@@ -129,7 +132,7 @@ class Losses(Claims):
 
     def test_an_unlocked_command_is_ended_and_told_why_before_the_next_one_starts(self):
         script = "trap '' TERM; echo $$; exec sleep 60"
-        holder = self.claim("old", "lock", "stuck", "--ttl", "3s", "--lost-status", "9", "--", "sh", "-c", script)
+        holder = self.claim("old", "lock", "stuck", "--ttl", "8s", "--lost-status", "9", "--", "sh", "-c", script)
         token = holder.json()["token"]
         old_is_gone = f"test ! -e /proc/{int(holder.line())}"
         waiter = self.claim("new", "lock", "stuck", "--", "sh", "-c", old_is_gone)
@@ -137,7 +140,7 @@ class Losses(Claims):
         self.assertEqual((holder.end(), waiter.end()), (9, 0))
         self.assertIn("unlocked by ana: it hangs", holder.errors())
         self.assertEqual(self.run_cli("locks", "stuck", "--holds", token).status, 1)
-        self.assertRegex(self.cluster.log("n1"), rf'event=unlocked lock=stuck token={token} owner=old by=ana why="it hangs"')
+        self.assertRegex(self.cluster.await_log("n1", "event=unlocked lock=stuck"), rf'event=unlocked lock=stuck token={token} owner=old by=ana why="it hangs"')
 
     def unlock_stubborn_command(self, name, ttl):
         """Unlocks a holder whose command ignores SIGTERM. Returns the holder and the command's pid once SIGTERM has arrived."""
@@ -150,7 +153,7 @@ class Losses(Claims):
         return holder, pid
 
     def test_an_unlocked_command_may_clean_up_until_shortly_before_the_lease_expires(self):
-        holder, pid = self.unlock_stubborn_command("grace", "4s")
+        holder, pid = self.unlock_stubborn_command("grace", "8s")
         terminated = time.monotonic()
         waiter = self.claim("new", "lock", "grace", "--", "test", "!", "-e", f"/proc/{pid}")
         self.assertEqual(holder.end(), 1)
@@ -162,13 +165,13 @@ class Losses(Claims):
         self.addCleanup(self.cluster.kill, "n1", signal.SIGCONT)
         for name, end_confirmations in (("freed", lambda: self.ok("unlock", "freed", "--now")),
                                         ("silent", lambda: self.cluster.kill("n1", signal.SIGSTOP))):
-            holder, _ = self.unlock_stubborn_command(name, "12s")  # the full grace period is over 6 s
+            holder, _ = self.unlock_stubborn_command(name, "18s")  # the full grace period is over 9 s
             end_confirmations()
-            self.assertEqual(holder.end(3.6), 1)
+            self.assertEqual(holder.end(6), 1)
 
     def test_a_revoked_lease_and_unlock_now_allow_no_longer_grace_period(self):
-        script = "trap 'sleep 1; echo survived' TERM; echo ready; while :; do sleep 0.05; done"
-        revoked, freed = (self.claim("old", "lock", name, "--ttl", "4s", "--", "sh", "-c", script) for name in ("revoked", "forced"))
+        script = "trap 'sleep 3; echo survived' TERM; echo ready; while :; do sleep 0.05; done"
+        revoked, freed = (self.claim("old", "lock", name, "--ttl", "12s", "--", "sh", "-c", script) for name in ("revoked", "forced"))
         lease = revoked.json()["lease"]
         self.assertEqual((revoked.line(), freed.json()["lock"], freed.line()), ("ready", "forced", "ready"))
         self.ok("lease", "revoke", lease)
@@ -184,15 +187,15 @@ class Elections(Claims):
         self.assertEqual(observer.json(), {"election": "e1", "leader": None})
         first = self.claim("a", "elect", "e1", "one")
         token = first.json()["token"]
-        self.assertEqual(observer.json(2)["leader"], {"value": "one", "owner": "a", "token": token})
+        self.assertEqual(observer.json(BEFORE_NEXT_POLL)["leader"], {"value": "one", "owner": "a", "token": token})
         second = self.claim("b", "elect", "e1", "two")
         self.ok("proclaim", "e1", "uno", "--token", token)
-        self.assertEqual(observer.json(2)["leader"]["value"], "uno")
+        self.assertEqual(observer.json(BEFORE_NEXT_POLL)["leader"]["value"], "uno")
         self.assertEqual(self.ok("resign", "e1")["leader"]["value"], "two")
-        self.assertEqual((first.end(), observer.json(2)["leader"]["owner"]), (0, "b"))
+        self.assertEqual((first.end(), observer.json(BEFORE_NEXT_POLL)["leader"]["owner"]), (0, "b"))
         self.assert_refused(self.run_cli("proclaim", "e1", "late", "--token", token), 1, "does not hold")
         self.finish(second)
-        self.assertIsNone(observer.json(2)["leader"])
+        self.assertIsNone(observer.json(BEFORE_NEXT_POLL)["leader"])
 
     def test_a_candidate_can_try_wait_and_give_up(self):
         self.claim("first", "elect", "e5", "one")

@@ -6,7 +6,7 @@ import subprocess
 import time
 import unittest
 
-from cluster import BIN, Running, eventually
+from cluster import BIN, PATIENCE, Running, eventually
 from single_node import SingleNode
 
 
@@ -65,24 +65,24 @@ class Locking(SingleNode):
     def test_try_is_told_at_once_who_holds_it(self):
         self.hold("tried", "--owner", "alice of the night shift")
         began = time.monotonic()
-        done = self.run_cli("lock", "tried", "--try")
+        done = self.run_cli("lock", "tried", "--try", "--timeout", "50s")
         self.assert_refused(done, 1, "tried", "alice of the night shift")
         self.assertEqual(done.out, b"")
-        self.assertLess(time.monotonic() - began, 3.0)
+        self.assertLess(time.monotonic() - began, PATIENCE)
 
     def test_wait_is_bounded_by_itself_and_not_by_the_timeout(self):
         self.hold("waited", "--owner", "alice")
         began = time.monotonic()
-        done = self.cluster.run("lock", "waited", "--wait", "3s", options=("--timeout", "1s"))
-        self.assert_refused(done, 1, "waited", "alice", "3s")
-        self.assertGreaterEqual(time.monotonic() - began, 3.0)
+        done = self.cluster.run("lock", "waited", "--wait", "5s", options=("--timeout", "3s"))
+        self.assert_refused(done, 1, "waited", "alice", "5s")
+        self.assertGreaterEqual(time.monotonic() - began, 5.0)
         self.assertEqual(self.lock("waited")["queue"], [])
 
     def test_without_wait_it_waits_as_long_as_it_takes(self):
         holder, first = self.hold("patient")
-        waiter = self.spawn("lock", "patient", options=("-o", "json", "--timeout", "1s"), stdin=subprocess.PIPE)
+        waiter = self.spawn("lock", "patient", options=("-o", "json", "--timeout", "3s"), stdin=subprocess.PIPE)
         self.await_queue("patient", 1)
-        eventually(lambda: self.lock("patient")["queue"][0]["waiting_ms"] > 3000, "it has waited for three timeouts")
+        eventually(lambda: self.lock("patient")["queue"][0]["waiting_ms"] > 6500, "it has waited for two timeouts")
         self.assertFalse(waiter.has_output())
         holder.process.stdin.close()
         self.assertGreater(waiter.json()["token"], first["token"])
@@ -108,13 +108,13 @@ class Locking(SingleNode):
             self.assertEqual(self.lock("given-up")["queue"], [])
 
     def test_a_killed_holder_is_released_by_the_end_of_its_lease(self):
-        holder, _ = self.hold("killed", "--ttl", "4s")
+        holder, _ = self.hold("killed", "--ttl", "6s")
         holder.send(signal.SIGKILL)
         self.assertEqual(self.run_cli("lock", "killed", "--try").status, 1)
         self.ok("lock", "killed", "--wait", "10s")
 
     def test_a_lost_lock_exits_1(self):
-        holder, locked = self.hold("revoked", "--ttl", "2s")
+        holder, locked = self.hold("revoked", "--ttl", "6s")
         self.ok("lease", "revoke", locked["lease"])
         self.assertEqual(holder.end(), 1)
         self.assertIn("lost", holder.errors())
@@ -136,8 +136,8 @@ class Locking(SingleNode):
         self.assertEqual(holder.end(), 1)
 
     def test_its_lease_is_kept_alive(self):
-        holder, locked = self.hold("kept", "--ttl", "2s")
-        eventually(lambda: self.lock("kept")["holders"][0]["held_ms"] > 6000, "it is held for three times its TTL")
+        holder, locked = self.hold("kept", "--ttl", "6s")
+        eventually(lambda: self.lock("kept")["holders"][0]["held_ms"] > 9000, "it is held for longer than one renewal lasts")
         self.assertEqual(self.lock("kept")["holders"][0]["token"], locked["token"])
         self.assertIsNone(holder.process.poll())
 
@@ -150,14 +150,17 @@ class Locking(SingleNode):
     def test_an_input_that_never_was_one_is_no_wish_to_release(self):
         """/dev/null is what a script gives to what it starts in the background; closed is what some daemons leave."""
         program = str(BIN / "holdfast")
-        for redirection in ("</dev/null", "<&-", "0>/dev/null"):
-            holder = Running(["/bin/sh", "-c", f'exec "$0" lock background --ttl 2s {redirection}', program], self.cluster.environment())
-            self.addCleanup(holder.close)
-            holder.line()
-            eventually(lambda: self.lock("background")["holders"][0]["held_ms"] > 2500, "it is held for longer than its TTL")
+        holders = {}
+        for name, redirection in (("null", "</dev/null"), ("closed", "<&-"), ("write-only", "0>/dev/null")):
+            script = f'exec "$0" lock {name} --ttl 6s {redirection}'
+            holders[name] = Running(["/bin/sh", "-c", script, program], self.cluster.environment())
+            self.addCleanup(holders[name].close)
+            holders[name].line()
+        for name, holder in holders.items():
+            eventually(lambda: self.lock(name)["holders"][0]["held_ms"] > 6500, "it is held for longer than its TTL")
             holder.send(signal.SIGTERM)
-            self.assertEqual(holder.end(), 0, redirection)
-            self.assertEqual(self.lock("background")["holders"], [])
+            self.assertEqual(holder.end(), 0, name)
+            self.assertEqual(self.lock(name)["holders"], [])
 
     def test_in_the_background_of_a_script_it_holds_until_it_is_killed(self):
         script = '"$0" lock script & read line; kill $!; wait $!; echo status $?'

@@ -80,10 +80,10 @@ class Readers(Nested):
             self.assertEqual((job.end(), writer.end()), (0, 0), job.errors())
 
     def test_a_reader_follows_the_outer_lease_and_stops_when_the_outer_hold_ends(self):
-        outer = self.claim("outer", "lock", "ends", "--ttl", "2s")
+        outer = self.claim("outer", "lock", "ends", "--ttl", "8s")
         reader, pid = self.start_reader("ends", "--ttl", "1h")
         started = time.monotonic()
-        eventually(lambda: time.monotonic() - started > 2.5 or not runs(pid), "the outer TTL has passed")
+        eventually(lambda: time.monotonic() - started > 8.5 or not runs(pid), "the outer TTL has passed")
         self.assertTrue(runs(pid), reader.errors())
         self.finish(outer)
         self.assertEqual((reader.end(), runs(pid)), (9, False))

@@ -33,16 +33,10 @@ class Register(SingleNode):
 
     def test_it_stays_registered_until_a_signal(self):
         for number in (signal.SIGTERM, signal.SIGINT):
-            running = self.register("alone", "--ttl", "2s")
+            running = self.register("alone", "--ttl", "5s")
             lease = running.json()["lease"]
-            samples = [self.ok("lease", "show", lease)["remaining_ms"]]
-
-            def has_risen():  # compares consecutive samples, because a sample right after a renewal is never exceeded
-                samples.append(self.ok("lease", "show", lease)["remaining_ms"])
-                return samples[-1] > samples[-2]
-
             for _ in range(3):
-                eventually(has_risen, "the lease is renewed")
+                self.cluster.await_renewal(lease)
             self.assertEqual(self.instances("alone"), ["one"])
             running.send(number)
             self.assertEqual(running.end(), 0)
@@ -79,7 +73,7 @@ class Register(SingleNode):
         self.assertEqual(self.instances("command"), [])
 
     def test_a_command_outlives_a_lost_lease_and_is_registered_again(self):
-        running = self.register("lost", "--ttl", "2s", "--", "sh", "-c", "read line; exit 5", stdin=subprocess.PIPE)
+        running = self.register("lost", "--ttl", "6s", "--", "sh", "-c", "read line; exit 5", stdin=subprocess.PIPE)
         lease = running.json()["lease"]
         self.ok("lease", "revoke", lease)
         eventually(lambda: [one["lease"] for one in self.ok("resolve", "lost")["instances"]] not in ([], [lease]),
@@ -110,7 +104,7 @@ class Register(SingleNode):
         os.kill(service, 0)
 
     def test_alone_it_registers_anew_after_a_lost_lease(self):
-        running = self.register("anew", "--ttl", "2s")
+        running = self.register("anew", "--ttl", "6s")
         lease = running.json()["lease"]
         self.ok("lease", "revoke", lease)
         eventually(lambda: [one["lease"] for one in self.ok("resolve", "anew")["instances"]] not in ([], [lease]),
@@ -180,7 +174,7 @@ class Starting(SingleNode):
             self.assertGreater(time.monotonic() - began, least)
 
     def test_a_second_start_that_fails_leaves_the_first_listed_and_both_are_told(self):
-        first, port = self.register("twice", "--no-wait", "--ttl", "2s"), self.port
+        first, port = self.register("twice", "--no-wait", "--ttl", "6s"), self.port
         second = self.register("twice", command=("false",))
         self.assertEqual(second.end(), 1)
         self.assertIn(f"another process with the same ID, at 127.0.0.1:{port}", second.errors())
@@ -194,7 +188,7 @@ class BeforeTheRegistry(unittest.TestCase):
         cluster = Cluster(members=1, **how)
         self.addCleanup(cluster.close)
         cluster.variables = {}
-        running = cluster.spawn("register", "web", "--id", "1", "--address", "127.0.0.1:1", "--timeout", "500ms", "--ttl", "2s", "--",
+        running = cluster.spawn("register", "web", "--id", "1", "--address", "127.0.0.1:1", "--timeout", "500ms", "--ttl", "6s", "--",
                                 "sh", "-c", "echo started; read line; exit 5", stdin=subprocess.PIPE)
         self.assertEqual(running.line(), "started")
         cluster.start("n1")
@@ -220,7 +214,7 @@ class Operated(SingleNode):
     """What an operator says of an instance holds, whatever its process does."""
 
     def register(self, *words):
-        running = self.spawn("register", "web", "--id", "one", "--address", "127.0.0.1:80", "--ttl", "2s", *words)
+        running = self.spawn("register", "web", "--id", "one", "--address", "127.0.0.1:80", "--ttl", "4s", *words)
         return running, running.json()["lease"]
 
     def listed(self, *words):

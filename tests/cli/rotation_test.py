@@ -6,8 +6,7 @@ import threading
 import time
 import unittest
 
-from changing import QUICK
-from cluster import eventually
+from cluster import PATIENCE, eventually
 from with_users import WithUsers, password_of
 
 
@@ -50,7 +49,7 @@ class Secret:
 
 class Rotation(unittest.TestCase):
     def setUp(self):
-        self.cluster = self.enterContext(WithUsers(members=1, options=QUICK))
+        self.cluster = self.enterContext(WithUsers(members=1))
         self.cluster.enable()
         self.cluster.ok("put", "color", "blue")
 
@@ -75,13 +74,14 @@ class Rotation(unittest.TestCase):
         return sorted(instance["id"] for instance in self.cluster.run("resolve", "web").json["instances"])
 
     def await_rejection(self, running):
-        eventually(lambda: "invalid" in running.errors(), f"{running.words} reports the rejection")
+        eventually(lambda: "invalid" in running.errors(), f"{running.words} reports the rejection", 2 * PATIENCE)
         self.assertIsNone(running.process.poll(), running.errors())
 
     def test_lock_register_and_render_survive_a_rotation_and_a_restart(self):
         cluster, secrets = self.cluster, self.secrets()
-        holders = [secret.spawn("lock", secret.user, "--ttl", "6s", stdin=subprocess.PIPE) for secret in secrets]
-        registered = [secret.spawn("register", "web", "--id", secret.user, "--address", "127.0.0.1:1", "--ttl", "6s") for secret in secrets]
+        holders = [secret.spawn("lock", secret.user, "--ttl", "15s", stdin=subprocess.PIPE) for secret in secrets]
+        registered = [secret.spawn("register", "web", "--id", secret.user, "--address", "127.0.0.1:1", "--ttl", "15s")
+                      for secret in secrets]
         leases = [running.json()["lease"] for running in holders + registered]
         renderers = [self.render(secret) for secret in secrets]
         for secret in secrets:
@@ -92,8 +92,7 @@ class Rotation(unittest.TestCase):
         cluster.ok("put", "color", "green")
         for secret in secrets:
             self.await_rendered(secret, "green")
-        for lease in leases:
-            cluster.await_renewal(lease)
+        cluster.await_renewal(*leases)
         self.assertEqual(self.instances(), ["password", "token"])
         for secret, holder in zip(secrets, holders):
             holder.process.stdin.close()
@@ -104,11 +103,11 @@ class Rotation(unittest.TestCase):
 
     def start_long_running_commands(self, secret):
         cluster, name = self.cluster, secret.user
-        lease = cluster.ok("lease", "grant", "20s", options=secret.options)["lease"]
+        lease = cluster.ok("lease", "grant", "30s", options=secret.options)["lease"]
         running = {
-            "holder": secret.spawn("lock", name, "--ttl", "20s", stdin=subprocess.PIPE),
+            "holder": secret.spawn("lock", name, "--ttl", "30s", stdin=subprocess.PIPE),
             "keep-alive": secret.spawn("lease", "keep-alive", lease),
-            "register": secret.spawn("register", "web", "--id", name, "--address", "127.0.0.1:1", "--ttl", "1s"),
+            "register": secret.spawn("register", "web", "--id", name, "--address", "127.0.0.1:1", "--ttl", "4s"),
             "watch": secret.spawn("watch", "color", "--from-revision", "1"),
             "observe": secret.spawn("observe", f"{name}/election"),
         }
@@ -116,7 +115,7 @@ class Rotation(unittest.TestCase):
             command.line()
         running["render"] = self.render(secret)
         running["check"] = secret.spawn("check", name, "--exec", "true")
-        running["elect"] = secret.spawn("elect", "busy", name, "--ttl", "1s", "--", "true")
+        running["elect"] = secret.spawn("elect", "busy", name, "--ttl", "4s", "--", "true")
         eventually(lambda: "checking" in running["check"].errors(), "check is active")
         return running
 
@@ -136,7 +135,7 @@ class Rotation(unittest.TestCase):
             running["keep-alive"].line()
 
         update(secret)
-        self.assertEqual(running["keep-alive"].json()["ttl_ms"], 20000)
+        self.assertEqual(running["keep-alive"].json()["ttl_ms"], 30000)
         self.assertEqual(running["watch"].json()["value"], "green")
         self.await_rendered(secret, "green")
         eventually(self.instances, "the instance is registered again")
@@ -215,7 +214,7 @@ class Rotation(unittest.TestCase):
 
 class Emergency(unittest.TestCase):
     def test_a_certificate_on_the_command_line_replaces_an_expired_login(self):
-        with WithUsers(members=2, tls=True, options=QUICK) as cluster:
+        with WithUsers(members=2, tls=True) as cluster:
             cluster.add_user("ana")
             cluster.enable()
             root = cluster.certs("root", "client")

@@ -103,7 +103,7 @@ class Config(SingleNode):
 
     def test_options_may_stand_before_and_behind_the_command(self):
         self.ok("put", "placed", "x")
-        done = self.run_cli("get", "placed", "-o", "json", "--timeout", "2s", "--endpoints", self.cluster.endpoints, text=True)
+        done = self.run_cli("get", "placed", "-o", "json", "--timeout", "15s", "--endpoints", self.cluster.endpoints, text=True)
         self.assertEqual(done.json["count"], 1, done)
 
 
@@ -138,17 +138,17 @@ class Leases(SingleNode):
         self.assertIn(lease, refused.err.decode())
 
     def test_keep_alive_renews_until_a_signal(self):
-        lease = self.ok("lease", "grant", "3s")["lease"]
+        lease = self.ok("lease", "grant", "5s")["lease"]
         keeper = self.spawn("lease", "keep-alive", lease)
-        for _ in range(6):  # twice the TTL
-            self.assertEqual(keeper.json(), {"lease": lease, "ttl_ms": 3000})
+        for _ in range(6):  # longer than the TTL
+            self.assertEqual(keeper.json(), {"lease": lease, "ttl_ms": 5000})
         self.assertEqual(self.run_cli("lease", "show", lease).status, 0)
         keeper.process.terminate()
         self.assertEqual(keeper.end(), 0)
         eventually(lambda: self.run_cli("lease", "show", lease).status == 1, "the lease ends without renewals")
 
     def test_keep_alive_of_a_lease_that_is_revoked_exits_1(self):
-        lease = self.ok("lease", "grant", "3s")["lease"]
+        lease = self.ok("lease", "grant", "6s")["lease"]
         keeper = self.spawn("lease", "keep-alive", lease)
         keeper.line()
         self.ok("lease", "revoke", lease)

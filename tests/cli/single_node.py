@@ -17,7 +17,7 @@ class SingleNode(unittest.TestCase):
         return self.cluster.run(*words, **how)
 
     def ok(self, *words, **how):
-        done = self.cluster.run(*words, **how)
+        done = self.cluster.run(*words, must_succeed=True, **how)
         self.assertEqual(done.status, 0, done)
         return done.json
 

@@ -113,17 +113,17 @@ class Terminal(SingleNode):
 
     def test_the_lock_outlasts_ctrl_z_for_longer_than_its_ttl(self):
         shell = self.shell()
-        shell.enter("holdfast lock stops --ttl 2s -- sh -c 'echo on-$((1+1)); read word; echo got-$word; exit 4'", "on-2")
+        shell.enter("holdfast lock stops --ttl 8s -- sh -c 'echo on-$((1+1)); read word; echo got-$word; exit 4'", "on-2")
         shell.type("\x1a")
         self.assertIn("Stopped", shell.see(PROMPT))
-        self.assertEqual(self.run_cli("lock", "stops", "--wait", "4500ms").status, 1)
+        self.assertEqual(self.run_cli("lock", "stops", "--wait", "9s").status, 1)
         shell.enter("fg; echo status-$?", "exit 4")
         self.assertRegex(shell.enter("back"), r"got-back\s+status-4")
 
     def test_a_lost_lock_and_a_signal_end_the_command_and_spare_the_script_in_its_group(self):
         for end, status in ((lambda holder: self.ok("lease", "revoke", holder["lease"]), 1),
                             (lambda holder: os.kill(int(holder["owner"].rpartition(":")[2]), signal.SIGTERM), 143)):
-            script = self.start("sh", "-c", f"holdfast lock spared --ttl 2s -- sh -c 'sleep 1000 & {IDLE}'; echo status-$?")
+            script = self.start("sh", "-c", f"holdfast lock spared --ttl 8s -- sh -c 'sleep 1000 & {IDLE}'; echo status-$?")
             script.see("on-2")
             end(self.ok("locks", "spared")["locks"][0]["holders"][0])
             script.see(f"status-{status}\r")

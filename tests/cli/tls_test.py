@@ -62,13 +62,13 @@ class Tls(unittest.TestCase):
             self.assertIn(reason, done.stderr)
 
     def test_who_is_refused_starts_no_service(self):
-        done = self.run_program("holdfast", "--timeout", "1s", "register", "s", "--id", "a", "--address", "127.0.0.1:1", "--", "echo", "started")
+        done = self.run_program("holdfast", "--timeout", "3s", "register", "s", "--id", "a", "--address", "127.0.0.1:1", "--", "echo", "started")
         self.assertEqual((done.returncode, done.stdout), (3, ""), done)
         self.assertIn("TLS", done.stderr)
 
     def test_an_https_endpoint_is_never_called_in_plaintext(self):
         endpoint = f"https://{self.cluster.endpoints}/"
-        self.assertIn("not signed by a trusted CA", self.run_program("holdfast", "status", HOLDFAST_ENDPOINTS=endpoint, HOLDFAST_TIMEOUT=1).stderr)
+        self.assertIn("not signed by a trusted CA", self.run_program("holdfast", "status", HOLDFAST_ENDPOINTS=endpoint, HOLDFAST_TIMEOUT=3).stderr)
         self.ok("holdfast", "status", HOLDFAST_ENDPOINTS=endpoint, HOLDFAST_CERTS=self.web, HOLDFAST_TLS="off")
 
     def test_the_examples_and_the_load_generator_need_nothing_but_variables(self):

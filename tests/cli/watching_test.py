@@ -57,8 +57,8 @@ class Watching(SingleNode):
         self.assertEqual(base64.b64decode(event["value_base64"]), b"\xfe")
 
     def test_the_timeout_does_not_end_a_watch(self):
-        watcher = self.spawn("watch", "patient", "--from-revision", "1", options=("-o", "json", "--timeout", "1s"))
-        lease = self.ok("lease", "grant", "3s")["lease"]  # its end is the event, three timeouts later
+        watcher = self.spawn("watch", "patient", "--from-revision", "1", options=("-o", "json", "--timeout", "3s"))
+        lease = self.ok("lease", "grant", "7s")["lease"]  # its end is the event, two timeouts later
         self.ok("put", "patient", "x", "--lease", lease)
         self.assertEqual(watcher.json()["type"], "put")
         self.assertEqual(watcher.json()["type"], "delete")

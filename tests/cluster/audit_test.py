@@ -11,7 +11,7 @@ import subprocess
 import time
 import unittest
 
-from cluster import BIN, PATIENCE, eventually, free_ports
+from cluster import BIN, PATIENCE, STABLE_LEADER, eventually, free_ports
 from with_users import WithUsers, basic, bearer, request
 
 
@@ -61,7 +61,7 @@ def encoded(text):
 
 class Requests(unittest.TestCase):
     def test_each_request_has_one_line_on_the_member_that_received_it(self):
-        with Audited() as cluster:
+        with Audited(options=STABLE_LEADER) as cluster:
             cluster.add_user("shop", "read,write keys:shop/")
             cluster.enable()
             cluster.secrets.add("a private value")

@@ -5,7 +5,7 @@ import time
 import unittest
 
 import bulk
-from cluster import STABLE_LEADER, Cluster, eventually
+from cluster import FIXED_LEADER, PATIENCE, STABLE_LEADER, Cluster, eventually
 from restore_test import Restored, Source
 
 POOL = concurrent.futures.ThreadPoolExecutor(8)
@@ -38,8 +38,10 @@ class Client(unittest.TestCase):
 
     def park(self, method, body, after=None):
         """Starts a blocking read, and checks that it waits."""
-        wait = {"after": after or self.changed(method, body), "maxMs": 12_000}
-        poll = POOL.submit(bulk.post, self.endpoint, method, body | {"call": {"wait": wait, "timeoutMs": 1500}})
+        wait = {"after": after or self.changed(method, body), "maxMs": 40_000}
+        link = bulk.send(self.endpoint, method, body | {"call": {"wait": wait, "timeoutMs": 4000}})
+        poll = POOL.submit(bulk.receive, link)
+        self.post("cluster/revision")  # The member has received the earlier request when it responds to this request.
         self.still_waits(poll)
         return poll
 
@@ -47,7 +49,7 @@ class Client(unittest.TestCase):
         self.assertFalse(concurrent.futures.wait([poll], 0.3).done, poll)
 
     def wakes(self, poll, revision):
-        status, response = poll.result(5)
+        status, response = poll.result(PATIENCE)
         self.assertEqual((status, response.get("changedRevision")), (200, revision), response)
         return response
 
@@ -55,7 +57,7 @@ class Client(unittest.TestCase):
 class OnAFollower(Client):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(options=STABLE_LEADER))
+        cls.cluster = cls.enterClassContext(Cluster(options=FIXED_LEADER))
         leader = cls.cluster.leader()
         cls.endpoint = cls.cluster.endpoint(next(name for name in ("n1", "n2") if name != leader))
 
@@ -89,9 +91,9 @@ class OnAFollower(Client):
     def test_the_limit_returns_the_unchanged_result_and_is_independent_of_the_timeout(self):
         revision = self.put("quiet")
         began = time.monotonic()
-        call = {"timeoutMs": 700, "wait": {"after": revision, "maxMs": 1000}}
+        call = {"timeoutMs": 3500, "wait": {"after": revision, "maxMs": 4000}}
         self.assertEqual(self.post("config/get", call=call, **key("quiet"))["changedRevision"], revision)
-        self.assertGreater(time.monotonic() - began, 0.95)
+        self.assertGreater(time.monotonic() - began, 3.95)
 
     def test_browse_and_search_wait_for_keys_below_their_prefix(self):
         polls = [self.park("config/browse", {"prefix": "tree/"}), self.park("config/search", {"prefix": "tree/", "text": "b"})]
@@ -118,7 +120,7 @@ class OnAFollower(Client):
         queue = self.park("locks/show", {"lock": "job"})
         holders = self.park("locks/inspect", {"lock": "job", "holdersOnly": True})
         POOL.submit(self.post, "locks/acquire", acquire={"lock": "job", "lease": second, "queue": True})
-        self.assertEqual(len(queue.result(5)[1]["locks"][0]["queue"]), 1)
+        self.assertEqual(len(queue.result(PATIENCE)[1]["locks"][0]["queue"]), 1)
         self.still_waits(holders)
         revision = self.post("locks/release", lock="job", token=token)["revision"]
         self.assertEqual(self.wakes(holders, revision)["locks"][0]["holders"][0]["lease"], second)
@@ -145,7 +147,7 @@ class Failures(Client):
             poll = self.park("config/get", key("a"), self.put("a"))
             cluster.kill("n2")
             cluster.kill("n3")
-            status, response = poll.result(8)
+            status, response = poll.result(PATIENCE)
             self.assertEqual((status, response["error"]["code"]), (503, "unavailable"))
 
             # A stale read works without a leader, but never returns a result older than the client's.
@@ -157,7 +159,7 @@ class Failures(Client):
 
     def test_a_stopping_member_ends_a_read_as_stopping_and_a_queued_acquire_as_unknown(self):
         for stops_leader in (True, False):
-            with self.subTest(stops_leader=stops_leader), Cluster() as cluster:
+            with self.subTest(stops_leader=stops_leader), Cluster(options=STABLE_LEADER) as cluster:
                 leader = cluster.leader()
                 follower = next(name for name in ("n1", "n2") if name != leader)
                 stopped, other = (leader, follower) if stops_leader else (follower, leader)
@@ -169,8 +171,8 @@ class Failures(Client):
                 eventually(lambda: self.post("locks/show", lock="job")["locks"][0]["queue"], "the claim is queued")
                 poll = self.park("config/get", key("a"), self.put("a"))
                 cluster.kill(stopped, signal.SIGTERM)
-                self.assertEqual(poll.result(5)[1]["error"]["code"], "stopping")
-                status, response = waiter.result(5)
+                self.assertEqual(poll.result(PATIENCE)[1]["error"]["code"], "stopping")
+                status, response = waiter.result(PATIENCE)
                 self.assertEqual((status, response["error"]["code"]), (504, "unknown"))
                 self.endpoint = cluster.endpoint(other)
                 self.assertEqual(self.post("locks/show", lock="job")["locks"][0]["queue"][0]["lease"], second)
@@ -186,7 +188,7 @@ class Failures(Client):
             with Restored(source.backup) as restored:
                 self.endpoint = restored.endpoints
                 for body, after in reads:
-                    response = POOL.submit(self.post, "config/get", call={"wait": {"after": after}}, **body).result(5)
+                    response = POOL.submit(self.post, "config/get", call={"wait": {"after": after}}, **body).result(PATIENCE)
                     self.assertLessEqual({entry["modRevision"] for entry in response["entries"]}, {saved})
                     self.assertNotEqual(response["changedRevision"], after)
                 poll = self.park("config/get", key("app/a"))

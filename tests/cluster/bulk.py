@@ -11,9 +11,18 @@ CONNECTIONS = 128
 
 def post(endpoint, method, body, token=None):
     """Returns the status and the JSON of one request."""
+    return receive(send(endpoint, method, body, token))
+
+
+def send(endpoint, method, body, token=None):
+    """Returns the connection, for receive()."""
     link = http.client.HTTPConnection(endpoint, timeout=60)
+    link.request("POST", f"/v1/{method}", json.dumps(body), {"Authorization": f"Bearer {token}"} if token else {})
+    return link
+
+
+def receive(link):
     try:
-        link.request("POST", f"/v1/{method}", json.dumps(body), {"Authorization": f"Bearer {token}"} if token else {})
         response = link.getresponse()
         return response.status, json.loads(response.read())
     finally:
@@ -32,7 +41,7 @@ def connect(endpoint):
 
 def post_all(endpoint, method, bodies, status=200):
     """Pipelines the requests over many connections. Every response must have the given status."""
-    def send(share):
+    def send_share(share):
         with connect(endpoint) as link:
             responses = b""
             for start in range(0, len(share), 50):
@@ -48,7 +57,7 @@ def post_all(endpoint, method, bodies, status=200):
 
     bodies = list(bodies)
     with concurrent.futures.ThreadPoolExecutor(CONNECTIONS) as pool:
-        list(pool.map(send, [bodies[first::CONNECTIONS] for first in range(min(CONNECTIONS, len(bodies)))]))
+        list(pool.map(send_share, [bodies[first::CONNECTIONS] for first in range(min(CONNECTIONS, len(bodies)))]))
 
 
 def grant_leases(endpoint, ids):

@@ -5,9 +5,6 @@ import subprocess
 from cluster import BIN, Cluster, eventually, free_ports
 
 
-QUICK = ("--election-timeout", "500ms", "--heartbeat-interval", "50ms")
-
-
 class Changing(Cluster):
     """A cluster whose members may be more or others than those it was founded with."""
 

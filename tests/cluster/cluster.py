@@ -20,6 +20,10 @@ BIN = pathlib.Path(os.environ["HOLDFAST_BIN"])
 PATIENCE = 15.0
 # Server options for a test that relies on the members' roles. A short stall of the leader then causes no election.
 STABLE_LEADER = ("--election-timeout", "2s")
+# The leader also survives a stall of 3 s. An election can take 6 s, so this is for tests that do not stop the leader.
+FIXED_LEADER = ("--election-timeout", "4s")
+# ok() does not set the timeout of these commands. `status` spends a share of it on a hung member, and the others default to a minute.
+OWN_TIMEOUT = ("status", "import", "rollback")
 KEPT = []  # the sockets of free_ports()
 
 
@@ -226,6 +230,11 @@ class Cluster:
         path = self.log_path(name)
         return path.read_text(errors="replace") if path.exists() else ""
 
+    def await_log(self, name, text):
+        """Returns the log once it contains `text`. A separate thread writes the log, so a line can appear after a response."""
+        eventually(lambda: text in self.log(name), f"{name} logs {text}")
+        return self.log(name)
+
     def start(self, name):
         """Starts a member with the options it always has; its log begins anew."""
         with open(self.log_path(name), "wb") as log:
@@ -265,18 +274,35 @@ class Cluster:
         environment["XDG_STATE_HOME"] = str(self.dir / "state")  # for saved logins
         return environment | self.variables
 
-    def run(self, *words, endpoints=None, options=(), text=False, stdin=None):
+    def run(self, *words, endpoints=None, options=(), text=False, stdin=None, must_succeed=False):
         """Runs a command to its end, with -o json unless `text`; unless told otherwise, its input is a pipe that has ended."""
         command = [BIN / "holdfast", *options, *([] if text else ["-o", "json"]), *words]
         source = {"input": b""} if stdin is None else {"stdin": stdin}
-        done = subprocess.run([word if isinstance(word, bytes) else str(word) for word in command], **source, capture_output=True, env=self.environment(endpoints), timeout=60, check=False)
+        environment = self.environment(endpoints)
+        if must_succeed and not any(word in OWN_TIMEOUT for word in words):
+            environment.setdefault("HOLDFAST_TIMEOUT", f"{PATIENCE:g}s")  # A stall and an election can exceed the default of 5 s.
+        done = subprocess.run([word if isinstance(word, bytes) else str(word) for word in command], **source, capture_output=True, env=environment, timeout=60, check=False)
         return Done(words, 128 - done.returncode if done.returncode < 0 else done.returncode, done.stdout, done.stderr)
 
     def ok(self, *words, **how):
         """Runs a command that must succeed. Returns: its JSON object."""
-        done = self.run(*words, **how)
+        done = self.run(*words, must_succeed=True, **how)
         assert done.status == 0, done
         return done.json
+
+    def await_renewal(self, *leases):
+        """Returns once every lease has been renewed after the call."""
+        def remaining(lease):
+            return self.ok("lease", "show", lease)["remaining_ms"]
+        waiting = {lease: remaining(lease) for lease in leases}
+
+        def are_renewed():
+            for lease, before in list(waiting.items()):
+                waiting[lease] = remaining(lease)
+                if waiting[lease] > before:
+                    del waiting[lease]
+            return not waiting
+        eventually(are_renewed, f"the leases {leases} are renewed", 2 * PATIENCE)
 
     def spawn(self, *words, endpoints=None, options=("-o", "json"), stdin=subprocess.DEVNULL):
         """Starts a command in the background; it ends with the cluster at the latest."""

@@ -37,9 +37,6 @@ class Discovering(Cluster):
         for name in names:
             self.await_ready(name)
 
-    def await_log(self, name, text):
-        eventually(lambda: text in self.log(name), f"{name} logs {text}")
-
     def await_exit(self):
         """Returns: the name of a member that has exited."""
         return eventually(lambda: [name for name, server in self.servers.items() if server.poll() is not None], "a member exits")[0]

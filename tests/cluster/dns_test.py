@@ -104,7 +104,7 @@ class Names(unittest.TestCase):
         cluster.register("db", "3", "10.0.2.3", health="critical")
         self.assertEqual(cluster.short("db.service.holdfast"), ["10.0.2.2", "10.0.2.3"], "instance 1 has never passed")
         self.assertRegex(cluster.dig("db.service.holdfast"), "EDE: 0 .*health is ignored")
-        self.assertEqual(cluster.log("n1").count("event=dns_ignores_health service=db"), 1)
+        self.assertEqual(cluster.await_log("n1", "event=dns_ignores_health").count("event=dns_ignores_health service=db"), 1)
         for number in (1, 2, 3):
             cluster.ok("deregister", "db", str(number))
         self.assertEqual(cluster.status("db.service.holdfast"), "NXDOMAIN")
@@ -151,7 +151,7 @@ class Names(unittest.TestCase):
 
 class Bounds(unittest.TestCase):
     def test_above_its_rate_an_address_is_sent_to_tcp(self):
-        with WithDns(options=("--dns-rate", "2", "--dns-domain", "Consul.", "--handshake-timeout", "1s")) as cluster, socket.socket(type=socket.SOCK_DGRAM) as udp:
+        with WithDns(options=("--dns-rate", "2", "--dns-domain", "Consul.", "--handshake-timeout", "3s")) as cluster, socket.socket(type=socket.SOCK_DGRAM) as udp:
             cluster.register("web", "a", "10.0.1.5")
             eventually(lambda: cluster.short("+tcp", "web.service.consul") == ["10.0.1.5"], "n1 has caught up")
             udp.settimeout(PATIENCE)
@@ -213,7 +213,7 @@ class State(unittest.TestCase):
             eventually(lambda: cluster.status("web.service.holdfast") == "NOERROR", "n1 serves its stored data")
             self.assertRegex(cluster.dig("web.service.holdfast"), r"(?s)EDE: 3 .*\s7\s+IN\s+A\s+10\.0\.1\.5")
             self.assertRegex(cluster.dig("none.service.holdfast"), "(?s)status: SERVFAIL.*EDE: 14")
-            self.assertEqual(cluster.log("n1").count("event=dns_stale"), 1)
+            self.assertEqual(cluster.await_log("n1", "event=dns_stale").count("event=dns_stale"), 1)
             cluster.start("n2")
             cluster.await_dns()
             self.assertEqual(cluster.status("none.service.holdfast"), "NXDOMAIN")
@@ -255,7 +255,7 @@ class State(unittest.TestCase):
                 seen = [cluster.status(way, f"{name}.service.holdfast") for way in ("+notcp", "+tcp") for name in ("web", "db")]
                 self.assertEqual(seen, ["REFUSED"] * 4 if hint else ["NOERROR", "NXDOMAIN"] * 2)
                 if hint:
-                    self.assertEqual(cluster.log("n1").count(hint), 1)
+                    self.assertEqual(cluster.await_log("n1", hint).count(hint), 1)
 
     def test_warn_mode_lists_dns_and_prometheus_before_they_break(self):
         with WithDns() as cluster:

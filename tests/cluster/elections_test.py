@@ -3,7 +3,7 @@ import subprocess
 import time
 import unittest
 
-from cluster import Cluster, eventually
+from cluster import PATIENCE, Cluster, eventually
 
 
 class Failing(unittest.TestCase):
@@ -27,7 +27,7 @@ class Failing(unittest.TestCase):
         self.claim("b", "elect", "shop", "two")
         observer = self.cluster.spawn("observe", "shop")
         self.assertEqual(observer.json()["leader"]["value"], "one")
-        self.claim("stuck", "lock", "disk", "--ttl", "3s", "--lock-delay", "1s")
+        self.claim("stuck", "lock", "disk", "--ttl", "5s", "--lock-delay", "1s")
         waiter = self.claim("next", "lock", "disk")
         self.cluster.ok("unlock", "disk")
         self.cluster.kill(self.cluster.leader())
@@ -54,18 +54,18 @@ class Failing(unittest.TestCase):
         watches = [self.cluster.spawn("locks", "job", "--watch", endpoints=self.cluster.endpoint(name)) for name in ("n1", "n2", "n3")]
         self.assertEqual([watch.json()["locks"][0]["holders"][0]["owner"] for watch in watches], ["a"] * 3)
         holder.process.stdin.close()
-        self.assertEqual([watch.json(3) for watch in watches], [{"locks": []}] * 3)
+        self.assertEqual([watch.json(4.5) for watch in watches], [{"locks": []}] * 3)
 
     def test_a_standby_stands_by_through_an_outage_that_is_longer_than_its_timeout(self):
-        leader = self.claim("a", "elect", "shop", "one", "--ttl", "2s", "--", "sleep", "60")
-        standby = self.claim("b", "elect", "shop", "two", "--ttl", "2s", "--timeout", "1s")
+        leader = self.claim("a", "elect", "shop", "one", "--ttl", "6s", "--", "sleep", "60")
+        standby = self.claim("b", "elect", "shop", "two", "--ttl", "6s", "--timeout", "3s")
         for name in ("n1", "n2", "n3"):
             self.cluster.kill(name)
         self.assertEqual(leader.end(), 1)
         eventually(lambda: "still waiting" in standby.errors(), "the standby's word on the outage")
         for name in ("n1", "n2", "n3"):
             self.cluster.start(name)
-        self.assertEqual(standby.json()["lock"], "shop")
+        self.assertEqual(standby.json(2 * PATIENCE)["lock"], "shop")
 
 
 if __name__ == "__main__":

@@ -2,7 +2,7 @@
 import signal
 import unittest
 
-from cluster import PATIENCE, Cluster, eventually
+from cluster import FIXED_LEADER, PATIENCE, Cluster, eventually
 
 
 class DiskFailure(unittest.TestCase):
@@ -38,7 +38,7 @@ class DiskFailure(unittest.TestCase):
 class SecondSignal(unittest.TestCase):
     def test_a_second_signal_ends_a_member_that_still_hands_over(self):
         # Nobody is there to take over, so the leader would wait for an election timeout.
-        with Cluster(members=2, options=("--election-timeout", "2500ms")) as cluster:
+        with Cluster(members=2, options=FIXED_LEADER) as cluster:
             leader = cluster.leader()
             other = next(name for name in cluster.names if name != leader)
             cluster.kill(other, signal.SIGSTOP)

@@ -3,6 +3,7 @@ import json
 import signal
 import unittest
 
+import bulk
 from cluster import Cluster, connections, eventually
 from load import Load, stored
 
@@ -35,14 +36,16 @@ class Failover(unittest.TestCase):
             file.write_text(json.dumps({"prefix": "many/", "entries": [{"key": f"{number:05}", "value": "x"} for number in range(20_000)]}),
                             encoding="utf-8")
             leader = cluster.leader()
-            other = cluster.endpoint(next(name for name in cluster.names if name != leader))
 
             def written():
-                return cluster.ok("get", "many/", "--prefix", "--limit", "1", "--serializable", endpoints=other)["count"]
+                """Uses HTTP, because the import can finish in the time that a command needs to start."""
+                get = {"range": {"prefix": "many/"}, "limit": 1, "serializable": True}
+                count = bulk.post(cluster.endpoint(leader), "config/get", {"get": get})[1]["count"]
+                return count if count > 300 else 0
             importing = cluster.spawn("import", file)
-            eventually(lambda: written() > 300, "some keys are there")
+            count = eventually(written, "some keys are there")
             cluster.kill(leader)
-            self.assertLess(written(), 20_000, "the leader died in the middle")
+            self.assertLess(count, 20_000, "the leader died in the middle")
             self.assertEqual(len(importing.json(60)["changes"]), 20_000)
             self.assertEqual(importing.end(), 0, importing.errors())
             found = cluster.ok("get", "many/", "--prefix", "--keys-only")["entries"]

@@ -3,8 +3,8 @@ import shutil
 import signal
 import unittest
 
-from changing import QUICK, Changing
-from cluster import PATIENCE, Cluster, eventually
+from changing import Changing
+from cluster import PATIENCE, STABLE_LEADER, Cluster, eventually
 
 
 class Replacing(Changing):
@@ -23,24 +23,14 @@ def holder(cluster):
     return cluster.ok("locks", "deploy")["locks"][0]["holders"][0]
 
 
-def await_renewal(cluster, lease):
-    """Waits until more is left of it than a moment before."""
-    left = [cluster.ok("lease", "show", lease)["remaining_ms"]]
-
-    def rises():
-        left.append(cluster.ok("lease", "show", lease)["remaining_ms"])
-        return left[-1] > left[-2]
-    eventually(rises, f"lease {lease} is kept alive")
-
-
 class Following(unittest.TestCase):
     def test_a_watch_a_registration_and_a_lock_outlive_every_member_that_they_began_with(self):
-        with Replacing(options=QUICK, tls=True) as cluster:
+        with Replacing(options=STABLE_LEADER, tls=True) as cluster:
             founders = list(cluster.names)
             watch = cluster.spawn("watch", "k")
-            web = cluster.spawn("register", "web", "--id", "web-1", "--address", "127.0.0.1:8080", "--ttl", "6s")
+            web = cluster.spawn("register", "web", "--id", "web-1", "--address", "127.0.0.1:8080", "--ttl", "20s")
             web.line()
-            lock = cluster.spawn("lock", "deploy", "--ttl", "6s", "--", "sh", "-c", "echo held; exec tail -f /dev/null", options=())
+            lock = cluster.spawn("lock", "deploy", "--ttl", "20s", "--", "sh", "-c", "echo held; exec tail -f /dev/null", options=())
             self.assertEqual(lock.line(), "held")
             token = holder(cluster)["token"]
             eventually(lambda: cluster.ok("put", "k", "before") and watch.has_output(), "the watch has begun")
@@ -53,8 +43,7 @@ class Following(unittest.TestCase):
             cluster.ok("put", "k", "after")
             while '"after"' not in watch.line():
                 pass
-            for lease in (cluster.ok("resolve", "web")["instances"][0]["lease"], holder(cluster)["lease"]):
-                await_renewal(cluster, lease)
+            cluster.await_renewal(cluster.ok("resolve", "web")["instances"][0]["lease"], holder(cluster)["lease"])
             self.assertEqual(holder(cluster)["token"], token)
             self.assertTrue(all(client.process.poll() is None for client in (watch, web, lock)))
 

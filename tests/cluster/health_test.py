@@ -2,7 +2,7 @@
 import signal
 import unittest
 
-from cluster import Cluster, eventually, free_ports
+from cluster import FIXED_LEADER, Cluster, eventually, free_ports
 
 
 def conditions(member):
@@ -10,13 +10,13 @@ def conditions(member):
 
 
 class Health(unittest.TestCase):
-    def health(self, cluster, *endpoints, options=("--timeout", "2s"), flags=()):
+    def health(self, cluster, *endpoints, options=("--timeout", "10s"), flags=()):
         """The exit status, and the conditions of each endpoint."""
         done = cluster.run("health", *flags, endpoints=",".join(endpoints), options=options)
         return done.status, {one["endpoint"]: conditions(one) for one in done.json["endpoints"]}
 
     def test_a_probe_of_one_member_does_not_mind_the_others(self):
-        with Cluster() as cluster:
+        with Cluster(options=FIXED_LEADER) as cluster:
             leader = cluster.leader()
             gone, stays = (name for name in cluster.names if name != leader)
             cluster.kill(gone)
@@ -39,18 +39,18 @@ class Health(unittest.TestCase):
             self.assertEqual(self.health(cluster, here, flags=("--alive",)), (0, {here: {}}))
 
     def test_a_member_that_stands_still_is_shown_with_what_it_lacks(self):
-        with Cluster() as cluster:
+        with Cluster(options=FIXED_LEADER) as cluster:
             leader = cluster.leader()
             still = next(name for name in cluster.names if name != leader)
             cluster.ok("put", "a", "0")
             cluster.kill(still, signal.SIGSTOP)
             for number in range(5):
                 cluster.ok("put", "a", str(number), endpoints=cluster.endpoint(leader))
-            done = cluster.ok("status", endpoints=cluster.endpoint(leader), options=("--timeout", "2s"))
+            done = cluster.ok("status", endpoints=cluster.endpoint(leader), options=("--timeout", "6s"))
             found = {member["name"]: conditions(member) for member in done["members"]}
             self.assertEqual(set(found.pop(still)), {"unreachable", "behind"}, done)
             self.assertEqual(list(found.values()), [{}, {}])
-            text = cluster.run("status", endpoints=cluster.endpoint(leader), options=("--timeout", "2s"), text=True).out.decode()
+            text = cluster.run("status", endpoints=cluster.endpoint(leader), options=("--timeout", "6s"), text=True).out.decode()
             self.assertRegex(text, rf"(?m)^{still} +- .*unreachable: [^;]+; behind: is missing the last \d+ entries")
 
     def test_a_member_whom_the_others_cannot_reach_is_cut_off(self):
@@ -62,10 +62,9 @@ class Health(unittest.TestCase):
             cluster.start(lost)
 
             def found():
-                done = cluster.run("status", endpoints=cluster.endpoint("n1"), options=("--timeout", "2s"))
+                done = cluster.run("status", endpoints=cluster.endpoint("n1"))
                 return next(conditions(member) for member in done.json["members"] if member["name"] == lost)
-            eventually(lambda: "cut_off" in found(), f"{lost} is cut off")
-            self.assertIn("n1, n2", found()["cut_off"])
+            eventually(lambda: "n1, n2" in found().get("cut_off", ""), f"{lost} is cut off from both members")
 
 
 if __name__ == "__main__":

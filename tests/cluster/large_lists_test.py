@@ -5,7 +5,7 @@ import subprocess
 import unittest
 
 import bulk
-from cluster import Cluster, eventually
+from cluster import FIXED_LEADER, Cluster, eventually
 from with_users import WithUsers
 
 
@@ -30,7 +30,7 @@ def claims(locks):
 
 class Pages(unittest.TestCase):
     def test_pages_of_any_size_add_up_to_the_complete_list(self):
-        with WithUsers() as cluster:
+        with WithUsers(options=FIXED_LEADER) as cluster:
             leader = cluster.endpoint(cluster.leader())
             follower = next(endpoint for endpoint in map(cluster.endpoint, cluster.names) if endpoint != leader)
             for user in ("zoe", "ana", "max"):

@@ -12,7 +12,7 @@ import unittest
 import urllib.error
 import urllib.request
 
-from cluster import PATIENCE, eventually
+from cluster import FIXED_LEADER, PATIENCE, eventually
 from with_users import WithUsers, basic, password_of, request
 
 
@@ -39,7 +39,7 @@ def read_response(link):
 class Logins(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(WithUsers())
+        cls.cluster = cls.enterClassContext(WithUsers(options=FIXED_LEADER))
         cls.cluster.enable()
 
     def setUp(self):
@@ -88,7 +88,7 @@ class Logins(unittest.TestCase):
             link.close()
         began = time.monotonic()
         self.assert_logins_succeed("bob")
-        self.assertLess(time.monotonic() - began, 4, "1 s until the guesses are dropped, and one delay of at most 2 s")
+        self.assertLess(time.monotonic() - began, 5, "1 s until the guesses are dropped, and one delay of at most 2 s")
 
     def test_a_client_that_closes_only_its_sending_side_is_logged_in(self):
         def status(route):

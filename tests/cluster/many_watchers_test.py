@@ -59,10 +59,13 @@ class Member:
         def get():
             with contextlib.closing(http.client.HTTPConnection(self.endpoint, timeout=60)) as link:
                 while not done.wait(0.005):
-                    before = self.loop_ms()
                     link.request("POST", "/v1/config/get", json.dumps({"get": {"range": {"key": "a"}}}).encode())
+                    # A reading counts only if the response is still missing afterwards, so a stall of this thread adds nothing.
+                    before = reading = self.loop_ms()
+                    while not select.select([link.sock], [], [], 0.005)[0]:
+                        waits.append(reading - before)
+                        reading = self.loop_ms()
                     link.getresponse().read()
-                    waits.append(self.loop_ms() - before)
 
         getter, before = threading.Thread(target=get), self.loop_ms()
         getter.start()

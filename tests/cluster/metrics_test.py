@@ -6,7 +6,7 @@ import subprocess
 import unittest
 import urllib.request
 
-from cluster import Cluster, eventually
+from cluster import FIXED_LEADER, Cluster, eventually
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 # Counters whose names etcd has chosen; promtool would have them end in _total.
@@ -31,15 +31,15 @@ class Metrics(unittest.TestCase):
         return done.stdout + done.stderr
 
     def test_promtool_finds_nothing_and_every_name_in_the_docs_is_there(self):
-        with Cluster() as cluster:
+        with Cluster(options=FIXED_LEADER) as cluster:
             leader = cluster.leader()
             cluster.ok("put", "a", "1", endpoints=cluster.endpoint(leader))
-            page = eventually(lambda: (value(scrape(cluster, leader), "etcd_network_peer_sent_bytes_total") or 0) > 0 and scrape(cluster, leader),
-                              "traffic between members is counted")
+            for series in ("etcd_network_peer_sent_bytes_total", "etcd_network_peer_round_trip_time_seconds_count"):
+                eventually(lambda: value(scrape(cluster, leader), series), f"{series} is above zero")
+            page = scrape(cluster, leader)
             for name in cluster.names:
                 self.assertEqual(self.check("metrics", text=ETCDS_NAMES.sub("", scrape(cluster, name))), "")
             self.assertGreater(value(page, "etcd_disk_wal_fsync_duration_seconds_count"), 0)
-            self.assertGreater(value(page, "etcd_network_peer_round_trip_time_seconds_count"), 0)
             self.assertGreater(value(page, "etcd_server_quota_backend_bytes"), value(page, "etcd_mvcc_db_total_size_in_bytes"))
             there = set(re.findall(r"(?m)^# TYPE (\S+)", page))
             told = set(re.findall(r"`((?:etcd|holdfast|process)_\w+)`", (DOCS / "reference/metrics.md").read_text()))
@@ -53,7 +53,7 @@ class Metrics(unittest.TestCase):
         self.assertIn("SUCCESS", self.check("rules", str(DOCS / "alerts.yml")))
 
     def test_a_slow_write_says_what_it_waited_for(self):
-        with Cluster(options=("--slow", "1ms")) as cluster:
+        with Cluster(options=("--slow", "1ms", *FIXED_LEADER)) as cluster:
             leader = cluster.leader()
             others = [name for name in cluster.names if name != leader]
             for name in others:

@@ -6,14 +6,14 @@ import subprocess
 import unittest
 
 from changing import Changing
-from cluster import PATIENCE, Cluster, eventually, free_ports
+from cluster import FIXED_LEADER, PATIENCE, Cluster, eventually, free_ports
 
 
 class Operated(Cluster):
     """Its members' options can differ: `own` has further ones of single members."""
 
-    def __init__(self, members=3, own=None):
-        super().__init__(members)
+    def __init__(self, members=3, own=None, options=()):
+        super().__init__(members, options=options)
         self.own = own or {}
 
     def server_words(self, name):
@@ -54,7 +54,7 @@ class Disks(unittest.TestCase):
             self.assertEqual(kept["entries"][0]["value"], "v")
 
     def test_a_cloned_machine_is_refused_and_the_original_goes_on(self):
-        with Operated() as cluster:
+        with Operated(options=FIXED_LEADER) as cluster:
             cluster.ok("put", "k", "v")
             original = cluster.follower()
             cluster.stop(original)
@@ -321,7 +321,7 @@ class Addresses(unittest.TestCase):
             cluster.start(name)
         for name in ("n1", "n2"):
             eventually(lambda: "event=waiting_for_founders" in cluster.log(name), f"{name} says for whom it waits")
-        self.assertIn("n3", cluster.condition("waits_for_founders", "n1"))
+        self.assertIn("n3", eventually(lambda: cluster.condition("waits_for_founders", "n1"), "status reports the wait"))
         cluster.servers["n3"].terminate()
         cluster.servers["n3"].wait(PATIENCE)
         del cluster.own["n3"]
@@ -345,7 +345,7 @@ class Addresses(unittest.TestCase):
 
     def test_calls_are_passed_on_though_the_advertised_addresses_lead_to_the_members_from_outside_only(self):
         outside = {f"n{number}": f"127.0.0.1:{port}" for number, port in enumerate(free_ports(3), 1)}
-        with Operated(own={name: ["--advertise", address] for name, address in outside.items()}) as cluster:
+        with Operated(own={name: ["--advertise", address] for name, address in outside.items()}, options=FIXED_LEADER) as cluster:
             for name in cluster.names:
                 eventually(lambda: "event=feature_level level=11" in cluster.log(name), "all take each other's calls")
             for name in cluster.names:

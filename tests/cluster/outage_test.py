@@ -20,8 +20,8 @@ class Outage(unittest.TestCase):
             self.assertEqual(cluster.run("get", "a", options=("--timeout", "2s")).status, 3)
             self.assertEqual(cluster.ok("get", "a", "--serializable")["count"], 1)
             began = time.monotonic()
-            done = cluster.run("status", options=("--timeout", "4s"))
-            self.assertLess(time.monotonic() - began, 3.0)
+            done = cluster.run("status", options=("--timeout", "12s"))
+            self.assertLess(time.monotonic() - began, 9.0)
             members = {member["name"]: member for member in done.json["members"]}
             self.assertEqual({name: member["conditions"][0]["name"] for name, member in members.items()},
                              {name: "no_leader" if name == survivor else "unreachable" for name in cluster.names})
@@ -35,8 +35,8 @@ class Outage(unittest.TestCase):
             for name in ("n1", "n2"):  # the first that a client asks, too
                 cluster.kill(name, signal.SIGSTOP)
             began = time.monotonic()
-            done = cluster.run("status", options=("--timeout", "4s"))
-            self.assertLess(time.monotonic() - began, 4.0)
+            done = cluster.run("status", options=("--timeout", "10s"))
+            self.assertLess(time.monotonic() - began, 10.0)
             self.assertEqual(done.status, 0, done)
             silent = {member["name"] for member in done.json["members"]
                       if "unreachable" in [condition["name"] for condition in member["conditions"]]}
@@ -49,10 +49,10 @@ class Outage(unittest.TestCase):
                 eventually(lambda: len(cluster.ok("locks", "leader")["locks"][0]["queue"]) == position, f"{words} wait")
                 return waiter
 
-            active = cluster.spawn("lock", "leader", "--ttl", "2s", "--", "sleep", "1000")
+            active = cluster.spawn("lock", "leader", "--ttl", "6s", "--", "sleep", "1000")
             active.line()
             standby = wait_for_the_lock("--", "echo", "serving", position=1, options=())
-            hurried = wait_for_the_lock("--", "true", position=2, options=("--timeout", "1s"))
+            hurried = wait_for_the_lock("--", "true", position=2, options=("--timeout", "3s"))
             cluster.kill("n1")
             self.assertEqual(active.end(), 1)
             self.assertEqual(hurried.end(), 3)

@@ -4,8 +4,7 @@ import signal
 import subprocess
 import unittest
 
-from changing import QUICK
-from cluster import PATIENCE, eventually
+from cluster import PATIENCE, STABLE_LEADER, eventually
 from load import Load, stored
 from with_users import WithUsers, needs_openssl
 
@@ -47,7 +46,7 @@ class Secret(unittest.TestCase):
             with Load(cluster, writers=1) as load:
                 for options in ((*secret, "--peer-secret", "optional"), secret):
                     for name in cluster.names:
-                        self.assertIn(name, cluster.warning())
+                        eventually(lambda: name in cluster.warning(), f"status warns of {name}")
                         cluster.restart(name, *options)
                         cluster.await_ready(name)
                         load.await_more(3)
@@ -81,7 +80,7 @@ class Secret(unittest.TestCase):
 @needs_openssl
 class OneAuthority(unittest.TestCase):
     def test_a_clients_certificate_does_not_stand_for_a_member_and_a_shared_authority_is_warned_of(self):
-        cluster = Proving(options=QUICK)
+        cluster = Proving(options=STABLE_LEADER)
 
         def shown(certs):
             return ["--peer-ca", certs / "ca.pem", "--peer-cert", certs / "cert.pem", "--peer-key", certs / "key.pem"]

@@ -47,7 +47,7 @@ class Listening(unittest.TestCase):
             self.assertEqual(cluster.ok("status")["members"][0]["endpoint"], first)
             with eventually(lambda: accepted(first), "a connection"), eventually(lambda: accepted(second), "a connection"):
                 self.assertNotEqual(cluster.run("get", "a", options=("--timeout", "1s")).status, 0)
-                self.assertIn("event=connection_refused", cluster.log("n1"))
+                cluster.await_log("n1", "event=connection_refused")
 
 
 class Probes(unittest.TestCase):

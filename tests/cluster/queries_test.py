@@ -3,7 +3,7 @@ import base64
 import unittest
 
 import bulk
-from cluster import STABLE_LEADER, Cluster, eventually
+from cluster import FIXED_LEADER, Cluster, eventually
 from large_lists_test import pages
 from with_users import WithUsers, request
 
@@ -25,7 +25,7 @@ def binary(data):
 class OnAFollower(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(options=STABLE_LEADER))
+        cls.cluster = cls.enterClassContext(Cluster(options=FIXED_LEADER))
         leader = cls.cluster.leader()
         cls.endpoint = cls.cluster.endpoint(next(name for name in cls.cluster.names if name != leader))
 

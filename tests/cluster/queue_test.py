@@ -2,7 +2,7 @@
 import signal
 import unittest
 
-from cluster import Cluster, eventually
+from cluster import FIXED_LEADER, Cluster, eventually
 
 
 class FairQueue(unittest.TestCase):
@@ -62,7 +62,7 @@ class FairQueue(unittest.TestCase):
 
 class AnyMember(unittest.TestCase):
     def test_every_member_answers_every_call(self):
-        with Cluster() as cluster:
+        with Cluster(options=FIXED_LEADER) as cluster:
             for name in cluster.names:
                 endpoint = cluster.endpoint(name)
 

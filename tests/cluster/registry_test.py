@@ -13,7 +13,7 @@ class Registry(unittest.TestCase):
         self.cluster.__enter__()
 
     def register(self):
-        running = self.cluster.spawn("register", "web", "--id", "one", "--address", "127.0.0.1:80", "--ttl", "2s", "--", "cat", stdin=subprocess.PIPE)
+        running = self.cluster.spawn("register", "web", "--id", "one", "--address", "127.0.0.1:80", "--ttl", "5s", "--", "cat", stdin=subprocess.PIPE)
         running.json()
         return running
 

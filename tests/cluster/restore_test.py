@@ -9,8 +9,8 @@ import time
 import unittest
 
 import small_disk
-from changing import QUICK, Changing
-from cluster import PATIENCE, eventually
+from changing import Changing
+from cluster import PATIENCE, STABLE_LEADER, eventually
 from load import Load
 
 TTL_MS = 60_000
@@ -20,7 +20,7 @@ class Source(Changing):
     """A cluster with something of each kind in it, and a backup that was made while it was written to."""
 
     def __init__(self, members=3):
-        super().__init__(members, options=QUICK)
+        super().__init__(members, options=STABLE_LEADER)
         self.backup = self.dir / "backup"
 
     def fill(self):
@@ -41,7 +41,7 @@ class Restored(Changing):
     """A new cluster that is founded with a backup. Its servers' own options are put behind the others."""
 
     def __init__(self, backup, members=1, token="another token"):
-        super().__init__(members, token=token, options=QUICK)
+        super().__init__(members, token=token, options=STABLE_LEADER)
         self.backup = backup
 
     def server_words(self, name):
@@ -237,7 +237,7 @@ class Survivor(Changing):
     """A cluster of which one is left."""
 
     def __init__(self, members=3):
-        super().__init__(members, options=QUICK)
+        super().__init__(members, options=STABLE_LEADER)
         self.forced = set()
 
     def server_words(self, name):

@@ -86,7 +86,7 @@ class Routing(unittest.TestCase):
         self.assertEqual(bulk.post(self.cluster.endpoints, "registry/watch", {"routable": True})[0], 400)
 
     def test_having_passed_survives_a_lost_lease_but_not_a_restart(self):
-        words = ("register", self.service, "--id", "a", "--address", "127.0.0.1:1", "--ttl", "2s", "--check", "ttl=1h")
+        words = ("register", self.service, "--id", "a", "--address", "127.0.0.1:1", "--ttl", "6s", "--check", "ttl=1h")
         process = self.cluster.spawn(*words)
         lease = process.json()["lease"]
         self.mark("a", "passing")

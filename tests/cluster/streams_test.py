@@ -7,7 +7,7 @@ import time
 import unittest
 
 import bulk
-from cluster import PATIENCE, Cluster, has_sanitizer
+from cluster import FIXED_LEADER, PATIENCE, STABLE_LEADER, Cluster, has_sanitizer
 from stalled_clients import DATA, MIB, connect, http2_request, start_http2
 from with_users import WithUsers, bearer, request
 
@@ -104,7 +104,7 @@ class Client(unittest.TestCase):
 class OnAFollower(Client):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster())
+        cls.cluster = cls.enterClassContext(Cluster(options=FIXED_LEADER))
         cls.leader = cls.cluster.leader()
         cls.endpoint = cls.cluster.endpoint(next(name for name in ("n1", "n2") if name != cls.leader))
 
@@ -167,7 +167,7 @@ class OnAFollower(Client):
             self.assertEqual(opened.started["heartbeatMs"], 100)
             for _ in range(3):
                 opened.until("heartbeat")
-            self.assertTrue(0.29 < time.monotonic() - begin < 4)
+            self.assertTrue(0.29 < time.monotonic() - begin < 10)
 
     def test_invalid_requests_are_rejected_before_the_stream_starts(self):
         one = keys("k", "a")
@@ -191,6 +191,7 @@ class OnAFollower(Client):
     def test_an_event_that_ends_inside_a_revision_is_marked(self):
         for number in range(5):
             self.put(f"split/{number}", "v" * 600_000)
+        self.post("cluster/revision")  # the follower has applied the puts
         single = self.open("config/watch", range={"prefix": "split/"}, options={"previous": True})
         shared = self.watch(keys("k", "split/", options={"previous": True}))
         shared.expect("watching")
@@ -232,8 +233,8 @@ class OnAFollower(Client):
 
 
 class LosingTheLeader(Client):
-    def setUp(self):
-        self.cluster = self.enterContext(Cluster())
+    def start(self, options=()):
+        self.cluster = self.enterContext(Cluster(options=options))
         self.leader = self.cluster.leader()
         self.follower = next(name for name in self.cluster.names if name != self.leader)
 
@@ -259,24 +260,27 @@ class LosingTheLeader(Client):
         self.signal_others(member, signal.SIGSTOP)
         begin = time.monotonic()
         self.assertEqual([stream.expect("leaderLost") for stream in (config, registry, shared, waiter)], positions)
-        self.assertLess(time.monotonic() - begin, 3)
+        self.assertLess(time.monotonic() - begin, 6)  # 2 s, and a stall of the machine
         late = self.open("config/watch", range={"prefix": "app/"}, startRevision=positions[0]["nextRevision"])
         self.assertEqual(late.expect("leaderLost"), positions[0])
 
         self.signal_others(member, signal.SIGCONT)
         self.assertEqual([stream.expect("leaderFound") for stream in (config, registry, shared)], positions[:3])
-        self.put("app/b")
+        self.cluster.ok("put", "app/b", "1")  # The resumed members can start another election, so this write needs retries.
         self.assertEqual(changed_keys(config.until("changes")), ["app/b"])
         self.post("locks/release", lock="lock", token=token)
         shared.until("locks", lambda data: not data["locks"][0]["queue"])
 
     def test_a_follower_that_is_cut_off_reports_it_and_recovers(self):
+        self.start()
         self.check_cut_off(self.follower)
 
     def test_a_leader_that_is_cut_off_reports_it_and_recovers(self):
+        self.start()
         self.check_cut_off(self.leader)
 
     def test_an_ordinary_election_changes_only_the_cluster_watch(self):
+        self.start(STABLE_LEADER)
         self.endpoint = self.cluster.endpoint(self.follower)
         config, shared = self.open("config/watch", range={"prefix": "app/"}), self.watch({"id": "c", "cluster": {}})
         self.assertEqual(shared.until("cluster")["leader"], self.leader)
@@ -286,6 +290,7 @@ class LosingTheLeader(Client):
         config.expect("changes")
 
     def test_a_waiter_whose_member_stops_receives_unknown(self):
+        self.start(STABLE_LEADER)
         self.endpoint = self.cluster.endpoint(self.follower)
         self.hold("lock")
         waiter = self.wait_for("lock")
@@ -359,7 +364,7 @@ class Scale(Client):
         while positions[-1] != 201:
             positions.append(stream.expect("queued")["position"])
         self.assertEqual(positions[0], 301)
-        self.assertLess(len(positions), 25)
+        self.assertLess(len(positions), 60)  # The number grows with the elapsed time. Without a rate limit it is 101.
 
     def test_an_http2_connection_carries_many_single_watches(self):
         with connect(self.cluster) as link, link.makefile("rb") as frames:

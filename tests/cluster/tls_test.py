@@ -8,8 +8,8 @@ import ssl
 import subprocess
 import unittest
 
-from changing import QUICK, Changing
-from cluster import BIN, PATIENCE, Cluster, connections, eventually
+from changing import Changing
+from cluster import BIN, FIXED_LEADER, PATIENCE, STABLE_LEADER, Cluster, connections, eventually
 from load import Load, stored
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "operating/tls.md"
@@ -72,8 +72,8 @@ class Move(unittest.TestCase):
             certs = cluster.certs("client", "client")
             both = ("-o", "json", "--certs", certs, "--tls", "optional")
             watch = cluster.spawn("watch", "load/", "--prefix", "--from-revision", "1", options=both)
-            holder = cluster.spawn("lock", "kept", "--ttl", "3s", "--", "sleep", "1000", options=both)
-            token = holder.json()["token"]
+            holder = cluster.spawn("lock", "kept", "--ttl", "15s", "--", "sleep", "1000", options=both)
+            held = holder.json()
             with Load(cluster) as load:
                 load.await_more()
                 cluster.restart_with(load, "--tls", "optional", "--peer-tls", "optional")
@@ -85,7 +85,8 @@ class Move(unittest.TestCase):
             self.assertEqual(found, load.acknowledged)
             events = [watch.json() for _ in found]
             self.assertEqual([event["mod_revision"] for event in events], sorted(found.values()), "in order, each once")
-            self.assertEqual([one["token"] for one in cluster.ok("locks", "kept")["locks"][0]["holders"]], [token])
+            self.assertEqual([one["token"] for one in cluster.ok("locks", "kept")["locks"][0]["holders"]], [held["token"]])
+            cluster.await_renewal(held["lease"])
             self.assertIsNone(holder.process.poll())
             self.check_that_plaintext_is_refused(cluster)
 
@@ -112,7 +113,7 @@ def presented(port, authority, own):
 
 class Certificates(unittest.TestCase):
     def test_new_files_are_used_without_a_restart_and_open_connections_stay(self):
-        with Cluster(tls=True) as cluster:
+        with Cluster(tls=True, options=FIXED_LEADER) as cluster:
             me = cluster.certs("me", "client")
             mine = ("--certs", me, "--timeout", "5s")
             watch = cluster.spawn("watch", "k", options=("-o", "json", *mine))
@@ -197,7 +198,7 @@ class Inside(unittest.TestCase):
 
 class Joining(unittest.TestCase):
     def test_a_member_comes_in_and_another_takes_the_place_of_one(self):
-        with Changing(options=QUICK, tls=True) as cluster:
+        with Changing(options=STABLE_LEADER, tls=True) as cluster:
             cluster.ok("put", "k", "v")
             cluster.add_name("n4")
             cluster.ok("member", "add", "n4", cluster.peer("n4"), "--learner")

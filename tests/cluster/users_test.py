@@ -1,13 +1,13 @@
 """Users on whole clusters: how a cluster that serves gets them, what they survive, certificates, and guessed passwords."""
 import concurrent.futures
 import pathlib
+import re
 import signal
 import subprocess
 import time
 import unittest
 
-from changing import QUICK
-from cluster import eventually, free_ports
+from cluster import FIXED_LEADER, STABLE_LEADER, eventually, free_ports
 from with_users import WithUsers, basic, bearer, needs_openssl, password_of, request
 
 SHOP = "read,write keys:shop/ services:shop- locks:shop/"
@@ -29,11 +29,11 @@ def check_no_secret_is_shown(cluster):
 
 class Moving(unittest.TestCase):
     def test_a_cluster_that_serves_warns_first_and_what_is_held_stays_held(self):
-        with WithUsers(options=DEBUG) as cluster:
+        with WithUsers(options=(*FIXED_LEADER, *DEBUG)) as cluster:
             cluster.add_user("ana", SHOP)
-            holder = cluster.spawn("lock", "shop/deploy", "--ttl", "3s", stdin=subprocess.PIPE)
+            holder = cluster.spawn("lock", "shop/deploy", "--ttl", "9s", stdin=subprocess.PIPE)
             held = holder.json()
-            registered = cluster.spawn("register", "old", "--id", "a", "--address", "h:1", "--ttl", "3s").json()
+            registered = cluster.spawn("register", "old", "--id", "a", "--address", "h:1", "--ttl", "9s").json()
             watches = {who: cluster.watch_as(who, f"shop/{who}") for who in (None, "ana")}
             claims = {who: cluster.spawn_as(who, "lock", "shop/deploy", "--", "true") for who in (None, "ana")}
             eventually(lambda: len(cluster.lock("shop/deploy")[1]) == 2, "both wait")
@@ -52,8 +52,7 @@ class Moving(unittest.TestCase):
             for running in (watches[None], claims[None]):
                 self.assertEqual((running.end(), running.process.stdout.read()), (1, b""), running.errors())
                 self.assertIn("holdfast login", running.errors())
-            for lease in (held["lease"], registered["lease"]):
-                cluster.await_renewal(lease)
+            cluster.await_renewal(held["lease"], registered["lease"])
             self.assertEqual([one["token"] for one in cluster.lock("shop/deploy")[0]], [held["token"]])
             self.assertEqual(len(cluster.ok("resolve", "old")["instances"]), 1)
 
@@ -65,9 +64,9 @@ class Moving(unittest.TestCase):
 
     def check_warnings(self, cluster):
         follower = next(name for name in cluster.names if name != cluster.leader())
-        silent = cluster.run("status", text=True).out.decode()
-        self.assertRegex(silent, r"would deny 127.0.0.1: is not authenticated, and needs .* read key:shop/None for an open watch")
-        self.assertRegex(silent, r"would deny .*: is not authenticated, and needs the permission write .* for lease")
+        for line in ("would deny 127.0.0.1: is not authenticated, and needs .* read key:shop/None for an open watch",
+                     "would deny .*: is not authenticated, and needs the permission write .* for lease"):
+            silent = eventually(lambda: re.search(line, cluster.run("status", text=True).out.decode()), f"status lists {line}").string
         self.assertNotIn("would deny ana", silent)
         for who in (None, "ana"):
             cluster.ok_as(who, "put", "bank/x", "1", endpoints=cluster.endpoint(follower))
@@ -75,9 +74,8 @@ class Moving(unittest.TestCase):
         self.assertIn("authentication: warn", status)
         self.assertRegex(status, r"would deny 127.0.0.1: is not authenticated")
         self.assertRegex(status, r"would deny ana at 127.0.0.1: user ana lacks the permission write key:bank/x")
-        logs = "".join(cluster.log(name) for name in cluster.names)
-        self.assertRegex(logs, r"event=would_refuse .*is not authenticated")
-        self.assertRegex(logs, r"event=would_refuse .*ana at 127.0.0.1.*key:bank/x")
+        for line in ("event=would_refuse .*is not authenticated", "event=would_refuse .*ana at 127.0.0.1.*key:bank/x"):
+            eventually(lambda: any(re.search(line, cluster.log(name)) for name in cluster.names), f"a member logs {line}")
 
 
 class Restored(WithUsers):
@@ -87,7 +85,7 @@ class Restored(WithUsers):
 
 class Lasting(unittest.TestCase):
     def test_users_outlast_failover_new_members_restarts_and_a_restore(self):
-        with WithUsers(options=(*QUICK, *DEBUG)) as cluster:
+        with WithUsers(options=(*STABLE_LEADER, *DEBUG)) as cluster:
             cluster.add_user("ana", SHOP)
             cluster.enable()
             self.check_failover(cluster)
@@ -121,7 +119,7 @@ class Lasting(unittest.TestCase):
         """The clients' tokens have ended, which they find out at the next member."""
         leader = cluster.leader()
         watch = cluster.watch_as("ana", "shop/x", endpoints=cluster.endpoint(leader))
-        holder = cluster.spawn_as("ana", "lock", "shop/deploy", "--ttl", "6s", stdin=subprocess.PIPE, endpoints=cluster.endpoint(leader))
+        holder = cluster.spawn_as("ana", "lock", "shop/deploy", "--ttl", "15s", stdin=subprocess.PIPE, endpoints=cluster.endpoint(leader))
         held = holder.json()
         claim = cluster.spawn_as("ana", "lock", "shop/deploy", "--", "true")
         eventually(lambda: cluster.lock("shop/deploy")[1], "the claim is queued")
@@ -210,7 +208,7 @@ class Strangers(unittest.TestCase):
         answers.append(log_in(password_of("ana"), "ana"))  # typed in each other's place
         self.assertEqual([answer for answer in answers if answer != answers[0]], [], "nothing tells whether a user exists")
         self.assertEqual(answers[0][0], 401)
-        self.assertRegex(cluster.log("n1"), r"event=wrong_password .*user=ana host=127.0.0.1 in_a_row=4")
+        self.assertRegex(cluster.await_log("n1", "in_a_row=4"), r"event=wrong_password .*user=ana host=127.0.0.1 in_a_row=4")
         for broken in ({"user": "ana", "password": [password_of("ana")]}, {"user": "ana", "pasword": password_of("ana")}):
             self.assertEqual(cluster.post("auth/logIn", broken)[0], 400)
         check_no_secret_is_shown(cluster)

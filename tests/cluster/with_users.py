@@ -137,15 +137,6 @@ class WithUsers(Changing):
         assert watch.json()["value"] == "begun"
         return watch
 
-    def await_renewal(self, lease):
-        """Ends when the lease was renewed after the call."""
-        seen = [self.ok("lease", "show", lease)["remaining_ms"]]
-
-        def has_grown():
-            seen.append(self.ok("lease", "show", lease)["remaining_ms"])
-            return seen[-1] > seen[-2]
-        eventually(has_grown, f"lease {lease} is renewed")
-
     def lock(self, name):
         """Returns: its holders and its queue."""
         found = self.ok("locks", name)["locks"]
