@@ -6,12 +6,10 @@ import time
 import unittest
 
 import small_disk
-from cluster import PATIENCE, Cluster, eventually
+from cluster import PATIENCE, STABLE_LEADER, Cluster, eventually
 
 DISK_MEBIBYTES = 48
 VALUE = "v" * 100_000
-# Far less than the calls may wait; more than a command takes on a busy machine.
-AT_ONCE = 4
 
 
 class SmallDisks(Cluster):
@@ -36,39 +34,49 @@ class FullDisk(unittest.TestCase):
         if not small_disk.take_own_mounts():
             raise unittest.SkipTest("this system does not let the test mount small disks")
 
-    def assert_refused(self, cluster, key, value):
+    def is_refused(self, cluster, key, value):
+        """A put must either succeed, or be rejected for lack of space long before its timeout."""
         begun = time.monotonic()
-        done = cluster.run("put", key, value, options=("--timeout", "10s"))
-        self.assertLess(time.monotonic() - begun, AT_ONCE, done)
+        done = cluster.run("put", key, value, options=("--timeout", f"{3 * PATIENCE:g}s"))
+        if done.status == 0:
+            return False
+        self.assertLess(time.monotonic() - begun, PATIENCE, done)
         self.assertEqual(done.status, 3, done)
         message = done.err.decode()
         self.assertIn("disk space is low on n", message)
         self.assertNotIn("unknown", message)
         self.assertNotIn("may have taken effect", message)
+        return True
 
     def fill(self, cluster):
-        """Puts into one key until that is refused. Returns: how many were taken."""
+        """Writes until an update, a small new key and a large new key are rejected in a row. Returns the new key.
+
+        The first rejection need not be final. A checkpoint occupies up to a quarter of the disk with its write-ahead log, and the
+        member accepts writes again if it can truncate that file. The history only grows, so this happens only a few times."""
+        recoveries = 0
         for count in range(10_000):
-            done = cluster.run("put", "all/big", VALUE, options=("--timeout", "10s"))
-            if done.status != 0:
-                self.assertIn("disk space is low on n", done.err.decode())
-                return count
+            if not self.is_refused(cluster, "all/big", VALUE):
+                continue
+            self.assertGreater(count, 20)
+            key = f"new/{count}"
+            if all(self.is_refused(cluster, key, value) for value in ("small", VALUE)):
+                return key
+            recoveries += 1
+            self.assertLess(recoveries, 10, "new keys are accepted while space is low")
         raise AssertionError("the disks are not full after a gigabyte")
 
     def check_life_goes_on(self, members):
-        with SmallDisks(members=members) as cluster:
+        with SmallDisks(members=members, options=STABLE_LEADER) as cluster:
             cluster.ok("put", "all/first", "1")
-            holder = cluster.spawn("lock", "job", "--ttl", "2s", stdin=subprocess.PIPE)
+            holder = cluster.spawn("lock", "job", "--ttl", "6s", stdin=subprocess.PIPE)
             holder.line()
-            instance = cluster.spawn("register", "web", "--id", "web-1", "--address", "127.0.0.1:1", "--ttl", "2s")
+            instance = cluster.spawn("register", "web", "--id", "web-1", "--address", "127.0.0.1:1", "--ttl", "6s")
             eventually(lambda: cluster.run("resolve", "web").out.count(b"web-1"), "the instance is listed")
             waiter = cluster.spawn("lock", "job", "--", "true")
             eventually(lambda: cluster.ok("locks", "job")["locks"][0]["queue"], "somebody waits for the lock")
 
-            self.assertGreater(self.fill(cluster), 20)
-            for value in ("small", VALUE):
-                self.assert_refused(cluster, "refused", value)
-            self.assertEqual(cluster.run("get", "refused").json["entries"], [])
+            refused = self.fill(cluster)
+            self.assertEqual(cluster.run("get", refused).json["entries"], [])
 
             for process in (holder, instance):
                 process.send(signal.SIGKILL)

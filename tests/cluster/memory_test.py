@@ -10,7 +10,7 @@ import unittest
 
 import bulk
 from changing import Changing
-from cluster import BIN, eventually
+from cluster import BIN, FIXED_LEADER, STABLE_LEADER, eventually
 
 MIB = 1 << 20
 # A sanitizer reserves terabytes of address space, so it cannot run under a resource limit.
@@ -45,7 +45,9 @@ def fill(cluster, total, value_bytes):
     def is_full():
         put = {"key": f"/more/{next(numbers)}", "value": "x" * max(value_bytes, 10_000)}
         status, response = bulk.post(leader, "config/put", {"put": put})
-        return status != 200 and "new keys" in response["error"]["message"]
+        message = "" if status == 200 else response["error"]["message"]
+        # While the message suggests a compaction, the leader is about to compact by itself, which frees memory.
+        return "new keys" in message and "holdfast compact" not in message
     eventually(is_full, "new keys are rejected", 60)
     bulk.grant_leases(leader, [0] * 100)  # keeps the state above the quota when a session expires
 
@@ -89,7 +91,7 @@ def restart_all(cluster):
 @needs_prlimit
 class FastWriter(unittest.TestCase):
     def check_full_cluster(self, limit, total, value_bytes):
-        with Limited(3, limit) as cluster:
+        with Limited(3, limit, STABLE_LEADER) as cluster:
             await_caught_up(cluster, "0")
             fill(cluster, total, value_bytes)
             self.assertTrue(is_rejected(cluster, "put", "shop/new", "1"))
@@ -105,7 +107,7 @@ class FastWriter(unittest.TestCase):
             cluster.join("n3")
             cluster.promote("n3")
             await_caught_up(cluster, "3")
-            self.assertIn("event=snapshot_installed", cluster.log("n3"))
+            cluster.await_log("n3", "event=snapshot_installed")
             cluster.ok("snapshot", "save", cluster.dir / "backup")
 
             cluster.ok("del", "/", "--prefix", options=("--timeout", "30s"))
@@ -131,7 +133,7 @@ class FastWriter(unittest.TestCase):
             cluster.start(follower)
             write(cluster, 150, 500_000, keys=100)
             await_caught_up(cluster, "1")
-            self.assertIn("event=snapshot_installed", cluster.log(follower))
+            cluster.await_log(follower, "event=snapshot_installed")
 
     def test_a_failed_allocation_is_logged_as_out_of_memory(self):
         for log_format in ("text", "json"):
@@ -154,7 +156,7 @@ class SmallestLimit(Changing):
 
 class FullMemory(unittest.TestCase):
     def test_low_memory_is_reported_but_fails_no_health_check(self):
-        with SmallestLimit(3) as cluster:
+        with SmallestLimit(3, options=FIXED_LEADER) as cluster:
             if cluster.leader() != "n1":
                 cluster.ok("leader", "transfer", "n1")
             eventually(lambda: len({member["memory"]["quota"] for member in cluster.ok("status")["members"]}) == 1, "one quota applies")
