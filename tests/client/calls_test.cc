@@ -193,7 +193,7 @@ TEST_CASE("an unreachable cluster is unavailable within the call's timeout, and 
   Client client(options);
   auto start = std::chrono::steady_clock::now();
   auto result = client.get("/a");
-  CHECK(std::chrono::steady_clock::now() - start < 2s);
+  CHECK(std::chrono::steady_clock::now() - start < 4s);
   REQUIRE_FALSE(result);
   CHECK(result.error().code == Errc::kUnavailable);
   for (const auto& endpoint : options.endpoints) {

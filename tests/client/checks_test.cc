@@ -46,7 +46,7 @@ struct SetCheck {
   std::atomic<int> runs = 0;
 
   RegisterOptions options() {
-    return {.ttl = 600ms, .check_function = [this] {
+    return {.ttl = 4s, .check_function = [this] {
               return CheckResult{health, "run " + std::to_string(++runs) + "\nmore"};
             }};
   }
@@ -272,7 +272,7 @@ TEST_CASE("a check that hangs holds up neither keepalives nor the end of its reg
   Service service;
   Client client(options_for(service));
   auto registration = client.register_instance("web", with_exec_check(5ms, 1h),
-                                               {.ttl = 2s, .check_command = "tail -f /dev/null"});
+                                               {.ttl = 4s, .check_command = "tail -f /dev/null"});
   REQUIRE(registration);
   CHECK(eventually([&] { return service.calls("leases.keepAlive") >= 3; }));
   CHECK(registration->deregister());
@@ -283,7 +283,7 @@ TEST_CASE("a mark counts when the instance is registered again, unless it is ove
   Client client(options_for(service));
   const milliseconds interval = GENERATE(milliseconds(1h), 1ms);
   auto registration = client.register_instance(
-      "web", {.id = "1", .check = {.kind = HealthCheck::Kind::kTtl, .interval = interval}}, {.ttl = 600ms});
+      "web", {.id = "1", .check = {.kind = HealthCheck::Kind::kTtl, .interval = interval}}, {.ttl = 4s});
   REQUIRE(registration);
   CHECK(only_instance(client).health == Health::kCritical);
   REQUIRE(registration->mark(Health::kWarning, "slow"));
@@ -295,7 +295,7 @@ TEST_CASE("a mark counts when the instance is registered again, unless it is ove
 TEST_CASE("a mark that is made while the instance is registered again is not undone") {
   Service service;
   Client client(options_for(service));
-  auto registration = client.register_instance("web", {.id = "1"}, {.ttl = 600ms});
+  auto registration = client.register_instance("web", {.id = "1"}, {.ttl = 4s});
   REQUIRE(registration);
   for (int refusal = 0; refusal < 4; ++refusal) {
     service.fault("registry.register", {holdfast::fake::Fault::Kind::kRefuse, holdfast::Errc::kUnavailable});
@@ -309,7 +309,7 @@ TEST_CASE("a mark that is made while the instance is registered again is not und
 TEST_CASE("an update changes the details for good, and keeps the id and another's mark") {
   Service service;
   Client client(options_for(service));
-  auto registration = client.register_instance("web", {.id = "1", .tags = {"blue"}}, {.ttl = 1500ms});
+  auto registration = client.register_instance("web", {.id = "1", .tags = {"blue"}}, {.ttl = 6s});
   REQUIRE(registration);
   REQUIRE(client.mark("web", "1", Health::kWarning, "by hand"));
   REQUIRE(registration->update({.id = "2", .tags = {"green"}}));

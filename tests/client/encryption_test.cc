@@ -33,7 +33,8 @@ client::Options with_tls(const Service& service, TlsOptions tls) {
 }
 
 /// Of calls that reach nobody: each says why, and that nothing was changed.
-void check_unreachable(const client::Options& options, const std::string& reason) {
+void check_unreachable(client::Options options, const std::string& reason) {
+  options.call_timeout = std::chrono::seconds(3);  // the put can wait for all of it
   Client client(options);
   const auto put = client.put("/a", "1");
   REQUIRE_FALSE(put);

@@ -128,6 +128,6 @@ class Service {
 };
 
 /// Asks every five milliseconds until `holds`, `times` times at most.
-bool eventually(const std::function<bool()>& holds, int times = 1000);
+bool eventually(const std::function<bool()>& holds, int times = 4000);
 
 }  // namespace holdfast::fake

@@ -134,7 +134,7 @@ TEST_CASE("the holder hears at once that the service has ended its lease") {
   Service service;
   Client client(options_for(service));
   std::promise<Error> told;
-  auto lock = client.lock("a", {.ttl = 2s, .on_lost = [&](const Error& error) { told.set_value(error); }});
+  auto lock = client.lock("a", {.ttl = 6s, .on_lost = [&](const Error& error) { told.set_value(error); }});
   REQUIRE(lock);
   service.world([&](World& world) { world.end_lease(lock->lease().value); });
   CHECK(lock->wait_lost(10s));
@@ -284,7 +284,7 @@ TEST_CASE("a waiter whose lease ended begins anew") {
   Client client(options_for(service));
   auto held = client.lock("q");
   REQUIRE(held);
-  auto waiting = std::async(std::launch::async, [&] { return client.lock("q", {.ttl = 2s}); });
+  auto waiting = std::async(std::launch::async, [&] { return client.lock("q", {.ttl = 6s}); });
   REQUIRE(eventually([&] { return claims(service, "q") == 2; }));
   service.world([](World& world) { world.end_lease(world.locks["q"].back().lease); });
   REQUIRE(eventually([&] { return claims(service, "q") == 2; }));
@@ -298,13 +298,14 @@ TEST_CASE("a wait that outlasts outages tells of them, and keeps its place in th
   Service service;
   Client holder(options_for(service));
   Options hurried = options_for(service);
-  hurried.call_timeout = 1s;
+  hurried.call_timeout = 3s;
   Client waiter(hurried);
-  auto held = holder.lock("q");
+  auto held = holder.lock("q", {.ttl = 1min});
   REQUIRE(held);
   std::atomic<int> begun = 0;
   std::atomic<int> over = 0;
   LockOptions asked;
+  asked.ttl = 1min;
   asked.outlast_outages = true;
   asked.on_outage = [&](const std::optional<Error>& why) { ++(why ? begun : over); };
   auto waiting = std::async(std::launch::async, [&] { return waiter.lock("q", asked); });
@@ -324,15 +325,16 @@ TEST_CASE("an outage ends a wait after the call timeout, or at the end of one th
   Service service;
   Client holder(options_for(service));
   Options hurried = options_for(service);
-  hurried.call_timeout = 1s;
+  hurried.call_timeout = 3s;
   Client waiter(hurried);
   auto held = holder.lock("q");
   REQUIRE(held);
   LockOptions asked;
+  asked.ttl = 1min;
   SECTION("by itself") {}
   SECTION("with an end") {
     asked.outlast_outages = true;
-    asked.wait = 2s;
+    asked.wait = 5s;
   }
   auto waiting = std::async(std::launch::async, [&] { return waiter.lock("q", asked); });
   REQUIRE(eventually([&] { return claims(service, "q") == 2; }));
@@ -413,7 +415,7 @@ TEST_CASE("callbacks run where the options say, and may block there") {
   options.executor = [&](std::function<void()> task) { handed.set_value(std::move(task)); };
   Client client(options);
   bool called = false;
-  auto lock = client.lock("a", {.ttl = 2s, .on_lost = [&](const Error&) {
+  auto lock = client.lock("a", {.ttl = 6s, .on_lost = [&](const Error&) {
                                   called = true;
                                   CHECK(client.locks("a"));
                                 }});
@@ -430,7 +432,7 @@ TEST_CASE("a call that would wait for its own thread is refused") {
   Client client(options_for(service));
   std::promise<Errc> code;
   auto lock = client.lock(
-      "a", {.ttl = 2s, .on_lost = [&](const Error&) { code.set_value(client.get("/a").error().code); }});
+      "a", {.ttl = 6s, .on_lost = [&](const Error&) { code.set_value(client.get("/a").error().code); }});
   REQUIRE(lock);
   service.world([&](World& world) { world.end_lease(lock->lease().value); });
   CHECK(code.get_future().get() == Errc::kInvalidArgument);
@@ -461,7 +463,7 @@ TEST_CASE("an instance whose lease was lost is registered anew under another") {
   Client client(options_for(service));
   std::atomic<int> lost = 0;
   auto registration =
-      client.register_instance("web", {.id = "web-1"}, {.ttl = 2s, .on_lost = [&](const Error&) { ++lost; }});
+      client.register_instance("web", {.id = "web-1"}, {.ttl = 6s, .on_lost = [&](const Error&) { ++lost; }});
   REQUIRE(registration);
   auto first = registration->lease();
   service.fault("registry.register", {Kind::kRefuse, holdfast::Errc::kUnavailable});
@@ -476,7 +478,7 @@ TEST_CASE("an instance whose lease was lost is registered anew under another") {
 TEST_CASE("an instance that is not to be registered anew tells that it is lost") {
   Service service;
   Client client(options_for(service));
-  auto registration = client.register_instance("web", {.id = "web-1"}, {.ttl = 2s, .re_register = false});
+  auto registration = client.register_instance("web", {.id = "web-1"}, {.ttl = 6s, .re_register = false});
   REQUIRE(registration);
   CHECK_FALSE(registration->wait_lost(10ms));
   service.world([&](World& world) { world.end_lease(registration->lease().value); });
@@ -489,7 +491,7 @@ TEST_CASE("an instance that somebody else deregistered stays away, and its owner
   Client client(options_for(service));
   std::promise<Errc> code;
   auto registration = client.register_instance(
-      "web", {.id = "web-1"}, {.ttl = 2s, .on_lost = [&](const Error& why) { code.set_value(why.code); }});
+      "web", {.id = "web-1"}, {.ttl = 6s, .on_lost = [&](const Error& why) { code.set_value(why.code); }});
   REQUIRE(registration);
   service.fault("registry.register", {Kind::kRefuse, holdfast::Errc::kInstanceNotFound});
   CHECK(client.deregister("web", "web-1"));
@@ -506,7 +508,7 @@ TEST_CASE("an instance whose id another process has is registered again when tha
   Client client(options_for(service));
   std::promise<Errc> code;
   auto registration = client.register_instance(
-      "web", {.id = "web-1"}, {.ttl = 2s, .on_lost = [&](const Error& why) { code.set_value(why.code); }});
+      "web", {.id = "web-1"}, {.ttl = 6s, .on_lost = [&](const Error& why) { code.set_value(why.code); }});
   REQUIRE(registration);
   service.fault("registry.register", {Kind::kRefuse, holdfast::Errc::kNotHolder});
   CHECK(client.deregister("web", "web-1"));

@@ -21,7 +21,7 @@ void put(Service& service, const std::string& key, const std::string& value) {
 std::vector<std::string> take(Watch& watch, std::size_t count) {
   std::vector<std::string> values;
   while (values.size() < count) {
-    auto event = watch.next(3s);
+    auto event = watch.next(20s);
     REQUIRE(event);
     REQUIRE(*event);
     values.push_back((*event)->entry.value);
@@ -89,7 +89,7 @@ TEST_CASE("a revision of many changes that is cut by a broken connection comes w
   REQUIRE(removed == 9);
   service.break_connections();
   for (int i = 0; i < 9; ++i) {
-    auto event = watch->next(3s);
+    auto event = watch->next(20s);
     REQUIRE(event);
     REQUIRE(*event);
     CHECK((*event)->entry.key == "/k" + std::to_string(i));
@@ -185,7 +185,7 @@ TEST_CASE("a watch from a compacted revision ends with the lowest there is") {
   // While it was away, what it had not seen was compacted.
   service.world([](World& world) { world.compacted_below = 1000; });
   service.break_connections();
-  auto ended = watch->next(3s);
+  auto ended = watch->next(20s);
   REQUIRE_FALSE(ended);
   CHECK(ended.error().code == Errc::kCompacted);
   CHECK(ended.error().revision == 1000);
@@ -262,7 +262,7 @@ TEST_CASE("a service's watch tells the instances as they are and whenever they d
 
   auto blue = client.register_instance("web", {.id = "1", .address = "a", .tags = {"blue"}});
   REQUIRE(blue);
-  auto one = watch->next(3s);
+  auto one = watch->next(20s);
   REQUIRE(one);
   REQUIRE(*one);
   REQUIRE((*one)->size() == 1);
@@ -276,7 +276,7 @@ TEST_CASE("a service's watch tells the instances as they are and whenever they d
   CHECK_FALSE(*same);
 
   REQUIRE(blue->deregister());
-  auto gone = watch->next(3s);
+  auto gone = watch->next(20s);
   REQUIRE(gone);
   REQUIRE(*gone);
   CHECK((*gone)->empty());

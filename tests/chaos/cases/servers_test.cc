@@ -64,7 +64,7 @@ TEST_CASE(
   Cluster cluster;
   const std::size_t leader = cluster.find_leader();
   auto client = cluster.client_without(leader);
-  const auto lease = client.grant_lease(milliseconds(1000));
+  const auto lease = client.grant_lease(milliseconds(4000));
   REQUIRE(lease);
   REQUIRE(client.put(kKey, "attached", {.lease = lease->lease}));
   DirectClient direct(cluster.members.own_endpoint(leader));

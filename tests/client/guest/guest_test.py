@@ -1,4 +1,5 @@
 """The library as a guest in processes that end, fork and run out of descriptors, each against a real member."""
+import contextlib
 import pathlib
 import re
 import socket
@@ -110,7 +111,10 @@ class Guest(unittest.TestCase):
         boot_time = 7  # CLOCK_BOOTTIME
 
         def alarm():
-            timers = [path.read_text() for path in pathlib.Path(f"/proc/{program.pid}/fdinfo").iterdir()]
+            timers = []
+            for path in pathlib.Path(f"/proc/{program.pid}/fdinfo").iterdir():
+                with contextlib.suppress(FileNotFoundError):  # The program may close a descriptor at any time.
+                    timers.append(path.read_text())
             return any(re.search(rf"clockid: {boot_time}\n(.*\n)*it_value: \((?!0, 0\))", timer) for timer in timers)
         eventually(alarm, "an alarm is set")
 

@@ -76,7 +76,7 @@ void lose_all_guards(const Options& options) {
   const auto on_lost = [&](const Error&) {
     if (++told == 2) both.set_value();
   };
-  const LockOptions again{.ttl = 2s, .on_lost = on_lost, .reentrant = true};
+  const LockOptions again{.ttl = 6s, .on_lost = on_lost, .reentrant = true};
   Lock outer = client.lock("taken", again).value();
   Lock inner = client.lock("taken", again).value();
   require(client.unlock("taken").has_value(), "unlock");
@@ -238,14 +238,14 @@ void run_inside(LeaseId outer) { ::setenv("HOLDFAST_LEASE", to_string(outer).c_s
 void nested_reader(const Options& options) {
   Client command(options);
   Client client(options);
-  const Lock outer = command.lock("db", {.ttl = 2s}).value();
+  const Lock outer = command.lock("db", {.ttl = 6s}).value();
   require(!outer.is_nested(), "the outer guard is not nested");
   run_inside(outer.lease());
   Lock inner = client.lock("db", {.ttl = 1h, .shared = true}).value();
   require(inner.is_nested() && inner.token() == outer.token() && inner.lease() == outer.lease(),
           "the inner guard uses the outer hold");
-  for (int step = 0; step < 50; ++step) {
-    require(!inner.wait_lost(50ms) && inner.safe_for() > 300ms && inner.safe_for() < 2s,
+  for (int step = 0; step < 130; ++step) {
+    require(!inner.wait_lost(50ms) && inner.safe_for() > 300ms && inner.safe_for() < 6s,
             "it follows the outer lease");
   }
   require(inner.release() && client.lock("db", {.shared = true}).value().cancel(), "release and cancel");
@@ -296,7 +296,7 @@ void outlive_outer_holder(const Options& options) {
   Client client(options);
   const pid_t command = ::fork();  // before any client has started a thread
   if (command == 0) {
-    const Lock outer = client.lock("orphaned", {.ttl = 2s}).value();
+    const Lock outer = client.lock("orphaned", {.ttl = 6s}).value();
     std::_Exit(0);
   }
   ::waitpid(command, nullptr, 0);

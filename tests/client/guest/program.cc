@@ -209,5 +209,5 @@ int main(int count, char** words) {
   };
   const auto program = count == 3 ? programs.find(words[1]) : programs.end();
   if (program == programs.end()) return 64;
-  return program->second({.endpoints = {words[2]}, .call_timeout = 2s});
+  return program->second({.endpoints = {words[2]}});
 }
