@@ -161,14 +161,15 @@ class Enabled(unittest.TestCase):
         cluster.spawn("lock", "fay/other", stdin=subprocess.PIPE).line()
         other_claim = cluster.spawn_as(token, "lock", "fay/other", "--", "true")
         eventually(lambda: cluster.lock("fay/other")[1], "the claim is queued")
-        held = cluster.spawn_as(token, "lock", "fay/held", "--ttl", "2s", "--", "sleep", "1000")
-        registered = cluster.spawn_as(token, "register", "fay-web", "--id", "a", "--address", "h:1", "--ttl", "2s")
+        held = cluster.spawn_as(token, "lock", "fay/held", "--ttl", "8s", "--", "sleep", "1000")
+        registered = cluster.spawn_as(token, "register", "fay-web", "--id", "a", "--address", "h:1", "--ttl", "8s")
         leases = [held.json()["lease"], registered.json()["lease"]]
-        lease = cluster.ok_as(token, "lease", "grant", "2s")["lease"]
+        lease = cluster.ok_as(token, "lease", "grant", "8s")["lease"]
         kept = cluster.spawn_as(token, "lease", "keep-alive", lease)
         kept.line()
-        cluster.await_renewal(leases[0])
-        cluster.await_renewal(leases[1])
+        # A lease outlasts the token only after its first renewal. That includes the leases of the queued claims.
+        leases += [cluster.lock(name)[1][0]["lease"] for name in ("fay", "fay/other")]
+        cluster.await_renewal(*leases)
 
         cluster.ok("user", "token", "fay", "--revoke")
         self.assertIn("log in again", cluster.refusal(token, "get", "fay"))
@@ -176,8 +177,7 @@ class Enabled(unittest.TestCase):
         self.assertEqual(keys.json()["value"], "later")
         cluster.spawn("register", "fay", "--id", "later", "--address", "h:1")
         self.assertIn("later", services.line())
-        for one in (*leases, lease):
-            cluster.await_renewal(one)
+        cluster.await_renewal(*leases, lease)
         holder.process.stdin.close()
         self.assertEqual(claim.json()["lock"], "fay")
 
