@@ -115,8 +115,9 @@ class CountedCluster(WithUsers, Faulty):
         eventually(ready, f"{name} is ready", limit=90)
 
     def elected(self):
-        """Who has been elected so far, one name an election. Read from the logs: a question to the members would count."""
-        return [name for name in self.names for _ in re.findall(r"event=role role=leader", self.log(name))]
+        """Returns the winners of all elections, in the order of their terms. Reads the logs, because a request would be counted."""
+        terms = [(int(term), name) for name in self.names for term in re.findall(r"event=role role=leader term=(\d+)", self.log(name))]
+        return [name for _, name in sorted(terms)]
 
     def load(self, leader, operation, total):
         command = [BIN / "holdfast-bench", operation, "--endpoints", self.endpoint(leader), "--connections", "1",

@@ -115,6 +115,10 @@ class Run(unittest.TestCase):
         with mock.patch.object(count, "CountedCluster", Members):
             return count.run([("put", 1)])
 
+    def test_the_leader_is_the_winner_of_the_latest_term(self):
+        logs = {"n1": "event=role role=leader term=10 ", "n2": "event=role role=leader term=9 "}
+        self.assertEqual(count.CountedCluster.elected(mock.Mock(names=list(logs), log=logs.get)), ["n2", "n1"])
+
     def test_the_figures_go_by_role(self):
         self.assertEqual(self.run_with((["n1"], ["n1"])), {"leader": 10, "follower": 30})
         self.assertEqual(self.run_with((["n2"], ["n2"])), {"leader": 20, "follower": 25})
