@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "rpc/auth/warn_list.h"
 #include "rpc/call_sequence.h"
-#include "rpc/membership.h"
+#include "rpc/methods/membership.h"
 #include "rpc/service_context.h"
 
 namespace holdfast::rpc {

@@ -6,7 +6,7 @@
 
 #include "auth/auth_table.h"
 #include "rpc/call_options.h"
-#include "rpc/page.h"
+#include "rpc/methods/page.h"
 
 /// Logging in, and looking after users and roles.
 namespace holdfast::rpc {

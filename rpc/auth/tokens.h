@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "rpc/call_options.h"
-#include "rpc/page.h"
+#include "rpc/methods/page.h"
 
 namespace holdfast::rpc {
 

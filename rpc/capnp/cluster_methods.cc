@@ -4,7 +4,7 @@
 #include "rpc/capnp/backup_methods.h"
 #include "rpc/capnp/conversions.h"
 #include "rpc/capnp/method_codec.h"
-#include "rpc/member_status.h"
+#include "rpc/methods/member_status.h"
 #include "schema/api.capnp.h"
 #include "schema/fields.h"
 #include "schema/usage.h"

@@ -3,8 +3,8 @@
 #include <cstddef>
 
 #include "base/result.h"
-#include "rpc/keys.h"
-#include "rpc/transactions.h"
+#include "rpc/methods/keys.h"
+#include "rpc/methods/transactions.h"
 #include "schema/api.capnp.h"
 
 /// Transactions and what they are answered with.

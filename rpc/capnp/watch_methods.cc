@@ -17,7 +17,7 @@
 #include "rpc/capnp/client_connection.h"
 #include "rpc/capnp/conversions.h"
 #include "rpc/capnp/encoded_event.h"
-#include "rpc/watch.h"
+#include "rpc/methods/watch.h"
 #include "schema/api.capnp.h"
 #include "schema/error.h"
 #include "schema/fields.h"

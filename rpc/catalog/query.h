@@ -11,7 +11,7 @@
 #include "base/result.h"
 #include "config/config_table.h"
 #include "registry/catalog/records.h"
-#include "rpc/page.h"
+#include "rpc/methods/page.h"
 
 namespace holdfast::rpc {
 

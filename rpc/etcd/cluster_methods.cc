@@ -10,7 +10,7 @@
 #include "rpc/etcd/api/members.pb.h"
 #include "rpc/etcd/header.h"
 #include "rpc/etcd/method.h"
-#include "rpc/membership.h"
+#include "rpc/methods/membership.h"
 
 /// Who takes part. etcd's clients name a member by its id, and add one by its peer address alone.
 namespace holdfast::rpc::etcd {

@@ -8,7 +8,7 @@
 #include "rpc/etcd/method.h"
 #include "rpc/etcd/mutex_recipe.h"
 #include "rpc/etcd/translated_call.h"
-#include "rpc/watch.h"
+#include "rpc/methods/watch.h"
 
 namespace holdfast::rpc::etcd {
 

@@ -8,7 +8,7 @@
 
 #include "rpc/call_sequence.h"
 #include "rpc/etcd/method.h"
-#include "rpc/watch.h"
+#include "rpc/methods/watch.h"
 
 namespace holdfast::rpc::etcd {
 

@@ -5,7 +5,7 @@
 
 #include "rpc/etcd/api/keys.pb.h"
 #include "rpc/etcd/status.h"
-#include "rpc/keys.h"
+#include "rpc/methods/keys.h"
 
 namespace holdfast::rpc::etcd {
 

@@ -6,7 +6,7 @@
 #include "rpc/etcd/api/keys.pb.h"
 #include "rpc/etcd/range_query.h"
 #include "rpc/etcd/status.h"
-#include "rpc/transactions.h"
+#include "rpc/methods/transactions.h"
 
 /// A TxnRequest as a transaction of the call layer, and its answer back.
 namespace holdfast::rpc::etcd {

@@ -12,8 +12,8 @@
 #include "rpc/etcd/api/watch.pb.h"
 #include "rpc/etcd/header.h"
 #include "rpc/etcd/method.h"
-#include "rpc/page.h"
-#include "rpc/watch.h"
+#include "rpc/methods/page.h"
+#include "rpc/methods/watch.h"
 
 namespace holdfast::rpc::etcd {
 

@@ -10,8 +10,8 @@
 #include "node/fair_task_queue.h"
 #include "node/freshness.h"
 #include "node/lifetime.h"
-#include "rpc/cluster.h"
 #include "rpc/loop.h"
+#include "rpc/methods/cluster.h"
 
 namespace holdfast::rpc {
 

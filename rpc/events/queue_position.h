@@ -8,7 +8,7 @@
 #include "base/ids.h"
 #include "node/watch/change_tracker.h"
 #include "rpc/call_options.h"
-#include "rpc/locks.h"
+#include "rpc/methods/locks.h"
 #include "state/access.h"
 
 namespace holdfast::rpc {

@@ -1,7 +1,7 @@
 #include "rpc/events/sliced_output.h"
 
 #include "base/limits.h"
-#include "rpc/page.h"
+#include "rpc/methods/page.h"
 #include "rpc/service_context.h"
 
 namespace holdfast::rpc {

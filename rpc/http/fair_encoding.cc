@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "rpc/page.h"
+#include "rpc/methods/page.h"
 
 namespace holdfast::rpc::http {
 

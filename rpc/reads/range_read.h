@@ -8,7 +8,7 @@
 #include "base/result.h"
 #include "config/key_value.h"
 #include "node/history/past_reads.h"
-#include "rpc/keys.h"
+#include "rpc/methods/keys.h"
 
 namespace holdfast::rpc {
 

@@ -12,8 +12,8 @@
 #include "base/result.h"
 #include "config/config_table.h"
 #include "node/history/past_reads.h"
-#include "rpc/keys.h"
-#include "rpc/transactions.h"
+#include "rpc/methods/keys.h"
+#include "rpc/methods/transactions.h"
 
 /// What the steps of a transaction read, when it is known which of them ran.
 namespace holdfast::rpc {

@@ -7,7 +7,7 @@
 #include "base/callback.h"
 #include "base/result.h"
 #include "rpc/call_sequence.h"
-#include "rpc/keys.h"
+#include "rpc/methods/keys.h"
 #include "rpc/reads/transaction_reads.h"
 
 namespace holdfast::rpc {

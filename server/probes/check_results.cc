@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "rpc/member_status.h"
+#include "rpc/methods/member_status.h"
 
 namespace holdfast::server {
 

@@ -7,7 +7,7 @@
 #include <span>
 #include <utility>
 
-#include "rpc/member_status.h"
+#include "rpc/methods/member_status.h"
 
 namespace holdfast::server {
 

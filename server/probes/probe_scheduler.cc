@@ -6,7 +6,7 @@
 
 #include "base/text.h"
 #include "registry/catalog/catalog_table.h"
-#include "rpc/member_status.h"
+#include "rpc/methods/member_status.h"
 #include "state/operations/change_catalog.h"
 
 namespace holdfast::server {

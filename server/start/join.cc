@@ -6,7 +6,7 @@
 
 #include "net/capnp/rpc_connection.h"
 #include "net/connect.h"
-#include "rpc/membership.h"
+#include "rpc/methods/membership.h"
 #include "schema/api.capnp.h"
 #include "server/listening.h"
 #include "server/start/identity.h"

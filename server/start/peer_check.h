@@ -3,7 +3,7 @@
 #include <string>
 
 #include "base/logging.h"
-#include "rpc/member_status.h"
+#include "rpc/methods/member_status.h"
 #include "server/encryption.h"
 
 namespace holdfast::server {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "rpc/membership.h"
+#include "rpc/methods/membership.h"
 
 namespace holdfast::server {
 

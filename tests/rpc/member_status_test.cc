@@ -1,4 +1,4 @@
-#include "rpc/member_status.h"
+#include "rpc/methods/member_status.h"
 
 #include <string>
 #include <vector>

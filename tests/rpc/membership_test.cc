@@ -1,6 +1,6 @@
 #include "tests/rpc/calls.h"
 
-#include "rpc/membership.h"
+#include "rpc/methods/membership.h"
 
 /// Who takes part, as the door tells and changes it.
 namespace holdfast::test {

@@ -1,7 +1,7 @@
 #include <string>
 #include <vector>
 
-#include "rpc/member_status.h"
+#include "rpc/methods/member_status.h"
 #include "server/options/options.h"
 #include "server/probes/address_rules.h"
 #include "server/probes/check_results.h"

@@ -4,11 +4,12 @@
 #include <vector>
 
 #include "lock/lock_table.h"
-#include "rpc/transactions.h"
+#include "rpc/methods/transactions.h"
 #include "tests/sim/versions.h"
 
 /// What a transaction does and answers, worked out on a copy of all keys: each step after the other. It
-/// shares no code with state/operations/transaction.cc and rpc/transactions.cc, which it is held against.
+/// shares no code with state/operations/transaction.cc and rpc/methods/transactions.cc, which it is held
+/// against.
 namespace holdfast::sim {
 
 /// Whether the comparisons hold, of a transaction and of those that run in it, in this order. All are decided

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "rpc/transactions.h"
+#include "rpc/methods/transactions.h"
 #include "tests/sim/caller.h"
 
 namespace holdfast::sim {

@@ -3,7 +3,7 @@
 #include <memory>
 #include <string>
 
-#include "rpc/transactions.h"
+#include "rpc/methods/transactions.h"
 #include "tests/sim/actors.h"
 
 namespace holdfast::sim {

@@ -5,7 +5,7 @@
 #include "base/limits.h"
 #include "rpc/http/stream_response.h"
 #include "rpc/http/v1/native_json.h"
-#include "rpc/page.h"
+#include "rpc/methods/page.h"
 
 namespace holdfast::rpc::http {
 

@@ -1,4 +1,4 @@
-#include "rpc/usage.h"
+#include "rpc/methods/usage.h"
 
 #include <map>
 #include <memory>
@@ -9,7 +9,7 @@
 #include "lock/claim_memory.h"
 #include "registry/instance_memory.h"
 #include "rpc/call.h"
-#include "rpc/page.h"
+#include "rpc/methods/page.h"
 #include "rpc/service_context.h"
 
 namespace holdfast::rpc {

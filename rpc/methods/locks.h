@@ -11,7 +11,7 @@
 #include "lock/cycles.h"
 #include "lock/lock_table.h"
 #include "rpc/call_options.h"
-#include "rpc/page.h"
+#include "rpc/methods/page.h"
 
 namespace holdfast::rpc {
 

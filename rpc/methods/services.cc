@@ -1,4 +1,4 @@
-#include "rpc/services.h"
+#include "rpc/methods/services.h"
 
 #include <algorithm>
 #include <set>

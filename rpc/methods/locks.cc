@@ -1,4 +1,4 @@
-#include "rpc/locks.h"
+#include "rpc/methods/locks.h"
 
 #include <memory>
 #include <optional>

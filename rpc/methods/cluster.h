@@ -12,7 +12,7 @@
 #include "node/node.h"
 #include "raft/types.h"
 #include "rpc/call_options.h"
-#include "rpc/member_status.h"
+#include "rpc/methods/member_status.h"
 
 namespace holdfast::rpc {
 

@@ -1,4 +1,4 @@
-#include "rpc/browse.h"
+#include "rpc/methods/browse.h"
 
 #include <algorithm>
 #include <cstring>

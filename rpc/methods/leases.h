@@ -9,7 +9,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "rpc/call_options.h"
-#include "rpc/page.h"
+#include "rpc/methods/page.h"
 
 namespace holdfast::rpc {
 

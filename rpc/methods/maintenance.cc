@@ -1,4 +1,4 @@
-#include "rpc/maintenance.h"
+#include "rpc/methods/maintenance.h"
 
 #include <string>
 

@@ -3,11 +3,11 @@
 #include <utility>
 
 #include "rpc/call.h"
-#include "rpc/locks.h"
+#include "rpc/methods/locks.h"
 #include "rpc/wire_size.h"
 #include "state/rolling_digest.h"
 
-/// The requests of rpc/locks.h that read.
+/// The requests of rpc/methods/locks.h that read.
 namespace holdfast::rpc {
 
 namespace {

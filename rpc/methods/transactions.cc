@@ -1,4 +1,4 @@
-#include "rpc/transactions.h"
+#include "rpc/methods/transactions.h"
 
 #include <algorithm>
 #include <memory>

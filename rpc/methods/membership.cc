@@ -1,4 +1,4 @@
-#include "rpc/membership.h"
+#include "rpc/methods/membership.h"
 
 #include <algorithm>
 #include <functional>
@@ -11,7 +11,7 @@
 #include "base/limits.h"
 #include "base/member_name.h"
 #include "rpc/call.h"
-#include "rpc/cluster.h"
+#include "rpc/methods/cluster.h"
 #include "rpc/service_context.h"
 
 namespace holdfast::rpc {

@@ -1,4 +1,4 @@
-#include "rpc/leases.h"
+#include "rpc/methods/leases.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "rpc/cluster.h"
+#include "rpc/methods/cluster.h"
 
 #include <algorithm>
 #include <map>

@@ -12,7 +12,7 @@
 #include "node/lifetime.h"
 #include "node/watch/watch_hub.h"
 #include "rpc/call_options.h"
-#include "rpc/cluster.h"
+#include "rpc/methods/cluster.h"
 #include "state/access.h"
 
 namespace holdfast::rpc {

@@ -1,4 +1,4 @@
-#include "rpc/keys.h"
+#include "rpc/methods/keys.h"
 
 #include <algorithm>
 #include <memory>

@@ -8,7 +8,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
-#include "rpc/page.h"
+#include "rpc/methods/page.h"
 
 /// Queries over key names, for clients that show the keys as a tree. Both return only the keys that the user
 /// may read. Each page shows the newest revision.

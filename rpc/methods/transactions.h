@@ -7,7 +7,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "rpc/call_options.h"
-#include "rpc/keys.h"
+#include "rpc/methods/keys.h"
 #include "state/operations/transaction.h"
 
 namespace holdfast::rpc {

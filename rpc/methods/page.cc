@@ -1,4 +1,4 @@
-#include "rpc/page.h"
+#include "rpc/methods/page.h"
 
 #include "base/limits.h"
 #include "base/text.h"

@@ -1,4 +1,4 @@
-#include "rpc/watch.h"
+#include "rpc/methods/watch.h"
 
 #include <utility>
 
@@ -6,7 +6,7 @@
 #include "rpc/auth/audit_log.h"
 #include "rpc/auth/warn_list.h"
 #include "rpc/call.h"
-#include "rpc/page.h"
+#include "rpc/methods/page.h"
 #include "rpc/service_context.h"
 
 namespace holdfast::rpc {

@@ -9,7 +9,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "registry/registry_table.h"
-#include "rpc/page.h"
+#include "rpc/methods/page.h"
 
 namespace holdfast::rpc {
 
