@@ -2,6 +2,7 @@
 
 #include <kj/compat/http.h>
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -19,6 +20,8 @@ struct HttpRequest {
   const kj::HttpHeaders& headers;
   kj::AsyncInputStream& body;
   Authorization credentials;  ///< empty unless the route's login policy accepts them
+  /// The content of `body`, if all of it has already arrived. A handler that uses this need not read `body`.
+  std::optional<std::string_view> complete_body = {};
 };
 
 /// JSON may need three bytes where a message has one, for example in text from Python's json module.
