@@ -46,7 +46,13 @@ interface Internal {
 
   # Runs a check of the catalog once, on the member that is called.
   runProbe @4 (call :Api.Call, node :Text, checkId :Text) -> (outcome :Api.Outcome(ProbeOutcome));
-  struct ProbeOutcome { status @0 :UInt8; output @1 :Text; isUnreachable @2 :Bool; }
+  struct ProbeOutcome {
+    status @0 :UInt8;
+    output @1 :Text;
+    isUnreachable @2 :Bool;        # for members of 0.4.0, which neither read nor set `kind`
+    kind @3 :Kind;
+    enum Kind { unspecified @0; completed @1; unreachable @2; notAllowed @3; }
+  }
 
   struct LeaseIds { leases @0 :List(UInt64); }
 }
