@@ -10,8 +10,8 @@ namespace holdfast::rpc {
 /// The state of the member's budget for unread responses. It is unlimited if the member has no budgets. This
 /// allocates, so small responses should not call it.
 inline BufferUse response_budget(const ServiceContext& context) {
-  if (context.buffer_use) {
-    for (BufferUse& use : context.buffer_use()) {
+  if (context.server.buffer_use) {
+    for (BufferUse& use : context.server.buffer_use()) {
       if (use.kind == "responses") return std::move(use);
     }
   }

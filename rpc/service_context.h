@@ -1,7 +1,6 @@
 #pragma once
 
 #include <algorithm>
-#include <array>
 #include <cstddef>
 #include <functional>
 #include <list>
@@ -25,6 +24,7 @@
 #include "rpc/catalog/probe_request.h"
 #include "rpc/catalog/settings.h"
 #include "rpc/catalog/view_cache.h"
+#include "rpc/counters.h"
 #include "rpc/events/cluster_monitor.h"
 #include "rpc/events/event_cache.h"
 #include "rpc/loop.h"
@@ -39,40 +39,6 @@
 namespace holdfast::rpc {
 
 class AuditLog;
-
-namespace etcd {
-struct Method;
-}
-
-/// Calls of one method of the call layer that this member took from clients.
-struct CallCounters {
-  Counter succeeded;
-  Counter failed;   ///< certainly without effect, or as the request deserved
-  Counter unknown;  ///< they may have taken effect
-  Counter slow;     ///< SlowCalls
-  Durations durations;
-};
-
-/// Calls of one method over gRPC, as its usual interceptors count them: see rpc/etcd/counted_call.h.
-struct GrpcCounters {
-  Counter started;
-  Counter messages_received, messages_sent;
-  std::array<Counter, 17> handled;  ///< by gRPC's code
-  Durations durations;
-};
-
-/// What is counted of a member's clients. Thread: the loop's adds.
-struct Counters {
-  static constexpr std::size_t kMostMethods = 96;
-
-  std::array<CallCounters, kMostMethods> calls;  ///< by the index of the alternative in rpc::Request
-  Counter calls_of_members;                      ///< that others have passed on to this one
-
-  Counter healthy, unhealthy;  ///< answers to GET /health
-
-  std::unordered_map<const etcd::Method*, GrpcCounters> grpc;
-  Counter grpc_bytes_received, grpc_bytes_sent;  ///< of messages, with what precedes them
-};
 
 /// Who a member is, to its clients.
 struct Identity {
@@ -101,6 +67,14 @@ struct BufferUse {
   std::uint64_t evictions = 0;
 };
 
+/// Statistics of the server's other components, for metrics and for the member's status.
+struct ServerStatistics {
+  const node::MemberTraffic* traffic = nullptr;             ///< with the other members; null: not counted
+  std::function<std::vector<BufferUse>()> buffer_use;       ///< empty: there are no budgets
+  std::function<PeerAuthentication()> peer_authentication;  ///< empty: peers are not authenticated
+  const Counter* dropped_log_lines = nullptr;               ///< of the server log
+};
+
 /// What clients may ask of this member, as its options say.
 struct RequestLimits {
   std::size_t bytes = limits::kMaxRequestBytes;  ///< of keys and values in one write
@@ -117,7 +91,8 @@ struct RequestLimits {
   }
 };
 
-/// What all calls on one member share. It outlives them.
+/// Owns the components that all calls on one member share, and outlives the calls. Code that needs only a few
+/// of the components takes those as parameters.
 struct ServiceContext {
   ServiceContext(Loop& loop_in, node::Node& node_in, Identity identity_in, DataDirectory data_directory_in,
                  OtherMembers& others_in, const RequestLimits& limits_in = {})
@@ -135,37 +110,44 @@ struct ServiceContext {
   /// Of one connection: reads of one key, or what costs as much.
   static constexpr std::size_t kAnswersAtATime = 32;
 
+  // The member. Constant after construction.
   Loop& loop;
   node::Node& node;
   const Identity identity;
   const DataDirectory data_directory;
   const RequestLimits limits;
   OtherMembers& others;
-  node::FairTaskQueue answers;  ///< that could be made now: reads, and what watchers are told
+
+  // The queues in which calls wait.
+  node::FairTaskQueue answers;  ///< reads and watch events that are ready to run
   WriteAdmission writes;
   ParkedCalls parked;
   ReadFence read_fence{loop, node};
+
+  // State that watches and blocking reads share.
   NewestChanges newest_changes{node};
   /// The open watches of a connection, if it has any.
   struct Watches {
     std::size_t count = 0;
-    node::WatchPlace place = 0;  ///< of those of keys; zero: none was given yet
+    node::WatchPlace place = 0;  ///< of the key watches; zero: not assigned yet
   };
   std::unordered_map<node::FairTaskQueue::Owner, Watches> watches;
   EventCache<KeyEvents> key_events;
   EventCache<InstanceEvents> instance_events;
   ClusterMonitor cluster_monitor{*this};
+
+  // Monitoring.
   Counters counters;
   SlowCalls slow_calls;
-  const node::MemberTraffic* traffic = nullptr;             ///< with the other members; null: not counted
-  std::function<std::vector<BufferUse>()> buffer_use;       ///< empty: there are no budgets
-  std::function<PeerAuthentication()> peer_authentication;  ///< empty: peers are not authenticated
-  AuditLog* audit = nullptr;                                ///< null: there is no audit log
-  const Counter* dropped_log_lines = nullptr;               ///< of the server log
+  ServerStatistics server;
+  AuditLog* audit = nullptr;  ///< null: there is no audit log
+
+  // Consul's API.
   ConsulSettings consul;
   ViewCache views{loop};
   Prober prober;  ///< empty: this member runs no checks
-  Gate gate;
+
+  Gate gate;  ///< makes calls of its own, so it is destroyed before the fields above
 
   /// Charges the running task of `answers` for the bytes that it has encoded or copied.
   void charge_bytes(std::size_t bytes) { answers.charge(1 + bytes / limits::kKiB); }

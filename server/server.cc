@@ -255,12 +255,12 @@ void Server::make_api_server() {
                                                  encryption_.clients, options_.requests);
   api_server_->context().slow_calls.tell(logging_, options_.slow);
   api_server_->context().gate.open(secrets_, logging_);
-  api_server_->context().peer_authentication = [this] {
+  api_server_->context().server.peer_authentication = [this] {
     return peer_check_.result(api_server_->context().loop.now());
   };
-  api_server_->context().dropped_log_lines = &logging_.dropped_lines();
-  api_server_->context().traffic = &transport_->traffic();
-  api_server_->context().buffer_use = [this] { return buffer_budgets_.use(); };
+  api_server_->context().server.dropped_log_lines = &logging_.dropped_lines();
+  api_server_->context().server.traffic = &transport_->traffic();
+  api_server_->context().server.buffer_use = [this] { return buffer_budgets_.use(); };
   api_server_->context().consul = {.user = options_.consul.user,
                                    .trusted_proxies = options_.consul.trusted_proxies};
   std::vector<std::string> host_names;

@@ -101,8 +101,8 @@ MemberStatus own_status(const ServiceContext& context) {
   status.max_message_bytes = context.limits.frame_bytes();
   if (leader) status.leader_endpoint = leader->client_endpoint;
   status.auth_mode = context.node.machine().auth().mode();
-  if (context.peer_authentication) {
-    PeerAuthentication peers = context.peer_authentication();
+  if (context.server.peer_authentication) {
+    PeerAuthentication peers = context.server.peer_authentication();
     status.checks_members = peers.checks_members;
     status.shared_ca = std::move(peers.shared_ca);
   }

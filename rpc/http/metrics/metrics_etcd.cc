@@ -109,10 +109,10 @@ void add_storage(const ServiceContext& context, Metrics& out) {
 }
 
 void add_members(const ServiceContext& context, Metrics& out) {
-  if (!context.traffic) return;
+  if (!context.server.traffic) return;
   for (const MemberId member : raft::all_members(context.node.membership())) {
-    const auto known = context.traffic->find(member);
-    if (known == context.traffic->end()) continue;
+    const auto known = context.server.traffic->find(member);
+    if (known == context.server.traffic->end()) continue;
     const node::TrafficCounters& traffic = known->second;
     const Labels to = {{"To", hex(member.value())}};
     out.counter("etcd_network_peer_received_bytes_total", "Bytes received from a member.",

@@ -171,7 +171,7 @@ void add_holdfast_metrics(const ServiceContext& context, Metrics& out) {
   out.gauge("holdfast_clock_skew_seconds", "How far this member's clock is ahead of the cluster's time.",
             Seconds(context.node.clock_skew()).count());
   out.counter("holdfast_log_dropped_lines_total", "Lines that could not be written to the server log.",
-              context.dropped_log_lines != nullptr ? number(*context.dropped_log_lines) : 0);
+              context.server.dropped_log_lines != nullptr ? number(*context.server.dropped_log_lines) : 0);
   add_versions(context.node.machine(), out);
   add_state(context, out);
   add_service_health(context, out);
@@ -179,7 +179,7 @@ void add_holdfast_metrics(const ServiceContext& context, Metrics& out) {
   add_calls(context.counters, out);
   out.counter("holdfast_audit_dropped_lines_total", "Lines that could not be written to the audit log.",
               context.audit != nullptr ? static_cast<double>(context.audit->dropped()) : 0);
-  if (context.buffer_use) add_buffers(context.buffer_use(), out);
+  if (context.server.buffer_use) add_buffers(context.server.buffer_use(), out);
   add_memory(context.node.memory(), out);
   add_disk(context.data_directory, out);
 }
