@@ -39,6 +39,7 @@
 namespace holdfast::rpc {
 
 class AuditLog;
+struct ResponsePacing;
 
 /// Who a member is, to its clients.
 struct Identity {
@@ -121,6 +122,7 @@ struct ServiceContext {
   // The queues in which calls wait.
   node::FairTaskQueue answers;  ///< reads and watch events that are ready to run
   WriteAdmission writes;
+  ResponsePacing* pacing = nullptr;  ///< set by ApiServer, for the protocols that use KJ
   ParkedCalls parked;
   ReadFence read_fence{loop, node};
 

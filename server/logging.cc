@@ -5,9 +5,9 @@
 #include <spdlog/sinks/base_sink.h>
 #include <unistd.h>
 
-#include <array>
-#include <cstdio>
 #include <mutex>
+
+#include "base/json_string.h"
 
 namespace holdfast::server {
 
@@ -43,23 +43,9 @@ spdlog::level::level_enum to_spdlog(LogLevel level) {
 
 /// As a JSON string, with its quotes.
 std::string json_string(std::string_view text) {
-  std::string out = "\"";
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (c == '"' || c == '\\') {
-      out += '\\';
-      out += c;
-    } else if (c == '\n') {
-      out += "\\n";
-    } else if (byte < 0x20 || byte == 0x7f) {
-      std::array<char, 8> escaped{};
-      std::snprintf(escaped.data(), escaped.size(), "\\u%04x", byte);
-      out += escaped.data();
-    } else {
-      out += c;
-    }
-  }
-  return out + '"';
+  std::string out;
+  write_json_string(text, out, JsonStyle::kServerLog);
+  return out;
 }
 
 /// A value that would not read as one word is quoted: a line stays a line.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/json_string.h"
 #include "base/text.h"
 #include "cli/input_file.h"
 #include "cli/render/escaping.h"
@@ -102,13 +103,10 @@ Escaped for_haproxy(std::string_view value, const Place& place, char next) {
 }
 
 Escaped for_json(const Piece& value, const Place& place) {
-  if (!is_utf8(value.text)) return invalid("is not valid UTF-8, which JSON requires");
-  std::string text;
-  for (const char byte : with_backslashes(value.text, "\\\"")) {
-    const auto code = static_cast<unsigned char>(byte);
-    text += byte == '\n' ? "\\n" : code < 0x20 ? "\\u" + hex(code, 4) : std::string(1, byte);
-  }
-  return place.open.empty() && value.kind == Piece::Kind::kText ? '"' + text + '"' : text;
+  std::string json;
+  if (!write_json_string_if_utf8(value.text, json)) return invalid("is not valid UTF-8, which JSON requires");
+  const bool needs_quotes = place.open.empty() && value.kind == Piece::Kind::kText;
+  return needs_quotes ? json : json.substr(1, json.size() - 2);
 }
 
 /// Follows the output in one syntax, and escapes a value for the current position.

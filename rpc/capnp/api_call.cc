@@ -1,11 +1,11 @@
 #include "rpc/capnp/api_call.h"
 
-#include <list>
 #include <utility>
 #include <variant>
 
 #include "base/limits.h"
 #include "net/capnp/compatibility.h"
+#include "rpc/capnp/pacing_queue.h"
 
 namespace holdfast::rpc {
 
@@ -36,38 +36,6 @@ class AskedCall final : public Call {
   kj::PromiseFulfiller<Result<Answer>>& fulfiller_;
 };
 
-/// A promise adapter that waits until KJ has no other events, one waiter at a time and in order of arrival.
-/// The fair queue can produce results faster than KJ's events encode and send them, and the results between
-/// the two are charged to no budget.
-class IdleTurn {
- public:
-  explicit IdleTurn(kj::PromiseFulfiller<void>& fulfiller)
-      : fulfiller_(fulfiller), place_(waiters().insert(waiters().end(), this)) {
-    if (is_first()) wait();
-  }
-  ~IdleTurn() noexcept(false) {
-    const bool was_first = is_first();
-    waiters().erase(place_);
-    if (was_first && !waiters().empty()) waiters().front()->wait();
-  }
-  KJ_DISALLOW_COPY(IdleTurn);
-
- private:
-  /// Each thread has its own event loop.
-  static std::list<IdleTurn*>& waiters() {
-    thread_local std::list<IdleTurn*> all;
-    return all;
-  }
-  bool is_first() const { return place_ == waiters().begin(); }
-  void wait() {
-    idle_ = kj::evalLast([this] { fulfiller_.fulfill(); }).eagerlyEvaluate(nullptr);
-  }
-
-  kj::PromiseFulfiller<void>& fulfiller_;
-  const std::list<IdleTurn*>::iterator place_;
-  kj::Promise<void> idle_ = nullptr;
-};
-
 /// A large result that shares its keys with the state, and therefore takes little memory until it is copied.
 bool is_worth_delaying(const Answer& answer, capnp::MessageSize size) {
   constexpr std::size_t kLargeResultBytes = 32 * limits::kKiB;
@@ -87,13 +55,14 @@ ApiCall::ApiCall(kj::PromiseFulfiller<void>& fulfiller, net::DirectCall* direct,
     : Call(connection.context, std::move(request), options, &connection.writes),
       fulfiller_(fulfiller),
       direct_(direct),
+      pacing_(*connection.context.pacing),
       method_(method),
       context_(context) {}
 
 void ApiCall::answered(Result<Answer> answer) {
   const auto size = answer ? method_.answer_size(*answer) : kShortAnswer;
   if (direct_ || !answer || !is_worth_delaying(*answer, size)) return write_results(answer, size);
-  delayed_results_ = kj::newAdaptedPromise<void, IdleTurn>()
+  delayed_results_ = pacing_.large_results.wait()
                          .then([this, size, answer = std::move(answer)] { write_results(answer, size); })
                          .eagerlyEvaluate(nullptr);
 }

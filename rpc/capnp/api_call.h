@@ -25,6 +25,7 @@ class ApiCall final : public Call {
 
   kj::PromiseFulfiller<void>& fulfiller_;
   net::DirectCall* const direct_;
+  ResponsePacing& pacing_;
   const ApiMethod& method_;
   RawContext context_;
   kj::Promise<void> delayed_results_ = nullptr;

@@ -13,6 +13,7 @@ ApiServer::ApiServer(net::EventLoop& loop, node::Node& node, Identity identity, 
     : loop_(loop),
       others_(loop, loop_, node, logging, member_calls, std::move(to_members)),
       context_(loop_, node, std::move(identity), std::move(data_directory), others_, limits) {
+  context_.pacing = &pacing_;
   if (member_calls) member_call_server_.emplace(context_, *member_calls);
 }
 

@@ -12,6 +12,7 @@
 #include "node/ports/member_calls.h"
 #include "rpc/capnp/member_call_server.h"
 #include "rpc/capnp/member_clients.h"
+#include "rpc/capnp/pacing_queue.h"
 #include "rpc/loop.h"
 #include "rpc/service_context.h"
 
@@ -60,6 +61,7 @@ class ApiServer {
 
  private:
   CallLoop loop_;
+  ResponsePacing pacing_;
   MemberClients others_;
   ServiceContext context_;
   std::optional<MemberCallServer> member_call_server_;

@@ -11,7 +11,7 @@
 #include "net/capnp/call_pipeline.h"
 #include "net/capnp/compatibility.h"
 #include "rpc/events/event_cache.h"
-#include "rpc/events/sliced_output.h"
+#include "rpc/events/paced_output.h"
 
 namespace holdfast::rpc {
 

@@ -34,11 +34,16 @@ class ViewCache {
     return entries_[key];
   }
 
+  /// The total size of the views' encodings, which the protocol keeps up to date.
+  /// Owners: the cache and the encodings, which can outlive the cache.
+  const std::shared_ptr<std::size_t>& encoded_bytes() const { return encoded_bytes_; }
+
  private:
   static constexpr std::size_t kMaxEntries = 4096;
   static constexpr milliseconds kLifetime{1000};
 
   Loop& loop_;
+  const std::shared_ptr<std::size_t> encoded_bytes_ = std::make_shared<std::size_t>(0);
   std::map<Key, Entry> entries_;
   std::unique_ptr<Loop::Timer> expiry_;
 };

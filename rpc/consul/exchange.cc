@@ -275,10 +275,9 @@ std::string Exchange::encoding_name() const {
 }
 
 Sent Exchange::send_listing(Listing listing) {
-  auto stream = kj::heap<ListingStream>(client_, std::move(view_), encoding_name(), std::move(listing));
-  auto out = response_.send(200, "OK", headers("application/json"), stream->length());
-  auto written = stream->write_to(*out);
-  return written.attach(kj::mv(out), kj::mv(stream));
+  return http::send_large_response(
+      client_, response_, headers("application/json"),
+      listing_body(client_, std::move(view_), encoding_name(), std::move(listing)));
 }
 
 }  // namespace holdfast::rpc::consul

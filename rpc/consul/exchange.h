@@ -8,7 +8,7 @@
 
 #include "base/ip_network.h"
 #include "rpc/consul/fields.h"
-#include "rpc/consul/listing_stream.h"
+#include "rpc/consul/listing.h"
 #include "rpc/http/handlers.h"
 #include "rpc/http/url.h"
 #include "rpc/methods.h"

@@ -174,8 +174,8 @@ void GrpcCall::send(const pb::RangeResponse& rest, std::vector<config::KeyValue>
 void GrpcCall::send(const google::protobuf::Message& rest, std::shared_ptr<WatchEvents> events) {
   if (ended_) return;
   if (!backlog_) {
-    backlog_ = std::make_unique<SlicedOutput>(invocation_.context, invocation_.options().connection(),
-                                              [this](std::string_view piece) { take_from_backlog(piece); });
+    backlog_ = std::make_unique<PacedOutput>(invocation_.context, invocation_.options().connection(),
+                                             [this](std::string_view piece) { take_from_backlog(piece); });
   }
   add_to_backlog(rest, events->protobuf_bytes);
   backlog_->add(std::shared_ptr<SharedText>(events, &events->protobuf));

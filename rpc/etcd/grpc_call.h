@@ -16,7 +16,7 @@
 #include "rpc/etcd/range_body.h"
 #include "rpc/events/cluster_monitor.h"
 #include "rpc/events/event_share.h"
-#include "rpc/events/sliced_output.h"
+#include "rpc/events/paced_output.h"
 
 namespace holdfast::rpc::etcd {
 
@@ -76,9 +76,9 @@ class GrpcCall final : public net::Http2Exchange, private Responder {
 
   bool answers_ = false;  // the answer has begun
   std::string outgoing_;
-  std::size_t sent_ = 0;                   // bytes of outgoing_
-  std::optional<RangeBody> range_;         // follows outgoing_; nothing is sent after it
-  std::unique_ptr<SlicedOutput> backlog_;  // of a watch stream; follows outgoing_
+  std::size_t sent_ = 0;                  // bytes of outgoing_
+  std::optional<RangeBody> range_;        // follows outgoing_; nothing is sent after it
+  std::unique_ptr<PacedOutput> backlog_;  // of a watch stream; follows outgoing_
   std::size_t backlog_bytes_ = 0;
   EventShare event_;                   // in backlog_
   std::ptrdiff_t overhead_bytes_ = 0;  // charged in addition to queued()

@@ -7,7 +7,7 @@
 
 #include "config/key_value.h"
 #include "rpc/events/event_cache.h"
-#include "rpc/events/sliced_output.h"
+#include "rpc/events/paced_output.h"
 
 namespace holdfast::rpc::etcd {
 

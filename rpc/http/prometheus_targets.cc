@@ -9,14 +9,14 @@
 #include <vector>
 
 #include "base/endpoint.h"
+#include "base/json_string.h"
 #include "base/text.h"
 #include "rpc/capnp/api_call.h"
 #include "rpc/http/answer.h"
-#include "rpc/http/fair_encoding.h"
 #include "rpc/http/handlers.h"
+#include "rpc/http/large_response.h"
 #include "rpc/http/login.h"
 #include "rpc/http/url.h"
-#include "rpc/http/v1/native_json.h"
 
 /// /prometheus/sd: the instances as targets for Prometheus's http_sd_configs.
 /// docs/guides/dns-and-prometheus.md
@@ -24,7 +24,7 @@ namespace holdfast::rpc::http {
 namespace {
 
 constexpr milliseconds kTargetsTime{3000};
-// Bounds a piece if few instances match.
+// Bounds a slice if few instances match.
 constexpr std::size_t kInstancesExaminedPerTurn = 2048;
 constexpr std::string_view kMetricsPort = "metrics";
 
@@ -91,69 +91,39 @@ std::map<std::string, std::string> labels_of(const std::string& service, const r
   return labels;
 }
 
-/// The answer's text, a piece at a time: all of it may take the loop too long.
-class TargetsText {
- public:
-  TargetsText(TargetQuery query, ListedInstances listed)
-      : query_(std::move(query)), listed_(std::move(listed)) {}
-
-  kj::Promise<void> write_to(kj::AsyncOutputStream& out, Client& client) {
-    auto made = encode_in_turn(client, piece_, [this] { return make_piece(); });
-    return made.then([this, &out, &client](bool is_last) {
-      auto written = out.write(piece_.data(), piece_.size());
-      if (is_last) return written;
-      return written.then([this, &out, &client] {
-        piece_.clear();
-        return write_to(out, client);
-      });
-    });
+void write_target(const std::string& service, const registry::Instance& instance, std::uint16_t port,
+                  std::string& out) {
+  out += R"({"targets":[)";
+  write_json_string(Endpoint{instance.address, port}.to_string(), out);
+  out += R"(],"labels":{)";
+  for (const auto& [name, value] : labels_of(service, instance)) {
+    out += '"' + name + "\":";
+    write_json_string(value, out);
+    out += ',';
   }
+  out.back() = '}';
+  out += '}';
+}
 
- private:
-  /// Returns true if the piece is the last one.
-  bool make_piece() {
+SliceGenerator generate_targets(TargetQuery query, ListedInstances listed) {
+  return [query = std::move(query), listed = std::move(listed), service = std::size_t{0},
+          position = std::size_t{0}, has_target = false](std::string& out) mutable {
+    const std::size_t slice_end = out.size() + kOutputSliceBytes;
     std::size_t examined = 0;
-    for (; service_ < listed_.services.size(); ++service_, instance_ = 0) {
-      const auto& [name, instances] = listed_.services[service_];
-      for (; instance_ < instances->size(); ++instance_) {
-        if (piece_.size() >= kBytesEncodedPerTurn || ++examined > kInstancesExaminedPerTurn) return false;
-        add(name, *(*instances)[instance_]);
+    for (; service < listed.services.size(); ++service, position = 0) {
+      const auto& [name, instances] = listed.services[service];
+      for (; position < instances->size(); ++position) {
+        if (out.size() >= slice_end || ++examined > kInstancesExaminedPerTurn) return false;
+        const registry::Instance& instance = *(*instances)[position];
+        const std::uint16_t port = port_to_scrape(instance, query.port);
+        if (port == 0 || !query.filter.matches(instance)) continue;
+        out += std::exchange(has_target, true) ? ",\n" : "[";
+        write_target(name, instance, port, out);
       }
     }
-    piece_ += "]\n";
+    out += has_target ? "]\n" : "[]\n";
     return true;
-  }
-
-  void add(const std::string& service, const registry::Instance& instance) {
-    const std::uint16_t port = port_to_scrape(instance, query_.port);
-    if (port == 0 || !query_.filter.matches(instance)) return;
-    if (std::exchange(has_target_, true)) piece_ += ",\n";
-    piece_ += R"({"targets":[)";
-    write_json_text(Endpoint{instance.address, port}.to_string(), piece_);
-    piece_ += R"(],"labels":{)";
-    for (const auto& [name, value] : labels_of(service, instance)) {
-      piece_ += '"' + name + "\":";
-      write_json_text(value, piece_);
-      piece_ += ',';
-    }
-    piece_.back() = '}';
-    piece_ += '}';
-  }
-
-  const TargetQuery query_;
-  const ListedInstances listed_;
-  std::size_t service_ = 0;  // where the next piece begins
-  std::size_t instance_ = 0;
-  bool has_target_ = false;
-  std::string piece_ = "[";
-};
-
-kj::Promise<void> send_targets(Client& client, Response& response, kj::Own<TargetsText> text) {
-  kj::HttpHeaders headers(client.headers);
-  headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
-  auto out = response.send(200, "OK", headers);
-  auto written = text->write_to(*out, client);
-  return written.attach(kj::mv(out), kj::mv(text));
+  };
 }
 
 }  // namespace
@@ -176,9 +146,11 @@ kj::Promise<void> serve_targets(Client& client, const HttpRequest& request, Resp
       const unsigned status = status_of(answer.error().code);
       return send_error(response, client.headers, answer.error(), status < 500 ? status : 503);
     }
-    return send_targets(
-        client, response,
-        kj::heap<TargetsText>(std::move(query), std::get<ListedInstances>(*std::move(answer))));
+    kj::HttpHeaders headers(client.headers);
+    headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
+    return send_large_response(
+        client, response, kj::mv(headers),
+        {.rest = generate_targets(std::move(query), std::get<ListedInstances>(*std::move(answer)))});
   });
 }
 

@@ -5,7 +5,7 @@
 #include "base/limits.h"
 #include "rpc/capnp/encoded_event.h"
 #include "rpc/events/event_cache.h"
-#include "rpc/events/sliced_output.h"
+#include "rpc/events/paced_output.h"
 #include "tests/catch.h"
 #include "tests/rpc/cluster.h"
 
@@ -49,7 +49,7 @@ TEST_CASE("streams receive a shared text in pieces at their own pace, and it is 
   });
   for (int stream = 0; stream < 2; ++stream) {
     std::string received;
-    rpc::SlicedOutput output(context, 1, [&](std::string_view piece) {
+    rpc::PacedOutput output(context, 1, [&](std::string_view piece) {
       CHECK(piece.size() <= 64 * limits::kKiB);
       received += piece;
     });

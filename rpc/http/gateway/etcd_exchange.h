@@ -11,7 +11,7 @@
 #include "rpc/etcd/counted_call.h"
 #include "rpc/etcd/method.h"
 #include "rpc/events/event_share.h"
-#include "rpc/events/sliced_output.h"
+#include "rpc/events/paced_output.h"
 #include "rpc/http/client.h"
 #include "rpc/http/gateway/etcd_json.h"
 
@@ -77,8 +77,8 @@ class EtcdExchange final : private etcd::Responder {
 
   std::string answer_;  // that waits
   std::optional<Keys> keys_;
-  std::optional<SlicedOutput> backlog_;  // of a watch stream; follows answer_
-  EventShare event_;                     // in backlog_
+  std::optional<PacedOutput> backlog_;  // of a watch stream; follows answer_
+  EventShare event_;                    // in backlog_
   net::BufferCharge response_charge_{client_.accounts.responses};
   bool has_answered_ = false;
   std::optional<etcd::Status> status_;  // the call is over

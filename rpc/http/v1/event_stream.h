@@ -19,7 +19,7 @@
 #include "rpc/capnp/encoded_event.h"
 #include "rpc/events/cluster_monitor.h"
 #include "rpc/events/event_share.h"
-#include "rpc/events/sliced_output.h"
+#include "rpc/events/paced_output.h"
 #include "rpc/http/client.h"
 
 namespace holdfast::rpc::http {
@@ -79,7 +79,7 @@ class EventStream final : public kj::Refcounted {
   // Output, in this order.
   std::size_t writing_bytes_ = 0;
   std::string text_;
-  SlicedOutput backlog_;
+  PacedOutput backlog_;
   std::vector<QueuedEvent> queued_;              // since the output was last empty
   std::size_t queued_bytes_ = 0;                 // their estimated size
   net::BufferCharge charge_;                     // for all of the above

@@ -2,7 +2,6 @@
 #include <capnp/message.h>
 
 #include <algorithm>
-#include <list>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -10,9 +9,10 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "net/buffer_budget.h"
+#include "rpc/capnp/pacing_queue.h"
 #include "rpc/http/answer.h"
-#include "rpc/http/fair_encoding.h"
 #include "rpc/http/handlers.h"
+#include "rpc/http/large_response.h"
 #include "rpc/http/login.h"
 #include "rpc/http/request_body.h"
 #include "rpc/http/static_files.h"
@@ -21,7 +21,6 @@
 #include "rpc/http/v1/native_events.h"
 #include "rpc/http/v1/native_json.h"
 #include "rpc/http/v1/native_methods.h"
-#include "rpc/response_budget.h"
 #include "schema/error.h"
 
 namespace holdfast::rpc::http {
@@ -90,56 +89,27 @@ void add_next(const NativeMethod& method, std::string_view body, DynamicStruct::
   text += '}';
 }
 
-/// A response while it is being encoded.
-struct ResponseText {
-  ResponseText(const Client& client, DynamicStruct::Reader ok)
-      : writer(ok), charge(client.accounts.responses) {}
-
-  JsonWriter writer;
-  std::string text;
-  std::size_t result_bytes = 0;
-  net::BufferCharge charge;  // for the results and the text
-};
-
-/// The memory that results and their text are expected to take once encoded.
-std::size_t expected_bytes(const ResponseText& json) { return 3 * json.result_bytes; }
-
-/// Responses that are encoded in turns are all in memory at the same time. When they would fill half of the
-/// budget, further responses are encoded immediately, which holds back the reads that would add more.
-bool may_encode_in_turns(const ServiceContext& context, const ResponseText& json) {
-  const BufferUse budget = response_budget(context);
-  return budget.used_bytes + expected_bytes(json) < budget.limit_bytes / 2;
-}
-
-kj::Promise<void> encode_rest(Client& client, ResponseText& json) {
-  json.charge.set(std::max(expected_bytes(json), json.result_bytes + json.text.capacity()));
-  return encode_in_turn(client, json.text,
-                        [&json] { return json.writer.write(json.text, kBytesEncodedPerTurn); })
-      .then([&client, &json](bool is_complete) -> kj::Promise<void> {
-        if (is_complete) return kj::READY_NOW;
-        return encode_rest(client, json);
-      });
-}
-
 kj::Promise<void> send_results(Client& client, const NativeMethod& method, std::string_view body,
                                Results results, Response& response) {
   const auto ok = http::ok_of(results);
   if (!ok) return send_error(response, client.headers, ok.error());
-  auto json = kj::heap<ResponseText>(client, *ok);
-  auto send_text = [&client, &method, body, &response, ok = *ok, &text = json->text] {
-    add_next(method, body, ok, text);
-    return send_answer(response, client.headers, 200, "application/json", std::move(text) + "\n");
+  auto encode = [&method, body, ok = *ok, writer = JsonWriter(*ok)](std::string& out,
+                                                                    std::size_t bytes) mutable {
+    if (!writer.write(out, bytes)) return false;
+    add_next(method, body, ok, out);
+    out += '\n';
+    return true;
   };
-  if (json->writer.write(json->text, kSmallResponseBytes)) return send_text();
-  json->result_bytes = results.totalSize().wordCount * sizeof(capnp::word);
-  if (!may_encode_in_turns(client.context, *json)) {
-    json->writer.write(json->text);
-    json->charge.set(json->text.capacity());
-    auto sent = send_text();
-    return sent.attach(kj::mv(json));
-  }
-  auto sent = encode_rest(client, *json).then(kj::mv(send_text));
-  return sent.attach(kj::mv(json), kj::mv(results));
+  kj::HttpHeaders headers(client.headers);
+  headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
+  LargeBody json{.is_buffered = true};
+  if (encode(json.start, kSmallResponseBytes))
+    return send_answer(response, headers, 200, std::move(json.start));
+  json.source_bytes = results.totalSize().wordCount * sizeof(capnp::word);
+  json.rest = [encode = kj::mv(encode), results = kj::mv(results)](std::string& out) mutable {
+    return encode(out, kOutputSliceBytes);
+  };
+  return send_large_response(client, response, kj::mv(headers), std::move(json));
 }
 
 /// The response has a Content-Length, so that the client can detect a truncated file.
@@ -156,50 +126,11 @@ kj::Promise<void> send_backup(Client& client, const Results& results, Response& 
   return copied.attach(kj::mv(out));
 }
 
-/// A promise adapter that lets a few waiters continue in each pass over KJ's event queue, in order of
-/// arrival. One write can complete thousands of polls. If all their responses were in the event queue
-/// together, each step of any other request would wait for all of them.
-class PollPacer {
- public:
-  explicit PollPacer(kj::PromiseFulfiller<void>& fulfiller)
-      : fulfiller_(fulfiller), place_(waiters().insert(waiters().end(), this)) {
-    if (is_first()) schedule();
-  }
-  ~PollPacer() noexcept(false) {
-    const bool was_first = is_first();
-    waiters().erase(place_);
-    if (was_first && !waiters().empty()) waiters().front()->schedule();
-  }
-  KJ_DISALLOW_COPY(PollPacer);
-
- private:
-  static constexpr int kPollsPerPass = 16;
-
-  /// Each thread has its own event loop.
-  static std::list<PollPacer*>& waiters() {
-    thread_local std::list<PollPacer*> all;
-    return all;
-  }
-  bool is_first() const { return place_ == waiters().begin(); }
-  void schedule() {
-    if (!fulfiller_.isWaiting()) return;
-    pass_ = kj::evalLater([this] {
-              auto next = place_;
-              for (int i = 0; i < kPollsPerPass && next != waiters().end(); ++i)
-                (*next++)->fulfiller_.fulfill();
-            }).eagerlyEvaluate(nullptr);
-  }
-
-  kj::PromiseFulfiller<void>& fulfiller_;
-  const std::list<PollPacer*>::iterator place_;
-  kj::Promise<void> pass_ = nullptr;
-};
-
 kj::Promise<void> send_poll_results(Client& client, const NativeMethod& method, std::string_view body,
                                     Results results, Response& response) {
   auto charge = kj::heap<net::BufferCharge>(client.accounts.responses);
   charge->set(results.totalSize().wordCount * sizeof(capnp::word));
-  return kj::newAdaptedPromise<void, PollPacer>()
+  return client.context.pacing->polls.wait()
       .attach(kj::mv(charge))
       .then([&client, &method, body, results = kj::mv(results), &response]() mutable {
         return send_results(client, method, body, kj::mv(results), response);
@@ -225,11 +156,7 @@ kj::Promise<void> call_method(Client& client, const NativeMethod& method, std::s
   const auto words =
       static_cast<unsigned>(std::min<std::size_t>(48 + body.size() / sizeof(capnp::word), 1024));
   if (method.answer == NativeMethod::Answer::kEvents) {
-    auto request =
-        service_of(*client.connection, method.method).newRequest(method.method, capnp::MessageSize{words, 0});
-    const Result<void> read = read_params(body, token, request);
-    if (!read) return send_error(response, client.headers, read.error());
-    return stream_events(client, method, kj::mv(request), response);
+    return stream_events(client, method, body, token, response);
   }
   auto message = kj::heap<capnp::MallocMessageBuilder>(words);
   const auto params = message->initRoot<DynamicStruct>(method.method.getParamType());

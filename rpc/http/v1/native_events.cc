@@ -5,6 +5,7 @@
 
 #include "rpc/http/errors.h"
 #include "rpc/http/v1/event_stream.h"
+#include "rpc/http/v1/local_call.h"
 #include "rpc/http/v1/native_json.h"
 
 namespace holdfast::rpc::http {
@@ -61,9 +62,12 @@ class SoleWatcher final : public LocalWatcher {
 
 }  // namespace
 
-kj::Promise<void> stream_events(Client& client, const NativeMethod& method,
-                                capnp::Request<capnp::DynamicStruct, capnp::DynamicStruct> request,
-                                kj::HttpService::Response& response) {
+kj::Promise<void> stream_events(Client& client, const NativeMethod& method, std::string_view body,
+                                const std::string& token, kj::HttpService::Response& response) {
+  auto request = service_of(*client.connection, method.method).newRequest(method.method);
+  if (auto read = read_json(body, request); !read) return send_error(response, client.headers, read.error());
+  if (!token.empty())
+    request.get("call").as<capnp::DynamicStruct>().as<schema::Call>().setToken(token.c_str());
   auto stream = kj::refcounted<EventStream>(client, 1);
   for (const auto field : method.method.getParamType().getFields()) {
     if (!field.getType().isInterface()) continue;

@@ -1,8 +1,10 @@
 #pragma once
 
-#include <capnp/dynamic.h>
 #include <kj/async.h>
 #include <kj/compat/http.h>
+
+#include <string>
+#include <string_view>
 
 #include "rpc/http/client.h"
 #include "rpc/http/v1/native_methods.h"
@@ -11,8 +13,7 @@ namespace holdfast::rpc::http {
 
 /// Serves a method that has a watcher parameter. The results become the event `started`, and each call of the
 /// watcher becomes an event with the name of the watcher's method.
-kj::Promise<void> stream_events(Client& client, const NativeMethod& method,
-                                capnp::Request<capnp::DynamicStruct, capnp::DynamicStruct> request,
-                                kj::HttpService::Response& response);
+kj::Promise<void> stream_events(Client& client, const NativeMethod& method, std::string_view body,
+                                const std::string& token, kj::HttpService::Response& response);
 
 }  // namespace holdfast::rpc::http
