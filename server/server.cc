@@ -10,10 +10,11 @@
 #include "net/kj_time.h"
 #include "net/resolve.h"
 #include "rpc/auth/warn_list.h"
+#include "rpc/probes/probe_scheduler.h"
 #include "server/descriptors.h"
 #include "server/discovery/discovery.h"
 #include "server/loop.h"
-#include "server/probes/probe_scheduler.h"
+#include "server/probes/probe_runner.h"
 #include "server/start/forced_founding.h"
 #include "server/start/identity.h"
 #include "server/start/join.h"
@@ -269,16 +270,19 @@ void Server::make_api_server() {
 }
 
 void Server::start_probes() {
-  ProbeScheduler::Settings settings;
   // OpenSSL and Go read this variable too, but libcurl does not.
   const char* const ca_file = std::getenv("SSL_CERT_FILE");
-  settings.runner = {options_.consul.check_networks, max_probes_, ca_file != nullptr ? ca_file : ""};
+  auto runner = std::make_unique<ProbeRunner>(
+      loop_,
+      ProbeRunner::Settings{options_.consul.check_networks, max_probes_, ca_file != nullptr ? ca_file : ""});
+  rpc::ProbeScheduler::Settings settings;
   settings.unreachable_after = options_.consul.unreachable_after;
   settings.listening = {transport_->endpoint()};
   for (const auto& addresses : {addresses_of(listeners_), addresses_of(page_listeners_), options_.dns.listen})
     settings.listening.insert(settings.listening.end(), addresses.begin(), addresses.end());
   settings.seed = random_seed();
-  probes_ = std::make_unique<ProbeScheduler>(loop_, api_server_->context(), logging_, std::move(settings));
+  probes_ = std::make_unique<rpc::ProbeScheduler>(api_server_->context(), std::move(runner), logging_,
+                                                  std::move(settings));
   probes_->start();
 }
 

@@ -33,9 +33,11 @@
 #include "server/start/peer_check.h"
 #include "server/start/promotion.h"
 
-namespace holdfast::server {
-
+namespace holdfast::rpc {
 class ProbeScheduler;
+}
+
+namespace holdfast::server {
 
 /// What holdfastd ends with; see its --help.
 constexpr int kStopped = 0;
@@ -136,7 +138,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   PeerCheck peer_check_{options_, encryption_, logging_};
   std::unique_ptr<rpc::ApiServer> api_server_;
   std::unique_ptr<Promotion> promotion_;
-  std::unique_ptr<ProbeScheduler> probes_;  // between start() and stop()
+  std::unique_ptr<rpc::ProbeScheduler> probes_;  // between start() and stop()
   std::unique_ptr<Protocols> protocols_;
   Listeners listeners_;
   Listeners page_listeners_;

@@ -57,6 +57,8 @@ struct RunProbeMethod {
   using Params = schema::Internal::RunProbeParams;
   using Results = schema::Internal::RunProbeResults;
   using Request = RunProbe;
+  using Kind = ProbeOutcome::Kind;
+  using WireKind = schema::Internal::ProbeOutcome::Kind;
 
   static RunProbe read(Params::Reader params) {
     return {{string_of(params.getNode()), string_of(params.getCheckId())}};
@@ -68,11 +70,38 @@ struct RunProbeMethod {
   static void fill(const ProbeOutcome& outcome, schema::Internal::ProbeOutcome::Builder ok) {
     ok.setStatus(static_cast<std::uint8_t>(outcome.status));
     ok.setOutput(as_text(outcome.output));
-    ok.setIsUnreachable(outcome.is_unreachable);
+    ok.setIsUnreachable(outcome.kind == Kind::kUnreachable);
+    ok.setKind(wire_kind(outcome.kind));
   }
   static ProbeOutcome parse(schema::Internal::ProbeOutcome::Reader ok) {
     return {std::min(enum_of<catalog::Health>(ok.getStatus()), catalog::Health::kCritical),
-            string_of(ok.getOutput()), ok.getIsUnreachable()};
+            string_of(ok.getOutput()), read_kind(ok)};
+  }
+
+  static WireKind wire_kind(Kind kind) {
+    switch (kind) {
+      case Kind::kCompleted:
+        return WireKind::COMPLETED;
+      case Kind::kUnreachable:
+        return WireKind::UNREACHABLE;
+      case Kind::kNotAllowed:
+        return WireKind::NOT_ALLOWED;
+      case Kind::kMemberAway:  // never the result of a run
+        break;
+    }
+    return WireKind::UNSPECIFIED;
+  }
+  static Kind read_kind(schema::Internal::ProbeOutcome::Reader ok) {
+    switch (ok.getKind()) {
+      case WireKind::COMPLETED:
+        return Kind::kCompleted;
+      case WireKind::UNREACHABLE:
+        return Kind::kUnreachable;
+      case WireKind::NOT_ALLOWED:
+        return Kind::kNotAllowed;
+      default:  // a member of 0.4.0, or a kind that a later version has added
+        return infer_outcome_kind(string_of(ok.getOutput()), ok.getIsUnreachable());
+    }
   }
 };
 

@@ -1,25 +1,17 @@
 #pragma once
 
 #include <functional>
-#include <memory>
-#include <string>
 
 #include "base/callback.h"
 #include "base/time.h"
 #include "registry/catalog/records.h"
+#include "rpc/probes/probe_outcome.h"
 
 namespace holdfast::rpc {
 
 struct CallOptions;
 struct ServiceContext;
 class Pending;
-
-/// The result of one run of an HTTP, TCP or gRPC check.
-struct ProbeOutcome {
-  catalog::Health status = catalog::Health::kCritical;
-  std::string output = {};
-  bool is_unreachable = false;  ///< the target was called and did not respond
-};
 
 /// Runs a check once on this member. The callback runs later, on the loop, or is destroyed.
 using Prober = std::function<void(catalog::Shared<catalog::Check>, Callback<void(ProbeOutcome)>)>;

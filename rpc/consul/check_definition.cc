@@ -7,6 +7,7 @@
 #include "base/endpoint.h"
 #include "base/letter_case.h"
 #include "base/text.h"
+#include "rpc/probes/probe_executor.h"
 
 namespace holdfast::rpc::consul {
 
@@ -20,7 +21,6 @@ constexpr auto kUnsupportedChecks =
 constexpr std::array<std::pair<std::string_view, CheckKind>, 3> kProbeFields = {
     {{"HTTP", CheckKind::kHttp}, {"TCP", CheckKind::kTcp}, {"GRPC", CheckKind::kGrpc}}};
 constexpr milliseconds kMinInterval{1000};
-constexpr milliseconds kDefaultProbeTimeout{10'000};
 constexpr milliseconds kMinDeregisterAfter{60'000};
 constexpr std::uint64_t kMaxResultsInARow = 1000;
 

@@ -8,6 +8,7 @@
 #include "base/version.h"
 #include "raft/quorum.h"
 #include "registry/catalog/catalog_table.h"
+#include "rpc/probes/probe_outcome.h"
 #include "rpc/service_context.h"
 #include "state/feature_level.h"
 
@@ -24,7 +25,7 @@ std::optional<node::Condition> checks_not_allowed(const catalog::CatalogTable& t
   std::size_t count = 0;
   std::string example;
   for (const auto& [key, check] : table.rows().checks.all()) {
-    if (!check->is_probe() || !check->output.starts_with(kCheckNotAllowed)) continue;
+    if (!check->is_probe() || infer_outcome_kind(*check) != ProbeOutcome::Kind::kNotAllowed) continue;
     if (count++ == 0)
       example = "\"" + abbreviated(key.second) + "\" on node " + key.first + ": " + check->output;
   }

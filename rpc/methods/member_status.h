@@ -18,9 +18,6 @@ namespace holdfast::rpc {
 
 struct ServiceContext;
 
-/// The start of the output of a check whose target the members may not call. The leader's status counts them.
-constexpr std::string_view kCheckNotAllowed = "Not allowed to call ";
-
 /// How well a member's peer port is protected.
 struct PeerAuthentication {
   bool checks_members = false;  ///< the peer port accepts only members

@@ -7,16 +7,12 @@
 #include <span>
 #include <utility>
 
-#include "rpc/methods/member_status.h"
-
 namespace holdfast::server {
 
 namespace {
 
 constexpr int kMaxRedirects = 5;
 constexpr std::size_t kMaxErrorBytes = 256;
-constexpr milliseconds kDefaultProbeTimeout{10'000};
-constexpr milliseconds kMaxProbeTimeout = std::chrono::minutes(5);
 constexpr milliseconds kOwnAddressesLifetime{5000};
 
 IpAddress address_at(const void* bytes, std::size_t size) {
@@ -50,17 +46,13 @@ const char* action_of(const catalog::Check& check) {
 
 }  // namespace
 
-milliseconds probe_timeout(const catalog::Probe& probe) {
-  return probe.timeout <= milliseconds(0) ? kDefaultProbeTimeout : std::min(probe.timeout, kMaxProbeTimeout);
-}
-
-ProbeRun::ProbeRun(ProbeTools& tools, catalog::Shared<catalog::Check> check, MemberEndpoints members,
+ProbeRun::ProbeRun(ProbeTools& tools, catalog::Shared<catalog::Check> check, rpc::MemberEndpoints members,
                    Done done)
     : tools_(tools),
       check_(std::move(check)),
       member_endpoints_(std::move(members)),
       done_(std::move(done)),
-      remaining_(probe_timeout(check_->probe)) {}
+      remaining_(rpc::probe_timeout(check_->probe)) {}
 
 void ProbeRun::start() {
   const auto origin = IpAddress::parse(check_->probe.origin);
@@ -137,6 +129,7 @@ void ProbeRun::send() {
 
 void ProbeRun::receive(const CurlClient::Response& response) {
   using Failure = CurlClient::Failure;
+  using Kind = rpc::ProbeOutcome::Kind;
   constexpr catalog::Health kCritical = catalog::Health::kCritical;
   transfer_.reset();
   remaining_ -= tools_.loop.now() - sent_;
@@ -150,7 +143,7 @@ void ProbeRun::receive(const CurlClient::Response& response) {
     const std::string called = Endpoint{addresses_.front().to_string(), target_.port}.to_string();
     // A target that has sent a redirect is reachable.
     return conclude({kCritical, printable(response.error, kMaxErrorBytes) + " (" + called + ")",
-                     is_silent && redirects_ == 0});
+                     is_silent && redirects_ == 0 ? Kind::kUnreachable : Kind::kCompleted});
   }
   if (!is_redirect(*check_, response)) return conclude(evaluate_response(*check_, response));
   if (++redirects_ > kMaxRedirects)
@@ -162,9 +155,7 @@ void ProbeRun::receive(const CurlClient::Response& response) {
 
 void ProbeRun::refuse(const std::string& host, const std::string& reason) {
   const std::string address = printable(Endpoint{host, target_.port}.to_string(), kMaxErrorBytes);
-  finish(rpc::ProbeOutcome{catalog::Health::kCritical, std::string(rpc::kCheckNotAllowed) + address +
-                                                           (redirects_ > 0 ? " (after a redirect): " : ": ") +
-                                                           reason});
+  finish(rpc::ProbeOutcome::not_allowed(redirects_ > 0 ? address + " (after a redirect)" : address, reason));
 }
 
 void ProbeRun::conclude(rpc::ProbeOutcome outcome) {

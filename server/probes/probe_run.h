@@ -9,22 +9,13 @@
 #include "base/endpoint.h"
 #include "node/lifetime.h"
 #include "registry/catalog/records.h"
-#include "rpc/catalog/probe_request.h"
+#include "rpc/probes/probe_executor.h"
 #include "server/host_cache.h"
 #include "server/probes/address_rules.h"
 #include "server/probes/curl_client.h"
 #include "server/probes/probe_target.h"
 
 namespace holdfast::server {
-
-/// Every address on which a member is known to listen. Immutable. Owners: the scheduler and the runs.
-using MemberEndpoints = std::shared_ptr<const std::vector<Endpoint>>;
-
-/// How long a run waits for a name lookup. This time does not count toward the check's timeout.
-constexpr milliseconds kProbeLookupWait{2000};
-
-/// The time that the requests of one run may take in total.
-milliseconds probe_timeout(const catalog::Probe& probe);
 
 /// What the runs on one thread share.
 struct ProbeTools {
@@ -42,10 +33,9 @@ struct ProbeTools {
 ///            ^----------------------- redirect -----------------------'
 class ProbeRun {
  public:
-  /// Receives nothing if this member could not run the check, for example for lack of descriptors.
-  using Done = Callback<void(std::optional<rpc::ProbeOutcome>)>;
+  using Done = rpc::ProbeExecutor::Done;
 
-  ProbeRun(ProbeTools& tools, catalog::Shared<catalog::Check> check, MemberEndpoints members, Done done);
+  ProbeRun(ProbeTools& tools, catalog::Shared<catalog::Check> check, rpc::MemberEndpoints members, Done done);
 
   /// `done` runs once, never inside this call, and may destroy the run.
   void start();
@@ -65,7 +55,7 @@ class ProbeRun {
 
   ProbeTools& tools_;
   const catalog::Shared<catalog::Check> check_;
-  const MemberEndpoints member_endpoints_;
+  const rpc::MemberEndpoints member_endpoints_;
   Done done_;
 
   CheckOrigin origin_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "net/alarm.h"
+#include "server/probes/probe_run.h"
 
 namespace holdfast::server {
 
@@ -24,7 +25,7 @@ class ProbeRunner::Worker {
   Worker(ProbeRunner& runner, net::EventLoop& loop, CurlClient& curl)
       : runner_(runner),
         max_runs_(runner.settings_.max_runs),
-        hosts_(loop, {kLookupLifetime, kProbeLookupWait, kMaxCachedHosts, 4 * max_runs_}),
+        hosts_(loop, {kLookupLifetime, rpc::kProbeLookupWait, kMaxCachedHosts, 4 * max_runs_}),
         tools_{loop, curl, hosts_, runner.settings_.allowed},
         retry_(loop) {}
 
@@ -102,7 +103,7 @@ ProbeRunner::~ProbeRunner() {
   if (thread_.joinable()) thread_.join();
 }
 
-void ProbeRunner::run(catalog::Shared<catalog::Check> check, MemberEndpoints members, ProbeRun::Done done) {
+void ProbeRunner::run(catalog::Shared<catalog::Check> check, rpc::MemberEndpoints members, Done done) {
   callbacks_.emplace(++last_id_, std::move(done));
   {
     const std::lock_guard lock(mutex_);

@@ -10,8 +10,8 @@
 
 #include "net/event_loop.h"
 #include "node/lifetime.h"
+#include "rpc/probes/probe_executor.h"
 #include "server/probes/address_rules.h"
-#include "server/probes/probe_run.h"
 
 namespace holdfast::server {
 
@@ -20,7 +20,7 @@ namespace holdfast::server {
 /// At most `max_runs` checks run at a time. When a check has to wait, the oldest run that has taken more than
 /// a second is cancelled and moved to a queue of slow runs. Slow runs are never cancelled, and use at most
 /// half of the limit. Targets that hang therefore delay mainly each other.
-class ProbeRunner {
+class ProbeRunner final : public rpc::ProbeExecutor {
  public:
   struct Settings {
     CheckNetworks allowed = {};
@@ -29,19 +29,17 @@ class ProbeRunner {
   };
 
   ProbeRunner(net::EventLoop& loop, Settings settings) : loop_(loop), settings_(std::move(settings)) {}
-  /// Cancels all runs, and destroys their callbacks.
-  ~ProbeRunner();
+  ~ProbeRunner() override;
   ProbeRunner(const ProbeRunner&) = delete;
   ProbeRunner& operator=(const ProbeRunner&) = delete;
 
-  /// `done` runs once on the loop, never inside this call.
-  void run(catalog::Shared<catalog::Check> check, MemberEndpoints members, ProbeRun::Done done);
+  void run(catalog::Shared<catalog::Check> check, rpc::MemberEndpoints members, Done done) override;
 
  private:
   struct Job {
     std::uint64_t id = 0;
     catalog::Shared<catalog::Check> check;
-    MemberEndpoints members;
+    rpc::MemberEndpoints members;
   };
   class Worker;
 
@@ -57,7 +55,7 @@ class ProbeRunner {
   const Settings settings_;
 
   // The loop's.
-  std::unordered_map<std::uint64_t, ProbeRun::Done> callbacks_;
+  std::unordered_map<std::uint64_t, Done> callbacks_;
   std::uint64_t last_id_ = 0;
   std::thread thread_;
 

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "registry/catalog/records.h"
-#include "rpc/catalog/probe_request.h"
+#include "rpc/probes/probe_outcome.h"
 #include "server/probes/curl_client.h"
 
 /// The protocols of checks: which request a check sends, and what the response means.

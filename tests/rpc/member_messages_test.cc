@@ -103,7 +103,7 @@ std::vector<Answer> answers() {
       state::KeysEdited{Revision(9),
                         {config::KeyValue::put("k", "v", {Revision(4), Revision(9)}, {}, {7, 1, LeaseId(5)})},
                         {{1, state::KeysEdited::Cause::kHeld}}},
-      ProbeOutcome{catalog::Health::kWarning, "429 Too Many Requests", true},
+      ProbeOutcome{catalog::Health::kWarning, "429 Too Many Requests", ProbeOutcome::Kind::kUnreachable},
       Position{{}, Revision(9), 3},
       members,
       MemberChanged{MemberId(4), MemberRole::kLearner, Index(5)},

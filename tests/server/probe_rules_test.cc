@@ -1,10 +1,8 @@
 #include <string>
 #include <vector>
 
-#include "rpc/methods/member_status.h"
 #include "server/options/options.h"
 #include "server/probes/address_rules.h"
-#include "server/probes/check_results.h"
 #include "server/probes/probe_target.h"
 #include "tests/catch.h"
 
@@ -12,8 +10,6 @@
 namespace holdfast::server {
 
 namespace {
-
-using catalog::Health;
 
 IpAddress ip(const std::string& text) { return IpAddress::parse(text).value(); }
 
@@ -109,33 +105,6 @@ TEST_CASE("the target of a check is http or https, and is shown without its secr
   CHECK(parse_target(check_of(Kind::kGrpc, "web:50051/a.Service")).value().port == 50051);
   CHECK(parse_target(check_of(Kind::kTcp, ":5432")).value().host == "localhost");
   CHECK_FALSE(parse_target(check_of(Kind::kTcp, "web")));
-}
-
-TEST_CASE("only a result that changes a check is reported") {
-  constexpr milliseconds kMinute{60'000};
-  catalog::Check stored = check_of(catalog::Check::Kind::kHttp, "http://web/");
-  stored.output = "500";
-  CheckResults results;
-  CHECK_FALSE(results.add(stored, {Health::kCritical, "500"}, kMinute));
-  CHECK_FALSE(results.add(stored, {Health::kCritical, "503"}, kMinute));
-  CHECK(results.add(stored, {Health::kPassing, "200"}, kMinute).value().unlist_after == milliseconds(0));
-  CHECK(results.add(stored, {Health::kCritical, "refused", true}, kMinute).value().unlist_after == kMinute);
-  CHECK_FALSE(results.add(stored, {Health::kCritical, "refused", true}, milliseconds(0)));
-  CHECK(results.add(stored, {Health::kCritical, std::string(rpc::kCheckNotAllowed)}, kMinute));
-  CHECK(CheckResults().add(stored, {Health::kCritical, "404 at a new URL"}, kMinute));
-}
-
-TEST_CASE("a threshold counts consecutive results, and does not delay a refusal") {
-  catalog::Check stored = check_of(catalog::Check::Kind::kHttp, "http://web/");
-  stored.status = Health::kPassing;
-  stored.output = "200";
-  stored.probe.failures = 2;
-  CheckResults results;
-  CHECK_FALSE(results.add(stored, {Health::kCritical, "503"}, {}));
-  CHECK_FALSE(results.add(stored, {Health::kPassing, "200"}, {}));
-  CHECK_FALSE(results.add(stored, {Health::kCritical, "503"}, {}));
-  CHECK(results.add(stored, {Health::kCritical, "503"}, {}));
-  CHECK(CheckResults().add(stored, {Health::kCritical, std::string(rpc::kCheckNotAllowed)}, {}));
 }
 
 TEST_CASE("the options for checks accept networks, off and never") {

@@ -15,7 +15,7 @@ namespace {
 
 /// The kernel accepts connections on this port, so a TCP check passes and an HTTP check hangs.
 struct SilentTarget {
-  void run(catalog::Check::Kind kind, milliseconds timeout, ProbeRun::Done done) {
+  void run(catalog::Check::Kind kind, milliseconds timeout, ProbeRunner::Done done) {
     catalog::Check check{"check"};
     check.kind = kind;
     const std::string address = "127.0.0.1:" + std::to_string(listener.local_endpoint().port());
@@ -60,7 +60,8 @@ TEST_CASE("a run that made room for another check is repeated, and times out") {
   int timeouts = 0;
   for (int i = 0; i < kRuns; ++i) {
     target.run(catalog::Check::Kind::kHttp, milliseconds(1300), [&](const auto& outcome) {
-      if (outcome && outcome->is_unreachable && ++timeouts == kRuns) target.loop.stop();
+      if (outcome && outcome->kind == rpc::ProbeOutcome::Kind::kUnreachable && ++timeouts == kRuns)
+        target.loop.stop();
     });
   }
   target.run_loop();

@@ -44,7 +44,7 @@ EDGES = {
 # What a folder may name of its own module, if not all of it.
 OWN_MODULE = {
     "client/session": r"client/session/",  # knows no network
-    "rpc": r"rpc/((reads|events|auth|catalog)/)?[^/]+$",  # knows no protocol
+    "rpc": r"rpc/((reads|events|auth|catalog|probes)/)?[^/]+$",  # knows no protocol
     "rpc/etcd": r"rpc/((etcd|reads|events|auth)/)?[^/]+$|rpc/etcd/api/",
     "rpc/dns": r"rpc/(dns/)?[^/]+$",
 }

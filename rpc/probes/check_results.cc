@@ -1,37 +1,39 @@
-#include "server/probes/check_results.h"
+#include "rpc/probes/check_results.h"
 
 #include <utility>
 
-#include "rpc/methods/member_status.h"
-
-namespace holdfast::server {
+namespace holdfast::rpc {
 
 namespace {
 
-bool is_not_run(std::string_view output) {
-  return output.starts_with(rpc::kCheckNotAllowed) || output.starts_with(kMemberAway);
+bool is_not_run(ProbeOutcome::Kind kind) {
+  return kind == ProbeOutcome::Kind::kNotAllowed || kind == ProbeOutcome::Kind::kMemberAway;
+}
+
+bool leads_to_unlisting(ProbeOutcome::Kind kind) {
+  return kind == ProbeOutcome::Kind::kUnreachable || kind == ProbeOutcome::Kind::kMemberAway;
 }
 
 }  // namespace
 
-std::optional<catalog::ProbeResult> CheckResults::add(const catalog::Check& stored, rpc::ProbeOutcome outcome,
+std::optional<catalog::ProbeResult> CheckResults::add(const catalog::Check& stored, ProbeOutcome outcome,
                                                       milliseconds unreachable_after) {
   const bool has_failed = outcome.status == catalog::Health::kCritical;
   failures_ = has_failed ? failures_ + 1 : 0;
   successes_ = has_failed ? 0 : successes_ + 1;
-  const bool was_not_run = is_not_run(outcome.output);
+  const bool was_not_run = is_not_run(outcome.kind);
   const bool is_settled =
       has_failed ? failures_ >= stored.probe.failures : successes_ >= stored.probe.successes;
   if (outcome.status != stored.status && !is_settled && !was_not_run) return std::nullopt;
 
-  const milliseconds unlist_after = outcome.is_unreachable ? unreachable_after : milliseconds(0);
+  const milliseconds unlist_after = leads_to_unlisting(outcome.kind) ? unreachable_after : milliseconds(0);
   const bool is_first = !std::exchange(has_compared_output_, true);
   const bool is_output_outdated = (is_first && outcome.output != stored.output) || stored.output.empty() ||
-                                  was_not_run != is_not_run(stored.output);
+                                  was_not_run != is_not_run(infer_outcome_kind(stored));
   const bool is_reachability_same = (unlist_after != milliseconds(0)) == stored.unreachable_at.has_value();
   if (outcome.status == stored.status && is_reachability_same && !is_output_outdated) return std::nullopt;
   return catalog::ProbeResult{
       {}, stored.revisions.modified, outcome.status, std::move(outcome.output), unlist_after};
 }
 
-}  // namespace holdfast::server
+}  // namespace holdfast::rpc

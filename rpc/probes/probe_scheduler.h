@@ -10,15 +10,15 @@
 
 #include "base/logging.h"
 #include "base/random.h"
-#include "net/alarm.h"
-#include "net/event_loop.h"
+#include "node/lifetime.h"
 #include "rpc/call_sequence.h"
+#include "rpc/loop.h"
 #include "rpc/other_members.h"
+#include "rpc/probes/check_results.h"
+#include "rpc/probes/probe_executor.h"
 #include "rpc/service_context.h"
-#include "server/probes/check_results.h"
-#include "server/probes/probe_runner.h"
 
-namespace holdfast::server {
+namespace holdfast::rpc {
 
 /// Runs the HTTP, TCP and gRPC checks of the catalog that this member is responsible for, and reports the
 /// results that change a check. A member runs the checks that were registered from its own host, and the
@@ -29,14 +29,14 @@ namespace holdfast::server {
 class ProbeScheduler {
  public:
   struct Settings {
-    ProbeRunner::Settings runner = {};
     milliseconds unreachable_after{0};     ///< zero: never
     std::vector<Endpoint> listening = {};  ///< all addresses that this member listens on
     std::uint64_t seed = 0;
   };
 
-  /// Sets `context.prober` for its lifetime. The loop, the context and the log must outlive it.
-  ProbeScheduler(net::EventLoop& loop, rpc::ServiceContext& context, LogSink& logging, Settings settings);
+  /// Sets `context.prober` for its lifetime. The context and the log must outlive the scheduler.
+  ProbeScheduler(ServiceContext& context, std::unique_ptr<ProbeExecutor> executor, LogSink& logging,
+                 Settings settings);
   ~ProbeScheduler();
   ProbeScheduler(const ProbeScheduler&) = delete;
   ProbeScheduler& operator=(const ProbeScheduler&) = delete;
@@ -55,8 +55,9 @@ class ProbeScheduler {
     std::optional<Instant> last_run;
     bool is_spread = false;  ///< its second run was moved by a random amount
     CheckResults results;
+    ProbeOutcome::Kind last_outcome = ProbeOutcome::Kind::kCompleted;
     std::size_t witness = 0;  ///< selects the member that is asked for a second opinion
-    std::unique_ptr<rpc::OtherMembers::Waiting> second_opinion;
+    std::unique_ptr<OtherMembers::Waiting> second_opinion;
     std::optional<catalog::ProbeResult> unsent;  ///< set while the key is in unsent_
     node::Lifetime lifetime;
   };
@@ -64,6 +65,7 @@ class ProbeScheduler {
 
   // Following the catalog.
   void refresh();
+  void refresh_at(Instant when);
   void track_absences();
   bool is_responsible(const catalog::Key& key, const catalog::Check& check) const;
   void scan();
@@ -74,21 +76,22 @@ class ProbeScheduler {
   // Running.
   void schedule(Task& task, Instant when);
   void schedule_next(Task& task);
+  void wake_at(Instant when);
   void run_due();
   void run(Task& task);
   const MemberEndpoints& member_endpoints();
   /// `attempts`: how many members have failed to give an opinion on this run.
-  void ask_other_member(Task& task, rpc::ProbeOutcome own, std::size_t attempts);
+  void ask_other_member(Task& task, ProbeOutcome own, std::size_t attempts);
 
   // Reporting.
-  void conclude(Task& task, std::optional<rpc::ProbeOutcome> outcome);
+  void conclude(Task& task, std::optional<ProbeOutcome> outcome);
   void report();
   void retry(const std::vector<catalog::Key>& keys);
   void log_result(const Task& task, const catalog::Check& stored, const catalog::ProbeResult& result);
   bool is_warning_due();
 
-  net::EventLoop& loop_;
-  rpc::ServiceContext& context_;
+  Loop& loop_;
+  ServiceContext& context_;
   LogSink& logging_;
   const Settings settings_;
   Random random_;
@@ -100,21 +103,21 @@ class ProbeScheduler {
   Revision scanned_index_;
   Instant next_scan_;  // not before
   std::optional<node::ChangeTracker::Id> subscription_;
-  net::Alarm refresh_;
+  std::unique_ptr<Loop::Timer> refresh_;
 
   Tasks tasks_;
   Agenda agenda_;
   Instant wakeup_time_ = kNever;
-  net::Alarm wakeup_;
+  std::unique_ptr<Loop::Timer> wakeup_;
   MemberEndpoints member_endpoints_;
   Instant member_endpoints_expire_;
 
   std::deque<catalog::Key> unsent_;
   bool is_reporting_ = false;
-  net::Alarm report_;
+  std::unique_ptr<Loop::Timer> report_;
   Instant next_warning_;
-  rpc::CallSequence calls_;
-  ProbeRunner runner_;
+  CallSequence calls_;
+  std::unique_ptr<ProbeExecutor> executor_;
 };
 
-}  // namespace holdfast::server
+}  // namespace holdfast::rpc

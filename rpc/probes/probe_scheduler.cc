@@ -1,15 +1,13 @@
-#include "server/probes/probe_scheduler.h"
+#include "rpc/probes/probe_scheduler.h"
 
 #include <algorithm>
 #include <utility>
 #include <variant>
 
-#include "base/text.h"
 #include "registry/catalog/catalog_table.h"
-#include "rpc/methods/member_status.h"
 #include "state/operations/change_catalog.h"
 
-namespace holdfast::server {
+namespace holdfast::rpc {
 
 namespace {
 
@@ -22,17 +20,17 @@ constexpr Duration kScanPausePerCheck{25};
 constexpr Duration kFirstRunSpacing{500};
 // Runs that are due within this time start together, which saves wakeups of both threads.
 constexpr milliseconds kRunGranularity{10};
-constexpr milliseconds kMinInterval{1000};
-constexpr milliseconds kMaxInterval = std::chrono::days(365);
+constexpr milliseconds kMinCheckInterval{1000};
+constexpr milliseconds kMaxCheckInterval = std::chrono::days(365);
 constexpr milliseconds kUnlistedInterval = std::chrono::minutes(1);
-constexpr milliseconds kRetryDelay{2000};
+constexpr milliseconds kProbeRetryDelay{2000};
 constexpr milliseconds kMaxAbsence{30'000};
 constexpr milliseconds kSecondOpinionMargin{3000};
 constexpr milliseconds kMemberEndpointsLifetime{250};
-constexpr milliseconds kWarningInterval = std::chrono::minutes(1);
+constexpr milliseconds kProbeWarningInterval = std::chrono::minutes(1);
 
 milliseconds interval_of(const catalog::Check& check) {
-  return std::clamp(check.interval, kMinInterval, kMaxInterval);
+  return std::clamp(check.interval, kMinCheckInterval, kMaxCheckInterval);
 }
 
 bool is_same_definition(const catalog::Check& one, const catalog::Check& other) {
@@ -40,29 +38,26 @@ bool is_same_definition(const catalog::Check& one, const catalog::Check& other) 
                             one.interval == other.interval && one.probe == other.probe);
 }
 
-const char* status_name(catalog::Health status) {
+const char* check_status_name(catalog::Health status) {
   if (status == catalog::Health::kPassing) return "passing";
   return status == catalog::Health::kWarning ? "warning" : "critical";
 }
 
 }  // namespace
 
-ProbeScheduler::ProbeScheduler(net::EventLoop& loop, rpc::ServiceContext& context, LogSink& logging,
-                               Settings settings)
-    : loop_(loop),
+ProbeScheduler::ProbeScheduler(ServiceContext& context, std::unique_ptr<ProbeExecutor> executor,
+                               LogSink& logging, Settings settings)
+    : loop_(context.loop),
       context_(context),
       logging_(logging),
       settings_(std::move(settings)),
       random_(settings_.seed),
-      refresh_(loop),
-      wakeup_(loop),
-      report_(loop),
       calls_(context),
-      runner_(loop, settings_.runner) {
-  context_.prober = [this](catalog::Shared<catalog::Check> check, Callback<void(rpc::ProbeOutcome)> done) {
+      executor_(std::move(executor)) {
+  context_.prober = [this](catalog::Shared<catalog::Check> check, Callback<void(ProbeOutcome)> done) {
     // On any other member, a check of a member's own host would reach the wrong host.
     if (check->probe.is_local) return;
-    runner_.run(std::move(check), member_endpoints(), [done = std::move(done)](auto outcome) mutable {
+    executor_->run(std::move(check), member_endpoints(), [done = std::move(done)](auto outcome) mutable {
       if (outcome) done(*std::move(outcome));
     });
   };
@@ -87,19 +82,23 @@ void ProbeScheduler::refresh() {
 
   const Revision index = table.index(catalog::Topic::kChecks);
   if (scanned_changes_ != table.check_changes() || scanned_index_ != index) {
-    if (loop_.now() < next_scan_) return refresh_.set(next_scan_, [this] { refresh(); });
+    if (loop_.now() < next_scan_) return refresh_at(next_scan_);
     scanned_changes_ = table.check_changes();
     scanned_index_ = index;
     scan();
   }
-  if (has_checks) refresh_.set_after(kRefreshInterval, [this] { refresh(); });
+  if (has_checks) refresh_at(loop_.now() + kRefreshInterval);
   if (subscription_) return;
   const std::string topic = catalog::topic_key(catalog::Topic::kChecks);
   subscription_ =
       context_.node.changes().subscribe({node::Subject::Kind::kCatalog, nullptr, topic}, Revision(), [this] {
         subscription_.reset();
-        refresh_.set(next_scan_, [this] { refresh(); });
+        refresh_at(next_scan_);
       });
+}
+
+void ProbeScheduler::refresh_at(Instant when) {
+  refresh_ = loop_.after(std::max(when - loop_.now(), Duration(0)), [this] { refresh(); });
 }
 
 void ProbeScheduler::track_absences() {
@@ -154,9 +153,7 @@ catalog::Shared<catalog::Check> ProbeScheduler::stored_check(const Task& task) c
 void ProbeScheduler::schedule(Task& task, Instant when) {
   if (task.due) agenda_.erase(*task.due);
   task.due = agenda_.emplace(when, &task);
-  if (when + kRunGranularity >= wakeup_time_) return;
-  wakeup_time_ = when;
-  wakeup_.set(when, [this] { run_due(); });
+  if (when + kRunGranularity < wakeup_time_) wake_at(when);
 }
 
 void ProbeScheduler::schedule_next(Task& task) {
@@ -167,16 +164,21 @@ void ProbeScheduler::schedule_next(Task& task) {
   schedule(task, task.last_run.value_or(loop_.now()) + interval);
 }
 
+void ProbeScheduler::wake_at(Instant when) {
+  wakeup_time_ = when;
+  wakeup_ = loop_.after(std::max(when - loop_.now(), Duration(0)), [this] { run_due(); });
+}
+
 void ProbeScheduler::run_due() {
   const Instant now = loop_.now();
-  wakeup_time_ = Instant::min();  // keeps schedule() from setting the alarm
+  wakeup_time_ = Instant::min();  // keeps schedule() from setting the timer
   while (!agenda_.empty() && agenda_.begin()->first <= now) {
     Task& task = *agenda_.extract(agenda_.begin()).mapped();
     task.due.reset();
     run(task);
   }
-  wakeup_time_ = agenda_.empty() ? kNever : std::max(agenda_.begin()->first, now + kRunGranularity);
-  if (!agenda_.empty()) wakeup_.set(wakeup_time_, [this] { run_due(); });
+  wakeup_time_ = kNever;
+  if (!agenda_.empty()) wake_at(std::max(agenda_.begin()->first, now + kRunGranularity));
 }
 
 void ProbeScheduler::run(Task& task) {
@@ -188,10 +190,7 @@ void ProbeScheduler::run(Task& task) {
     const Instant limit = (reached == last_reached_.end() ? leading_since_ : reached->second) + kMaxAbsence;
     if (now < limit) return schedule(task, limit);
     task.last_run = now;
-    return conclude(task, rpc::ProbeOutcome{catalog::Health::kCritical,
-                                            std::string(kMemberAway) + node + " has been unreachable for " +
-                                                duration_text(kMaxAbsence),
-                                            true});
+    return conclude(task, ProbeOutcome::member_away(node, kMaxAbsence));
   }
   // The check keeps its own interval, so that it runs soon if the service is registered again.
   const auto service = context_.node.machine().catalog().service({node, check.service_id});
@@ -200,12 +199,12 @@ void ProbeScheduler::run(Task& task) {
     return schedule(task, std::min<Instant>(now + interval_of(check), *task.last_run + kUnlistedInterval));
 
   task.last_run = now;
-  runner_.run(task.check, member_endpoints(),
-              task.lifetime.guard([this, &task](std::optional<rpc::ProbeOutcome> outcome) {
-                if (outcome && outcome->is_unreachable && !task.check->probe.is_local)
-                  return ask_other_member(task, *std::move(outcome), 0);
-                conclude(task, std::move(outcome));
-              }));
+  executor_->run(
+      task.check, member_endpoints(), task.lifetime.guard([this, &task](std::optional<ProbeOutcome> outcome) {
+        if (outcome && outcome->kind == ProbeOutcome::Kind::kUnreachable && !task.check->probe.is_local)
+          return ask_other_member(task, *std::move(outcome), 0);
+        conclude(task, std::move(outcome));
+      }));
 }
 
 const MemberEndpoints& ProbeScheduler::member_endpoints() {
@@ -226,30 +225,31 @@ const MemberEndpoints& ProbeScheduler::member_endpoints() {
 
 /// The same member is asked again as long as it reaches the target. Otherwise the status would alternate when
 /// only some of the members reach the target.
-void ProbeScheduler::ask_other_member(Task& task, rpc::ProbeOutcome own, std::size_t attempts) {
-  std::vector<rpc::OtherMembers::Target> others;
+void ProbeScheduler::ask_other_member(Task& task, ProbeOutcome own, std::size_t attempts) {
+  std::vector<OtherMembers::Target> others;
   for (const auto& [id, member] : context_.node.machine().members()) {
     if (id != context_.identity.member && context_.node.reaches(id))
       others.push_back({id, member.name, member.client_endpoint});
   }
   if (attempts >= others.size()) return conclude(task, std::move(own));
 
-  rpc::CallOptions options;
+  CallOptions options;
   options.timeout = probe_timeout(task.check->probe) + kProbeLookupWait + kSecondOpinionMargin;
-  options.reach = rpc::Reach::kThisMember;
+  options.reach = Reach::kThisMember;
   task.second_opinion = context_.others.call(
-      others[task.witness % others.size()], rpc::RunProbe{task.key}, options, options.timeout,
-      [this, &task, own = std::move(own), attempts](rpc::PassedOn reply) mutable {
-        auto* const other = reply.answer ? std::get_if<rpc::ProbeOutcome>(&*reply.answer) : nullptr;
-        const bool has_tried = other != nullptr && !other->output.starts_with(rpc::kCheckNotAllowed);
-        if (has_tried && !other->is_unreachable) return conclude(task, std::move(*other));
+      others[task.witness % others.size()], RunProbe{task.key}, options, options.timeout,
+      [this, &task, own = std::move(own), attempts](PassedOn reply) mutable {
+        auto* const other = reply.answer ? std::get_if<ProbeOutcome>(&*reply.answer) : nullptr;
+        const bool has_tried = other != nullptr && other->kind != ProbeOutcome::Kind::kNotAllowed;
+        if (has_tried && other->kind == ProbeOutcome::Kind::kCompleted)
+          return conclude(task, std::move(*other));
         ++task.witness;
         if (has_tried) return conclude(task, std::move(own));
         ask_other_member(task, std::move(own), attempts + 1);
       });
 }
 
-void ProbeScheduler::conclude(Task& task, std::optional<rpc::ProbeOutcome> outcome) {
+void ProbeScheduler::conclude(Task& task, std::optional<ProbeOutcome> outcome) {
   task.second_opinion.reset();
   if (!outcome) {
     if (is_warning_due()) {
@@ -258,16 +258,17 @@ void ProbeScheduler::conclude(Task& task, std::optional<rpc::ProbeOutcome> outco
                       {"check", task.key.second},
                       {"error", "this member is out of file descriptors, threads or memory"}});
     }
-    return schedule(task, loop_.now() + kRetryDelay);
+    return schedule(task, loop_.now() + kProbeRetryDelay);
   }
   schedule_next(task);
   const auto stored = stored_check(task);
   if (!stored) return;
   const bool was_queued = task.unsent.has_value();
+  task.last_outcome = outcome->kind;
   task.unsent = task.results.add(*stored, *std::move(outcome), settings_.unreachable_after);
   if (!task.unsent || was_queued) return;
   unsent_.push_back(task.key);
-  if (!std::exchange(is_reporting_, true)) report_.set_after(Duration(0), [this] { report(); });
+  if (!std::exchange(is_reporting_, true)) report_ = loop_.after(Duration(0), [this] { report(); });
 }
 
 /// One report is in flight at a time. The results that arrive in the meantime form the next one.
@@ -290,15 +291,15 @@ void ProbeScheduler::report() {
   is_reporting_ = !keys.empty();
   if (!is_reporting_) return;
   calls_.ask(state::ChangeCatalog{std::move(batch)}, {},
-             [this, keys = std::move(keys)](const Result<rpc::Answer>& answer) {
+             [this, keys = std::move(keys)](const Result<Answer>& answer) {
                if (!answer) retry(keys);
-               report_.set_after(Duration(0), [this] { report(); });
+               report_ = loop_.after(Duration(0), [this] { report(); });
              });
 }
 
 /// Runs the checks of a failed report again soon, however long their interval is.
 void ProbeScheduler::retry(const std::vector<catalog::Key>& keys) {
-  const Instant when = loop_.now() + kRetryDelay;
+  const Instant when = loop_.now() + kProbeRetryDelay;
   for (const catalog::Key& key : keys) {
     const auto found = tasks_.find(key);
     if (found == tasks_.end()) continue;
@@ -310,21 +311,23 @@ void ProbeScheduler::retry(const std::vector<catalog::Key>& keys) {
 void ProbeScheduler::log_result(const Task& task, const catalog::Check& stored,
                                 const catalog::ProbeResult& result) {
   const auto& [node, id] = task.key;
-  if (result.output.starts_with(rpc::kCheckNotAllowed)) {
+  if (task.last_outcome == ProbeOutcome::Kind::kNotAllowed) {
     if (!is_warning_due()) return;
     logging_.write(LogLevel::kWarn, "check_not_allowed",
                    {{"node", node}, {"check", id}, {"output", result.output}});
   } else if (result.status != stored.status && !stored.output.empty()) {
-    logging_.write(
-        LogLevel::kInfo, "check_changed",
-        {{"node", node}, {"check", id}, {"status", status_name(result.status)}, {"output", result.output}});
+    logging_.write(LogLevel::kInfo, "check_changed",
+                   {{"node", node},
+                    {"check", id},
+                    {"status", check_status_name(result.status)},
+                    {"output", result.output}});
   }
 }
 
 bool ProbeScheduler::is_warning_due() {
   if (loop_.now() < next_warning_) return false;
-  next_warning_ = loop_.now() + kWarningInterval;
+  next_warning_ = loop_.now() + kProbeWarningInterval;
   return true;
 }
 
-}  // namespace holdfast::server
+}  // namespace holdfast::rpc
