@@ -24,6 +24,8 @@ std::string abbreviated(std::string_view text, std::size_t max_bytes = 128);
 std::string joined(const std::vector<std::string>& parts, std::string_view separator);
 /// Without blanks and line ends around it.
 std::string_view trimmed(std::string_view text);
+/// Ignores the case of ASCII letters.
+bool equals_ignoring_case(std::string_view a, std::string_view b);
 /// The parts between commas, trimmed; empty ones too.
 std::vector<std::string> split_list(std::string_view text);
 /// The name that somebody probably meant who typed this: it is a slip or two away, or begins so.

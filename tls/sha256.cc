@@ -4,6 +4,7 @@
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
 
+#include <openssl/sha.h>
 #include "base/check.h"
 #include "tls/pem.h"
 
@@ -51,6 +52,13 @@ std::string random_bytes(std::size_t count) {
   const int made = RAND_bytes(reinterpret_cast<unsigned char*>(bytes.data()), static_cast<int>(count));
   INVARIANT(made == 1, "a secret could be guessed");
   return bytes;
+}
+
+std::string sha1(std::string_view bytes) {
+  std::string digest(SHA_DIGEST_LENGTH, '\0');
+  SHA1(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(),
+       reinterpret_cast<unsigned char*>(digest.data()));
+  return digest;
 }
 
 }  // namespace holdfast::tls

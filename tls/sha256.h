@@ -26,6 +26,9 @@ class Sha256 {
 };
 
 std::string hmac_sha256(std::string_view key, std::string_view message);
+
+/// Only for the WebSocket handshake, which does not depend on its strength.
+std::string sha1(std::string_view bytes);
 /// From the system's generator: for salts, tokens and challenges.
 std::string random_bytes(std::size_t count);
 

@@ -88,10 +88,16 @@ bool says(const kj::HttpHeaders& headers, kj::HttpHeaderId header, std::string_v
   return false;
 }
 
+std::optional<std::string_view> find_header(const kj::HttpHeaders& headers, kj::HttpHeaderId header) {
+  KJ_IF_MAYBE (value, headers.get(header)) return std::string_view(value->begin(), value->size());
+  return std::nullopt;
+}
+
 std::optional<std::string_view> find_header(const kj::HttpHeaders& headers, kj::StringPtr name) {
   std::optional<std::string_view> found;
   headers.forEach([&](kj::StringPtr key, kj::StringPtr value) {
-    if (strcasecmp(key.cStr(), name.cStr()) == 0) found.emplace(value.begin(), value.size());
+    if (key.size() == name.size() && strcasecmp(key.cStr(), name.cStr()) == 0)
+      found.emplace(value.begin(), value.size());
   });
   return found;
 }

@@ -25,6 +25,7 @@ kj::Promise<void> send_answer(kj::HttpService::Response& response, const kj::Htt
 /// Is the word in the header's value? `word`: in lower case.
 bool says(const kj::HttpHeaders& headers, kj::HttpHeaderId header, std::string_view word);
 
+std::optional<std::string_view> find_header(const kj::HttpHeaders& headers, kj::HttpHeaderId header);
 /// The value of the last header with this name, for headers that have no ID in the header table.
 std::optional<std::string_view> find_header(const kj::HttpHeaders& headers, kj::StringPtr name);
 

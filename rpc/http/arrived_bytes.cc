@@ -2,8 +2,6 @@
 
 #include <kj/debug.h>
 
-#include <algorithm>
-#include <cstring>
 #include <utility>
 
 namespace holdfast::rpc::http {
@@ -70,16 +68,20 @@ kj::Promise<std::size_t> ArrivedBytes::read(void* buffer, std::size_t least, std
 }
 
 std::size_t ArrivedBytes::take(char* buffer, std::size_t most) {
-  const std::size_t bytes = std::min(most, size());
-  std::memcpy(buffer, bytes_.data() + taken_, bytes);
+  const std::size_t bytes = peek().copy(buffer, most);
+  skip(bytes);
+  return bytes;
+}
+
+void ArrivedBytes::skip(std::size_t bytes) {
+  if (bytes == 0) return;
   taken_ += bytes;
   if (taken_ == bytes_.size()) {
     bytes_.clear();
     if (bytes_.capacity() < kMinKeptCapacity || bytes_.capacity() > kMaxKeptCapacity) bytes_.shrink_to_fit();
     taken_ = 0;
   }
-  if (bytes > 0) taken_callback_(bytes);
-  return bytes;
+  taken_callback_(bytes);
 }
 
 }  // namespace holdfast::rpc::http

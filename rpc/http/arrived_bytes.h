@@ -26,6 +26,10 @@ class ArrivedBytes {
   bool has_ended() const { return has_ended_; }
   std::size_t size() const { return bytes_.size() - taken_; }
 
+  /// The unread bytes. Valid until the next change.
+  std::string_view peek() const { return std::string_view(bytes_).substr(taken_); }
+  /// Requires: `bytes` is at most size().
+  void skip(std::size_t bytes);
   /// As kj::AsyncInputStream::tryRead().
   kj::Promise<std::size_t> read(void* buffer, std::size_t least, std::size_t most);
 

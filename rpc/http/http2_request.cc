@@ -12,6 +12,7 @@
 #include "base/limits.h"
 #include "rpc/http/answer.h"
 #include "rpc/http/gateway/etcd_paths.h"
+#include "rpc/http/header_budget.h"
 #include "rpc/http/route_table.h"
 #include "rpc/http/url.h"
 
@@ -77,6 +78,14 @@ std::string lower(kj::StringPtr text) {
   return result;
 }
 
+bool exceeds_header_budget(const net::HttpHead& head) {
+  HeaderBudget budget;
+  for (const net::HttpField& field : head.fields()) {
+    if (!budget.add(field.name, field.name.size() + field.value.size())) return true;
+  }
+  return false;
+}
+
 kj::String copy(std::string_view text) { return kj::heapString(text.data(), text.size()); }
 
 }  // namespace
@@ -105,7 +114,7 @@ Http2Request::Http2Request(Client& connection, AnswerTurns& turns, net::Http2Str
 
 kj::Promise<void> Http2Request::run(const net::HttpHead& head) {
   is_head_ = head.find(":method") == "HEAD";
-  if (head.is_truncated) {
+  if (head.is_truncated || exceeds_header_budget(head)) {
     if (error_format_of(address_) == ErrorFormat::kCoded) return reject(kLargeHeaders, kHeadersTooLarge);
     return send_answer(*this, headers_, kLargeHeaders, "");
   }

@@ -1,87 +1,102 @@
 #pragma once
 
-#include <kj/compat/http.h>
-
+#include <kj/async.h>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
-
+#include <optional>
+#include <string_view>
 #include "base/callback.h"
+#include "net/alarm.h"
 #include "net/event_loop.h"
 #include "net/served_connection.h"
 #include "net/socket.h"
+#include "node/lifetime.h"
 #include "rpc/http/client.h"
 #include "rpc/http/io_stream.h"
 #include "rpc/http/origin.h"
+#include "rpc/http/request_framing.h"
 #include "rpc/http/routes.h"
 #include "rpc/service_context.h"
 
 namespace holdfast::rpc::http {
 
-/// The requests of one connection in HTTP/1.1, one at a time, on their way to the routes: when the connection
-/// ends, and what becomes of a request whose caller goes.
-class Http1Requests final : public kj::HttpService {
+/// An HTTP/1.1 connection. Reads one request at a time and passes the request to the routes.
+///
+///     kIdle -> kReadingHead -> kServing -> [kFlushing] -> kDiscardingBody -> kIdle
+///
+/// Every state can lead to kClosed. Thread: the loop's.
+class HttpConnection final : public net::ServedConnection,
+                             private IoStream::Reader,
+                             private kj::TaskSet::ErrorHandler {
  public:
-  /// `abandon` cancels the current request and closes the connection.
-  Http1Requests(Client& client, IoStream& stream, Callback<void()> abandon)
-      : client_(client), stream_(stream), abandon_(std::move(abandon)), routes_(client) {}
-
-  kj::Promise<void> request(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
-                            kj::AsyncInputStream& body, Response& response) override;
-
-  /// The client has closed its side. Each remaining request gets a short time to finish.
-  void client_ended();
-  /// The connection ends with the request under way, at once if there is none.
-  void close();
-  bool is_closing() const { return is_closing_; }
-  /// Of requests that have an end of their own.
-  bool owes_answer() const { return is_answering_ && !is_streaming_; }
-  /// The current request has had no effect and no response, because its body is still arriving.
-  bool is_reading_body() const { return is_reading_body_; }
-  /// The routes have received the current request, and have not completed it successfully.
-  bool is_routed() const { return is_routed_; }
-  /// The response status for the current request, which has failed with `exception`.
-  unsigned status_of(const kj::Exception& exception) const;
-
- private:
-  class UnderWay;
-
-  void start_grace_period();
-
-  Client& client_;
-  IoStream& stream_;
-  Callback<void()> abandon_;
-  Routes routes_;
-  kj::Promise<void> grace_period_ = nullptr;
-
-  bool has_client_ended_ = false;
-  bool is_closing_ = false;
-  bool is_answering_ = false;
-  bool is_routed_ = false;
-  bool is_body_malformed_ = false;
-  bool is_reading_body_ = false;
-  bool is_streaming_ = false;  // the answer under way has no length
-};
-
-/// A connection that speaks HTTP/1.1: etcd's JSON gateway, Holdfast's own methods, health and metrics, each
-/// under its paths.
-class HttpConnection final : public net::ServedConnection {
- public:
-  /// `closed` runs once, when the connection is over;
-  /// it may destroy this. `context` and `loop` outlive the connection.
+  /// `closed` runs once, when the connection has closed, and may destroy this object. `context` and `loop`
+  /// outlive the connection.
   HttpConnection(net::EventLoop& loop, ServiceContext& context, net::Socket socket, const Access& access,
                  const std::shared_ptr<const Caller>& caller, Callback<void()> closed);
-  ~HttpConnection() override;
+  ~HttpConnection() noexcept override;
 
-  std::uint64_t received() const override;
+  std::uint64_t received() const override { return stream_.reads(); }
   bool owes_answers() const override;
-  /// Requests under way are answered, with `Connection: close`; streams end.
+  /// Finishes the current request with `Connection: close`, and ends streams.
   void stop() override;
   /// Responds with status 503 and closes the connection.
   bool reject_partial_requests(std::size_t bytes) override;
 
  private:
-  class Impl;
-  std::unique_ptr<Impl> impl_;
+  enum class State : std::uint8_t {
+    kIdle,
+    kReadingHead,
+    kServing,
+    kFlushing,        ///< the client must read earlier responses before its next request is served
+    kDiscardingBody,  ///< skips the part of the body that the handler did not read
+    kClosed,
+  };
+  struct Exchange;
+
+  void input_changed() override;
+  void input_ended(const std::optional<Error>& why) override;
+  void taskFailed(kj::Exception&& exception) override;
+
+  void read_head();
+  void serve(std::size_t head_bytes);
+  void finish_request();
+  void fail_request(const kj::Exception& exception);
+  void discard_body();
+
+  // The next three functions require that no handler is running. Resetting tasks_ cancels the handler.
+  /// Sends an error as the response of the current exchange, and closes.
+  void reject(unsigned status, std::string_view message);
+  /// Like reject(), but needs neither an exchange nor a task.
+  void abort(unsigned status, std::string_view message);
+  /// Closes after the output is written.
+  void close();
+  void report_closed();
+
+  void enter(State state);
+  void set_deadline(Instant deadline);
+  void check_deadline();
+
+  net::EventLoop& loop_;
+  Callback<void()> closed_;
+  IoStream stream_;
+  Client client_;
+  Routes routes_{client_};
+
+  State state_ = State::kReadingHead;
+  bool is_grace_extended_ = false;
+  HeadScanner head_scanner_;
+  BodyFraming unread_body_;
+  std::size_t discarded_bytes_ = 0;
+
+  // A later deadline does not move the alarm, so a request costs no timer operation.
+  Instant deadline_ = kNever;
+  Instant alarm_time_ = kNever;
+  net::Alarm alarm_{loop_};
+
+  kj::Own<Exchange> exchange_;  // set in kServing
+  std::optional<kj::TaskSet> tasks_{std::in_place, static_cast<kj::TaskSet::ErrorHandler&>(*this)};
+  node::Lifetime lifetime_;
 };
 
 }  // namespace holdfast::rpc::http

@@ -16,12 +16,11 @@ constexpr std::size_t kIoWriteAhead = 16 * limits::kKiB;
 constexpr std::size_t kMaxBytesAfterClose = 64 * limits::kKiB;
 // KJ's WebSocket recurses once for each fragment in the bytes of one read.
 constexpr std::size_t kWebSocketReadBytes = 512;
-constexpr std::string_view kVersion = "HTTP/1.x\r";
 
 }  // namespace
 
-IoStream::IoStream(net::Socket socket, Callback<void(const std::optional<Error>&)> ended)
-    : ended_(std::move(ended)),
+IoStream::IoStream(net::Socket socket, Reader& reader)
+    : reader_(reader),
       incoming_([this](std::size_t taken) {
         request_bytes_ += taken;
         const std::size_t left = incoming_.size();
@@ -31,17 +30,29 @@ IoStream::IoStream(net::Socket socket, Callback<void(const std::optional<Error>&
       outgoing_charge_(socket.accounts().responses),
       stream_(std::move(socket), *this) {}
 
-void IoStream::end_reading() { incoming_.end(); }
-
 void IoStream::finish(Callback<void()> done) {
+  consume(incoming_.size());
+  incoming_.end();
+  release_request();
   finished_ = std::move(done);
   stream_.end();
 }
 
-void IoStream::write_now(std::string_view text) {
-  outgoing_ += text;
+void IoStream::write_now(std::initializer_list<std::string_view> texts) {
+  for (const std::string_view text : texts) outgoing_ += text;
   outgoing_charge_.set(outgoing_.capacity());
   stream_.write_soon();
+}
+
+void IoStream::write_between(std::string_view prefix, kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> pieces,
+                             std::string_view suffix) {
+  // Otherwise the suffix after a large piece would double the buffer.
+  std::size_t bytes = outgoing_.size() + prefix.size() + suffix.size();
+  for (const auto piece : pieces) bytes += piece.size();
+  outgoing_.reserve(bytes);
+  outgoing_ += prefix;
+  for (const auto piece : pieces) outgoing_.append(piece.asChars().begin(), piece.size());
+  write_now({suffix});
 }
 
 void IoStream::release_request() {
@@ -63,22 +74,20 @@ kj::Promise<std::size_t> IoStream::tryRead(void* buffer, std::size_t least, std:
 }
 
 kj::Promise<void> IoStream::write(const void* buffer, std::size_t size) {
-  write_now({static_cast<const char*>(buffer), size});
+  write_now({std::string_view(static_cast<const char*>(buffer), size)});
   return when_room();
 }
 
 kj::Promise<void> IoStream::write(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> pieces) {
-  // Otherwise the line end after a large chunk would double the buffer.
-  std::size_t bytes = outgoing_.size();
-  for (const auto piece : pieces) bytes += piece.size();
-  outgoing_.reserve(bytes);
-  for (const auto piece : pieces) write_now({piece.asChars().begin(), piece.size()});
+  write_between("", pieces, "");
   return when_room();
 }
 
+bool IoStream::has_room() const { return !is_lost_ && outgoing_.size() <= kIoWriteAhead; }
+
 kj::Promise<void> IoStream::when_room() {
   if (is_lost_) return KJ_EXCEPTION(DISCONNECTED, "the connection is lost");
-  if (outgoing_.size() <= kIoWriteAhead) return kj::READY_NOW;
+  if (has_room()) return kj::READY_NOW;
   auto waiting = kj::newPromiseAndFulfiller<void>();
   room_ = kj::mv(waiting.fulfiller);
   return kj::mv(waiting.promise);
@@ -87,24 +96,18 @@ kj::Promise<void> IoStream::when_room() {
 void IoStream::received(std::string_view bytes) {
   ++reads_;
   if (incoming_.has_ended()) return;
-  std::string framed;
-  websocket_ ? websocket_->pass(bytes, framed) : framing_.pass(bytes, framed);
-  if (!has_first_line_) note_first_line(framed);
-  incoming_.add(framed);
+  if (websocket_) {
+    std::string frames;
+    websocket_->pass(bytes, frames);
+    incoming_.add(frames);
+    if (websocket_->has_pong()) stream_.write_soon();
+    if (websocket_->violation()) incoming_.end();
+  } else {
+    incoming_.add(bytes);
+  }
   update_request_charge();
   if (incoming_.size() >= kReadAhead) stream_.set_reading(false);
-  if (websocket_ && websocket_->has_pong()) stream_.write_soon();
-  if (websocket_ && websocket_->violation()) end_reading();
-}
-
-void IoStream::note_first_line(std::string_view bytes) {
-  const std::size_t end = bytes.find('\n');
-  has_first_line_ = end != std::string_view::npos;
-  first_line_end_ += bytes.substr(0, end);
-  if (first_line_end_.size() > kVersion.size()) {
-    first_line_end_.erase(0, first_line_end_.size() - kVersion.size());
-  }
-  if (has_first_line_ && first_line_end_.ends_with('\r')) first_line_end_.pop_back();
+  reader_.input_changed();
 }
 
 void IoStream::fill(std::string& out) {
@@ -128,8 +131,8 @@ void IoStream::ended(const std::optional<Error>& why) {
       room_ = nullptr;
     }
   }
-  ended_(why);
-  end_reading();
+  incoming_.end();
+  reader_.input_ended(why);
 }
 
 }  // namespace holdfast::rpc::http

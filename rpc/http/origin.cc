@@ -2,15 +2,10 @@
 
 #include <algorithm>
 #include <cctype>
+#include "base/text.h"
 
 namespace holdfast::rpc::http {
 namespace {
-
-bool is_same_name(std::string_view a, std::string_view b) {
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](unsigned char one, unsigned char other) {
-    return std::tolower(one) == std::tolower(other);
-  });
-}
 
 /// "n1.example" of "n1.example:2379".
 std::string_view without_port(std::string_view host) {
@@ -26,13 +21,14 @@ bool is_address(std::string_view host) {
 }
 
 bool is_listed(std::string_view name, std::span<const std::string> names) {
-  return std::ranges::any_of(names, [name](std::string_view listed) { return is_same_name(name, listed); });
+  return std::ranges::any_of(names,
+                             [name](std::string_view listed) { return equals_ignoring_case(name, listed); });
 }
 
 /// "n1.example:2379" of "https://n1.example:2379". Empty for other schemes and for "null".
 std::string_view host_of_origin(std::string_view origin) {
   for (const std::string_view scheme : {"http://", "https://"}) {
-    if (is_same_name(origin.substr(0, scheme.size()), scheme)) return origin.substr(scheme.size());
+    if (equals_ignoring_case(origin.substr(0, scheme.size()), scheme)) return origin.substr(scheme.size());
   }
   return {};
 }
@@ -43,7 +39,7 @@ bool is_behind_proxy(std::string_view name, const PageHeaders& page, const Acces
   if (!is_listed(name, access.proxy_names)) return false;
   if (page.fetch_site) return *page.fetch_site == "same-origin";
   const std::string_view target = without_port(page.host);
-  const bool is_other_port = target != page.host && is_same_name(target, name);
+  const bool is_other_port = target != page.host && equals_ignoring_case(target, name);
   return !is_other_port;
 }
 
@@ -54,7 +50,7 @@ std::string refusal_of_page(OriginPolicy policy, const PageHeaders& page, const 
   if (policy == OriginPolicy::kAnyWithoutCertificate && !access.is_certified) return "";
   const std::string_view site = host_of_origin(*page.origin);
   const std::string_view name = without_port(site);
-  if (site.empty() || !is_same_name(site, page.host)) {
+  if (site.empty() || !equals_ignoring_case(site, page.host)) {
     if (is_behind_proxy(name, page, access)) return "";
     return "cross-origin requests from browsers are not allowed; if a reverse proxy serves both the page and "
            "this API, add the proxy's host name to --allow-host";
@@ -65,7 +61,7 @@ std::string refusal_of_page(OriginPolicy policy, const PageHeaders& page, const 
 std::string refusal_of_host(std::string_view host, const Access& access) {
   const std::string_view name = without_port(host);
   // DNS rebinding: a site can point its own name at the loopback address.
-  if (!access.is_on_loopback || is_address(name) || is_same_name(name, "localhost") ||
+  if (!access.is_on_loopback || is_address(name) || equals_ignoring_case(name, "localhost") ||
       is_listed(name, access.host_names) || is_listed(name, access.proxy_names)) {
     return "";
   }

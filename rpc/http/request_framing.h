@@ -1,53 +1,75 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
-#include <list>
-#include <string>
+#include <optional>
 #include <string_view>
+#include "base/result.h"
 
 namespace holdfast::rpc::http {
 
-/// Follows the requests of a connection in HTTP/1.1, and takes out what KJ's parser does not know though
-/// RFC 9112 allows it: empty lines before a request, extensions of chunks, and trailers. What is malformed is
-/// left to that parser to refuse, with all that follows.
-class RequestFraming {
- public:
-  /// Appends to `out` what of `bytes` KJ may read.
-  void pass(std::string_view bytes, std::string& out);
+/// The limit on a request line and its headers together.
+constexpr std::size_t kMaxHeadBytes = std::size_t{128} << 10U;
 
-  /// The start of the target of the oldest unfinished request, for errors that occur before KJ has parsed the
-  /// request. Empty if no such request has arrived.
-  std::string_view oldest_target() const;
-  /// The start of the first line of the same request.
-  std::string_view oldest_request_line() const;
-  void finish_request();
-  /// Exactly one request is unfinished, it has arrived completely, and nothing has arrived after it.
-  bool is_after_only_request() const { return at_ == At::kStart && request_lines_.size() == 1; }
+/// Finds the empty line that ends a request's head. Takes linear time even if the head arrives byte by byte.
+class HeadScanner {
+ public:
+  /// Returns: the size of the head including the empty line, or 0 if the head is incomplete.
+  /// Requires: `input` starts with the request line, and extends the previous input if that was incomplete.
+  std::size_t scan(std::string_view input);
 
  private:
-  enum class At { kStart, kHead, kBody, kChunkSize, kChunkExtension, kChunk, kChunkEnd, kTrailers, kUnknown };
+  std::size_t scanned_bytes_ = 0;
+};
 
-  /// Returns: `bytes` up to the end of the present line, or all if that is not there.
-  std::string_view take_line(std::string_view bytes, bool& is_whole);
-  // Each takes the beginning of `bytes`, which is not empty. Returns: how much.
-  std::size_t take_head(std::string_view bytes, std::string& out);
-  std::size_t take_body(std::string_view bytes, std::string& out);
-  std::size_t take_chunk_size(char c, std::string& out);
-  std::size_t take_trailers(std::string_view bytes, std::string& out);
+/// "/path" of "GET /path HTTP/1.1". Also accepts an incomplete or malformed head.
+std::string_view request_target(std::string_view head);
 
-  void end_header_line();
-  void note_field();
-  void end_head();
+/// Extracts a request's body from the input of a connection. Ref: RFC 9112, 6 and 7.1
+class BodyFraming {
+ public:
+  /// An empty body.
+  BodyFraming() = default;
+  /// Errors: kInvalidArgument if the headers do not define exactly one length.
+  static Result<BodyFraming> from_headers(std::optional<std::string_view> content_length,
+                                          std::optional<std::string_view> transfer_encoding);
 
-  At at_ = At::kStart;
-  std::list<std::string> request_lines_;  // of unfinished requests; the connection's read-ahead bounds them
-  bool is_in_request_line_ = false;
-  std::string line_;   // the beginning of the present one
-  std::string field_;  // the one before it, with its further lines
+  /// Removes the next piece of the body from `input`, together with the framing before the piece.
+  /// Returns: up to `max_bytes` of content. Empty if more input is needed, or the body is complete or
+  /// malformed.
+  std::string_view take(std::string_view& input, std::size_t max_bytes);
+
+  bool is_complete() const { return state_ == State::kComplete; }
+  bool is_malformed() const { return state_ == State::kMalformed; }
+  /// The content that has not been taken. Unknown for a chunked body.
+  std::optional<std::uint64_t> remaining_bytes() const {
+    return is_chunked_ ? std::nullopt : std::optional(content_bytes_);
+  }
+
+ private:
+  // A chunk:        kChunkStart -> kChunkSize -> [kExtension] -> kContent -> kChunkEnd -> kChunkStart
+  // The last chunk: kChunkStart -> kChunkSize -> [kExtension] -> kTrailerStart <-> kTrailer
+  enum class State : std::uint8_t {
+    kChunkStart,
+    kChunkSize,
+    kExtension,
+    kContent,
+    kChunkEnd,
+    kTrailerStart,
+    kTrailer,
+    kComplete,
+    kMalformed,
+  };
+
+  // Each returns the next state.
+  State read_framing(char byte);
+  State read_size(char byte);
+  State end_line(bool has_carriage_return) const;
+
+  std::uint64_t content_bytes_ = 0;  // that remain of the body or of the current chunk
+  State state_ = State::kComplete;
   bool is_chunked_ = false;
-  bool is_odd_ = false;     // its length is told in a way that KJ refuses
-  std::uint64_t left_ = 0;  // bytes of the body, or of the chunk
-  int digits_ = 0;          // of the chunk's size
+  bool is_after_carriage_return_ = false;
 };
 
 }  // namespace holdfast::rpc::http

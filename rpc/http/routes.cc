@@ -31,17 +31,12 @@ struct Table {
 
 const Table& table() {
   static const Table made = [] {
-    kj::HttpHeaderTable::Builder builder;
+    kj::HttpHeaderTable::Builder builder;  // header_budget.cc lists the same headers
     const kj::HttpHeaderId expect = builder.add("Expect");
     const kj::HttpHeaderId origin = builder.add("Origin");
     return Table{builder.build(), expect, origin};
   }();
   return made;
-}
-
-std::optional<std::string_view> value_of(const kj::HttpHeaders& headers, kj::HttpHeaderId header) {
-  KJ_IF_MAYBE (value, headers.get(header)) return std::string_view(value->begin(), value->size());
-  return std::nullopt;
 }
 
 /// A request body that must arrive within kBodyTime. Otherwise the read fails and sets `is_late`.
@@ -110,8 +105,8 @@ kj::Promise<void> check_and_serve(Client& client, const Route& route, const Http
     return reject(404, "this port serves only health checks and metrics; clients are served at " +
                            client.context.identity.client_endpoint);
   }
-  const PageHeaders page{value_of(request.headers, table().origin),
-                         value_of(request.headers, kj::HttpHeaderId::HOST).value_or(""),
+  const PageHeaders page{find_header(request.headers, table().origin),
+                         find_header(request.headers, kj::HttpHeaderId::HOST).value_or(""),
                          find_header(request.headers, "Sec-Fetch-Site")};
   const std::string refusal = refusal_of_page(route.origin, page, client.access);
   if (!refusal.empty()) return reject(403, refusal);
@@ -124,7 +119,7 @@ kj::Promise<void> check_and_serve(Client& client, const Route& route, const Http
 /// Owns everything that an HttpRequest refers to.
 struct RoutedRequest {
   RoutedRequest(kj::Timer& timer, kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
-                kj::AsyncInputStream& body, bool& is_body_late)
+                kj::AsyncInputStream& body, std::optional<std::string_view> complete_body, bool& is_body_late)
       : address(normal_address({url.begin(), url.size()})),
         route(find_route(verb, path_of(address))),
         timed_body(body, timer, is_body_late),
@@ -132,8 +127,9 @@ struct RoutedRequest {
                 path_of(address),
                 query_of(address),
                 headers,
-                takes_stream(path_of(address)) ? body : timed_body,
-                read_authorization(headers, route.login)} {}
+                complete_body || takes_stream(path_of(address)) ? body : timed_body,
+                read_authorization(headers, route.login),
+                complete_body} {}
 
   const std::string address;
   const Route& route;
@@ -150,10 +146,12 @@ bool Routes::asks_to_continue(const kj::HttpHeaders& headers) {
   return says(headers, table().expect, "100-continue");
 }
 
-kj::Promise<void> Routes::request(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
-                                  kj::AsyncInputStream& body, Response& response) {
+kj::Promise<void> Routes::serve(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
+                                kj::AsyncInputStream& body, std::optional<std::string_view> complete_body,
+                                Response& response) {
   is_body_late_ = false;
-  auto routed = kj::heap<RoutedRequest>(client_.timer, verb, url, headers, body, is_body_late_);
+  auto routed =
+      kj::heap<RoutedRequest>(client_.timer, verb, url, headers, body, complete_body, is_body_late_);
   if (find_header(headers, "X-Holdfast-Console")) routed->filter = kj::heap<WithoutBasicChallenge>(response);
   Response& out = routed->filter ? *routed->filter : response;
   auto served = check_and_serve(client_, routed->route, routed->request, out);

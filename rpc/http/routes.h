@@ -4,6 +4,7 @@
 
 #include <string_view>
 
+#include <optional>
 #include "rpc/http/client.h"
 
 namespace holdfast::rpc::http {
@@ -31,7 +32,13 @@ class Routes final : public kj::HttpService {
   static bool asks_to_continue(const kj::HttpHeaders& headers);
 
   kj::Promise<void> request(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
-                            kj::AsyncInputStream& body, Response& response) override;
+                            kj::AsyncInputStream& body, Response& response) override {
+    return serve(verb, url, headers, body, std::nullopt, response);
+  }
+  /// `complete_body`: see HttpRequest.
+  kj::Promise<void> serve(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
+                          kj::AsyncInputStream& body, std::optional<std::string_view> complete_body,
+                          Response& response);
   /// The response status for the latest request, which has failed with `exception`.
   unsigned status_of(const kj::Exception& exception) const;
 

@@ -22,6 +22,7 @@ char needlessly_escaped(std::string_view text) {
 }  // namespace
 
 std::string normal_address(std::string_view address) {
+  if (address.starts_with('/') && address.find('%') == std::string_view::npos) return std::string(address);
   if (!address.starts_with('/')) {
     const std::size_t scheme = address.find("://");
     if (scheme != std::string_view::npos) {

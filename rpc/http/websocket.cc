@@ -72,10 +72,9 @@ class WebSocketSession final : private kj::AsyncInputStream, private Response {
   kj::Promise<void> run() {
     auto interrupted = kj::newPromiseAndFulfiller<WebSocketClose>();
     interrupt_ = kj::mv(interrupted.fulfiller);
-    // KJ writes the handshake's response in a later turn, and no frame may precede it.
-    return kj::evalLast([this] { return serve(); })
-        .exclusiveJoin(kj::mv(interrupted.promise))
-        .then([this](const WebSocketClose& close) { stream_.write_now(websocket_close_frame(close)); });
+    return serve().exclusiveJoin(kj::mv(interrupted.promise)).then([this](const WebSocketClose& close) {
+      stream_.write_now({websocket_close_frame(close)});
+    });
   }
 
  private:
@@ -83,7 +82,7 @@ class WebSocketSession final : private kj::AsyncInputStream, private Response {
     kj::Promise<void> ready = kj::READY_NOW;
     if (body_ == WebSocketBody::kFirstMessage) ready = receive().exclusiveJoin(limit_first_message());
     return ready.then([this] { return service_(*this, *this); }).then([this] {
-      if (is_in_message_) stream_.write_now(websocket_header(Opcode::kContinuation, true, 0));
+      if (is_in_message_) stream_.write_now({websocket_header(Opcode::kContinuation, true, 0)});
       return client_.is_stopping ? going_away() : WebSocketClose{};
     });
   }

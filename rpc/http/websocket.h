@@ -20,8 +20,6 @@ using WebSocketService = kj::Function<kj::Promise<void>(kj::AsyncInputStream& bo
 /// a request body, with a newline after each message. Each line of its response becomes a text message. The
 /// status and headers of the response are dropped. The WebSocket closes when the service is done, and the
 /// service is cancelled when the client closes the WebSocket.
-///
-/// The service must not use `request.headers`, because KJ reuses their buffer for frames.
 kj::Promise<void> serve_websocket(Client& client, const HttpRequest& request, Response& response,
                                   WebSocketBody body, WebSocketService service);
 

@@ -27,7 +27,7 @@ EDGES = {
     "rpc": {"base", "node", "state", "raft", "schema/instance.h"} | DOMAINS,
     "rpc/capnp": {"base", "schema", "net", "node", "state", "raft"} | DOMAINS,
     "rpc/etcd": {"base", "net", "node", "state", "raft", "tls/sha256.h"} | DOMAINS,
-    "rpc/http": {"base", "schema", "net", "node", "state", "raft"} | DOMAINS,
+    "rpc/http": {"base", "schema", "net", "node", "state", "raft", "tls/sha256.h"} | DOMAINS,
     "rpc/dns": {"base", "registry"},
     "rpc/consul": {"base", "net", "state", "config", "registry"},
     "client/session": {"base"},

@@ -122,6 +122,12 @@ TEST_CASE("what is no request, or too large, is refused with a reason") {
   SECTION("a large header") {
     request = "GET / HTTP/1.1\r\nA: " + std::string(1 << 20, 'a') + "\r\n\r\n", status = 431;
   }
+  SECTION("a header that is repeated thousands of times") {
+    request = "GET / HTTP/1.1\r\n", status = 431;
+    const std::string line = GENERATE("TE:\r\n", "origin :\r");
+    for (int i = 0; i < 5000; ++i) request += line;
+    request += "A: 1\r\n\r\n";
+  }
   SECTION("a large body") {
     request = "POST /v3/kv/put HTTP/1.1\r\nContent-Length: 100000000\r\n\r\n{", status = 413;
   }
@@ -205,6 +211,28 @@ TEST_CASE("a connection may be destroyed while a request is under way") {
   cluster.run_for(milliseconds(10));
   port.connections.clear();
   CHECK(client.wait_for_end());
+}
+
+TEST_CASE("a body that the route does not read is skipped, and is never served as a request") {
+  Cluster cluster;
+  HttpPort port(cluster, cluster.leader());
+  HttpClient client(cluster, port);
+  const std::string hidden = "GET /none HTTP/1.1\r\n\r\n";
+  client.send(HttpClient::post_text("/health", hidden) +
+              HttpClient::post_text("/health", hidden + std::string(5000, '\n')) +
+              "POST /health HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n16\r\n" + hidden +
+              "\r\n0\r\n\r\n\r\n");
+  for (int i = 0; i < 3; ++i) CHECK(client.answer().status == 405);
+  CHECK(client.get("/version").status == 200);
+}
+
+TEST_CASE("a head may be larger than the input buffer, and a pipeline longer than both buffers") {
+  Cluster cluster;
+  HttpPort port(cluster, cluster.leader());
+  HttpClient client(cluster, port);
+  client.send("GET /version HTTP/1.1\r\nA: " + std::string(120'000, 'a') + "\r\n\r\n");
+  for (int i = 0; i < 4000; ++i) client.send("GET /version HTTP/1.1\r\n\r\n");
+  for (int i = 0; i <= 4000; ++i) REQUIRE(client.answer().status == 200);
 }
 
 }  // namespace holdfast::test
