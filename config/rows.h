@@ -5,7 +5,6 @@
 #include <map>
 #include <string>
 #include <string_view>
-#include <unordered_set>
 #include <vector>
 
 #include "config/key_history.h"
@@ -21,45 +20,35 @@ struct Row {
 };
 using Rows = std::map<std::string, Row, std::less<>>;
 
-/// Finds a row with a few looks at memory, where a walk down the tree takes some twenty. In so many parts
-/// that none takes long to grow.
+/// A hash index over the rows, with open addressing and linear probing. A lookup usually reads one cache line
+/// of the index, and no row with another key. The index is sharded, so that each rehash is short.
 class RowIndex {
  public:
   /// Call after a row was inserted.
-  void inserted(Rows::iterator row) { part_of(row->first).insert(row); }
+  void inserted(Rows::iterator row);
   /// Call before a row is erased.
-  void erasing(Rows::const_iterator row) {
-    Part& part = part_of(row->first);
-    part.erase(part.find(std::string_view(row->first)));
-  }
+  void erasing(Rows::const_iterator row);
   /// Returns: null if there is no such row; valid until the next change.
-  const Rows::iterator* find(std::string_view key) const {
-    const Part& part = parts_[place_of(key)];
-    const auto row = part.find(key);
-    return row == part.end() ? nullptr : &*row;
-  }
+  const Rows::iterator* find(std::string_view key) const;
 
  private:
-  // The key as the row's value has it, which is what is wanted next.
-  static std::string_view key_of(Rows::const_iterator row) { return row->second.now.key(); }
-  struct Hash {
-    using is_transparent = void;
-    std::size_t operator()(std::string_view key) const { return std::hash<std::string_view>()(key); }
-    std::size_t operator()(Rows::const_iterator row) const { return (*this)(key_of(row)); }
-  };
-  struct Equal {
-    using is_transparent = void;
-    bool operator()(Rows::const_iterator a, Rows::const_iterator b) const { return a == b; }
-    bool operator()(std::string_view key, Rows::const_iterator row) const { return key == key_of(row); }
-    bool operator()(Rows::const_iterator row, std::string_view key) const { return key == key_of(row); }
-  };
-  using Part = std::unordered_set<Rows::iterator, Hash, Equal>;
-  static constexpr std::size_t kParts = 256;
+  static constexpr std::size_t kShards = 256;
 
-  static std::size_t place_of(std::string_view key) { return Hash()(key) % kParts; }
-  Part& part_of(std::string_view key) { return parts_[place_of(key)]; }
+  struct Slot {
+    std::size_t hash = 0;  // zero: the slot is free
+    Rows::iterator row;
+  };
+  struct Shard {
+    std::vector<Slot> slots;  // zero or a power of two, of which at most three quarters are used
+    std::size_t used = 0;
 
-  std::vector<Part> parts_ = std::vector<Part>(kParts);
+    std::size_t wrap(std::size_t position) const { return position & (slots.size() - 1); }
+    std::size_t home(std::size_t hash) const { return wrap(hash / kShards); }
+    void place(const Slot& slot);
+    void rehash(std::size_t size);
+  };
+
+  std::vector<Shard> shards_ = std::vector<Shard>(kShards);
 };
 
 /// How many rows lie between two of them, without a walk over all: of a million, some thousand steps. It
