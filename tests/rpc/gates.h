@@ -100,6 +100,7 @@ class Gates : private OtherMembers {
     CallSequence calls;
   };
 
+  std::deque<GatedMember>& members() { return members_; }
   GatedMember& leader() { return member_that_leads(true); }
   GatedMember& follower() { return member_that_leads(false); }
 
