@@ -40,9 +40,19 @@ std::size_t memory_bytes(const Change& change) {
     case Change::Action::kGrantRights:
     case Change::Action::kSetRights:
       return memory_bytes(change.name, change.rights);
-    default:
-      return 0;
+    case Change::Action::kRemoveUser:
+    case Change::Action::kSetPassword:
+    case Change::Action::kEndTokens:
+    case Change::Action::kRevokeRoles:
+    case Change::Action::kRemoveNames:
+    case Change::Action::kRemoveRole:
+    case Change::Action::kRevokeRights:
+    case Change::Action::kEnable:
+    case Change::Action::kWarn:
+    case Change::Action::kDisable:
+      break;
   }
+  return 0;
 }
 
 }  // namespace holdfast::auth

@@ -1,5 +1,7 @@
 #include "registry/instance_memory.h"
 
+#include <algorithm>
+
 namespace holdfast::registry {
 
 namespace {
@@ -14,9 +16,13 @@ constexpr std::size_t kMarkBytes = 250;
 }  // namespace
 
 std::size_t memory_bytes(std::string_view service, const Instance& instance) {
+  // Any worker's note can become the instance's note when another worker recovers or leaves. The quota cannot
+  // reject those changes, so the longest note counts in advance.
+  std::size_t longest_note = instance.note.size();
+  for (const Share& share : instance.shares) longest_note = std::max(longest_note, share.note.size());
   // The indexes contain further copies of both names.
   std::size_t text = 5 * service.size() + 4 * instance.id.size() + instance.address.size() +
-                     instance.zone.size() + instance.version.size() + instance.note.size() +
+                     instance.zone.size() + instance.version.size() + longest_note +
                      instance.check.path.size() + instance.check.port.size();
   for (const std::string& tag : instance.tags) text += tag.size();
   for (const auto& [key, value] : instance.metadata) text += key.size() + value.size();

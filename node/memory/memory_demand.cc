@@ -6,6 +6,7 @@
 #include "auth/auth_memory.h"
 #include "config/key_memory.h"
 #include "lock/claim_memory.h"
+#include "registry/catalog/catalog_editor.h"
 #include "registry/instance_memory.h"
 #include "registry/shares.h"
 
@@ -16,9 +17,18 @@ namespace {
 // A session is an ordinary lease, so it can be recognized only by its short TTL. The library asks for 30 s.
 constexpr milliseconds kMaxSessionTtl = std::chrono::seconds(30);
 
+constexpr MemoryDemand kAlwaysAdmitted{MemoryPriority::kEssential, 0};
+
+/// Declares the demand of every operation, transaction step and catalog edit.
 class DemandEstimator {
  public:
   DemandEstimator(const state::Tables& tables, UserId author) : tables_(tables), author_(author) {}
+
+  /// If the compiler selects this overload, declare the demand of the new operation below.
+  template <typename Operation>
+  MemoryDemand operator()(const Operation&) const = delete;
+
+  // --- Keys
 
   MemoryDemand operator()(const config::Put& put) const {
     return put_demand(tables_.config.find(put.key), put.key.size(), put.value.size(), bool(put.lease));
@@ -35,71 +45,147 @@ class DemandEstimator {
   MemoryDemand operator()(const state::Transaction& transaction) const {
     MemoryDemand sum;
     for (const auto* const steps : {&transaction.then, &transaction.otherwise}) {
-      for (const state::Step& step : *steps) {
-        const MemoryDemand one = std::visit(*this, static_cast<const state::Step::variant&>(step));
-        sum = {std::min(sum.priority, one.priority), sum.bytes + one.bytes};
-      }
+      for (const state::Step& step : *steps)
+        sum = combined(sum, std::visit(*this, static_cast<const state::Step::variant&>(step)));
     }
     return sum;
   }
 
-  MemoryDemand operator()(const state::RegisterInstance& request) const {
-    const std::size_t bytes = registry::memory_bytes(request.service, request.instance);
-    const registry::Instance* const old = tables_.registry.find(request.service, request.instance.id);
-    if (old == nullptr) return {MemoryPriority::kData, bytes};
-    if (request.is_shared) {
-      // Each worker counts as much as the instance itself.
-      const std::size_t workers = old->workers + !registry::has_share(*old, request.instance.lease);
-      return growth(MemoryPriority::kClaim, registry::memory_bytes(request.service, *old),
-                    (workers + 1) * bytes);
+  MemoryDemand operator()(const state::EditKeys& request) const {
+    MemoryDemand sum;
+    for (const state::KeyEdit& edit : request.edits) {
+      if (!edit.is_put()) continue;
+      MemoryDemand put = put_demand(tables_.config.find(edit.key), edit.key.size(), edit.value.size(), false);
+      // Releasing a key also overwrites its value. Only a larger value can be rejected.
+      if (edit.verb == state::KeyEdit::Verb::kUnlock && put.priority == MemoryPriority::kUpkeep)
+        put.priority = MemoryPriority::kEssential;
+      sum = combined(sum, put);
     }
+    return sum;
+  }
+
+  // These operations only read or free memory.
+  MemoryDemand operator()(const state::ReadStep&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const state::DeleteStep&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const config::Delete&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const state::CompactHistory&) const { return kAlwaysAdmitted; }
+
+  // --- Services
+
+  MemoryDemand operator()(const state::RegisterInstance& request) const {
+    const registry::Instance* const old = tables_.registry.find(request.service, request.instance.id);
+    const std::size_t bytes = registered_bytes(request, old);
+    if (old == nullptr) return {MemoryPriority::kData, bytes};
     return growth(MemoryPriority::kClaim, registry::memory_bytes(request.service, *old), bytes);
   }
 
-  MemoryDemand operator()(const state::EditKeys& edit) const {
-    MemoryDemand sum;
-    for (const state::KeyEdit& one : edit.edits) {
-      if (!one.is_put()) continue;
-      const MemoryDemand put =
-          put_demand(tables_.config.find(one.key), one.key.size(), one.value.size(), false);
-      sum = {std::min(sum.priority, put.priority), sum.bytes + put.bytes};
-    }
-    return sum;
+  MemoryDemand operator()(const state::MarkInstance& mark) const {
+    if (mark.note.empty()) return kAlwaysAdmitted;
+    const registry::Instance* const old = tables_.registry.find(mark.service, mark.id);
+    if (old == nullptr) return kAlwaysAdmitted;
+    const auto share = std::ranges::find(old->shares, mark.lease, &registry::Share::lease);
+    const bool is_worker = share != old->shares.end();
+    if (mark.note.size() <= (is_worker ? share->note : old->note).size()) return kAlwaysAdmitted;
+    registry::Instance marked = *old;
+    marked.note = mark.note;
+    if (is_worker) registry::put_share(marked, {mark.lease, mark.health, mark.note});
+    return growth(MemoryPriority::kUpkeep, registry::memory_bytes(mark.service, *old),
+                  registry::memory_bytes(mark.service, marked));
   }
 
-  MemoryDemand operator()(const state::ChangeCatalog& change) const {
-    if (const auto* const maintenance = std::get_if<catalog::Maintain>(&change.edit))
-      return growth(MemoryPriority::kUpkeep, 0, maintenance->is_enabled ? maintenance->reason.size() + 1 : 0);
-    const auto* const request = std::get_if<catalog::Register>(&change.edit);
-    if (request == nullptr) return {};
-    const bool replaces = !request->service.empty() &&
-                          tables_.catalog.service({request->node.name, request->service.front().id});
-    return {replaces ? MemoryPriority::kClaim : MemoryPriority::kData, state::memory_bytes(*request)};
+  MemoryDemand operator()(const state::SetMaintenance& request) const {
+    const registry::InstanceKey key(request.service, request.id);
+    if (!request.maintenance || tables_.registry.marks().flags().contains(key)) return kAlwaysAdmitted;
+    return {MemoryPriority::kUpkeep, registry::mark_memory_bytes(key)};
+  }
+
+  // The record of a departure is smaller than the instance, and an expired check gets a note of limited size.
+  MemoryDemand operator()(const state::DeregisterInstance&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const state::ExpireChecks&) const { return kAlwaysAdmitted; }
+
+  // --- The catalog
+
+  MemoryDemand operator()(const state::ChangeCatalog& change) const { return std::visit(*this, change.edit); }
+
+  MemoryDemand operator()(const catalog::Register& request) const {
+    const std::string& node = request.node.name;
+    const auto old_node = tables_.catalog.node(node);
+    std::size_t bytes = added_bytes(old_node, catalog::merged_node(request.node, old_node.get()));
+    MemoryPriority priority = MemoryPriority::kData;
+    for (const catalog::Service& service : request.service) {
+      const auto old = tables_.catalog.service({node, service.id});
+      if (old) priority = MemoryPriority::kClaim;
+      bytes += 2 * added_bytes(old, service);  // the registry has a second copy
+    }
+    for (const catalog::Check& check : request.checks)
+      bytes += added_bytes(tables_.catalog.check({node, check.id}), check);
+    return growth(priority, 0, bytes);
+  }
+
+  MemoryDemand operator()(const catalog::Maintain& request) const {
+    if (!request.is_enabled) return kAlwaysAdmitted;
+    const std::string id = catalog::maintenance_check_id(request.service_id);
+    const auto old = tables_.catalog.check({request.node.name, id});
+    catalog::Check check = old ? *old : catalog::Check{.id = id, .service_id = request.service_id};
+    check.notes = request.reason;
+    return growth(MemoryPriority::kUpkeep, 0, added_bytes(old, check) + bytes_if_new(request.node));
   }
 
   MemoryDemand operator()(const state::CreateSession& create) const {
-    return {MemoryPriority::kClaim, lease::kLeaseMemoryBytes + catalog::memory_bytes(create.session)};
+    return {MemoryPriority::kClaim, lease::kLeaseMemoryBytes + catalog::memory_bytes(create.session) +
+                                        bytes_if_new({create.session.node, create.agent_address})};
   }
 
-  MemoryDemand operator()(const state::MarkInstance& mark) const {
-    if (mark.note.empty()) return {};
-    const registry::Instance* const instance = tables_.registry.find(mark.service, mark.id);
-    if (instance == nullptr) return {};
-    return growth(MemoryPriority::kUpkeep, instance->note.size(), mark.note.size());
-  }
+  // The estimate of a check includes the largest output that a report can have.
+  MemoryDemand operator()(const catalog::ReportTtl&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const catalog::ReportProbes&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const catalog::Deregister&) const { return kAlwaysAdmitted; }
+
+  // --- Locks and elections
 
   MemoryDemand operator()(const lock::Acquire& acquire) const {
+    const lock::LockTable::Claim* const claim = tables_.locks.claim_of(acquire.lock, acquire.lease);
+    if (claim == nullptr) return {MemoryPriority::kClaim, lock::memory_bytes(acquire)};
     // A client repeats the request for a claim that it has, for example after a failover.
-    const auto* const claims = tables_.locks.attached_to(acquire.lease);
-    if (claims != nullptr && claims->contains(acquire.lock)) return {};
-    return {MemoryPriority::kClaim, lock::memory_bytes(acquire)};
+    if (claim->holds || !acquire.queue) return kAlwaysAdmitted;
+    const lock::Waiter& old = *tables_.locks.find(acquire.lock)->queue.find(claim->number);
+    if (acquire.attempt <= old.attempt) return kAlwaysAdmitted;
+
+    // A newer attempt replaces the waiter in the queues of all its locks.
+    lock::Waiter newer;
+    newer.owner = acquire.owner;
+    newer.terms = acquire.terms;
+    std::erase_if(newer.terms.inside, [this](LeaseId outer) { return !tables_.leases.is_live(outer); });
+    std::size_t before = 0;
+    std::size_t after = 0;
+    for (const std::string& name : tables_.locks.locks_of(acquire.lock, *claim)) {
+      before += lock::memory_bytes(name, old);
+      after += lock::memory_bytes(name, newer);
+    }
+    return growth(MemoryPriority::kClaim, before, after);
   }
 
   MemoryDemand operator()(const state::Proclaim& proclaim) const {
     const lock::Holder* const leader = tables_.locks.find_holder(proclaim.lock, proclaim.token);
-    if (leader == nullptr) return {};
+    if (leader == nullptr) return kAlwaysAdmitted;
     return growth(MemoryPriority::kUpkeep, leader->terms.value.size(), proclaim.value.size());
   }
+
+  MemoryDemand operator()(const state::AskToResign& request) const {
+    const lock::Lock* const election = tables_.locks.find(request.lock);
+    if (election == nullptr || election->holders.empty()) return kAlwaysAdmitted;
+    const lock::Holder& leader = election->holders.begin()->second;
+    return growth(MemoryPriority::kUpkeep, leader.successor.size(), request.successor.size());
+  }
+
+  // These operations end or weaken claims. The number of past holders that they leave has its own limit.
+  MemoryDemand operator()(const state::ReleaseLock&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const state::CancelAcquire&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const state::TimeOutWaiters&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const lock::Unlock&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const lock::Downgrade&) const { return kAlwaysAdmitted; }
+
+  // --- Leases and authentication
 
   MemoryDemand operator()(const state::GrantLease& grant) const {
     const bool may_be_session = !grant.id && grant.ttl <= kMaxSessionTtl;
@@ -120,12 +206,30 @@ class DemandEstimator {
     return growth(MemoryPriority::kClaim, 0, auth::memory_bytes(change));
   }
 
-  /// All other operations free memory, or add a small amount that has its own limit.
-  MemoryDemand operator()(const auto& /*operation*/) const { return {}; }
+  // These operations free memory, or replace one password hash with another.
+  MemoryDemand operator()(const state::RevokeLease&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const state::EndLeases&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const state::EndToken&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const state::RevokeToken&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const state::ReplacePassword&) const { return kAlwaysAdmitted; }
+
+  // --- The cluster
+
+  // Only members propose these operations, and each stores at most one small record.
+  MemoryDemand operator()(const state::AnnounceMember&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const state::RaiseFeatureLevel&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const state::CompareStates&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const state::BeginEpoch&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const state::BeginRestored&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const state::CorrectWallTime&) const { return kAlwaysAdmitted; }
 
  private:
   static MemoryDemand growth(MemoryPriority priority, std::size_t before, std::size_t after) {
-    return after > before ? MemoryDemand{priority, after - before} : MemoryDemand{};
+    return after > before ? MemoryDemand{priority, after - before} : kAlwaysAdmitted;
+  }
+
+  static MemoryDemand combined(MemoryDemand one, MemoryDemand other) {
+    return {std::min(one.priority, other.priority), one.bytes + other.bytes};
   }
 
   static MemoryDemand put_demand(const config::KeyValue* old, std::size_t key_bytes, std::size_t value_bytes,
@@ -137,6 +241,26 @@ class DemandEstimator {
     const std::size_t after = config::memory_bytes(key_bytes, user_bytes + value_bytes, has_lease);
     if (after <= before) return {MemoryPriority::kUpkeep, config::kHistoryStepBytes};
     return {MemoryPriority::kData, after - before + config::kHistoryStepBytes};
+  }
+
+  /// The size of the instance after the registration. `old`: null if the instance is new.
+  static std::size_t registered_bytes(const state::RegisterInstance& request, const registry::Instance* old) {
+    if (!request.is_shared) return registry::memory_bytes(request.service, request.instance);
+    registry::Instance joined = request.instance;
+    if (old != nullptr) joined.shares = old->shares;
+    registry::put_share(joined, {joined.lease, joined.health, joined.note});
+    return registry::memory_bytes(request.service, joined);
+  }
+
+  /// `old`: null if the record is new.
+  template <typename Record>
+  static std::size_t added_bytes(const catalog::Shared<Record>& old, const Record& next) {
+    const std::size_t before = old ? catalog::memory_bytes(*old) : 0;
+    return std::max(before, catalog::memory_bytes(next)) - before;
+  }
+
+  std::size_t bytes_if_new(const catalog::Node& node) const {
+    return tables_.catalog.node(node.name) ? 0 : catalog::memory_bytes(node);
   }
 
   bool is_administrator(UserId id) const {

@@ -19,7 +19,7 @@ enum class MemoryPriority : std::uint8_t {
 
 struct MemoryDemand {
   MemoryPriority priority = MemoryPriority::kEssential;
-  std::size_t bytes = 0;  ///< how much the state grows at most, without the session's stored outcome
+  std::size_t bytes = 0;  ///< the estimated growth of the state, without the session's stored outcome
 };
 
 MemoryDemand memory_demand(const state::Command& command, const state::Tables& tables);

@@ -31,7 +31,7 @@ struct Leader : OneNode {
       : node(std::move(options), ports(), alone(), std::make_unique<state::Machine>()) {
     node.start();
     wait(seconds(4));
-    lease = std::get<state::LeaseGranted>(propose(state::GrantLease{hours(1)}).value()).lease;
+    lease = new_lease();
   }
 
   void wait(Duration time) { OneNode::pass(node, time); }
@@ -68,12 +68,35 @@ struct Leader : OneNode {
   Error fill_with_leases(milliseconds ttl, const std::optional<state::Author>& author = {}) {
     return fill([ttl](const std::string&) { return state::GrantLease{ttl}; }, author);
   }
+  /// Afterward, every write that needs memory is rejected.
+  void fill_completely() {
+    fill_with_keys();
+    fill_with_leases(seconds(30));
+  }
+  LeaseId new_lease() {
+    return std::get<state::LeaseGranted>(propose(state::GrantLease{hours(1)}).value()).lease;
+  }
   std::uint64_t percent_used() const { return node.memory().use.total() * 100 / kQuota; }
 
   lock::Acquire acquire(const std::string& name) const {
     lock::Acquire request;
     request.lock = name;
     request.lease = lease;
+    return request;
+  }
+  /// Has a lease of its own.
+  lock::Acquire candidate(const std::string& value) {
+    lock::Acquire request{"election", new_lease(), lock::Mode::kCandidate, "", true, {}, 1};
+    request.terms.value = value;
+    return request;
+  }
+  /// Has a lease of its own.
+  state::RegisterInstance worker(registry::Health health, const std::string& note) {
+    state::RegisterInstance request = instance("shared");
+    request.is_shared = true;
+    request.instance.lease = new_lease();
+    request.instance.health = health;
+    request.instance.note = note;
     return request;
   }
   state::RegisterInstance instance(const std::string& id) const {
@@ -126,6 +149,104 @@ TEST_CASE_METHOD(Leader,
 
   CHECK(propose(delete_prefix("fill/")));
   CHECK(propose(put_of("new")));
+}
+
+TEST_CASE_METHOD(Leader, "full memory rejects a new maintenance flag, but not repeating or clearing a flag") {
+  REQUIRE(propose(instance("flagged")));
+  REQUIRE(propose(instance("serving")));
+  fill_with_keys();
+  REQUIRE(propose(state::SetMaintenance{"web", "flagged", true}));
+  fill_completely();
+  CHECK(is_rejected(state::SetMaintenance{"web", "serving", true}));
+  CHECK(propose(state::SetMaintenance{"web", "flagged", true}));
+  CHECK(propose(state::SetMaintenance{"web", "flagged", false}));
+}
+
+TEST_CASE_METHOD(Leader, "full memory rejects a request to resign only if it names a longer successor") {
+  for (const char* value : {"leader", "next", "a longer name"}) REQUIRE(propose(candidate(value)));
+  REQUIRE(propose(state::AskToResign{"election", {}, "next"}));
+  fill_completely();
+  CHECK(is_rejected(state::AskToResign{"election", {}, "a longer name"}));
+  CHECK(propose(state::AskToResign{"election", {}, "next"}));
+  CHECK(propose(state::AskToResign{"election", {}, ""}));
+}
+
+TEST_CASE_METHOD(Leader, "full memory rejects a new attempt only if it makes the waiting claim larger") {
+  REQUIRE(propose(candidate("leader")));
+  lock::Acquire waiting = candidate("next");
+  REQUIRE(propose(waiting));
+  fill_completely();
+  CHECK(propose(waiting));
+
+  ++waiting.attempt;
+  std::vector<lock::Acquire> larger(3, waiting);
+  larger[0].terms.value = "a longer value";
+  larger[1].owner = "an owner";
+  larger[2].terms.around = {lease};
+  for (const lock::Acquire& request : larger) CHECK(is_rejected(request));
+  CHECK(propose(waiting));
+}
+
+TEST_CASE_METHOD(Leader, "the note of each worker of a shared instance counts toward the memory quota") {
+  using registry::Health;
+  const auto mark_of = [](const state::RegisterInstance& request) {
+    const registry::Instance& own = request.instance;
+    return state::MarkInstance{request.service, own.id, own.health, own.note, own.lease};
+  };
+  auto deciding = worker(Health::kWarning, std::string(100, 'd'));
+  const auto verbose = worker(Health::kPassing, std::string(1000, 'v'));
+  auto quiet = worker(Health::kPassing, "");
+  for (const auto& request : {verbose, deciding, quiet}) REQUIRE(propose(request));
+  fill_completely();
+
+  quiet.instance.note = "shorter than the note of the instance";
+  CHECK(is_rejected(mark_of(quiet)));
+  CHECK(is_rejected(quiet));
+  CHECK(propose(mark_of(verbose)));
+  CHECK(propose(verbose));
+
+  const std::uint64_t before = node.memory().use.services;
+  deciding.instance.health = Health::kPassing;
+  REQUIRE(propose(mark_of(deciding)));
+  CHECK(node.machine().tables().registry.find("web", "shared")->note == verbose.instance.note);
+  CHECK(node.memory().use.services == before);
+}
+
+TEST_CASE_METHOD(Leader, "Consul's clients can repeat registrations and report checks at full memory") {
+  using state::ChangeCatalog;
+  const catalog::Node host{"host", "10.0.0.1"};
+  const catalog::Service service{"web-1", "web"};
+  const catalog::Check check{
+      .id = "ttl", .service_id = "web-1", .kind = catalog::Check::Kind::kTtl, .interval = hours(1)};
+  catalog::Register registration{host, {service}, {check}};
+  const catalog::Maintain maintenance{host, "web-1", true, "upgrade"};
+  REQUIRE(propose(ChangeCatalog{registration}));
+  REQUIRE(propose(ChangeCatalog{maintenance}));
+  fill_completely();
+
+  CHECK(propose(ChangeCatalog{registration}));
+  CHECK(propose(ChangeCatalog{maintenance}));
+  registration.service.front().tags = {"new"};
+  CHECK(is_rejected(ChangeCatalog{registration}));
+  CHECK(is_rejected(ChangeCatalog{catalog::Maintain{host, "", true}}));
+  CHECK(propose(ChangeCatalog{catalog::ReportTtl{{"host", "ttl"}, catalog::Health::kPassing, "fine"}}));
+  CHECK(propose(ChangeCatalog{catalog::Maintain{host, "web-1", false}}));
+}
+
+TEST_CASE_METHOD(Leader, "a Consul key can be released at full memory, unless its value grows") {
+  using Verb = state::KeyEdit::Verb;
+  const state::CreateSession create{{.node = "host"}, hours(1), "10.0.0.1"};
+  const LeaseId session = std::get<state::LeaseGranted>(propose(create).value()).lease;
+  const auto edit = [session](Verb verb, std::size_t bytes) {
+    return state::EditKeys{{state::KeyEdit{verb, "key", Blob(std::string(bytes, 'v')), 0, {}, session}}};
+  };
+  const auto holder = [this] { return node.machine().tables().config.find("key")->extras().holder; };
+  REQUIRE(propose(edit(Verb::kLock, 10)));
+  REQUIRE(holder() == session);
+  fill_completely();
+  CHECK(is_rejected(edit(Verb::kUnlock, 1000)));
+  CHECK(propose(edit(Verb::kUnlock, 10)));
+  CHECK(holder() == LeaseId());
 }
 
 TEST_CASE_METHOD(Leader, "low memory is a warning before writes are rejected, and never a health condition") {
