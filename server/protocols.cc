@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "net/capnp/message_stream.h"
 #include "net/resolve.h"
+#include "rpc/consul/api.h"
 #include "rpc/http/http2_connection.h"
 #include "rpc/http/http_connection.h"
 
@@ -48,7 +49,8 @@ std::unique_ptr<net::ServedConnection> Protocols::serve(net::Protocol spoken, ne
                                  .host_names = host_names_,
                                  .proxy_names = proxy_names_,
                                  .is_encrypted = socket.is_encrypted(),
-                                 .console = console_};
+                                 .console = console_,
+                                 .consul = &rpc::consul::api()};
   const std::shared_ptr<const rpc::Caller> caller = admit(socket);
   switch (spoken) {
     case net::Protocol::kHttp2:

@@ -5,15 +5,10 @@
 #include <charconv>
 #include <chrono>
 
+#include "base/json_string.h"
 #include "base/text.h"
 
 namespace holdfast::rpc {
-
-namespace {
-
-bool needs_no_escape(char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; }
-
-}  // namespace
 
 AuditLine::AuditLine(std::string& buffer, WallTime time) : buffer_(buffer) {
   append(R"({"time":")");
@@ -64,30 +59,6 @@ void AuditLine::append_timestamp(WallTime time) {
   set(22, 3, clock.subseconds().count());
 }
 
-std::size_t AuditLine::append_escaped(std::string_view text) {
-  const std::size_t length = character_length(text);
-  const auto first = static_cast<unsigned char>(text.front());
-  // JSON has no notation for bytes, so an invalid byte becomes the text \xNN. A backslash before an x is
-  // written the same way, so that a name cannot imitate another name.
-  if (length == 0 || text.starts_with("\\x")) {
-    append("\\\\x" + hex(first, 2));
-    return 1;
-  }
-  const std::string_view character = text.substr(0, length);
-  const auto last = static_cast<unsigned char>(character.back());
-  if (first == '"' || first == '\\') {
-    append("\\");
-    append(character);
-  } else if (length == 1 || (first == 0xc2 && last < 0xa0)) {  // control characters
-    append("\\u" + hex(last, 4));
-  } else if (character == "\u2028" || character == "\u2029") {  // some readers split lines there
-    append(character == "\u2028" ? "\\u2028" : "\\u2029");
-  } else {
-    append(character);
-  }
-  return length;
-}
-
 void AuditLine::begin_field(std::string_view name) {
   append(",\"");
   append(name);
@@ -101,15 +72,14 @@ void AuditLine::append_string(std::string_view value) {
     shortened = abbreviated(value, kMaxTextBytes);
     value = shortened;
   }
-  append("\"");
-  while (!value.empty()) {
-    const auto plain = static_cast<std::size_t>(
-        std::find_if(value.begin(), value.end(), [](char c) { return !needs_no_escape(c); }) - value.begin());
-    append(value.substr(0, plain));
-    value.remove_prefix(plain);
-    if (!value.empty()) value.remove_prefix(append_escaped(value));
-  }
-  append("\"");
+  // The string is escaped at the end of the buffer and then moved to the end of the line, to avoid an
+  // allocation.
+  const std::size_t buffer_end = buffer_.size();
+  write_json_string(value, buffer_, JsonStyle::kAuditLog);
+  const std::size_t length = buffer_.size() - buffer_end;
+  std::memmove(buffer_.data() + size_, buffer_.data() + buffer_end, length);
+  size_ += length;
+  buffer_.resize(std::max(buffer_end, size_));
 }
 
 }  // namespace holdfast::rpc

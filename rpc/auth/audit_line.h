@@ -52,8 +52,6 @@ class AuditLine {
     size_ += bytes.size();
   }
   void append_timestamp(WallTime time);
-  /// Appends the first character of `text` as JSON. Returns: the number of bytes consumed.
-  std::size_t append_escaped(std::string_view text);
   void begin_field(std::string_view name);
   void append_string(std::string_view value);
 

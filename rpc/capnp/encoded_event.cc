@@ -1,20 +1,18 @@
 #include "rpc/capnp/encoded_event.h"
 
-#include <kj/debug.h>
+#include <capnp/dynamic.h>
 
 #include "base/limits.h"
-#include "net/capnp/compatibility.h"
 #include "rpc/capnp/conversions.h"
 #include "rpc/wire_size.h"
 #include "schema/api.capnp.h"
+#include "schema/error.h"
 #include "schema/fields.h"
 #include "schema/instance.h"
 
 namespace holdfast::rpc {
 
 namespace {
-
-constexpr char kLocalWatcherBrand = 0;
 
 template <typename Watcher>
 std::shared_ptr<EncodedEvent> changes_event(std::size_t bytes) {
@@ -68,21 +66,11 @@ std::shared_ptr<EncodedEvent> encode_event(InstanceEvents& events) {
   return events.call = std::move(event);
 }
 
-LocalWatcher* LocalWatcher::of(capnp::Capability::Client capability) {
-  auto hook = capnp::ClientHook::from(kj::mv(capability));
-  return hook->getBrand() == &kLocalWatcherBrand ? static_cast<LocalWatcher*>(hook.get()) : nullptr;
-}
-
-const void* LocalWatcher::getBrand() { return &kLocalWatcherBrand; }
-
-capnp::Request<capnp::AnyPointer, capnp::AnyPointer> LocalWatcher::new_request(
-    std::uint64_t /*interface_id*/, std::uint16_t /*method*/, kj::Maybe<capnp::MessageSize> /*size*/) {
-  KJ_UNIMPLEMENTED("a local watcher receives events only through send()");
-}
-
-capnp::ClientHook::VoidPromiseAndPipeline LocalWatcher::start_call(
-    std::uint64_t /*interface_id*/, std::uint16_t /*method*/, kj::Own<capnp::CallContextHook>&& /*context*/) {
-  KJ_UNIMPLEMENTED("a local watcher receives events only through send()");
+std::shared_ptr<EncodedEvent> encode_ended(capnp::InterfaceSchema watcher, const Error& error) {
+  auto event = std::make_shared<EncodedEvent>(watcher.getMethodByName("ended"), error.message.size());
+  auto params = event->call.params().initAs<capnp::DynamicStruct>(event->method.getParamType());
+  write_error(error, params.init("error").as<schema::Error>());
+  return event;
 }
 
 }  // namespace holdfast::rpc

@@ -2,10 +2,8 @@
 
 #include <kj/encoding.h>
 
-#include <algorithm>
-#include <array>
-
 #include "base/text.h"
+#include "rpc/consul/api.h"
 #include "rpc/http/answer.h"
 #include "rpc/http/request_body.h"
 
@@ -88,32 +86,6 @@ constexpr EndpointRow kEndpoints[] = {
     {kGet, "query", get_nothing},
 };
 
-/// The first segments of Consul's paths, including those that are not supported.
-constexpr auto kSections = std::to_array<std::string_view>({"acl",
-                                                            "agent",
-                                                            "catalog",
-                                                            "config",
-                                                            "connect",
-                                                            "coordinate",
-                                                            "discovery-chain",
-                                                            "event",
-                                                            "exported-services",
-                                                            "health",
-                                                            "internal",
-                                                            "kv",
-                                                            "namespace",
-                                                            "namespaces",
-                                                            "operator",
-                                                            "partition",
-                                                            "partitions",
-                                                            "peering",
-                                                            "peerings",
-                                                            "query",
-                                                            "session",
-                                                            "snapshot",
-                                                            "status",
-                                                            "txn"});
-
 /// The longest path of the table that matches. Empty if none does.
 std::string_view matching_path(std::string_view path) {
   std::string_view longest;
@@ -162,29 +134,22 @@ Sent check_and_dispatch(Exchange& exchange, const http::HttpRequest& request) {
   return dispatch(exchange, request.verb, std::string(path.asChars().begin(), path.size()));
 }
 
-}  // namespace
-
-}  // namespace holdfast::rpc::consul
-
-namespace holdfast::rpc::http {
-
-bool is_consul_path(std::string_view path) {
-  const std::string_view rest = path.substr(consul::kRoot.size());
-  const std::string_view section = rest.substr(0, rest.find_first_of("/%"));
-  // Holdfast's own API has this section too. Consul's kinds of config entries are "mesh" or have a hyphen.
-  if (rest.starts_with("config/"))
-    return rest.starts_with("config/mesh") || rest.find('-') != std::string_view::npos;
-  return std::ranges::find(consul::kSections, section) != consul::kSections.end() && !is_native_method(path);
-}
-
-kj::Promise<void> serve_consul(Client& client, const HttpRequest& request, Response& response) {
-  auto exchange = kj::heap<consul::Exchange>(client, request, response);
-  auto served = read_body(request.body, exchange->body(), max_body_bytes(client))
-                    .then([&client, &request, &exchange = *exchange](bool is_complete) {
-                      if (is_complete) return consul::check_and_dispatch(exchange, request);
-                      return exchange.send_text(413, body_too_large(max_body_bytes(client)).message);
-                    });
+Sent serve_request(http::Client& client, const http::HttpRequest& request, http::Response& response) {
+  auto exchange = kj::heap<Exchange>(client, request, response);
+  auto served =
+      http::read_body(request.body, exchange->body(), http::max_body_bytes(client))
+          .then([&client, &request, &exchange = *exchange](bool is_complete) {
+            if (is_complete) return check_and_dispatch(exchange, request);
+            return exchange.send_text(413, http::body_too_large(http::max_body_bytes(client)).message);
+          });
   return served.attach(kj::mv(exchange));
 }
 
-}  // namespace holdfast::rpc::http
+}  // namespace
+
+const http::ConsulApi& api() {
+  static constexpr http::ConsulApi kApi{serve_request};
+  return kApi;
+}
+
+}  // namespace holdfast::rpc::consul

@@ -6,11 +6,11 @@
 #include <string_view>
 #include <vector>
 
-#include "rpc/http/v1/native_json.h"
+#include "base/json_string.h"
 
 namespace holdfast::rpc::consul {
 
-inline void write_value(std::string_view text, std::string& out) { http::write_json_text(text, out); }
+inline void write_value(std::string_view text, std::string& out) { write_json_string(text, out); }
 
 template <std::integral Number>
 void write_value(Number number, std::string& out) {

@@ -30,6 +30,11 @@ inline std::size_t max_body_bytes(const Client& client) { return 3 * client.cont
 /// Responds to a request. The arguments outlive the promise. Handlers keep no state between requests.
 using Handler = kj::Promise<void>(Client& client, const HttpRequest& request, Response& response);
 
+/// The implementation of Consul's API. The server supplies it, because rpc/consul depends on this module.
+struct ConsulApi {
+  Handler& serve;
+};
+
 // v1/native_api.cc
 Handler serve_native_method, serve_native_document, reject_native_method;
 bool is_native_method(std::string_view path);
@@ -38,9 +43,10 @@ bool is_native_document(std::string_view path);
 // gateway/etcd_gateway.cc
 Handler serve_etcd_method, reject_etcd_method;
 
-// rpc/consul/endpoints.cc
+// consul_route.cc
 Handler serve_consul;
 bool is_consul_path(std::string_view path);
+
 // console.cc
 Handler serve_console;
 bool is_console_path(std::string_view path);

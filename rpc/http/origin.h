@@ -9,6 +9,7 @@
 namespace holdfast::rpc::http {
 
 class Console;
+struct ConsulApi;
 
 /// The properties of a connection that decide which requests it may make.
 struct Access {
@@ -19,7 +20,8 @@ struct Access {
   std::span<const std::string> host_names = {};   ///< of this member, in addition to localhost
   std::span<const std::string> proxy_names = {};  ///< of --allow-host
   bool is_encrypted = false;
-  const Console* console = nullptr;  ///< outlives the connection; null: the web console is disabled
+  const Console* console = nullptr;   ///< outlives the connection; null: the web console is disabled
+  const ConsulApi* consul = nullptr;  ///< outlives the connection; null: Consul's API is not served
 };
 
 enum class OriginPolicy {

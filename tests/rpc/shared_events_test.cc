@@ -70,5 +70,22 @@ TEST_CASE("streams receive a shared text in pieces at their own pace, and it is 
   }
 }
 
+TEST_CASE("a generator that produces nothing still ends its turn") {
+  Cluster cluster;
+  int calls = 0;
+  std::vector<std::string> slices;
+  rpc::PacedOutput output(cluster.leader().server->context(), 1,
+                          [&](std::string_view slice) { slices.emplace_back(slice); });
+  output.add_generator([&](std::string&) { return ++calls == 3; });
+  output.add("end");
+  output.resume();
+  CHECK(calls == 0);
+  REQUIRE(cluster.run_until([&] {
+    output.resume();
+    return output.empty();
+  }));
+  CHECK(slices == std::vector<std::string>{"", "", "end"});
+}
+
 }  // namespace
 }  // namespace holdfast::test

@@ -38,7 +38,7 @@ EDGES = {
     # Backups and certificates are read and made where they lie, without a member.
     "cli": {"holdfast", "base/digest.h", "base/instance_address.h",
             "base/endpoint.h", "base/help_layout.h", "base/instance_choice.h", "base/limits.h", "base/read_file.h", "base/text.h",
-            "storage/backup/backup_file.h", "tls/certificates.h", "tls/pem_file.h"},
+            "base/json_string.h", "storage/backup/backup_file.h", "tls/certificates.h", "tls/pem_file.h"},
     "examples": {"holdfast"},
 }
 # What a folder may name of its own module, if not all of it.
@@ -46,6 +46,7 @@ OWN_MODULE = {
     "client/session": r"client/session/",  # knows no network
     "rpc": r"rpc/((reads|events|auth|catalog|probes)/)?[^/]+$",  # knows no protocol
     "rpc/etcd": r"rpc/((etcd|reads|events|auth)/)?[^/]+$|rpc/etcd/api/",
+    "rpc/http": r"rpc/(?!consul/)",  # rpc/consul links to rpc/http
     "rpc/dns": r"rpc/(dns/)?[^/]+$",
 }
 # Others' headers, and the folders that may include them.

@@ -46,7 +46,7 @@ kj::Promise<void> respond_with(Client& client, kj::HttpService::Response& respon
   fields.setHeartbeatMs(*heartbeat_ms);
   fields.setClusterId(client.context.identity.cluster.value());
 
-  auto stream = kj::refcounted<EventStream>(client, sources);
+  auto stream = kj::heap<EventStream>(client, sources);
   auto request = kj::heap<StreamRequest>(StreamRequest{client, *stream, params.getCall()});
   auto written = stream->respond(client, response, params_of(*started), *heartbeat_ms * kj::MILLISECONDS);
   // Sources that have ended leave the writer to finish. An exception in a source aborts the response.

@@ -4,7 +4,6 @@
 #include <kj/async-io.h>
 #include <kj/async.h>
 #include <kj/compat/http.h>
-#include <kj/refcount.h>
 #include <kj/timer.h>
 
 #include <cstddef>
@@ -30,8 +29,8 @@ namespace holdfast::rpc::http {
 /// A source sends its next event only after the previous one was written. A source of large events also waits
 /// for room before it creates an event, so a client that does not read holds about one batch in memory.
 ///
-/// Owners: the response, and the watchers, which can outlive the response. Thread: the loop's.
-class EventStream final : public kj::Refcounted {
+/// The stream must outlive its sources. Thread: the loop's.
+class EventStream {
  public:
   /// The stream ends when each of its `sources` has called end_source().
   EventStream(const Client& client, std::size_t sources);

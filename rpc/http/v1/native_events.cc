@@ -1,16 +1,23 @@
 #include "rpc/http/v1/native_events.h"
 
+#include <capnp/message.h>
+
+#include <memory>
 #include <string>
 #include <utility>
 
+#include "rpc/capnp/api_method.h"
 #include "rpc/http/errors.h"
+#include "rpc/http/streams/change_watches.h"
 #include "rpc/http/v1/event_stream.h"
-#include "rpc/http/v1/local_call.h"
 #include "rpc/http/v1/native_json.h"
 
 namespace holdfast::rpc::http {
 
 namespace {
+
+// Without a size, each message would allocate and clear 8 KiB.
+constexpr unsigned kWatchMessageWords = 64;
 
 /// The data of `leaderLost` and `leaderFound` after a `changes` event with these parameters. Older clients
 /// treat every event as `changes`, so the data repeats all fields except the changes themselves. Returns an
@@ -28,63 +35,73 @@ std::string leader_data_after(capnp::DynamicStruct::Reader params) {
   return json + '}';
 }
 
-/// The same before the first `changes` event. A watch of instances has no position until that event, which
-/// follows immediately.
-std::string leader_data_at_start(capnp::DynamicStruct::Reader started) {
-  if (started.getSchema() != capnp::Schema::from<schema::Config::Watching>()) return {};
-  const auto watching = started.as<schema::Config::Watching>();
+/// The same before the first `changes` event of a watch of keys.
+std::string leader_data_at(const Position& start) {
   const auto event = new_event<schema::Config::Watcher>("changes");
   auto params = event->call.params().initAs<schema::Config::Watcher::ChangesParams>();
-  params.setNextRevision(watching.getStartRevision());
-  params.setEpoch(watching.getSeen().getEpoch());
+  params.setNextRevision(start.revision.next().value());
+  params.setEpoch(start.epoch);
   return leader_data_after(params_of(*event));
 }
 
-/// A watcher that has a stream to itself.
-class SoleWatcher final : public LocalWatcher {
- public:
-  explicit SoleWatcher(EventStream& stream) : stream_(kj::addRef(stream)) {}
-
-  kj::Promise<void> send(const std::shared_ptr<EncodedEvent>& event) override {
-    if (event->method.getProto().getName() == "ended") {
-      stream_->end_source();
-    } else {
-      stream_->set_leader_data(leader_data_after(params_of(*event)));
-    }
-    return stream_->send(event);
+/// Sends the response for a watch that has a stream to itself. `watcher` is the interface of its events.
+kj::Promise<void> stream_feed(Client& client, Response& response, std::unique_ptr<WatchFeed> feed,
+                              capnp::InterfaceSchema watcher) {
+  auto stream = kj::heap<EventStream>(client, 1);
+  capnp::MallocMessageBuilder message(kWatchMessageWords);
+  capnp::DynamicStruct::Reader started;
+  if (watcher == capnp::Schema::from<schema::Config::Watcher>()) {
+    auto watching = message.initRoot<schema::Config::Watching>();
+    write_keys_start(feed->start(), watching);
+    started = capnp::toDynamic(watching.asReader());
+    stream->set_leader_data(leader_data_at(feed->start()));
+  } else {
+    auto watching = message.initRoot<schema::Registry::Watching>();
+    watching.setClusterId(feed->start().cluster.value());
+    started = capnp::toDynamic(watching.asReader());
+    // A watch of instances has no position until its first event, which follows immediately.
+    stream->set_leader_data({});
   }
-  bool has_room() const override { return stream_->has_room(); }
-  void when_room(Callback<void()> then) override { stream_->when_room(std::move(then)); }
-
- private:
-  kj::Own<EventStream> stream_;
-};
+  auto written = stream->respond(client, response, started, {});
+  auto send = [&stream = *stream](const std::shared_ptr<EncodedEvent>& event) {
+    stream.set_leader_data(leader_data_after(params_of(*event)));
+    return stream.send(event);
+  };
+  auto running = send_changes(client.context, std::move(feed), *stream, send)
+                     .then([&stream = *stream, watcher](const Error& error) {
+                       stream.end_source();
+                       // The writer completes the response.
+                       return stream.send(encode_ended(watcher, error)).then([]() -> kj::Promise<void> {
+                         return kj::NEVER_DONE;
+                       });
+                     });
+  return written.exclusiveJoin(kj::mv(running)).exclusiveJoin(client.gone.addBranch()).attach(kj::mv(stream));
+}
 
 }  // namespace
 
 kj::Promise<void> stream_events(Client& client, const NativeMethod& method, std::string_view body,
                                 const std::string& token, kj::HttpService::Response& response) {
-  auto request = service_of(*client.connection, method.method).newRequest(method.method);
-  if (auto read = read_json(body, request); !read) return send_error(response, client.headers, read.error());
-  if (!token.empty())
-    request.get("call").as<capnp::DynamicStruct>().as<schema::Call>().setToken(token.c_str());
-  auto stream = kj::refcounted<EventStream>(client, 1);
-  for (const auto field : method.method.getParamType().getFields()) {
-    if (!field.getType().isInterface()) continue;
-    capnp::Capability::Client watcher(kj::Own<capnp::ClientHook>(kj::refcounted<SoleWatcher>(*stream)));
-    request.set(field, watcher.castAs<capnp::DynamicCapability>(field.getType().asInterface()));
-  }
-  return request.send().then(
-      [&client, &response, stream = kj::mv(stream)](capnp::Response<capnp::DynamicStruct> results) mutable {
-        const auto ok = http::ok_of(results);
-        if (!ok) return send_error(response, client.headers, ok.error());
-        stream->set_leader_data(leader_data_at_start(*ok));
-        auto written = stream->respond(client, response, *ok, {}).exclusiveJoin(client.gone.addBranch());
-        return written.attach(kj::mv(stream), kj::mv(results));  // the results hold the watch's handle
-      },
-      [&client, &response](const kj::Exception& exception) {
-        return send_error(response, client.headers, error_of(exception));
-      });
+  capnp::MallocMessageBuilder message(kWatchMessageWords);
+  auto params = message.initRoot<capnp::DynamicStruct>(method.method.getParamType());
+  if (auto read = read_json(body, params); !read) return send_error(response, client.headers, read.error());
+  const auto request = params.asReader();
+  const auto call = request.get("call").as<schema::Call>();
+  CallOptions options = read_options(call);
+  options.caller =
+      client.context.gate.with_token(client.caller, token.empty() ? call.getToken().cStr() : token.c_str());
+  options.protocol = Protocol::kHttp;
+
+  const auto watcher = request.getSchema().getFieldByName("watcher").getType().asInterface();
+  auto opened =
+      watcher == capnp::Schema::from<schema::Config::Watcher>()
+          ? open_feed(client.context, read_keys_watch(request.as<schema::Config::WatchParams>()), options)
+          : open_feed(client.context, read_service_watch(request.as<schema::Registry::WatchParams>()),
+                      options);
+  return opened.then([&client, &response, watcher](OpenedFeed feed) {
+    if (!feed) return send_error(response, client.headers, feed.error());
+    return stream_feed(client, response, *std::move(feed), watcher);
+  });
 }
 
 }  // namespace holdfast::rpc::http

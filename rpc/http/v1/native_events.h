@@ -11,8 +11,9 @@
 
 namespace holdfast::rpc::http {
 
-/// Serves a method that has a watcher parameter. The results become the event `started`, and each call of the
-/// watcher becomes an event with the name of the watcher's method.
+/// Serves config/watch or registry/watch. The method's results become the event `started`, and the other
+/// events are named after the methods of its watcher. `body` and `token` are read before the function
+/// returns.
 kj::Promise<void> stream_events(Client& client, const NativeMethod& method, std::string_view body,
                                 const std::string& token, kj::HttpService::Response& response);
 

@@ -1,0 +1,44 @@
+#include "rpc/http/streams/change_watches.h"
+
+#include <utility>
+
+#include "rpc/capnp/watch_sender.h"
+
+namespace holdfast::rpc::http {
+
+namespace {
+
+/// The promise adapter of send_changes().
+class ChangeWatch final : private WatchSender {
+ public:
+  ChangeWatch(kj::PromiseFulfiller<Error>& ended, ServiceContext& context, std::unique_ptr<WatchFeed> feed,
+              EventStream& stream, SendEvent send_event)
+      : WatchSender(context, std::move(feed)), ended_(ended), stream_(stream), send_(std::move(send_event)) {
+    resume();
+  }
+
+ private:
+  bool has_room() const override { return stream_.has_room(); }
+  void wait_for_room() override {
+    stream_.when_room(lifetime_.guard([this] { send_next(); }));
+  }
+  void send(const std::shared_ptr<EncodedEvent>& event) override {
+    written_ = send_(event).then([this] { delivered(); }).eagerlyEvaluate(nullptr);
+  }
+  void end(const Error& error) override { ended_.fulfill(Error(error)); }
+
+  kj::PromiseFulfiller<Error>& ended_;
+  EventStream& stream_;
+  SendEvent send_;
+  kj::Promise<void> written_ = nullptr;
+  node::Lifetime lifetime_;
+};
+
+}  // namespace
+
+kj::Promise<Error> send_changes(ServiceContext& context, std::unique_ptr<WatchFeed> feed, EventStream& stream,
+                                SendEvent send) {
+  return kj::newAdaptedPromise<Error, ChangeWatch>(context, std::move(feed), stream, std::move(send));
+}
+
+}  // namespace holdfast::rpc::http
