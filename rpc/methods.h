@@ -30,7 +30,7 @@
 #include "state/command.h"
 #include "state/reply.h"
 
-/// What can be asked, whatever the protocol: one row a method.
+/// The method table, which all protocols share.
 namespace holdfast::rpc {
 
 using Methods = Table<
@@ -125,8 +125,8 @@ using Methods = Table<
     Row<"show_usage", ShowUsage, Usage, Filter::kNone, AnsweredBy::kThisMember>>;
 
 using Request = Methods::Request;
-template <typename Asked>
-using RowOf = Methods::RowOf<Asked>;
+template <typename Method>
+using RowOf = Methods::RowOf<Method>;
 
 /// One alternative for each kind of answer in the table.
 using Answer =
@@ -141,7 +141,7 @@ using Answer =
 using state::Use;
 /// Errors: of the request itself. Nothing was tried.
 Result<void> validate(const Request& request);
-/// Each row has a function for this in uses.cc. None: everybody may ask.
+/// Each row has a function for this in methods/uses.cc. An empty result means that no permission is needed.
 std::vector<Use> uses_of(const Request& request);
 /// The keys that the answer to a transaction may show.
 std::vector<Right> reads_of(const Transact& request);

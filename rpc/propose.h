@@ -6,31 +6,26 @@
 #include <variant>
 
 #include "base/result.h"
-#include "rpc/call.h"
 #include "rpc/methods.h"
+#include "rpc/pending.h"
 #include "rpc/service_context.h"
 #include "state/command.h"
 #include "state/reply.h"
 
 namespace holdfast::rpc {
 
-/// Whether a write is as small as the options of the member that was called want it. While there may be
-/// members of the first release, which take no larger ones, it has at most limits::kMaxRequestBytes.
-/// Errors: kLimitExceeded.
-Result<void> check_size(const Request& request, const ServiceContext& context);
-
-/// About what it takes in the log.
+/// Estimates the size of the operation's log entry, in bytes.
 std::size_t size_in_log(const state::Operation& operation);
 
-/// The session's window answered with the outcome of another kind of command.
+/// The error for a stamp whose recorded reply belongs to another kind of command.
 Error reused_sequence();
 
-/// Proposes an operation when it is its connection's turn to write, unless nobody wants it any more by then.
-/// If it takes effect, `then(Pending, Expected)` runs; else the call ends with the error. Expected: the
-/// alternative of state::ReplyBody that such an operation is answered with.
+/// Proposes the operation once WriteAdmission admits it, unless the call is destroyed first. If the operation
+/// takes effect, `then(Pending, Expected)` runs. Otherwise the call ends with the error.
+/// `Expected`: the operation's alternative of state::ReplyBody.
 template <typename Expected, typename Then>
-void propose(ServiceContext& context, state::Operation operation, const CallOptions& options, Duration within,
-             Pending pending, Then then) {
+void propose(ServiceContext& context, state::Operation&& operation, const CallOptions& options,
+             Duration within, Pending pending, Then then) {
   const std::size_t bytes = size_in_log(operation);
   auto write = [&context, bytes, deadline = context.loop.now() + within, stamp = options.stamp,
                 operation = std::move(operation), pending = std::move(pending), then]() mutable {

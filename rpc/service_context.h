@@ -33,7 +33,7 @@
 #include "rpc/reads/newest_changes.h"
 #include "rpc/reads/parked_calls.h"
 #include "rpc/reads/read_fence.h"
-#include "rpc/slow_calls.h"
+#include "rpc/stages/slow_calls.h"
 #include "rpc/write_order.h"
 
 namespace holdfast::rpc {
@@ -105,8 +105,8 @@ struct ServiceContext {
         others(others_in),
         answers(loop_in, kAnswersAtATime),
         writes(loop_in),
-        parked(*this),
-        gate(*this, loop_in) {}
+        parked(loop_in, node_in, cluster_monitor),
+        gate(loop_in, node_in, *this) {}
 
   /// Of one connection: reads of one key, or what costs as much.
   static constexpr std::size_t kAnswersAtATime = 32;

@@ -8,25 +8,29 @@
 namespace holdfast::rpc {
 
 WriteOrder::Number WriteOrder::enter() {
-  waiting_.emplace_hint(waiting_.end(), ++last_, Callback<void()>());
-  return last_;
+  if (std::exchange(is_last_unlisted_, true))
+    waiting_.emplace_hint(waiting_.end(), last_, Callback<void()>());
+  return ++last_;
 }
 
-WriteOrder::Turn WriteOrder::begin(Number write, Destination to, Callback<void()> go_on) {
-  const auto place = waiting_.find(write);
-  INVARIANT(place != waiting_.end(), "a write is sent once at a time");
+WriteOrder::Turn WriteOrder::begin(Number write, Destination to) {
   if (write < newest_effect_) return Turn::kOvertaken;
   const bool fits = under_way_ == 0 || (destination_ == to && write > newest_under_way_);
-  if (place != waiting_.begin() || !fits) {
-    place->second = std::move(go_on);
-    return Turn::kLater;
-  }
-  waiting_.erase(place);
+  const bool is_first = waiting_.empty() || write <= waiting_.begin()->first;
+  if (!is_first || !fits) return Turn::kLater;
+  const bool was_waiting = remove_waiting(write);
+  INVARIANT(was_waiting, "a write is sent once at a time");
   ++under_way_;
   destination_ = to;
   newest_under_way_ = write;
   wake();
   return Turn::kNow;
+}
+
+void WriteOrder::wait(Number write, Callback<void()> resume) {
+  const bool was_waiting = remove_waiting(write);
+  INVARIANT(was_waiting, "a write that was sent cannot wait for its turn");
+  waiting_.emplace(write, std::move(resume));
 }
 
 void WriteOrder::again(Number write) {
@@ -37,11 +41,15 @@ void WriteOrder::again(Number write) {
 }
 
 void WriteOrder::end(Number write, bool took_effect) {
-  if (waiting_.erase(write) == 0) {
+  if (!remove_waiting(write)) {
     --under_way_;
     if (took_effect) newest_effect_ = std::max(newest_effect_, write);
   }
   wake();
+}
+
+bool WriteOrder::remove_waiting(Number write) {
+  return (write == last_ && std::exchange(is_last_unlisted_, false)) || waiting_.erase(write) != 0;
 }
 
 void WriteOrder::wake() {

@@ -22,12 +22,12 @@ class WriteAdmission {
 
   /// Runs `write` now or when its turn comes. done() must follow once it has ended.
   template <typename Write>
-  void admit(node::FairTaskQueue::Owner owner, std::size_t bytes, Write write) {
+  void admit(node::FairTaskQueue::Owner owner, std::size_t bytes, Write&& write) {
     if (waiting_.empty() && bytes_ < kMaxBytes) {
       bytes_ += bytes;
       return write();
     }
-    waiting_.add(owner, bytes, [this, bytes, write = std::move(write)]() mutable {
+    waiting_.add(owner, bytes, [this, bytes, write = std::forward<Write>(write)]() mutable {
       bytes_ += bytes;
       write();
     });
@@ -63,14 +63,16 @@ class WriteOrder {
   };
   enum class Turn {
     kNow,
-    kLater,      ///< `go_on` runs when it is worth another begin()
+    kLater,      ///< the write must wait()
     kOvertaken,  ///< a later write has taken effect: this one must not any more
   };
 
   explicit WriteOrder(node::Executor& executor) : executor_(executor) {}
 
   Number enter();
-  Turn begin(Number write, Destination to, Callback<void()> go_on);
+  Turn begin(Number write, Destination to);
+  /// Runs `resume` when another begin() may succeed.
+  void wait(Number write, Callback<void()> resume);
   void again(Number write);
   /// Of a write under way or not. `took_effect`: it did, or may have.
   void end(Number write, bool took_effect);
@@ -78,6 +80,8 @@ class WriteOrder {
  private:
   static constexpr int kMaxWokenPerTurn = 256;
 
+  /// Returns: false if the write was not waiting.
+  bool remove_waiting(Number write);
   void wake();
   void run_first();
 
@@ -90,6 +94,8 @@ class WriteOrder {
   Destination destination_;
   // Not under way. Empty: it is looking for a leader.
   std::map<Number, Callback<void()>> waiting_;
+  // Write last_ is waiting, but is not in the map. Most writes begin immediately, and never allocate a node.
+  bool is_last_unlisted_ = false;
   bool posted_ = false;
   node::Lifetime lifetime_;
 };

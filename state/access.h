@@ -39,7 +39,7 @@ struct Use {
   friend bool operator==(const Use&, const Use&) = default;
 };
 
-/// Collects what operations touch. The call layer adds the requests that are none (rpc/uses.cc).
+/// Collects what operations touch. The call layer adds the requests that are none (rpc/methods/uses.cc).
 class Uses {
  public:
   using How = Use::How;

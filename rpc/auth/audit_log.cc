@@ -10,7 +10,7 @@
 
 #include "base/text.h"
 #include "rpc/auth/audit_line.h"
-#include "rpc/service_context.h"
+#include "rpc/auth/gate.h"
 
 namespace holdfast::rpc {
 
@@ -48,9 +48,7 @@ Category category_of(const Request& request, std::span<const Use> uses) {
   if (has(Use::How::kWrite)) return Category::kWrite;
   if (std::holds_alternative<Transact>(request) || std::holds_alternative<state::EditKeys>(request))
     return Category::kRead;
-  const IfLost if_lost =
-      std::visit([]<typename Asked>(const Asked&) { return RowOf<Asked>::kIfLost; }, request);
-  return if_lost == IfLost::kAskAgain ? Category::kRead : Category::kWrite;
+  return Methods::kIfLost[request.index()] == IfLost::kReadAgain ? Category::kRead : Category::kWrite;
 }
 
 // --- Resources
@@ -79,30 +77,30 @@ std::string resource_text(const Use& use) {
   return {};
 }
 
-template <typename Asked, typename... Types>
-constexpr bool kIsOneOf = (std::is_same_v<Asked, Types> || ...);
+template <typename Method, typename... Types>
+constexpr bool kIsOneOf = (std::is_same_v<Method, Types> || ...);
 
 /// The resource of a request whose permission check names none, or names only the cluster. Empty otherwise.
-template <typename Asked>
-std::string target_of(const Asked& asked, std::string_view user, const Answer* answer) {
-  if constexpr (kIsOneOf<Asked, LogIn, LogOut, ChangePassword>) {
+template <typename Method>
+std::string target_of(const Method& method, std::string_view user, const Answer* answer) {
+  if constexpr (kIsOneOf<Method, LogIn, LogOut, ChangePassword>) {
     return "user:" + std::string(user.empty() ? "(unknown)" : user);
-  } else if constexpr (kIsOneOf<Asked, IssueToken>) {
-    return "user:" + asked.user;
-  } else if constexpr (kIsOneOf<Asked, ChangeAuth>) {
-    if (asked.change.is_of_mode()) return {};
-    return (asked.change.is_of_user() ? "user:" : "role:") + asked.change.name;
-  } else if constexpr (kIsOneOf<Asked, AddMember, PromoteMember, RemoveMember, ReplaceMember,
+  } else if constexpr (kIsOneOf<Method, IssueToken>) {
+    return "user:" + method.user;
+  } else if constexpr (kIsOneOf<Method, ChangeAuth>) {
+    if (method.change.is_of_mode()) return {};
+    return (method.change.is_of_user() ? "user:" : "role:") + method.change.name;
+  } else if constexpr (kIsOneOf<Method, AddMember, PromoteMember, RemoveMember, ReplaceMember,
                                 TransferLeadership>) {
-    return "member:" + asked.name;
-  } else if constexpr (kIsOneOf<Asked, state::CreateSession>) {
+    return "member:" + method.name;
+  } else if constexpr (kIsOneOf<Method, state::CreateSession>) {
     return answer != nullptr ? "lease:" + lease_text(std::get<state::LeaseGranted>(*answer).lease) : "";
-  } else if constexpr (kIsOneOf<Asked, state::GrantLease>) {
-    const LeaseId lease = answer != nullptr ? std::get<state::LeaseGranted>(*answer).lease : asked.id;
+  } else if constexpr (kIsOneOf<Method, state::GrantLease>) {
+    const LeaseId lease = answer != nullptr ? std::get<state::LeaseGranted>(*answer).lease : method.id;
     return lease ? "lease:" + lease_text(lease) : "";
-  } else if constexpr (kIsOneOf<Asked, ListInstances>) {
+  } else if constexpr (kIsOneOf<Method, ListInstances>) {
     // A DNS query lists the empty name first.
-    return asked.any_case && asked.services.size() > 1 ? "service:" + asked.services[1] : "";
+    return method.any_case && method.services.size() > 1 ? "service:" + method.services[1] : "";
   } else {
     return {};
   }
@@ -160,30 +158,30 @@ void add_catalog_edit(AuditLine& line, const catalog::Edit& edit) {
   }
 }
 
-template <typename Asked>
-void add_request_details(AuditLine& line, const Asked& asked, bool succeeded) {
-  if constexpr (kIsOneOf<Asked, config::Put, state::CancelAcquire>) {
-    add_lease(line, asked.lease);
-  } else if constexpr (kIsOneOf<Asked, AcquireLock>) {
-    add_lease(line, asked.acquire.lease);
-  } else if constexpr (kIsOneOf<Asked, state::ReleaseLock, lock::Unlock>) {
-    if (asked.token) line.number("fencing_token", asked.token.value());
-  } else if constexpr (kIsOneOf<Asked, state::RegisterInstance>) {
-    line.text("instance", asked.instance.id);
-    add_lease(line, asked.instance.lease);
-  } else if constexpr (kIsOneOf<Asked, state::DeregisterInstance, state::SetMaintenance,
+template <typename Method>
+void add_request_details(AuditLine& line, const Method& method, bool succeeded) {
+  if constexpr (kIsOneOf<Method, config::Put, state::CancelAcquire>) {
+    add_lease(line, method.lease);
+  } else if constexpr (kIsOneOf<Method, AcquireLock>) {
+    add_lease(line, method.acquire.lease);
+  } else if constexpr (kIsOneOf<Method, state::ReleaseLock, lock::Unlock>) {
+    if (method.token) line.number("fencing_token", method.token.value());
+  } else if constexpr (kIsOneOf<Method, state::RegisterInstance>) {
+    line.text("instance", method.instance.id);
+    add_lease(line, method.instance.lease);
+  } else if constexpr (kIsOneOf<Method, state::DeregisterInstance, state::SetMaintenance,
                                 state::MarkInstance>) {
-    line.text("instance", asked.id);
-  } else if constexpr (kIsOneOf<Asked, state::ChangeCatalog>) {
-    add_catalog_edit(line, asked.edit);
-  } else if constexpr (kIsOneOf<Asked, ChangeAuth>) {
-    add_auth_change(line, asked.change);
-  } else if constexpr (kIsOneOf<Asked, state::RevokeToken>) {
-    if (succeeded) line.text("token_id", asked.id);  // a rejected ID may be a token that was pasted
-  } else if constexpr (kIsOneOf<Asked, AddMember>) {
-    line.text("peer_address", asked.peer_address);
-  } else if constexpr (kIsOneOf<Asked, ReplaceMember>) {
-    line.text("replacement", asked.new_name);
+    line.text("instance", method.id);
+  } else if constexpr (kIsOneOf<Method, state::ChangeCatalog>) {
+    add_catalog_edit(line, method.edit);
+  } else if constexpr (kIsOneOf<Method, ChangeAuth>) {
+    add_auth_change(line, method.change);
+  } else if constexpr (kIsOneOf<Method, state::RevokeToken>) {
+    if (succeeded) line.text("token_id", method.id);  // a rejected ID may be a token that was pasted
+  } else if constexpr (kIsOneOf<Method, AddMember>) {
+    line.text("peer_address", method.peer_address);
+  } else if constexpr (kIsOneOf<Method, ReplaceMember>) {
+    line.text("replacement", method.new_name);
   }
 }
 
@@ -223,10 +221,10 @@ void AuditLog::record(WallTime time, const Origin& origin, const Request& reques
   line.text("method", Methods::kNames[request.index()]);
   line.text("outcome", answer ? "ok" : name_of(answer.error().code));
   std::visit(
-      [&](const auto& asked) {
-        const std::string target = target_of(asked, user, answer ? &*answer : nullptr);
+      [&](const auto& method) {
+        const std::string target = target_of(method, user, answer ? &*answer : nullptr);
         target.empty() ? add_resources(line, std::move(uses)) : line.text("resource", target);
-        add_request_details(line, asked, answer.has_value());
+        add_request_details(line, method, answer.has_value());
       },
       request);
   if (answer) std::visit([&](const auto& answered) { add_answer_details(line, answered); }, *answer);
@@ -249,14 +247,13 @@ const std::string* password_user(const Request& request) {
   return change != nullptr ? &change->user : nullptr;
 }
 
-std::string_view audited_user(const ServiceContext& context, const Caller& caller, UserId user,
-                              const Request& request) {
-  if (!context.has_users()) return {};
-  const auth::AuthTable& table = context.node.machine().auth();
+std::string_view audited_user(const Gate& gate, const Caller& caller, UserId user, const Request& request) {
+  const auth::AuthTable& table = gate.table();
+  if (table.revision() == 0) return {};
   if (const std::string* const name = password_user(request)) {
     user = table.id_of(*name);
   } else if (!user) {
-    user = context.gate.user_of(caller);
+    user = gate.user_of(caller);
   }
   const auth::User* const known = table.find(user);
   return known != nullptr ? std::string_view(known->name) : std::string_view();

@@ -10,6 +10,8 @@
 
 namespace holdfast::rpc {
 
+class Gate;
+
 /// Receives the lines of the audit log.
 /// Thread: the loop's.
 class AuditSink {
@@ -55,8 +57,7 @@ const std::string* password_user(const Request& request);
 /// The name of the user that makes a request, according to this member's state. Empty if there is no such
 /// user: an unknown name may be a password that was typed into the wrong field.
 /// `user`: the caller's ID, or zero if the caller has not been identified yet.
-std::string_view audited_user(const ServiceContext& context, const Caller& caller, UserId user,
-                              const Request& request);
+std::string_view audited_user(const Gate& gate, const Caller& caller, UserId user, const Request& request);
 
 /// The line that marks a gap in the audit log. Thread: any.
 std::string dropped_lines_marker(WallTime time, std::uint64_t count);

@@ -9,7 +9,6 @@
 #include "rpc/auth/warn_list.h"
 #include "rpc/call_sequence.h"
 #include "rpc/methods/membership.h"
-#include "rpc/service_context.h"
 
 namespace holdfast::rpc {
 
@@ -28,19 +27,17 @@ bool names_awaited_member(const Request& request, const raft::Membership& member
                                        });
 }
 
-bool is_write(const Request& request) {
-  return std::visit([]<typename Asked>(const Asked&) { return RowOf<Asked>::kIfLost != IfLost::kAskAgain; },
-                    request);
-}
+bool is_write(const Request& request) { return Methods::kIfLost[request.index()] != IfLost::kReadAgain; }
 
 }  // namespace
 
 std::string host_of(const Caller& caller) { return caller.address.substr(0, caller.address.rfind(':')); }
 
-Gate::Gate(ServiceContext& context, Loop& loop)
-    : context_(context),
+Gate::Gate(Loop& loop, const node::Node& node, ServiceContext& context)
+    : loop_(loop),
+      node_(node),
       passwords_(loop),
-      warn_list_(std::make_unique<WarnList>(context)),
+      warn_list_(std::make_unique<WarnList>(loop, node, *this)),
       renewals_(std::make_unique<CallSequence>(context)) {}
 Gate::~Gate() = default;
 
@@ -51,7 +48,7 @@ void Gate::open(Secrets& secrets, LogSink& logging) {
   warn_list_->log_to(logging);
 }
 
-const auth::AuthTable& Gate::table() const { return context_.node.machine().auth(); }
+const auth::AuthTable& Gate::table() const { return node_.machine().auth(); }
 
 std::string Gate::hash_of(std::string_view token) const {
   return secrets_->digest(token.substr(0, token.find('.')));
@@ -75,7 +72,7 @@ const auth::AccessToken* Gate::find_token(const std::string& hash) const {
   const auto found = table().tokens().find(hash);
   if (found == table().tokens().end()) return nullptr;
   const auth::AccessToken& token = found->second;
-  return token.lease || token.ends > context_.node.wall_time() ? &token : nullptr;
+  return token.lease || token.ends > node_.wall_time() ? &token : nullptr;
 }
 
 UserId Gate::user_of(const Caller& caller) const {
@@ -97,8 +94,7 @@ UserId Gate::identify(const CallOptions& options, const Request& request) {
 }
 
 Result<void> Gate::check(const Caller& caller, UserId user, const Request& request) {
-  if (table().mode() == auth::Mode::kOff || names_awaited_member(request, context_.node.membership()))
-    return {};
+  if (table().mode() == auth::Mode::kOff || names_awaited_member(request, node_.membership())) return {};
   Result<void> allowed = decide(caller, user, uses_of(request));
   if (table().mode() == auth::Mode::kOn || (!allowed && is_enforced(allowed.error()))) return allowed;
   if (!allowed) warn_list_->add_denial(caller, user, allowed.error());
@@ -119,7 +115,7 @@ bool Gate::is_enforced(const Error& denial) const {
 }
 
 Result<void> Gate::decide(const Caller& caller, UserId user, std::span<const Use> uses) const {
-  Result<void> allowed = state::check_access(context_.node.machine().tables(), user, uses);
+  Result<void> allowed = state::check_access(node_.machine().tables(), user, uses);
   if (allowed) return allowed;
   if (!user && !caller.token_hash.empty())
     return fail(Errc::kInvalidToken,
@@ -143,15 +139,15 @@ void Gate::filter(const Caller& caller, UserId user, const Request& request, Ans
   if (table().mode() == auth::Mode::kWarn) warn_list_->check_list(caller, user, request, answer);
   if (table().mode() != auth::Mode::kOn) return;
   std::visit(
-      [&]<typename Asked>(const Asked&) {
-        if constexpr (RowOf<Asked>::kFilter == Filter::kAfterRead)
-          Asked::filter(context_, user, std::get<typename RowOf<Asked>::Answer>(answer));
+      [&]<typename Method>(const Method&) {
+        if constexpr (RowOf<Method>::kFilter == Filter::kAfterRead)
+          Method::filter(node_, *this, user, std::get<typename RowOf<Method>::Answer>(answer));
       },
       request);
 }
 
 void Gate::renew(LeaseId login) {
-  const Instant now = context_.loop.recent();
+  const Instant now = loop_.recent();
   const auto [last, is_first] = renewed_.try_emplace(login, now);
   if (!is_first && now - last->second < kRenewLoginsEvery) return;
   last->second = now;
@@ -169,12 +165,12 @@ std::shared_ptr<void> Gate::hold(const Caller& caller) {
 }
 
 void Gate::tick_later() {
-  if (!tick_) tick_ = context_.loop.after(kRenewLoginsEvery, [this] { renew_held(); });
+  if (!tick_) tick_ = loop_.after(kRenewLoginsEvery, [this] { renew_held(); });
 }
 
 void Gate::renew_held() {
   const auto fired = std::move(tick_);
-  const Instant now = context_.loop.now();
+  const Instant now = loop_.now();
   std::erase_if(renewed_, [now](const auto& one) { return now - one.second >= kRenewLoginsEvery; });
   std::erase_if(held_, [](const auto& one) { return one.second.expired(); });
   std::erase_if(logins_, [this](const auto& one) { return find_token(hash_of(one.second)) == nullptr; });
@@ -189,7 +185,7 @@ std::optional<std::string> Gate::find_login(const std::string& key) {
   const auto found = logins_.find(key);
   const auth::AccessToken* const token =
       found == logins_.end() ? nullptr : find_token(hash_of(found->second));
-  if (token == nullptr || context_.node.remaining(token->lease) < kRenewLoginsEvery) return std::nullopt;
+  if (token == nullptr || node_.remaining(token->lease) < kRenewLoginsEvery) return std::nullopt;
   return found->second;
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/logging.h"
+#include "node/node.h"
 #include "rpc/auth/password_queue.h"
 #include "rpc/auth/secrets.h"
 #include "rpc/call_options.h"
@@ -23,13 +24,15 @@ class WarnList;
 /// used here. Thread: the loop's.
 class Gate {
  public:
-  Gate(ServiceContext& context, Loop& loop);
+  /// `context` is only used for the calls that renew logins.
+  Gate(Loop& loop, const node::Node& node, ServiceContext& context);
   ~Gate();
   Gate(const Gate&) = delete;
   Gate& operator=(const Gate&) = delete;
 
   /// Both outlive it. Without them nobody logs in here.
   void open(Secrets& secrets, LogSink& logging);
+  const auth::AuthTable& table() const;
   Secrets* secrets() const { return secrets_; }
   PasswordQueue& passwords() { return passwords_; }
   WarnList& warn_list() const { return *warn_list_; }
@@ -63,7 +66,6 @@ class Gate {
   std::vector<std::string> would_refuse() const;
 
  private:
-  const auth::AuthTable& table() const;
   const auth::AccessToken* find_token(const std::string& hash) const;
   std::string hash_of(std::string_view token) const;
   void renew(LeaseId login);
@@ -73,7 +75,8 @@ class Gate {
   Result<void> decide(const Caller& caller, UserId user, std::span<const Use> uses) const;
   bool is_enforced(const Error& denial) const;
 
-  ServiceContext& context_;
+  Loop& loop_;
+  const node::Node& node_;
   Secrets* secrets_ = nullptr;
   LogSink* logging_ = nullptr;
   PasswordQueue passwords_;

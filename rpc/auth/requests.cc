@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/text.h"
-#include "rpc/service_context.h"
 #include "rpc/wire_size.h"
 
 namespace holdfast::rpc {
@@ -53,11 +52,11 @@ bool add_to_view(AuthView::Role role, Pager& pager, AuthView& view) {
 
 }  // namespace
 
-Result<AuthView> ShowAuth::look(ServiceContext& context, UserId caller) const {
+Result<AuthView> ShowAuth::read(const node::Node& node, const Gate& /*gate*/, UserId caller) const {
   auto pager = Pager::open(page);
   if (!pager) return fail(pager.error());
   const std::string& start = pager->start().name;
-  const auth::AuthTable& table = context.node.machine().auth();
+  const auth::AuthTable& table = node.machine().auth();
   AuthView view{table.mode(), table.revision(), {}, {}};
   if (subject == Subject::kUsers) {
     auto next = table.users_by_name().lower_bound(start);
@@ -80,9 +79,9 @@ Result<AuthView> ShowAuth::look(ServiceContext& context, UserId caller) const {
   return pager->finish(std::move(view), "the users and roles");
 }
 
-Result<RightVerdict> CheckRight::look(ServiceContext& context) const {
+Result<RightVerdict> CheckRight::read(const node::Node& node) const {
   if (auto valid = state::check_right(right); !valid) return fail(valid.error());
-  const state::Tables& tables = context.node.machine().tables();
+  const state::Tables& tables = node.machine().tables();
   const UserId id = tables.auth.id_of(user);
   if (!id) return auth::no_user(user);
   std::vector<Use> uses;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "auth/auth_table.h"
+#include "node/node.h"
 #include "rpc/call_options.h"
 #include "rpc/methods/page.h"
 
@@ -12,6 +13,7 @@
 namespace holdfast::rpc {
 
 struct ServiceContext;
+class Gate;
 class Pending;
 
 /// Letters, a dot, and the index of the entry that made it.
@@ -86,7 +88,7 @@ struct ShowAuth {
   std::optional<Page> page = {};  ///< of users, of roles, or of one user's roles
 
   std::size_t cost() const { return kCostOfPage; }
-  Result<AuthView> look(ServiceContext& context, UserId caller) const;
+  Result<AuthView> read(const node::Node& node, const Gate& gate, UserId caller) const;
 };
 
 struct RightVerdict {
@@ -99,7 +101,7 @@ struct CheckRight {
   std::string user;
   Right right;
 
-  Result<RightVerdict> look(ServiceContext& context) const;
+  Result<RightVerdict> read(const node::Node& node) const;
 };
 
 }  // namespace holdfast::rpc

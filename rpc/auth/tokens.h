@@ -4,12 +4,12 @@
 #include <string>
 #include <vector>
 
+#include "node/node.h"
 #include "rpc/call_options.h"
 #include "rpc/methods/page.h"
 
 namespace holdfast::rpc {
 
-struct ServiceContext;
 class Pending;
 
 struct TokenList {
@@ -28,7 +28,7 @@ struct ListTokens {
   std::string user;
   std::optional<Page> page = {};
 
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  void start(node::Node& node, const CallOptions& options, Duration within, Pending pending) const;
 };
 
 }  // namespace holdfast::rpc

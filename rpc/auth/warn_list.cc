@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/text.h"
-#include "rpc/service_context.h"
 
 namespace holdfast::rpc {
 
@@ -115,10 +114,10 @@ class HiddenItem {
 
 }  // namespace
 
-bool WarnList::is_warning() const { return context_.node.machine().auth().mode() == auth::Mode::kWarn; }
+bool WarnList::is_warning() const { return node_.machine().auth().mode() == auth::Mode::kWarn; }
 
 std::string WarnList::client_name(const Caller& caller, UserId user) const {
-  const auth::User* const known = context_.node.machine().auth().find(user);
+  const auth::User* const known = node_.machine().auth().find(user);
   const std::string& name = known != nullptr ? known->name : caller.user;
   return (name.empty() ? "" : name + " at ") + host_of(caller);
 }
@@ -154,7 +153,7 @@ std::vector<std::string> WarnList::lines() {
 
 void WarnList::scan() {
   if (is_warning()) {
-    const Instant oldest = context_.loop.now() - kRequestsListedFor;
+    const Instant oldest = loop_.now() - kRequestsListedFor;
     std::erase_if(recent_, [oldest](const auto& entry) { return entry.second.last < oldest; });
     if (last_dropped_ < oldest) last_dropped_.reset();
     const std::string before = std::exchange(dns_problem_, dns_problem());
@@ -170,7 +169,7 @@ void WarnList::scan() {
     leases_ = {};
   }
   const bool has_more = is_warning() && (is_scanning() || has_unchecked_reads());
-  next_scan_ = context_.loop.after(has_more ? Duration(kBetweenSlices) : kBetweenScans, [this] {
+  next_scan_ = loop_.after(has_more ? Duration(kBetweenSlices) : kBetweenScans, [this] {
     const auto fired = std::move(next_scan_);
     scan();
   });
@@ -187,16 +186,16 @@ void WarnList::add_denial(const Caller& caller, UserId user, const Error& denial
 }
 
 void WarnList::check_list(const Caller& caller, UserId user, const Request& request, const Answer& answer) {
-  const state::Tables& tables = context_.node.machine().tables();
+  const state::Tables& tables = node_.machine().tables();
   if (tables.auth.find(user) == nullptr) return;  // the request itself would be denied
   std::visit(
-      [&]<typename Asked>(const Asked&) {
-        using Method = RowOf<Asked>;
-        if constexpr (Method::kFilter != Filter::kNone) {
-          if (const auto hidden = HiddenItem(tables, user).in(std::get<typename Method::Answer>(answer))) {
+      [&]<typename Method>(const Method&) {
+        using MethodRow = RowOf<Method>;
+        if constexpr (MethodRow::kFilter != Filter::kNone) {
+          if (const auto hidden = HiddenItem(tables, user).in(std::get<typename MethodRow::Answer>(answer))) {
             add_recent(caller, user,
                        "may not read " + hidden->substr(0, kMaxPermissionBytes) + ", which the response to " +
-                           std::string(Method::kName) + " would omit");
+                           std::string(MethodRow::kName) + " would omit");
           }
         }
       },
@@ -204,7 +203,7 @@ void WarnList::check_list(const Caller& caller, UserId user, const Request& requ
 }
 
 void WarnList::add_recent(const Caller& caller, UserId user, const std::string& reason) {
-  const Instant now = context_.loop.recent();
+  const Instant now = loop_.recent();
   const std::string client = client_name(caller, user);
   if (!recent_.contains(client)) {
     if (recent_.size() == kMaxEntries) {
@@ -230,7 +229,7 @@ OpenRead::~OpenRead() {
 }
 
 bool WarnList::has_unchecked_reads() const {
-  return !reads_.empty() && reads_.front().checked_at != context_.node.machine().auth().revision();
+  return !reads_.empty() && reads_.front().checked_at != node_.machine().auth().revision();
 }
 
 void WarnList::scan_reads() {
@@ -243,7 +242,7 @@ void WarnList::scan_reads() {
 }
 
 void WarnList::check_read(Read& read) {
-  const state::Tables& tables = context_.node.machine().tables();
+  const state::Tables& tables = node_.machine().tables();
   read.checked_at = tables.auth.revision();
   if (read.caller == nullptr) return;
   // No client can log in while authentication is off. The library logs in later on the same connection, and
@@ -251,7 +250,7 @@ void WarnList::check_read(Read& read) {
   const bool has_logged_in = read.protocol == Protocol::kCapnp && read.caller->with_last_token;
   const Caller& caller = has_logged_in ? *read.caller->with_last_token : *read.caller;
   // A read keeps the user of its token after the token has expired.
-  if (caller.token_hash.empty() || !read.user) read.user = context_.gate.user_of(caller);
+  if (caller.token_hash.empty() || !read.user) read.user = gate_.user_of(caller);
   const auto missing = std::find_if(read.uses.begin(), read.uses.end(), [&](const Use& use) {
     return !state::has_access(tables, read.user, use);
   });
@@ -274,18 +273,18 @@ void WarnList::unlist(Read& read) {
 void WarnList::add_renewal(const Caller& caller, UserId user, std::span<const LeaseId> leases) {
   const Renewer renewer{client_name(caller, user), user};
   for (const LeaseId id : leases) {
-    const lease::Lease* const lease = context_.node.machine().leases().find(id);
+    const lease::Lease* const lease = node_.machine().leases().find(id);
     if (lease != nullptr && !lease->owner) leases_.renewers[id] = renewer;
   }
 }
 
 void WarnList::scan_leases() {
   // Only the leader receives renewals.
-  if (!context_.node.is_leader()) {
+  if (!node_.is_leader()) {
     leases_ = {};
     return;
   }
-  const state::Tables& tables = context_.node.machine().tables();
+  const state::Tables& tables = node_.machine().tables();
   const auto& all = tables.leases.all();
   const LeaseId first = leases_.next.value_or(LeaseId());
   auto next = all.lower_bound(first);
@@ -308,7 +307,7 @@ void WarnList::check_lease(const lease::Lease& lease, LeaseNeeds& needs) {
   const UserId user = has_renewer ? renewer->second.user : lease.owner;
   const std::optional<Use> missing = needs.first_missing(user, lease.id);
   if (!missing) return;
-  const auth::User* const owner = context_.node.machine().auth().find(lease.owner);
+  const auth::User* const owner = node_.machine().auth().find(lease.owner);
   const std::string client = has_renewer ? renewer->second.client : owner ? owner->name : kUnknownClient;
   // One entry beyond the limit shows that the list is cut off.
   if (leases_.found.size() > kMaxEntries && !leases_.found.contains(client)) return;
@@ -332,8 +331,8 @@ std::string WarnList::dns_problem() const {
   const std::string& name = dns_caller_->user;
   if (name.empty())
     return "has no user, so every query would be refused; start this member with --dns-user USER";
-  const auth::AuthTable& table = context_.node.machine().auth();
-  const auth::User* const user = table.find(context_.gate.user_of(*dns_caller_));
+  const auth::AuthTable& table = node_.machine().auth();
+  const auth::User* const user = table.find(gate_.user_of(*dns_caller_));
   if (user == nullptr) {
     return "--dns-user " + name +
            " is not a known user, so every query would be refused; add the user: " + "holdfast user add " +

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/logging.h"
+#include "rpc/auth/gate.h"
 #include "rpc/auth/lease_needs.h"
 #include "rpc/call_options.h"
 #include "rpc/loop.h"
@@ -32,7 +33,7 @@ class WarnList {
   /// Limits the list, and the number of clients whose requests are remembered.
   static constexpr std::size_t kMaxEntries = 100;
 
-  explicit WarnList(ServiceContext& context) : context_(context) {}
+  WarnList(Loop& loop, const node::Node& node, const Gate& gate) : loop_(loop), node_(node), gate_(gate) {}
   WarnList(const WarnList&) = delete;
   WarnList& operator=(const WarnList&) = delete;
 
@@ -93,7 +94,9 @@ class WarnList {
   std::string dns_problem() const;
   void log(const std::string& client, const std::string& reason);
 
-  ServiceContext& context_;
+  Loop& loop_;
+  const node::Node& node_;
+  const Gate& gate_;
   LogSink* logging_ = nullptr;
   std::unique_ptr<Loop::Timer> next_scan_;
 

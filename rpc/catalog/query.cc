@@ -13,13 +13,13 @@ namespace {
 
 using catalog::Topic;
 
-Revision key_index(const QueryCatalog& query, ServiceContext& context) {
+Revision key_index(const QueryCatalog& query, node::Node& node) {
   const config::KeyRange range = query.key_range();
-  const node::ChangeTracker& changes = context.node.changes();
+  const node::ChangeTracker& changes = node.changes();
   const node::Subject subject{node::Subject::Kind::kKeys, &range};
   if (range.is_one_key()) return changes.last_change(subject);
   Revision index = changes.last_forgotten_deletion(range);
-  const auto rest = context.node.machine().config().visit_rows(
+  const auto rest = node.machine().config().visit_rows(
       range, QueryCatalog::kMaxKeys,
       [&index](const config::Row& row) { index = std::max(index, row.now.revision()); });
   return rest ? changes.last_change(subject) : index;
@@ -55,24 +55,24 @@ Revision node_index(const QueryCatalog& query, const state::Machine& machine) {
 }
 
 /// Before the catalog's first change, no indexes are stored, so that other writes do not pay for them.
-Revision estimated_index(const QueryCatalog& query, ServiceContext& context) {
+Revision estimated_index(const QueryCatalog& query, node::Node& node) {
   if (query.kind == QueryCatalog::Kind::kSessions) return {};
-  const auto last_change = [&context](std::string_view service) {
-    return context.node.changes().last_change({node::Subject::Kind::kServices, nullptr, service});
+  const auto last_change = [&node](std::string_view service) {
+    return node.changes().last_change({node::Subject::Kind::kServices, nullptr, service});
   };
-  const std::vector<std::string> spellings = context.node.machine().registry().spellings(query.name);
+  const std::vector<std::string> spellings = node.machine().registry().spellings(query.name);
   const bool has_one_name =
       query.kind == QueryCatalog::Kind::kService && spellings == std::vector{query.name};
   return last_change(has_one_name ? query.name : "");
 }
 
-Revision index_of(const QueryCatalog& query, ServiceContext& context) {
+Revision index_of(const QueryCatalog& query, node::Node& node) {
   using enum QueryCatalog::Kind;
-  if (query.reads_keys()) return key_index(query, context);
+  if (query.reads_keys()) return key_index(query, node);
   if (query.kind == kNothing) return {};
-  const state::Machine& machine = context.node.machine();
+  const state::Machine& machine = node.machine();
   const Revision start = machine.catalog().index(Topic::kStart);
-  if (!start) return estimated_index(query, context);
+  if (!start) return estimated_index(query, node);
   if (query.kind == kService) return std::max(start, service_index(query.name, machine));
   if (query.kind == kNode || query.kind == kAgent) return std::max(start, node_index(query, machine));
   return std::max(start, machine.catalog().index(static_cast<Topic>(query.topic().front())));
@@ -112,7 +112,7 @@ std::string QueryCatalog::topic() const {
   }
 }
 
-Result<CatalogAnswer> QueryCatalog::look(ServiceContext& context, UserId user) const {
+Result<CatalogAnswer> QueryCatalog::read(ServiceContext& context, UserId user) const {
   const state::Machine& machine = context.node.machine();
   ViewCache::Entry unshared;
   // The permission check covers all keys of a range, so all users share its view.
@@ -121,7 +121,7 @@ Result<CatalogAnswer> QueryCatalog::look(ServiceContext& context, UserId user) c
                                 : unshared;
   const Revision index = entry.view && entry.revision == machine.revision()
                              ? entry.index
-                             : std::max(index_of(*this, context), Revision(1));
+                             : std::max(index_of(*this, context.node), Revision(1));
   const bool shows_outputs =
       kind == Kind::kService || kind == Kind::kChecks || kind == Kind::kNode || kind == Kind::kAgent;
   const bool has_old_outputs = shows_outputs && entry.check_changes != machine.catalog().check_changes();

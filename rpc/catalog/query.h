@@ -92,7 +92,7 @@ struct QueryCatalog {
   std::string topic() const;
 
   std::size_t cost() const { return kind == Kind::kKey ? 1 : kCostOfPage; }
-  Result<CatalogAnswer> look(ServiceContext& context, UserId user) const;
+  Result<CatalogAnswer> read(ServiceContext& context, UserId user) const;
 };
 
 /// The name of the node that stands for an address: "10-0-0-7".

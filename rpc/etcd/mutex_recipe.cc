@@ -52,7 +52,7 @@ void audit_denied_waiter(const std::string& key, const Error& denial, ServiceCon
   const Request write = Transact{{{}, {state::PutStep{key, {}, {}}}, {}}, {}};
   const Caller& caller = *options.caller;
   context.audit->record(context.wall_time(),
-                        {caller, options.protocol, audited_user(context, caller, caller.proven, write)},
+                        {caller, options.protocol, audited_user(context.gate, caller, caller.proven, write)},
                         write, fail(denial));
 }
 

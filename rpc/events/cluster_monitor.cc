@@ -110,7 +110,7 @@ bool ClusterMonitor::update_leader(const node::Freshness& freshness) {
 }
 
 bool ClusterMonitor::update_members() {
-  Result<MemberList> list = ListMembers{.serializable = true}.look(context_);
+  Result<MemberList> list = ListMembers{.serializable = true}.read(context_);
   if (!list) return false;
   if (list->leader == members_.leader && std::ranges::equal(list->members, members_.members, is_same_entry))
     return false;

@@ -7,7 +7,7 @@
 
 #include "base/letter_case.h"
 #include "base/limits.h"
-#include "rpc/service_context.h"
+#include "rpc/auth/gate.h"
 #include "rpc/wire_size.h"
 
 namespace holdfast::rpc {
@@ -23,9 +23,10 @@ constexpr std::size_t kMaxSearchedBytes = limits::kMiB;
 class ReadableKeys {
  public:
   /// Starts at the first key that is not less than `start`. Borrows `prefix`.
-  ReadableKeys(const ServiceContext& context, UserId user, std::string_view prefix, std::string_view start)
-      : rows_(context.node.machine().config().all()),
-        readable_(context.gate.readable(user, Right::Kind::kKeys)),
+  ReadableKeys(const node::Node& node, const Gate& gate, UserId user, std::string_view prefix,
+               std::string_view start)
+      : rows_(node.machine().config().all()),
+        readable_(gate.readable(user, Right::Kind::kKeys)),
         prefix_(prefix) {
     move_to(rows_.lower_bound(std::max(prefix, start)));
   }
@@ -88,13 +89,13 @@ Result<void> BrowseKeys::validate() const {
   return check_fits_in_key("separator", separator);
 }
 
-Result<KeyListing> BrowseKeys::look(ServiceContext& context, UserId user) const {
+Result<KeyListing> BrowseKeys::read(const node::Node& node, const Gate& gate, UserId user) const {
   if (auto valid = validate(); !valid) return fail(valid.error());
   auto pager = Pager::open(page);
   if (!pager) return fail(pager.error());
   const std::string_view delimiter = separator.empty() ? kDefaultSeparator : separator;
-  KeyListing listing{{}, context.node.machine().revision()};
-  for (ReadableKeys keys(context, user, prefix, pager->start().name); !keys.is_done();) {
+  KeyListing listing{{}, node.machine().revision()};
+  for (ReadableKeys keys(node, gate, user, prefix, pager->start().name); !keys.is_done();) {
     ListedKey entry = key_or_folder(keys.current(), prefix.size(), delimiter);
     if (!pager->take(kListedKeyBytes + wire_bytes(entry.key))) {
       pager->stop_at({.name = entry.key});
@@ -111,7 +112,7 @@ Result<void> SearchKeys::validate() const {
   return check_fits_in_key("text", text);
 }
 
-Result<KeyListing> SearchKeys::look(ServiceContext& context, UserId user) const {
+Result<KeyListing> SearchKeys::read(const node::Node& node, const Gate& gate, UserId user) const {
   if (auto valid = validate(); !valid) return fail(valid.error());
   auto pager = Pager::open(page);
   if (!pager) return fail(pager.error());
@@ -121,10 +122,10 @@ Result<KeyListing> SearchKeys::look(ServiceContext& context, UserId user) const 
         ignore_case ? find_substring(lower_case(name), wanted) : find_substring(name, wanted);
     return position != std::string_view::npos;
   };
-  KeyListing listing{{}, context.node.machine().revision()};
+  KeyListing listing{{}, node.machine().revision()};
   std::size_t searched_keys = 0;
   std::size_t searched_bytes = 0;
-  for (ReadableKeys keys(context, user, prefix, pager->start().name); !keys.is_done(); keys.next()) {
+  for (ReadableKeys keys(node, gate, user, prefix, pager->start().name); !keys.is_done(); keys.next()) {
     const std::string_view name = keys.current().key();
     // The pager bounds the work only if the request has a Page, and does not count the examined bytes.
     const bool has_budget = searched_keys < limits::kMaxListPageItems && searched_bytes < kMaxSearchedBytes;

@@ -8,13 +8,14 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "node/node.h"
 #include "rpc/methods/page.h"
 
 /// Queries over key names, for clients that show the keys as a tree. Both return only the keys that the user
 /// may read. Each page shows the newest revision.
 namespace holdfast::rpc {
 
-struct ServiceContext;
+class Gate;
 
 /// A key without its value, or a folder of keys.
 struct ListedKey {
@@ -43,7 +44,7 @@ struct BrowseKeys {
 
   std::size_t cost() const { return kCostOfPage; }
   Result<void> validate() const;
-  Result<KeyListing> look(ServiceContext& context, UserId user) const;
+  Result<KeyListing> read(const node::Node& node, const Gate& gate, UserId user) const;
 };
 
 /// Finds the keys below a prefix that contain `text`. One call examines a bounded number of keys, so a page
@@ -58,7 +59,7 @@ struct SearchKeys {
 
   std::size_t cost() const { return kCostOfPage; }
   Result<void> validate() const;
-  Result<KeyListing> look(ServiceContext& context, UserId user) const;
+  Result<KeyListing> read(const node::Node& node, const Gate& gate, UserId user) const;
 };
 
 }  // namespace holdfast::rpc

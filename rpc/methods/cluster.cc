@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "raft/quorum.h"
-#include "rpc/call.h"
+#include "rpc/pending.h"
 #include "rpc/service_context.h"
 
 namespace holdfast::rpc {
@@ -132,7 +132,7 @@ class StatusRound {
 
 }  // namespace
 
-Result<Position> NewestRevision::look(ServiceContext& context) const {
+Result<Position> NewestRevision::read(ServiceContext& context) const {
   return position_at(context, context.node.machine().revision());
 }
 
@@ -154,7 +154,7 @@ std::vector<MemberEntry> member_entries(const raft::Membership& membership) {
   return list;
 }
 
-Result<MemberList> ListMembers::look(ServiceContext& context) const {
+Result<MemberList> ListMembers::read(ServiceContext& context) const {
   const node::Node& node = context.node;
   const auto leader = node.leader();
   MemberList list;
@@ -176,7 +176,7 @@ Result<MemberList> ListMembers::look(ServiceContext& context) const {
   return list;
 }
 
-Result<MemberStatus> OwnStatus::look(ServiceContext& context) const { return own_status(context); }
+Result<MemberStatus> OwnStatus::read(ServiceContext& context) const { return own_status(context); }
 
 void ShowStatus::start(ServiceContext& context, const CallOptions&, Duration within, Pending pending) const {
   // The answer is back within half of the caller's time.

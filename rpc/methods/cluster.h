@@ -38,7 +38,7 @@ void check_position(ServiceContext& context, const Position& seen, Duration with
 
 /// Answered with its position: where a watch from now on begins.
 struct NewestRevision {
-  Result<Position> look(ServiceContext& context) const;
+  Result<Position> read(ServiceContext& context) const;
 };
 
 enum class MemberRole { kVoter, kLearner, kJoining, kLeaving };
@@ -62,7 +62,7 @@ struct MemberList {
 struct ListMembers {
   bool serializable = false;
 
-  Result<MemberList> look(ServiceContext& context) const;
+  Result<MemberList> read(ServiceContext& context) const;
 };
 
 /// Changes of who takes part. Errors: membership.h, Node::change_membership.
@@ -101,7 +101,7 @@ struct TransferLeadership {
 
 /// What this member says of itself.
 struct OwnStatus {
-  Result<MemberStatus> look(ServiceContext& context) const;
+  Result<MemberStatus> read(ServiceContext& context) const;
 };
 /// Asks every member for its own status, for two fifths of the call's time.
 struct ShowStatus {

@@ -63,16 +63,16 @@ Error is_behind(const state::Machine& machine) {
 
 /// Runs `ready` once this member may look at its state for that read.
 template <typename Ready>
-void confirm(ServiceContext& context, bool serializable, Duration within, Ready ready) {
+void confirm(node::Node& node, bool serializable, Duration within, Ready ready) {
   if (serializable) return ready(Result<void>());
-  context.node.linearizable_read(within, std::move(ready));
+  node.linearizable_read(within, std::move(ready));
 }
 
 /// Ends `pending` with what a read of the past comes to. `begin` is given where to say that, and returns the
 /// reading.
 template <typename Found, typename Begin>
 void read_past(Pending pending, Begin begin) {
-  pending.begin_in_turn(kPageCost, [begin = std::move(begin)](Pending wanted) mutable {
+  pending.schedule(kPageCost, [begin = std::move(begin)](Pending wanted) mutable {
     struct Work {
       explicit Work(Pending from) : pending(std::move(from)) {}
       Pending pending;
@@ -81,10 +81,10 @@ void read_past(Pending pending, Begin begin) {
     auto work = std::make_shared<Work>(std::move(wanted));  // owner: the call
     work->pending.keep(work);
     auto reading = begin([weak = std::weak_ptr(work)](Result<Found> found) {
-      const auto asked = weak.lock();
-      if (!asked) return;
-      if (!found) return asked->pending.end(fail(std::move(found.error())));
-      asked->pending.end(Answer(std::move(*found)));
+      const auto alive = weak.lock();
+      if (!alive) return;
+      if (!found) return alive->pending.end(fail(std::move(found.error())));
+      alive->pending.end(Answer(std::move(*found)));
     });
     work->reading = std::move(reading);
   });
@@ -108,7 +108,7 @@ Result<void> GetRange::validate() const {
 void GetRange::start(ServiceContext& context, const CallOptions&, Duration within, Pending pending) const {
   if (auto valid = validate(); !valid) return pending.end(fail(std::move(valid.error())));
   // This is the call's, which is there while the answer is wanted.
-  confirm(context, serializable, within,
+  confirm(context.node, serializable, within,
           [this, &context, pending = std::move(pending)](Result<void> confirmed) mutable {
             if (!pending.is_wanted()) return;
             const state::Machine& machine = context.node.machine();
@@ -118,7 +118,7 @@ void GetRange::start(ServiceContext& context, const CallOptions&, Duration withi
             if (!confirmed) return pending.end(fail(std::move(confirmed.error())));
             const std::size_t cost = range.is_one_key() ? 1 : kPageCost;
             if (is_plain(*this)) {
-              return pending.end_in_turn(cost, [this, &machine]() -> Result<Answer> {
+              return pending.schedule_response(cost, [this, &machine]() -> Result<Answer> {
                 RangePage page = read_newest(machine, *this);
                 page.epoch = machine.epochs().at(page.revision);
                 return Answer(std::move(page));
@@ -129,55 +129,52 @@ void GetRange::start(ServiceContext& context, const CallOptions&, Duration withi
                 if (page) page->epoch = machine.epochs().at(page->revision);
                 done(std::move(page));
               };
-              return read_range(context, *this, revision ? revision : machine.revision(),
+              return read_range(context.loop, context.node, *this, revision ? revision : machine.revision(),
                                 limits::kMaxReadPageBytes, std::move(found));
             });
           });
 }
 
-void ListChanges::start(ServiceContext& context, const CallOptions&, Duration within, Pending pending) const {
-  confirm(context, false, within,
-          [this, &context, pending = std::move(pending)](Result<void> confirmed) mutable {
-            if (!pending.is_wanted()) return;
-            if (!confirmed) return pending.end(fail(std::move(confirmed.error())));
-            read_past<node::ChangesPage>(std::move(pending), [this, &context](auto done) {
-              const std::uint64_t most = limit == 0 ? limits::kMaxReadPageEntries : limit;
-              const Revision newest = context.node.machine().revision();
-              auto found = [newest, done = std::move(done)](Result<node::ChangesPage> page) mutable {
-                if (page) page->revision = newest;
-                done(std::move(page));
-              };
-              return context.node.past_reads().read(
-                  node::PastChanges{range, before, std::min<std::uint64_t>(most, limits::kMaxReadPageEntries),
-                                    limits::kMaxReadPageBytes, after},
-                  std::move(found));
-            });
-          });
+void ListChanges::start(node::Node& node, const CallOptions&, Duration within, Pending pending) const {
+  confirm(node, false, within, [this, &node, pending = std::move(pending)](Result<void> confirmed) mutable {
+    if (!pending.is_wanted()) return;
+    if (!confirmed) return pending.end(fail(std::move(confirmed.error())));
+    read_past<node::ChangesPage>(std::move(pending), [this, &node](auto done) {
+      const std::uint64_t most = limit == 0 ? limits::kMaxReadPageEntries : limit;
+      const Revision newest = node.machine().revision();
+      auto found = [newest, done = std::move(done)](Result<node::ChangesPage> page) mutable {
+        if (page) page->revision = newest;
+        done(std::move(page));
+      };
+      return node.past_reads().read(
+          node::PastChanges{range, before, std::min<std::uint64_t>(most, limits::kMaxReadPageEntries),
+                            limits::kMaxReadPageBytes, after},
+          std::move(found));
+    });
+  });
 }
 
-void FindRevision::start(ServiceContext& context, const CallOptions&, Duration within,
-                         Pending pending) const {
-  confirm(context, false, within,
-          [this, &context, pending = std::move(pending)](Result<void> confirmed) mutable {
-            if (!pending.is_wanted()) return;
-            if (!confirmed) return pending.end(fail(std::move(confirmed.error())));
-            read_past<state::Done>(std::move(pending), [this, &context](auto done) {
-              return context.node.past_reads().find_revision(
-                  time, context.wall_time(), [done = std::move(done)](Result<Revision> found) mutable {
-                    if (!found) return done(fail(std::move(found.error())));
-                    done(state::Done{*found});
-                  });
-            });
-          });
+void FindRevision::start(node::Node& node, const CallOptions&, Duration within, Pending pending) const {
+  confirm(node, false, within, [this, &node, pending = std::move(pending)](Result<void> confirmed) mutable {
+    if (!pending.is_wanted()) return;
+    if (!confirmed) return pending.end(fail(std::move(confirmed.error())));
+    read_past<state::Done>(std::move(pending), [this, &node](auto done) {
+      return node.past_reads().find_revision(time, node.wall_time(),
+                                             [done = std::move(done)](Result<Revision> found) mutable {
+                                               if (!found) return done(fail(std::move(found.error())));
+                                               done(state::Done{*found});
+                                             });
+    });
+  });
 }
 
 Result<void> DeleteRange::validate() const {
   return state::OperationTraits<config::Delete>::validate(remove);
 }
 
-config::Delete DeleteRange::operation(const ServiceContext& context) const {
+config::Delete DeleteRange::operation(const node::Node& node) const {
   config::Delete bounded = remove;
-  const std::uint16_t level = context.node.machine().feature_level();
+  const std::uint16_t level = node.machine().feature_level();
   if (level < state::level::kBoundedDeletes || remove.range.is_one_key()) {
     bounded.partial = false;
   } else if (level < state::level::kSecondRelease) {

@@ -9,6 +9,7 @@
 #include "base/time.h"
 #include "config/config_table.h"
 #include "node/history/past_reads.h"
+#include "node/node.h"
 #include "rpc/call_options.h"
 
 namespace holdfast::rpc {
@@ -24,7 +25,7 @@ struct RangePage {
   bool keys_only = false;
   std::size_t bytes = 0;  ///< about what the entries take in a message
   std::vector<config::KeyValue> entries;
-  Revision changed = {};  ///< see rpc/reads/blocking_read.h
+  Revision changed = {};  ///< see rpc/stages/blocking.h
 };
 
 enum class SortBy : std::uint8_t { kKey, kVersion, kCreateRevision, kModRevision, kValue };
@@ -69,7 +70,7 @@ struct ListChanges {
   /// If not empty: and those of revision `before` whose keys come after this one, where the last page ended.
   std::string after = {};
 
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  void start(node::Node& node, const CallOptions& options, Duration within, Pending pending) const;
 };
 
 /// The newest revision that was made at `time` or earlier.
@@ -77,7 +78,7 @@ struct ListChanges {
 struct FindRevision {
   WallTime time{0};
 
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  void start(node::Node& node, const CallOptions& options, Duration within, Pending pending) const;
 };
 
 /// What one command removes at most follows from the feature level.
@@ -85,7 +86,7 @@ struct DeleteRange {
   config::Delete remove;
 
   Result<void> validate() const;
-  config::Delete operation(const ServiceContext& context) const;
+  config::Delete operation(const node::Node& node) const;
 };
 
 /// The history begins with `first`, or after the newest revision if that is zero.

@@ -4,8 +4,7 @@
 #include <utility>
 
 #include "base/limits.h"
-#include "rpc/call.h"
-#include "rpc/service_context.h"
+#include "rpc/pending.h"
 #include "rpc/wire_size.h"
 
 namespace holdfast::rpc {
@@ -74,9 +73,8 @@ KeptAlive answer_of(const std::vector<node::KeptAlive>& kept, const state::Machi
   return answer;
 }
 
-bool may_read(const ServiceContext& context, UserId user, LeaseId lease) {
-  return state::has_access(context.node.machine().tables(), user,
-                           {Use::How::kRead, Use::What::kLeases, {}, lease});
+bool may_read(const node::Node& node, UserId user, LeaseId lease) {
+  return state::has_access(node.machine().tables(), user, {Use::How::kRead, Use::What::kLeases, {}, lease});
 }
 
 }  // namespace
@@ -88,23 +86,23 @@ Result<void> KeepAlive::validate() const {
                                         std::to_string(leases.size()) + "; use several requests");
 }
 
-void KeepAlive::start(ServiceContext& context, const CallOptions&, Duration within, Pending pending) const {
+void KeepAlive::start(node::Node& node, const CallOptions&, Duration within, Pending pending) const {
   if (Result<void> valid = validate(); !valid) return pending.end(fail(std::move(valid.error())));
-  context.node.keep_alive(leases, within, [&context, pending = std::move(pending)](auto kept) mutable {
+  node.keep_alive(leases, within, [&node, pending = std::move(pending)](auto kept) mutable {
     if (!kept) return pending.end(fail(std::move(kept.error())));
-    pending.end(Answer(answer_of(*kept, context.node.machine())));
+    pending.end(Answer(answer_of(*kept, node.machine())));
   });
 }
 
-Result<LeaseDetails> ShowLease::look(ServiceContext& context) const {
-  const state::Machine& machine = context.node.machine();
+Result<LeaseDetails> ShowLease::read(const node::Node& node) const {
+  const state::Machine& machine = node.machine();
   const lease::Lease* const found = machine.leases().find(lease);
   if (!found || found->ending) {
     return fail(Errc::kLeaseNotFound, "lease not found: it has expired, was revoked or never existed");
   }
   auto pager = Pager::open(page);
   if (!pager) return fail(pager.error());
-  LeaseDetails details{lease, found->ttl, context.node.remaining(lease), {}};
+  LeaseDetails details{lease, found->ttl, node.remaining(lease), {}};
   const auto session = machine.catalog().session(lease);
   if (session && (!page || page->cursor.empty())) details.attached.push_back("session:" + session->name);
   add_attachments(machine, *pager, details);
@@ -114,11 +112,11 @@ Result<LeaseDetails> ShowLease::look(ServiceContext& context) const {
   return details;
 }
 
-Result<LeaseList> ListLeases::look(ServiceContext& context) const {
+Result<LeaseList> ListLeases::read(const node::Node& node) const {
   auto pager = Pager::open(page);
   if (!pager) return fail(pager.error());
-  const auto& all = context.node.machine().leases().all();
-  LeaseList list{{}, context.node.machine().revision()};
+  const auto& all = node.machine().leases().all();
+  LeaseList list{{}, node.machine().revision()};
   for (auto next = all.lower_bound(LeaseId(pager->start().number)); next != all.end(); ++next) {
     const auto& [id, lease] = *next;
     const bool is_listed = !lease.ending && lease.owner != lease::kOfLogin;
@@ -126,24 +124,24 @@ Result<LeaseList> ListLeases::look(ServiceContext& context) const {
       pager->stop_at({.number = id.value()});
       break;
     }
-    if (is_listed) list.leases.push_back({id, lease.ttl, context.node.remaining(id), {}});
+    if (is_listed) list.leases.push_back({id, lease.ttl, node.remaining(id), {}});
   }
   return pager->finish(std::move(list), "the leases");
 }
 
-void ListLeases::filter(ServiceContext& context, UserId user, LeaseList& list) {
-  std::erase_if(list.leases, [&](const LeaseDetails& one) { return !may_read(context, user, one.lease); });
+void ListLeases::filter(const node::Node& node, const Gate& /*gate*/, UserId user, LeaseList& list) {
+  std::erase_if(list.leases, [&](const LeaseDetails& one) { return !may_read(node, user, one.lease); });
 }
 
-Result<AttachedKeys> ListAttachedKeys::look(ServiceContext& context) const {
-  const auto* const keys = context.node.machine().config().attached_to(lease);
+Result<AttachedKeys> ListAttachedKeys::read(const node::Node& node) const {
+  const auto* const keys = node.machine().config().attached_to(lease);
   return keys ? AttachedKeys{{keys->begin(), keys->end()}} : AttachedKeys();
 }
 
-Result<LeaseIds> ListLocalLeaseIds::look(ServiceContext& context) const {
+Result<LeaseIds> ListLocalLeaseIds::read(const node::Node& node) const {
   std::vector<std::pair<milliseconds, LeaseId>> live;
-  for (const auto& [id, lease] : context.node.machine().leases().all()) {
-    if (!lease.ending && lease.owner != lease::kOfLogin) live.emplace_back(context.node.remaining(id), id);
+  for (const auto& [id, lease] : node.machine().leases().all()) {
+    if (!lease.ending && lease.owner != lease::kOfLogin) live.emplace_back(node.remaining(id), id);
   }
   std::sort(live.begin(), live.end());
   LeaseIds answer;
@@ -151,17 +149,17 @@ Result<LeaseIds> ListLocalLeaseIds::look(ServiceContext& context) const {
   return answer;
 }
 
-void ListLocalLeaseIds::filter(ServiceContext& context, UserId user, LeaseIds& ids) {
-  std::erase_if(ids.leases, [&](LeaseId lease) { return !may_read(context, user, lease); });
+void ListLocalLeaseIds::filter(const node::Node& node, const Gate& /*gate*/, UserId user, LeaseIds& ids) {
+  std::erase_if(ids.leases, [&](LeaseId lease) { return !may_read(node, user, lease); });
 }
 
-Result<LeaseIds> ListLeaseIds::look(ServiceContext& context) const {
+Result<LeaseIds> ListLeaseIds::read(const node::Node& node) const {
   constexpr std::size_t kMaxLeases = kMaxAnswerBytes / sizeof(LeaseId);
-  if (context.node.machine().leases().all().size() > kMaxLeases) {
+  if (node.machine().leases().all().size() > kMaxLeases) {
     return fail(Errc::kLimitExceeded,
                 "the leader lists at most " + std::to_string(kMaxLeases) + " lease IDs");
   }
-  return ListLocalLeaseIds().look(context);
+  return ListLocalLeaseIds().read(node);
 }
 
 }  // namespace holdfast::rpc

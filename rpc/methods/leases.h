@@ -8,12 +8,13 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "node/node.h"
 #include "rpc/call_options.h"
 #include "rpc/methods/page.h"
 
 namespace holdfast::rpc {
 
-struct ServiceContext;
+class Gate;
 class Pending;
 
 struct KeptAlive {
@@ -25,7 +26,7 @@ struct KeepAlive {
   std::vector<LeaseId> leases;
 
   Result<void> validate() const;
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  void start(node::Node& node, const CallOptions& options, Duration within, Pending pending) const;
 };
 
 struct LeaseDetails {
@@ -40,7 +41,7 @@ struct ShowLease {
   LeaseId lease;
   std::optional<Page> page = {};
 
-  Result<LeaseDetails> look(ServiceContext& context) const;
+  Result<LeaseDetails> read(const node::Node& node) const;
 };
 
 struct LeaseList {
@@ -52,8 +53,8 @@ struct ListLeases {
   std::optional<Page> page = {};
 
   std::size_t cost() const { return kCostOfPage; }
-  Result<LeaseList> look(ServiceContext& context) const;
-  static void filter(ServiceContext& context, UserId user, LeaseList& list);
+  Result<LeaseList> read(const node::Node& node) const;
+  static void filter(const node::Node& node, const Gate& gate, UserId user, LeaseList& list);
 };
 
 /// The keys that are attached to a lease, however many, as the member that is asked has them.
@@ -64,7 +65,7 @@ struct ListAttachedKeys {
   static constexpr bool serializable = false;
   LeaseId lease;
 
-  Result<AttachedKeys> look(ServiceContext& context) const;
+  Result<AttachedKeys> read(const node::Node& node) const;
 };
 
 struct LeaseIds {
@@ -75,13 +76,13 @@ struct LeaseIds {
 struct ListLocalLeaseIds {
   static constexpr bool serializable = false;
 
-  Result<LeaseIds> look(ServiceContext& context) const;
-  static void filter(ServiceContext& context, UserId user, LeaseIds& ids);
+  Result<LeaseIds> read(const node::Node& node) const;
+  static void filter(const node::Node& node, const Gate& gate, UserId user, LeaseIds& ids);
 };
 /// All leases from the leader, in the order in which they expire. An internal method.
 /// Errors: kLimitExceeded, if the list might not fit in a message; kNotEnabled, if the leader is too old.
 struct ListLeaseIds {
-  Result<LeaseIds> look(ServiceContext& context) const;
+  Result<LeaseIds> read(const node::Node& node) const;
   static constexpr auto filter = ListLocalLeaseIds::filter;
 };
 

@@ -2,8 +2,9 @@
 #include <iterator>
 #include <utility>
 
-#include "rpc/call.h"
 #include "rpc/methods/locks.h"
+#include "rpc/pending.h"
+#include "rpc/service_context.h"
 #include "rpc/wire_size.h"
 #include "state/rolling_digest.h"
 
@@ -15,8 +16,8 @@ namespace {
 // In reads of one key. Elections have many observers, and each reads only one holder.
 constexpr std::size_t kCostOfReport = 8;
 
-std::size_t cost_of(const InspectLocks& asked) {
-  return asked.holders_only && !asked.lock.empty() ? kCostOfReport : kCostOfPage;
+std::size_t cost_of(const InspectLocks& request) {
+  return request.holders_only && !request.lock.empty() ? kCostOfReport : kCostOfPage;
 }
 
 /// Lists locks with their holders and waiters until the page is full.
@@ -105,18 +106,19 @@ class LockLister {
 /// An empty name: all locks that the user may read. The permission for a named lock was checked with the
 /// request.
 std::vector<LockDetails> locks_named(const std::string& name, bool holders_only, Pager& pager,
-                                     const ServiceContext& context, UserId user) {
-  LockLister lister(context.node, pager, holders_only);
+                                     const node::Node& node, const Gate& gate, UserId user) {
+  LockLister lister(node, pager, holders_only);
   if (!name.empty()) return std::move(lister).one(name);
-  return std::move(lister).all(context.gate.readable(user, Right::Kind::kLocks));
+  return std::move(lister).all(gate.readable(user, Right::Kind::kLocks));
 }
 
 /// As many as fit beside the locks.
-std::vector<lock::Cycle> cycles_through(const std::string& name, const ServiceContext& context, UserId user) {
+std::vector<lock::Cycle> cycles_through(const std::string& name, const node::Node& node, const Gate& gate,
+                                        UserId user) {
   constexpr std::size_t kMostBytes = 512 * limits::kKiB;
-  std::vector<lock::Cycle> cycles = lock::find_cycles(context.node.machine().locks(), name);
+  std::vector<lock::Cycle> cycles = lock::find_cycles(node.machine().locks(), name);
   if (cycles.empty()) return cycles;
-  const auth::NameRanges readable = context.gate.readable(user, Right::Kind::kLocks);
+  const auth::NameRanges readable = gate.readable(user, Right::Kind::kLocks);
   const auto is_hidden = [&readable](const lock::Blocked& wait) { return !readable.contains(wait.lock); };
   std::vector<lock::Cycle> found;
   std::size_t bytes = 0;
@@ -151,18 +153,22 @@ std::uint64_t digest_of(const LockReport& report) {
   return digest.value();
 }
 
-Result<LockReport> report_of(const InspectLocks& asked, const ServiceContext& context, UserId user) {
-  auto pager = Pager::open(asked.page);
+Result<LockReport> report_of(const InspectLocks& request, const node::Node& node, const Gate& gate,
+                             UserId user) {
+  auto pager = Pager::open(request.page);
   if (!pager) return fail(pager.error());
-  const state::Machine& machine = context.node.machine();
-  auto report = pager->finish(
-      LockReport{
-          locks_named(asked.lock, asked.holders_only, *pager, context, user), {}, {}, 0, machine.revision()},
-      "the locks and their queues");
+  const state::Machine& machine = node.machine();
+  auto report =
+      pager->finish(LockReport{locks_named(request.lock, request.holders_only, *pager, node, gate, user),
+                               {},
+                               {},
+                               0,
+                               machine.revision()},
+                    "the locks and their queues");
   if (!report) return report;
-  const bool is_first_page = !asked.page || asked.page->cursor.empty();
-  if (asked.past && is_first_page) report->past = machine.locks().past().of(asked.lock);
-  if (asked.cycles && is_first_page) report->cycles = cycles_through(asked.lock, context, user);
+  const bool is_first_page = !request.page || request.page->cursor.empty();
+  if (request.past && is_first_page) report->past = machine.locks().past().of(request.lock);
+  if (request.cycles && is_first_page) report->cycles = cycles_through(request.lock, node, gate, user);
   report->digest = digest_of(*report);
   return report;
 }
@@ -174,18 +180,18 @@ Result<Answer> as_answer(Result<LockReport> report) {
 
 }  // namespace
 
-Result<LockList> ShowLocks::look(ServiceContext& context, UserId user) const {
+Result<LockList> ShowLocks::read(const node::Node& node, const Gate& gate, UserId user) const {
   auto pager = Pager::open(page);
   if (!pager) return fail(pager.error());
   return pager->finish(
-      LockList{locks_named(lock, false, *pager, context, user), context.node.machine().revision()},
+      LockList{locks_named(lock, false, *pager, node, gate, user), node.machine().revision()},
       "the locks and their queues");
 }
 
-Result<LockChecked> CheckLock::look(ServiceContext& context) const {
+Result<LockChecked> CheckLock::read(const node::Node& node) const {
   if (Result<void> valid = state::check_name("the lock's name", lock); !valid)
     return fail(std::move(valid).error());
-  const state::Machine& machine = context.node.machine();
+  const state::Machine& machine = node.machine();
   return LockChecked{machine.locks().find_holder(lock, token) != nullptr, machine.revision()};
 }
 
@@ -197,24 +203,24 @@ Result<void> InspectLocks::validate() const {
 void InspectLocks::start(ServiceContext& context, const CallOptions& options, Duration within,
                          Pending pending) const {
   if (Result<void> valid = validate(); !valid) return pending.end(fail(std::move(valid).error()));
-  const Duration patience = std::min<Duration>(std::min(wait, limits::kMaxCallTimeout), options.timeout / 2);
-  auto look = [&context, this, patience](Pending in_turn) {
-    Result<LockReport> report = report_of(*this, context, in_turn.user());
-    if (!report || report->digest != seen || patience == Duration(0) || context.parked.is_stopping())
-      return in_turn.end(as_answer(std::move(report)));
+  const Duration max_wait = std::min<Duration>(std::min(wait, limits::kMaxCallTimeout), options.timeout / 2);
+  auto read = [&context, this, max_wait](Pending scheduled) {
+    Result<LockReport> report = report_of(*this, context.node, context.gate, scheduled.user());
+    if (!report || report->digest != seen || max_wait == Duration(0) || context.parked.is_stopping())
+      return scheduled.end(as_answer(std::move(report)));
     const auto kind = holders_only ? node::Subject::Kind::kLockHolders : node::Subject::Kind::kLocks;
     const auto await_change = [&](Callback<void()> wake) {
-      return context.parked.await_change({kind, nullptr, lock}, report->revision, patience, std::move(wake));
+      return context.parked.await_change({kind, nullptr, lock}, report->revision, max_wait, std::move(wake));
     };
     // No second confirmation is needed: the state is at least as new as when the read was confirmed.
-    in_turn.park(await_change, [&context, this](Pending woken) {
-      woken.end(as_answer(report_of(*this, context, woken.user())));
+    scheduled.park(await_change, [&context, this](Pending woken) {
+      woken.end(as_answer(report_of(*this, context.node, context.gate, woken.user())));
     });
   };
   context.node.linearizable_read(
-      within, [look, cost = cost_of(*this), pending = std::move(pending)](Result<void> confirmed) mutable {
+      within, [read, cost = cost_of(*this), pending = std::move(pending)](Result<void> confirmed) mutable {
         if (!confirmed) return pending.end(fail(std::move(confirmed).error()));
-        pending.begin_in_turn(cost, look);
+        pending.schedule(cost, read);
       });
 }
 

@@ -10,12 +10,14 @@
 #include "base/time.h"
 #include "lock/cycles.h"
 #include "lock/lock_table.h"
+#include "node/node.h"
 #include "rpc/call_options.h"
 #include "rpc/methods/page.h"
 
 namespace holdfast::rpc {
 
 struct ServiceContext;
+class Gate;
 class Pending;
 
 /// Answered with a node::Grant when the lock is granted. A call that is dropped ends only the waiting: the
@@ -63,7 +65,7 @@ struct LockList {
   std::vector<LockDetails> locks;
   Revision revision;
   PageEnd page = {};
-  Revision changed = {};  ///< see rpc/reads/blocking_read.h
+  Revision changed = {};  ///< see rpc/stages/blocking.h
 };
 /// An empty name: all locks that are held or waited for.
 struct ShowLocks {
@@ -71,7 +73,7 @@ struct ShowLocks {
   std::optional<Page> page = {};
 
   std::size_t cost() const { return kCostOfPage; }
-  Result<LockList> look(ServiceContext& context, UserId user) const;
+  Result<LockList> read(const node::Node& node, const Gate& gate, UserId user) const;
 };
 
 struct LockReport {
@@ -81,7 +83,7 @@ struct LockReport {
   std::uint64_t digest = 0;  ///< of all above but durations
   Revision revision;
   PageEnd page = {};
-  Revision changed = {};  ///< see rpc/reads/blocking_read.h
+  Revision changed = {};  ///< see rpc/stages/blocking.h
 };
 /// As ShowLocks, with more; and it can wait for a change. Its answer may be the same as before.
 struct InspectLocks {
@@ -105,7 +107,7 @@ struct CheckLock {
   std::string lock;
   Token token;
 
-  Result<LockChecked> look(ServiceContext& context) const;
+  Result<LockChecked> read(const node::Node& node) const;
 };
 
 }  // namespace holdfast::rpc

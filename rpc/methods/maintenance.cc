@@ -5,7 +5,7 @@
 #include "base/crc32c.h"
 #include "base/limits.h"
 #include "config/key_value.h"
-#include "rpc/call.h"
+#include "rpc/pending.h"
 #include "rpc/reads/range_read.h"
 #include "rpc/service_context.h"
 
@@ -28,8 +28,11 @@ constexpr std::size_t kHashedPageCost = 64;
 /// Page by page, each in its connection's turn.
 class KeysHasher : public std::enable_shared_from_this<KeysHasher> {
  public:
-  KeysHasher(ServiceContext& context, const CallOptions& options, Revision at, Pending pending)
-      : context_(context),
+  KeysHasher(Loop& loop, node::Node& node, node::FairTaskQueue& answers, const CallOptions& options,
+             Revision at, Pending pending)
+      : loop_(loop),
+        node_(node),
+        answers_(answers),
         connection_(options.connection()),
         at_(at),
         epoch_(epoch()),
@@ -45,14 +48,15 @@ class KeysHasher : public std::enable_shared_from_this<KeysHasher> {
   }
 
  private:
-  std::uint64_t epoch() const { return context_.node.machine().epochs().at(at_); }
+  std::uint64_t epoch() const { return node_.machine().epochs().at(at_); }
 
   void read_on() {
-    context_.answers.add(connection_, kHashedPageCost, [weak = weak_from_this()] {
+    answers_.add(connection_, kHashedPageCost, [weak = weak_from_this()] {
       const auto alive = weak.lock();
       if (!alive) return;
-      alive->reading_ = read_range(alive->context_, alive->rest_, alive->at_, limits::kMaxReadPageBytes,
-                                   [hasher = alive.get()](Result<RangePage> page) { hasher->take(page); });
+      alive->reading_ =
+          read_range(alive->loop_, alive->node_, alive->rest_, alive->at_, limits::kMaxReadPageBytes,
+                     [hasher = alive.get()](Result<RangePage> page) { hasher->take(page); });
     });
   }
 
@@ -72,7 +76,9 @@ class KeysHasher : public std::enable_shared_from_this<KeysHasher> {
     pending.end(std::move(answer));
   }
 
-  ServiceContext& context_;
+  Loop& loop_;
+  node::Node& node_;
+  node::FairTaskQueue& answers_;
   const node::FairTaskQueue::Owner connection_;
   const Revision at_;
   const std::uint64_t epoch_;
@@ -84,15 +90,14 @@ class KeysHasher : public std::enable_shared_from_this<KeysHasher> {
 
 }  // namespace
 
-Result<Health> CheckHealth::look(ServiceContext& context) const {
-  const node::Node& node = context.node;
+Result<Health> CheckHealth::read(const node::Node& node) const {
   return Health{node.conditions(), node.is_stopping(), node.leader().has_value()};
 }
 
-Result<Admitted> ReadMetrics::look(ServiceContext& /*context*/) const { return Admitted(); }
+Result<Admitted> ReadMetrics::read(const node::Node& /*node*/) const { return Admitted(); }
 
-Result<StateDigest> DigestState::look(ServiceContext& context) const {
-  return StateDigest{context.node.machine().digest()};
+Result<StateDigest> DigestState::read(const node::Node& node) const {
+  return StateDigest{node.machine().digest()};
 }
 
 void HashKeys::start(ServiceContext& context, const CallOptions& options, Duration /*within*/,
@@ -103,15 +108,16 @@ void HashKeys::start(ServiceContext& context, const CallOptions& options, Durati
                             "revision " + std::to_string(at.value()) + " does not exist on this member yet",
                             newest));
   }
-  KeysHasher::begin(std::make_shared<KeysHasher>(context, options, at ? at : newest,
+  KeysHasher::begin(std::make_shared<KeysHasher>(context.loop, context.node, context.answers, options,
+                                                 at ? at : newest,
                                                  std::move(pending)));  // owner: the call
 }
 
-void WriteCheckpoint::start(ServiceContext& context, const CallOptions& /*options*/, Duration /*within*/,
+void WriteCheckpoint::start(node::Node& node, const CallOptions& /*options*/, Duration /*within*/,
                             Pending pending) const {
   pending.reached(Pending::Point::kQueued);
-  const Revision written = context.node.machine().revision();
-  context.node.write_checkpoint(
+  const Revision written = node.machine().revision();
+  node.write_checkpoint(
       [written, pending = std::move(pending)]() mutable { pending.end(Answer(state::Done{written})); });
 }
 

@@ -10,6 +10,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "node/condition.h"
+#include "node/node.h"
 #include "node/ports/backups.h"
 #include "rpc/call_options.h"
 
@@ -25,13 +26,13 @@ struct Health {
   bool knows_leader = false;
 };
 struct CheckHealth {
-  Result<Health> look(ServiceContext& context) const;
+  Result<Health> read(const node::Node& node) const;
 };
 
 /// The caller may have what it asked for, which its protocol takes from the counters.
 struct Admitted {};
 struct ReadMetrics {
-  Result<Admitted> look(ServiceContext& context) const;
+  Result<Admitted> read(const node::Node& node) const;
 };
 
 /// A number of everything that was ever applied here: equal on members that have applied as much.
@@ -39,7 +40,7 @@ struct StateDigest {
   std::uint64_t value = 0;
 };
 struct DigestState {
-  Result<StateDigest> look(ServiceContext& context) const;
+  Result<StateDigest> read(const node::Node& node) const;
 };
 
 /// A checksum over all keys as they were at a revision. It is the same on all members, whatever each has in
@@ -57,7 +58,7 @@ struct HashKeys {
 /// Answered once all that was applied here by now is in a checkpoint. That lets go of the log below it, and
 /// of compacted history.
 struct WriteCheckpoint {
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  void start(node::Node& node, const CallOptions& options, Duration within, Pending pending) const;
 };
 
 /// A backup that a member has made of its state. Its file is there as long as this.

@@ -10,8 +10,8 @@
 #include "base/endpoint.h"
 #include "base/limits.h"
 #include "base/member_name.h"
-#include "rpc/call.h"
 #include "rpc/methods/cluster.h"
+#include "rpc/pending.h"
 #include "rpc/service_context.h"
 
 namespace holdfast::rpc {
@@ -222,12 +222,14 @@ using Edit = std::function<Result<raft::Membership>(const raft::Membership&)>;
 /// One change on the leader, about member `name`, asked for again while another one is open.
 class MembershipChange {
  public:
-  MembershipChange(ServiceContext& context, std::string name, Edit edit, Duration within, Pending pending)
-      : context_(context),
+  MembershipChange(Loop& loop, node::Node& node, std::string name, Edit edit, Duration within,
+                   Pending pending)
+      : loop_(loop),
+        node_(node),
         name_(std::move(name)),
         edit_(std::move(edit)),
-        deadline_(context.loop.now() + within),
-        retry_until_(std::min<Instant>(deadline_, context.loop.now() + kPatience)),
+        deadline_(loop.now() + within),
+        retry_until_(std::min<Instant>(deadline_, loop.now() + kPatience)),
         pending_(std::move(pending)) {}
 
   /// `self`: what keeps this as long as the call waits.
@@ -238,8 +240,8 @@ class MembershipChange {
 
  private:
   void attempt() {
-    if (auto allowed = pending_.check_rights(); !allowed) return end(fail(allowed.error()));
-    const raft::Membership& now = context_.node.membership();
+    if (auto allowed = pending_.authorize(); !allowed) return end(fail(allowed.error()));
+    const raft::Membership& now = node_.membership();
     if (!now.outgoing_voters.empty()) {
       return settle(fail(Errc::kChangeInProgress,
                          "another membership change is in progress; try again when it is done"));
@@ -247,21 +249,20 @@ class MembershipChange {
     if (const auto known = member_named(now, name_)) id_ = known->id;
     Result<raft::Membership> target = edit_(now);
     if (!target) return end(fail(std::move(target.error())));
-    const Duration left = std::max<Duration>(deadline_ - context_.loop.now(), Duration(0));
-    context_.node.change_membership(*std::move(target), left, lifetime_.guard([this](Result<Index> changed) {
-      settle(std::move(changed));
-    }));
+    const Duration left = std::max<Duration>(deadline_ - loop_.now(), Duration(0));
+    node_.change_membership(*std::move(target), left,
+                            lifetime_.guard([this](Result<Index> changed) { settle(std::move(changed)); }));
   }
 
   void settle(Result<Index> changed) {
     if (!changed) {
-      const bool again = changed.error().code == Errc::kChangeInProgress && context_.node.is_leader() &&
-                         context_.loop.now() + kPauseOfChange < retry_until_;
+      const bool again = changed.error().code == Errc::kChangeInProgress && node_.is_leader() &&
+                         loop_.now() + kPauseOfChange < retry_until_;
       if (!again) return end(fail(std::move(changed.error())));
-      pause_ = context_.loop.after(kPauseOfChange, [this] { attempt(); });
+      pause_ = loop_.after(kPauseOfChange, [this] { attempt(); });
       return;
     }
-    const raft::Membership& now = context_.node.membership();
+    const raft::Membership& now = node_.membership();
     if (const auto known = member_named(now, name_)) id_ = known->id;
     const bool learns = standing_of(now, name_) == Standing::kLearner;
     end(Answer(MemberChanged{id_, learns ? MemberRole::kLearner : MemberRole::kVoter, *changed}));
@@ -272,7 +273,8 @@ class MembershipChange {
     pending.end(std::move(answer));
   }
 
-  ServiceContext& context_;
+  Loop& loop_;
+  node::Node& node_;
   const std::string name_;
   MemberId id_;  // looked up before the change: a member that was removed has none
   const Edit edit_;
@@ -284,35 +286,37 @@ class MembershipChange {
 };
 
 void change(ServiceContext& context, const std::string& name, Edit edit, Duration within, Pending pending) {
-  MembershipChange::begin(
-      std::make_shared<MembershipChange>(context, name, std::move(edit), within, std::move(pending)));
+  MembershipChange::begin(std::make_shared<MembershipChange>(context.loop, context.node, name,
+                                                             std::move(edit), within, std::move(pending)));
 }
 
 }  // namespace
 
 void AddMember::start(ServiceContext& context, const CallOptions&, Duration within, Pending pending) const {
-  const auto edit = [cluster = context.identity.cluster, asked = *this](const raft::Membership& now) {
-    return with_learner(now, cluster, asked.name, asked.peer_address);
+  const auto edit = [cluster = context.identity.cluster, request = *this](const raft::Membership& now) {
+    return with_learner(now, cluster, request.name, request.peer_address);
   };
   change(context, name, edit, within, std::move(pending));
 }
 
 void PromoteMember::start(ServiceContext& context, const CallOptions&, Duration within,
                           Pending pending) const {
-  const auto edit = [asked = *this](const raft::Membership& now) { return with_promoted(now, asked.name); };
+  const auto edit = [request = *this](const raft::Membership& now) {
+    return with_promoted(now, request.name);
+  };
   change(context, name, edit, within, std::move(pending));
 }
 
 void RemoveMember::start(ServiceContext& context, const CallOptions&, Duration within,
                          Pending pending) const {
-  const auto edit = [asked = *this](const raft::Membership& now) { return without(now, asked.name); };
+  const auto edit = [request = *this](const raft::Membership& now) { return without(now, request.name); };
   change(context, name, edit, within, std::move(pending));
 }
 
 void ReplaceMember::start(ServiceContext& context, const CallOptions&, Duration within,
                           Pending pending) const {
-  const auto edit = [asked = *this](const raft::Membership& now) {
-    return with_replacement(now, asked.name, asked.new_name);
+  const auto edit = [request = *this](const raft::Membership& now) {
+    return with_replacement(now, request.name, request.new_name);
   };
   change(context, new_name, edit, within, std::move(pending));
 }

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/instance_choice.h"
-#include "rpc/service_context.h"
+#include "rpc/auth/gate.h"
 #include "rpc/wire_size.h"
 
 namespace holdfast::rpc {
@@ -27,12 +27,12 @@ InstanceCounts instance_counts(const registry::ServiceIndex::Service& service) {
 
 }  // namespace
 
-Result<ServiceList> ListServices::look(ServiceContext& context, UserId user) const {
+Result<ServiceList> ListServices::read(const node::Node& node, const Gate& gate, UserId user) const {
   auto pager = Pager::open(page);
   if (!pager) return fail(pager.error());
-  const state::Machine& machine = context.node.machine();
+  const state::Machine& machine = node.machine();
   const auto& services = machine.registry().summaries();
-  const auth::NameRanges readable = context.gate.readable(user, Right::Kind::kServices);
+  const auth::NameRanges readable = gate.readable(user, Right::Kind::kServices);
   ServiceList list{{}, machine.revision()};
   for (auto next = services.lower_bound(pager->start().name);
        (next = readable.seek(services, next)) != services.end(); ++next) {
@@ -45,18 +45,18 @@ Result<ServiceList> ListServices::look(ServiceContext& context, UserId user) con
   return pager->finish(std::move(list), "the services");
 }
 
-bool has_check_daemon(const ServiceContext& context, const std::string& service) {
-  const lock::Lock* const lock = context.node.machine().locks().find(check_daemon_lock(service));
+bool has_check_daemon(const node::Node& node, const std::string& service) {
+  const lock::Lock* const lock = node.machine().locks().find(check_daemon_lock(service));
   return lock != nullptr && !lock->holders.empty();
 }
 
-Result<InstanceList> ResolveService::look(ServiceContext& context) const {
+Result<InstanceList> ResolveService::read(const node::Node& node) const {
   auto pager = Pager::open(page);
   if (!pager) return fail(pager.error());
-  const state::Machine& machine = context.node.machine();
+  const state::Machine& machine = node.machine();
   const auto& all = machine.registry().all();
   const HealthCount health = machine.registry().health(service);
-  const bool has_daemon = has_check_daemon(context, service);
+  const bool has_daemon = has_check_daemon(node, service);
   InstanceList list{{}, machine.revision(), {}, health.routing()};
   for (auto next = all.lower_bound(registry::InstanceKey(service, std::max(pager->start().name, filter.id)));
        next != all.end() && next->first.first == service; ++next) {
@@ -75,8 +75,8 @@ Result<InstanceList> ResolveService::look(ServiceContext& context) const {
   return pager->finish(std::move(list), "the service's instances");
 }
 
-Result<ListedInstances> ListInstances::look(ServiceContext& context) const {
-  const state::Machine& machine = context.node.machine();
+Result<ListedInstances> ListInstances::read(const node::Node& node) const {
+  const state::Machine& machine = node.machine();
   const registry::RegistryTable& table = machine.registry();
   std::set<std::string> names;
   if (services.empty()) {
@@ -92,8 +92,9 @@ Result<ListedInstances> ListInstances::look(ServiceContext& context) const {
   return listed;
 }
 
-void ListInstances::filter(ServiceContext& context, UserId user, ListedInstances& listed) {
-  const auth::NameRanges names = context.gate.readable(user, Right::Kind::kServices);
+void ListInstances::filter(const node::Node& /*node*/, const Gate& gate, UserId user,
+                           ListedInstances& listed) {
+  const auth::NameRanges names = gate.readable(user, Right::Kind::kServices);
   std::erase_if(listed.services, [&](const auto& one) { return !names.contains(one.first); });
 }
 

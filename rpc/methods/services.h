@@ -8,12 +8,13 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "node/node.h"
 #include "registry/registry_table.h"
 #include "rpc/methods/page.h"
 
 namespace holdfast::rpc {
 
-struct ServiceContext;
+class Gate;
 
 /// The listed instances of a service. An instance in maintenance is not counted under its health. A leader
 /// before 0.4.0 reports only `instances`.
@@ -35,11 +36,11 @@ struct ListServices {
   std::optional<Page> page = {};
 
   std::size_t cost() const { return kCostOfPage; }
-  Result<ServiceList> look(ServiceContext& context, UserId user) const;
+  Result<ServiceList> read(const node::Node& node, const Gate& gate, UserId user) const;
 };
 
 /// Whether a `holdfast check` daemon holds the service's lock.
-bool has_check_daemon(const ServiceContext& context, const std::string& service);
+bool has_check_daemon(const node::Node& node, const std::string& service);
 
 struct InstanceList {
   std::vector<registry::Instance> instances;
@@ -56,7 +57,7 @@ struct ResolveService {
   bool routable = false;  ///< only the instances that receive traffic
 
   std::size_t cost() const { return filter.id.empty() ? kCostOfPage : 1; }
-  Result<InstanceList> look(ServiceContext& context) const;
+  Result<InstanceList> read(const node::Node& node) const;
 };
 
 struct ListedInstances {
@@ -73,8 +74,8 @@ struct ListInstances {
   bool serializable = false;
 
   std::size_t cost() const { return kCostOfPage; }
-  Result<ListedInstances> look(ServiceContext& context) const;
-  static void filter(ServiceContext& context, UserId user, ListedInstances& listed);
+  Result<ListedInstances> read(const node::Node& node) const;
+  static void filter(const node::Node& node, const Gate& gate, UserId user, ListedInstances& listed);
 };
 
 }  // namespace holdfast::rpc

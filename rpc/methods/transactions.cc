@@ -45,9 +45,9 @@ TransactionAnswer outline_of(const Transacted& done) {
 }
 
 /// Returns: none if it is not this transaction that the outcome is of.
-std::optional<Draft> draft_of(const Transact& asked, const Transacted& outcome) {
+std::optional<Draft> draft_of(const Transact& request, const Transacted& outcome) {
   Draft draft{outline_of(outcome), {}};
-  auto steps = reads_of(asked, draft.answer);
+  auto steps = reads_of(request, draft.answer);
   if (!steps) return std::nullopt;
   draft.steps = *std::move(steps);
   return draft;
@@ -57,8 +57,12 @@ std::optional<Draft> draft_of(const Transact& asked, const Transacted& outcome) 
 class Completion : public std::enable_shared_from_this<Completion> {
  public:
   /// `is_logged`: the transaction took effect, so it is answered, whatever can be read.
-  Completion(ServiceContext& context, Draft draft, bool is_logged, Pending pending)
-      : context_(context), draft_(std::move(draft)), is_logged_(is_logged), pending_(std::move(pending)) {}
+  Completion(Loop& loop, node::Node& node, Draft draft, bool is_logged, Pending pending)
+      : loop_(loop),
+        node_(node),
+        draft_(std::move(draft)),
+        is_logged_(is_logged),
+        pending_(std::move(pending)) {}
 
   void start() {
     pending_.keep(shared_from_this());
@@ -71,14 +75,14 @@ class Completion : public std::enable_shared_from_this<Completion> {
 
   void go_on() {
     const auto alive = shared_from_this();
-    const Instant end = context_.loop.now() + kMaxTurn;
+    const Instant end = loop_.now() + kMaxTurn;
     while (next_ < draft_.steps.reads.size()) {
-      if (context_.loop.now() >= end) return go_on_later();
-      const std::size_t asked = next_;
+      if (loop_.now() >= end) return go_on_later();
+      const std::size_t request = next_;
       is_starting_ = true;
-      auto reading = begin(draft_.steps.reads[asked]);
+      auto reading = begin(draft_.steps.reads[request]);
       is_starting_ = false;
-      if (next_ == asked) {  // take() goes on
+      if (next_ == request) {  // take() goes on
         reading_ = std::move(reading);
         return;
       }
@@ -86,7 +90,7 @@ class Completion : public std::enable_shared_from_this<Completion> {
     finish();
   }
   void go_on_later() {
-    context_.loop.post([weak = weak_from_this()] {
+    loop_.post([weak = weak_from_this()] {
       if (const auto alive = weak.lock()) alive->go_on();
     });
   }
@@ -94,13 +98,13 @@ class Completion : public std::enable_shared_from_this<Completion> {
   node::PastReads::Reading begin(const StepRead& read) {
     const std::size_t room = limits::kMaxReadPageBytes - std::min(bytes_, limits::kMaxReadPageBytes);
     auto done = [this](Result<RangePage> page) { take(std::move(page)); };
-    if (read.at) return read_range(context_, read.get, read.at, room, std::move(done));
+    if (read.at) return read_range(loop_, node_, read.get, read.at, room, std::move(done));
     for (; changes_ < read.changes; ++changes_) changed_.add(draft_.steps.changes[changes_]);
     const bool is_last = changes_ == draft_.steps.changes.size();
     const Revision after = HOLDFAST_SEEDED_BUG(transaction_is_answered_from_the_newest_state)
-                               ? context_.node.machine().revision()
+                               ? node_.machine().revision()
                                : draft_.answer.revision;
-    return read_step(context_, read.get, {draft_.steps.before, after, changed_, is_last}, room,
+    return read_step(loop_, node_, read.get, {draft_.steps.before, after, changed_, is_last}, room,
                      std::move(done));
   }
 
@@ -108,7 +112,7 @@ class Completion : public std::enable_shared_from_this<Completion> {
     const auto alive = shared_from_this();
     const StepRead& read = draft_.steps.reads[next_++];
     if (page) {
-      page->epoch = context_.node.machine().epochs().at(page->revision);
+      page->epoch = node_.machine().epochs().at(page->revision);
       bytes_ += page->bytes;
       read.answer->found = *std::move(page);
     } else if (is_logged_) {
@@ -124,12 +128,13 @@ class Completion : public std::enable_shared_from_this<Completion> {
   void finish() {
     if (error_) return pending_.end(fail(*std::move(error_)));
     if (pending_.has_room()) return pending_.end(Answer(std::move(draft_.answer)));
-    pending_.end_in_turn(1, [answer = std::move(draft_.answer)]() mutable -> Result<Answer> {
+    pending_.schedule_response(1, [answer = std::move(draft_.answer)]() mutable -> Result<Answer> {
       return Answer(std::move(answer));
     });
   }
 
-  ServiceContext& context_;
+  Loop& loop_;
+  node::Node& node_;
   Draft draft_;
   const bool is_logged_;
   Pending pending_;
@@ -142,17 +147,18 @@ class Completion : public std::enable_shared_from_this<Completion> {
   std::optional<Error> error_;
 };
 
-void complete(ServiceContext& context, const Transact& asked, const Transacted& outcome, bool is_logged,
+void complete(ServiceContext& context, const Transact& request, const Transacted& outcome, bool is_logged,
               Pending pending) {
-  auto draft = draft_of(asked, outcome);
+  auto draft = draft_of(request, outcome);
   if (!draft) return pending.end(fail(reused_sequence()));
   if (draft->steps.reads.empty()) return pending.end(Answer(std::move(draft->answer)));
   const std::size_t cost = draft->cost();
   auto begin = [&context, is_logged, draft = *std::move(draft)](Pending wanted) mutable {
-    std::make_shared<Completion>(context, std::move(draft), is_logged, std::move(wanted))->start();
+    std::make_shared<Completion>(context.loop, context.node, std::move(draft), is_logged, std::move(wanted))
+        ->start();
   };
   if (cost <= ServiceContext::kAnswersAtATime) return begin(std::move(pending));
-  pending.begin_in_turn(cost, std::move(begin));
+  pending.schedule(cost, std::move(begin));
 }
 
 /// The outcome of a transaction that changes nothing.
@@ -168,22 +174,22 @@ Transacted outcome_of(const Transaction& transaction, state::Branches::const_ite
   return outcome;
 }
 
-void read_only(ServiceContext& context, const Transact& asked, Pending pending) {
+void read_only(ServiceContext& context, const Transact& request, Pending pending) {
   const state::Machine& machine = context.node.machine();
-  const auto branches = state::decide(asked.transaction, machine.config(), machine.locks());
+  const auto branches = state::decide(request.transaction, machine.config(), machine.locks());
   if (!branches) return pending.end(fail(branches.error()));
   auto next = branches->begin();
-  complete(context, asked, outcome_of(asked.transaction, next, machine.revision()), false,
+  complete(context, request, outcome_of(request.transaction, next, machine.revision()), false,
            std::move(pending));
 }
 
-Result<void> check_reads(const Transact& asked) {
-  const Transaction& transaction = asked.transaction;
-  if (asked.reads.size() != count_reads(transaction.then) + count_reads(transaction.otherwise)) {
+Result<void> check_reads(const Transact& request) {
+  const Transaction& transaction = request.transaction;
+  if (request.reads.size() != count_reads(transaction.then) + count_reads(transaction.otherwise)) {
     return fail(Errc::kInvalidArgument,
                 "the transaction does not have one set of read options for each operation");
   }
-  for (const Transact::Read& read : asked.reads) {
+  for (const Transact::Read& read : request.reads) {
     const config::KeyRange& range = read.get.range;
     if (range.is_one_key() && range.begin.empty()) return fail(Errc::kInvalidArgument, "the key is empty");
     if (auto valid = read.get.validate(); !valid) return valid;

@@ -8,8 +8,8 @@
 #include "config/key_memory.h"
 #include "lock/claim_memory.h"
 #include "registry/instance_memory.h"
-#include "rpc/call.h"
 #include "rpc/methods/page.h"
+#include "rpc/pending.h"
 #include "rpc/service_context.h"
 
 namespace holdfast::rpc {
@@ -19,11 +19,13 @@ namespace {
 /// Scans the keys, instances, locks and leases, one slice in each turn of the connection. The call owns it.
 class UsageScan : public std::enable_shared_from_this<UsageScan> {
  public:
-  UsageScan(ServiceContext& context, const ShowUsage& asked, const CallOptions& options, Pending pending)
-      : context_(context),
+  UsageScan(const node::Node& node, node::FairTaskQueue& answers, const ShowUsage& request,
+            const CallOptions& options, Pending pending)
+      : node_(node),
+        answers_(answers),
         connection_(options.connection()),
-        prefix_(asked.prefix),
-        limit_(asked.limit == 0 ? ShowUsage::kDefaultLimit : asked.limit),
+        prefix_(request.prefix),
+        limit_(request.limit == 0 ? ShowUsage::kDefaultLimit : request.limit),
         pending_(std::move(pending)) {}
 
   void start() {
@@ -34,14 +36,14 @@ class UsageScan : public std::enable_shared_from_this<UsageScan> {
 
  private:
   void schedule() {
-    context_.answers.add(connection_, kCostOfPage, [weak = weak_from_this()] {
+    answers_.add(connection_, kCostOfPage, [weak = weak_from_this()] {
       if (const auto self = weak.lock()) self->run_slice();
     });
   }
 
   void run_slice() {
     budget_ = limits::kMaxListPageItems;
-    const state::Machine& machine = context_.node.machine();
+    const state::Machine& machine = node_.machine();
     const auto has_prefix = [this](const std::string& name) { return name.starts_with(prefix_); };
     scan_keys(machine.config());
     scan(
@@ -101,7 +103,7 @@ class UsageScan : public std::enable_shared_from_this<UsageScan> {
   UsageList leases_by_user() const {
     std::map<std::string, std::uint64_t> by_name;
     for (const auto& [owner, count] : leases_) {
-      const auth::User* const user = context_.node.machine().auth().find(owner);
+      const auth::User* const user = node_.machine().auth().find(owner);
       const char* const other = owner == lease::kOfLogin ? "(logins)" : owner ? "(removed users)" : "";
       by_name[user != nullptr ? user->name : other] += count;
     }
@@ -114,7 +116,8 @@ class UsageScan : public std::enable_shared_from_this<UsageScan> {
     return list;
   }
 
-  ServiceContext& context_;
+  const node::Node& node_;
+  node::FairTaskQueue& answers_;
   const node::FairTaskQueue::Owner connection_;
   const std::string prefix_;
   const std::size_t limit_;
@@ -142,7 +145,7 @@ Result<void> ShowUsage::validate() const {
 void ShowUsage::start(ServiceContext& context, const CallOptions& options, Duration /*within*/,
                       Pending pending) const {
   if (Result<void> valid = validate(); !valid) return pending.end(fail(std::move(valid).error()));
-  std::make_shared<UsageScan>(context, *this, options, std::move(pending))->start();
+  std::make_shared<UsageScan>(context.node, context.answers, *this, options, std::move(pending))->start();
 }
 
 }  // namespace holdfast::rpc

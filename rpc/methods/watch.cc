@@ -5,8 +5,8 @@
 #include "base/limits.h"
 #include "rpc/auth/audit_log.h"
 #include "rpc/auth/warn_list.h"
-#include "rpc/call.h"
 #include "rpc/methods/page.h"
+#include "rpc/pending.h"
 #include "rpc/service_context.h"
 
 namespace holdfast::rpc {
@@ -55,7 +55,7 @@ Watch::Watch(ServiceContext& context, const CallOptions& options, bool is_counte
       login_(caller_ ? context.gate.hold(*caller_) : nullptr) {
   if (is_counted_) ++context_.watches[connection_].count;
   if (context_.audit != nullptr && caller_)
-    audited_user_ = audited_user(context_, *caller_, user_, WatchKeys{});
+    audited_user_ = audited_user(context_.gate, *caller_, user_, WatchKeys{});
 }
 
 Watch::~Watch() {

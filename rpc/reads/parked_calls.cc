@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "raft/quorum.h"
-#include "rpc/service_context.h"
+#include "rpc/events/cluster_monitor.h"
 
 namespace holdfast::rpc {
 
@@ -55,20 +55,20 @@ struct ParkedCalls::Parked {
 
 ParkedCalls::Ticket ParkedCalls::await_change(const node::Subject& subject, Revision after, Duration limit,
                                               Callback<void()> wake) {
-  context_.cluster_monitor.start();
-  auto parked = std::make_shared<Parked>(context_.node.changes(), for_change_, std::move(wake));
+  monitor_.start();
+  auto parked = std::make_shared<Parked>(node_.changes(), for_change_, std::move(wake));
   // The tracker collects its callbacks before it runs them, and an earlier callback may end this call.
   const auto wake_if_parked = [weak = std::weak_ptr(parked)] {
     if (const auto alive = weak.lock()) alive->wake();
   };
   parked->subscription = parked->changes.subscribe(subject, after, wake_if_parked);
-  parked->limit = context_.loop.after(limit, wake_if_parked);
+  parked->limit = loop_.after(limit, wake_if_parked);
   return parked;
 }
 
 ParkedCalls::Ticket ParkedCalls::await_endpoints(Callback<void()> wake) {
-  context_.cluster_monitor.start();
-  return std::make_shared<Parked>(context_.node.changes(), for_endpoints_, std::move(wake));
+  monitor_.start();
+  return std::make_shared<Parked>(node_.changes(), for_endpoints_, std::move(wake));
 }
 
 const std::vector<std::string>& ParkedCalls::endpoints() {
@@ -92,8 +92,8 @@ void ParkedCalls::update(bool is_stale) {
 }
 
 void ParkedCalls::update_endpoints() {
-  if (!context_.node.leader()) return;
-  std::vector<std::string> announced = announced_endpoints(context_.node);
+  if (!node_.leader()) return;
+  std::vector<std::string> announced = announced_endpoints(node_);
   if (announced == endpoints_) return;
   endpoints_ = std::move(announced);
   wake_all(for_endpoints_);

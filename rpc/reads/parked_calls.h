@@ -8,13 +8,13 @@
 #include "base/callback.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "node/lifetime.h"
+#include "node/node.h"
 #include "node/watch/change_tracker.h"
 #include "rpc/loop.h"
 
 namespace holdfast::rpc {
 
-struct ServiceContext;
+class ClusterMonitor;
 
 /// The calls on a member that wait for a change: blocking reads, Locks.inspect and Cluster.endpoints.
 /// Thread: the loop's.
@@ -23,7 +23,8 @@ class ParkedCalls {
   /// Owner: the call. Destroying the ticket ends the wait.
   using Ticket = std::shared_ptr<void>;
 
-  explicit ParkedCalls(ServiceContext& context) : context_(context) {}
+  ParkedCalls(Loop& loop, node::Node& node, ClusterMonitor& monitor)
+      : loop_(loop), node_(node), monitor_(monitor) {}
   ParkedCalls(const ParkedCalls&) = delete;
   ParkedCalls& operator=(const ParkedCalls&) = delete;
 
@@ -55,7 +56,9 @@ class ParkedCalls {
   static void wake_all(List& calls);
   void update_endpoints();
 
-  ServiceContext& context_;
+  Loop& loop_;
+  node::Node& node_;
+  ClusterMonitor& monitor_;
   List for_change_;
   List for_endpoints_;
   std::vector<std::string> endpoints_;

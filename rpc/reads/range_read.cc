@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "base/limits.h"
-#include "rpc/service_context.h"
 #include "rpc/wire_size.h"
 
 namespace holdfast::rpc {
@@ -101,9 +100,10 @@ std::size_t most_entries(const GetRange& wanted) {
 /// Goes through a range, part by part, until it has what is wanted of it.
 class RangeRead : public std::enable_shared_from_this<RangeRead> {
  public:
-  RangeRead(ServiceContext& context, const GetRange& wanted, Revision at, std::size_t room,
+  RangeRead(Loop& loop, node::Node& node, const GetRange& wanted, Revision at, std::size_t room,
             Callback<void(Result<RangePage>)> done)
-      : context_(context),
+      : loop_(loop),
+        node_(node),
         wanted_(wanted),
         at_(at),
         room_(room),
@@ -121,8 +121,8 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
     if (!whole && !has_filter(wanted_) && to_skip_ < part.most) {
       part.most = std::min(part.most, to_skip_ + enough_ - keys_.size());
     }
-    reading_ = context_.node.past_reads().read(std::move(part),
-                                               [this](Result<PastPage> page) { take(std::move(page)); });
+    reading_ =
+        node_.past_reads().read(std::move(part), [this](Result<PastPage> page) { take(std::move(page)); });
   }
 
  private:
@@ -146,7 +146,7 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
       return finish(std::move(answer));
     }
     if (bytes_ > kMostSortedBytes) return finish(too_large_to_sort());
-    context_.loop.post([weak = weak_from_this()] {
+    loop_.post([weak = weak_from_this()] {
       if (const auto alive = weak.lock()) alive->go_on();
     });
   }
@@ -159,7 +159,8 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
 
   void finish(Result<RangePage> page) { std::exchange(done_, {})(std::move(page)); }
 
-  ServiceContext& context_;
+  Loop& loop_;
+  node::Node& node_;
   GetRange wanted_;
   const Revision at_;
   const std::size_t room_;
@@ -176,9 +177,10 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
 
 }  // namespace
 
-PastReads::Reading read_range(ServiceContext& context, const GetRange& wanted, Revision at, std::size_t room,
-                              Callback<void(Result<RangePage>)> done) {
-  auto read = std::make_shared<RangeRead>(context, wanted, at, room, std::move(done));  // owner: the caller
+PastReads::Reading read_range(Loop& loop, node::Node& node, const GetRange& wanted, Revision at,
+                              std::size_t room, Callback<void(Result<RangePage>)> done) {
+  auto read =
+      std::make_shared<RangeRead>(loop, node, wanted, at, room, std::move(done));  // owner: the caller
   read->go_on();
   return read;
 }

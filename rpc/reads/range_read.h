@@ -8,6 +8,8 @@
 #include "base/result.h"
 #include "config/key_value.h"
 #include "node/history/past_reads.h"
+#include "node/node.h"
+#include "rpc/loop.h"
 #include "rpc/methods/keys.h"
 
 namespace holdfast::rpc {
@@ -15,12 +17,10 @@ namespace holdfast::rpc {
 /// Sorts keys that are in order of key. Equal ones stay in that order, except when keys are sorted by key.
 void sort_keys(std::vector<config::KeyValue>& keys, SortBy by, bool descending);
 
-struct ServiceContext;
-
 /// Reads a page of a range as of revision `at`: what GetRange asks for, whatever its own revision says, in
 /// `room` bytes of a message. `done` may run at once. Errors: those of node::PastReads, kLimitExceeded.
 /// Returns: what is to be kept until then.
-node::PastReads::Reading read_range(ServiceContext& context, const GetRange& wanted, Revision at,
+node::PastReads::Reading read_range(Loop& loop, node::Node& node, const GetRange& wanted, Revision at,
                                     std::size_t room, Callback<void(Result<RangePage>)> done);
 
 /// What comes of keys that were found already: filters, sorts, skips and limits them as GetRange asks, in

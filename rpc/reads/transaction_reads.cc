@@ -11,7 +11,6 @@
 
 #include "base/limits.h"
 #include "rpc/reads/range_read.h"
-#include "rpc/service_context.h"
 
 namespace holdfast::rpc {
 
@@ -88,9 +87,9 @@ std::size_t count_reads(const std::vector<Step>& steps) {
   return count;
 }
 
-std::optional<TransactionReads> reads_of(const Transact& asked, TransactionAnswer& answer) {
-  Collector collector(asked.reads);
-  if (!collector.add(asked.transaction, answer)) return std::nullopt;
+std::optional<TransactionReads> reads_of(const Transact& request, TransactionAnswer& answer) {
+  Collector collector(request.reads);
+  if (!collector.add(request.transaction, answer)) return std::nullopt;
   return std::move(collector).found(answer.revision);
 }
 
@@ -149,9 +148,10 @@ constexpr std::size_t kMostBytes = 256 * limits::kMiB;
 /// found it.
 class MergedRead : public std::enable_shared_from_this<MergedRead> {
  public:
-  MergedRead(ServiceContext& context, const GetRange& wanted, const StepView& view, std::size_t room,
+  MergedRead(Loop& loop, node::Node& node, const GetRange& wanted, const StepView& view, std::size_t room,
              Callback<void(Result<RangePage>)> done)
-      : context_(context),
+      : loop_(loop),
+        node_(node),
         wanted_(wanted),
         view_(view),
         room_(room),
@@ -168,12 +168,11 @@ class MergedRead : public std::enable_shared_from_this<MergedRead> {
   using Take = void (MergedRead::*)(PastPage page);
 
   PastReads::Reading read(Revision at, std::size_t most, std::size_t most_bytes, Take take) {
-    return context_.node.past_reads().read({part_, at, most, most_bytes, false},
-                                           [this, take](Result<PastPage> page) {
-                                             const auto alive = shared_from_this();  // whatever done() does
-                                             if (!page) return finish(fail(std::move(page.error())));
-                                             (this->*take)(*std::move(page));
-                                           });
+    return node_.past_reads().read({part_, at, most, most_bytes, false}, [this, take](Result<PastPage> page) {
+      const auto alive = shared_from_this();  // whatever done() does
+      if (!page) return finish(fail(std::move(page.error())));
+      (this->*take)(*std::move(page));
+    });
   }
 
   void take_before(PastPage page) {
@@ -194,7 +193,7 @@ class MergedRead : public std::enable_shared_from_this<MergedRead> {
     if (is_last_) return finish(page_of(std::move(keys_), part_at_, wanted_, view_.after, room_));
     if (bytes_ > kMostBytes) return finish(fail(Errc::kLimitExceeded, "the range is too large"));
     part_.begin = std::move(part_.end);
-    context_.loop.post([weak = weak_from_this()] {
+    loop_.post([weak = weak_from_this()] {
       if (const auto alive = weak.lock()) alive->go_on();
     });
   }
@@ -209,7 +208,8 @@ class MergedRead : public std::enable_shared_from_this<MergedRead> {
 
   void finish(Result<RangePage> page) { std::exchange(done_, {})(std::move(page)); }
 
-  ServiceContext& context_;
+  Loop& loop_;
+  node::Node& node_;
   const GetRange wanted_;
   const StepView view_;
   const std::size_t room_;
@@ -231,13 +231,13 @@ std::optional<Revision> revision_of(const config::KeyRange& range, const StepVie
   return std::nullopt;
 }
 
-PastReads::Reading read_step(ServiceContext& context, const GetRange& wanted, const StepView& view,
+PastReads::Reading read_step(Loop& loop, node::Node& node, const GetRange& wanted, const StepView& view,
                              std::size_t room, Callback<void(Result<RangePage>)> done) {
   if (const auto at = revision_of(wanted.range, view)) {
-    return read_range(context, wanted, *at, room, std::move(done));
+    return read_range(loop, node, wanted, *at, room, std::move(done));
   }
   auto read =
-      std::make_shared<MergedRead>(context, wanted, view, room, std::move(done));  // owner: the caller
+      std::make_shared<MergedRead>(loop, node, wanted, view, room, std::move(done));  // owner: the caller
   read->go_on();
   return read;
 }

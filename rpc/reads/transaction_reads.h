@@ -12,6 +12,8 @@
 #include "base/result.h"
 #include "config/config_table.h"
 #include "node/history/past_reads.h"
+#include "node/node.h"
+#include "rpc/loop.h"
 #include "rpc/methods/keys.h"
 #include "rpc/methods/transactions.h"
 
@@ -33,7 +35,7 @@ struct TransactionReads {
 
 /// `answer` says which branches ran, and how many keys each deletion removed. Its steps have to stay where
 /// they are. Returns: none if it is the answer to another transaction.
-std::optional<TransactionReads> reads_of(const Transact& asked, TransactionAnswer& answer);
+std::optional<TransactionReads> reads_of(const Transact& request, TransactionAnswer& answer);
 
 /// How many of Transact::reads belong to the steps.
 std::size_t count_reads(const std::vector<state::Step>& steps);
@@ -52,8 +54,6 @@ class KeyRanges {
   std::map<std::string, std::string, std::less<>> ends_;
 };
 
-struct ServiceContext;
-
 /// The configuration as a step of a transaction finds it: what the steps before it changed is as of the
 /// transaction's revision, all else as of the one before.
 struct StepView {
@@ -69,7 +69,7 @@ std::optional<Revision> revision_of(const config::KeyRange& range, const StepVie
 
 /// As read_range(). The page's revision is the one at which the range can be read further; where steps before
 /// and after this one change it, there is none, and the page has the transaction's.
-node::PastReads::Reading read_step(ServiceContext& context, const GetRange& wanted, const StepView& view,
+node::PastReads::Reading read_step(Loop& loop, node::Node& node, const GetRange& wanted, const StepView& view,
                                    std::size_t room, Callback<void(Result<RangePage>)> done);
 
 }  // namespace holdfast::rpc

@@ -71,16 +71,16 @@ bool WholeTransaction::may_lack(const TransactionAnswer& answer) {
   });
 }
 
-WholeTransaction::WholeTransaction(ServiceContext& context, const Transact& asked, TransactionAnswer answer,
+WholeTransaction::WholeTransaction(ServiceContext& context, const Transact& request, TransactionAnswer answer,
                                    const CallOptions& options, std::size_t max_keys,
                                    Callback<void(Result<TransactionAnswer>)> done)
     : context_(context),
-      asked_(asked),
+      request_(request),
       options_(options),
       keys_left_(max_keys),
       done_(std::move(done)),
       answer_(std::move(answer)) {
-  if (auto steps = reads_of(asked_, answer_)) steps_ = *std::move(steps);
+  if (auto steps = reads_of(request_, answer_)) steps_ = *std::move(steps);
 }
 
 void WholeTransaction::start() {
@@ -152,7 +152,7 @@ void WholeTransaction::take(RangePage page) {
 }
 
 void WholeTransaction::fail_with(Error error) {
-  const bool is_refused = state::is_read_only(asked_.transaction) && steps_.reads[next_].at;
+  const bool is_refused = state::is_read_only(request_.transaction) && steps_.reads[next_].at;
   if (!is_refused) {
     error = {Errc::kUnknown,
              "the transaction may have taken effect, but some of its read results are unavailable: " +

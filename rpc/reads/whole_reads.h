@@ -44,12 +44,12 @@ class WholeTransaction {
   /// Whether a step's answer lacks something, for a limit that it has or for want of room.
   static bool may_lack(const TransactionAnswer& answer);
 
-  /// `asked` outlives this. `options`: of each page. `done` runs once, maybe at once; it may destroy this
+  /// `request` outlives this. `options`: of each page. `done` runs once, maybe at once; it may destroy this
   /// only later.
   /// Errors: kUnknown, or, if a get at a revision of its own is what failed, and nothing can have changed,
   /// those of GetRange. kLimitExceeded if the steps read more than `max_keys` in total; the transaction has
   /// taken effect in that case too.
-  WholeTransaction(ServiceContext& context, const Transact& asked, TransactionAnswer answer,
+  WholeTransaction(ServiceContext& context, const Transact& request, TransactionAnswer answer,
                    const CallOptions& options, std::size_t max_keys,
                    Callback<void(Result<TransactionAnswer>)> done);
 
@@ -64,7 +64,7 @@ class WholeTransaction {
   void fail_with(Error error);
 
   ServiceContext& context_;
-  const Transact& asked_;
+  const Transact& request_;
   const CallOptions options_;
   std::size_t keys_left_;
   Callback<void(Result<TransactionAnswer>)> done_;

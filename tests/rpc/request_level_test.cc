@@ -1,4 +1,4 @@
-#include "rpc/request_level.h"
+#include "rpc/stages/request_level.h"
 
 #include "state/feature_level.h"
 #include "tests/catch.h"

@@ -27,7 +27,9 @@ constexpr WriteOrder::Destination kNext{MemberId(2), Term(5)};
 
 struct Writes {
   WriteOrder::Turn begin(WriteOrder::Number write, WriteOrder::Destination to) {
-    return order.begin(write, to, [this, write] { woken.push_back(write); });
+    const WriteOrder::Turn turn = order.begin(write, to);
+    if (turn == WriteOrder::Turn::kLater) order.wait(write, [this, write] { woken.push_back(write); });
+    return turn;
   }
   Posted loop;
   WriteOrder order{loop};
@@ -103,6 +105,18 @@ TEST_CASE_METHOD(Writes, "whoever leaves lets the next ones go on") {
   order.end(first, false);
   loop.run();
   CHECK(woken == std::vector{second});
+}
+
+TEST_CASE_METHOD(Writes, "a write that ends before its first attempt does not affect the other writes") {
+  const auto sent = order.enter();
+  REQUIRE(begin(sent, kFirst) == Turn::kNow);
+  order.end(order.enter(), false);
+  const auto last = order.enter();
+  CHECK(begin(last, kNext) == Turn::kLater);
+  order.end(sent, true);
+  loop.run();
+  CHECK(woken == std::vector{last});
+  CHECK(begin(last, kNext) == Turn::kNow);
 }
 
 }  // namespace holdfast::rpc

@@ -44,7 +44,8 @@ void add_service_health(const ServiceContext& context, Metrics& out) {
     instances["warning"] += service.warning;
     instances["critical"] += service.health.critical();
     ++services[service.health.routing()];
-    if (service.needing_daemon > 0 && !has_check_daemon(context, name)) unchecked += service.needing_daemon;
+    if (service.needing_daemon > 0 && !has_check_daemon(context.node, name))
+      unchecked += service.needing_daemon;
   }
   for (const auto& [health, count] : instances) {
     out.gauge("holdfast_service_instances_by_health", "Listed instances, by health.",

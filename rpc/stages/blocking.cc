@@ -1,10 +1,11 @@
-#include "rpc/reads/blocking_read.h"
+#include "rpc/stages/blocking.h"
 
 #include <algorithm>
 #include <variant>
 
 #include "base/check.h"
-#include "rpc/service_context.h"
+#include "rpc/auth/warn_list.h"
+#include "rpc/request_traits.h"
 
 namespace holdfast::rpc {
 
@@ -52,12 +53,21 @@ bool allows_stale_result(const Read& read) {
 }
 
 template <typename Read>
-Revision last_change_of(const ServiceContext& context, const Read& read) {
+Revision last_change_of(node::Node& node, const Read& read) {
   // This member has just computed the exact index of such a query.
   if constexpr (std::is_same_v<Read, QueryCatalog>) return {};
   SubjectStorage storage;
-  return context.node.changes().last_change(subject_of(read, storage));
+  return node.changes().last_change(subject_of(read, storage));
 }
+
+struct ParkedRead {
+  ParkedRead(ParkedCalls::Ticket parked, WarnList& warn_list, UserId user, const CallOptions& options,
+             const Request& request)
+      : ticket(std::move(parked)),
+        read(warn_list, options.caller.get(), options.protocol, user, uses_of(request)) {}
+  ParkedCalls::Ticket ticket;
+  OpenRead read;
+};
 
 }  // namespace
 
@@ -74,22 +84,28 @@ Result<void> check_can_wait(const Request& request) {
   return {};
 }
 
-void set_changed_revision(const ServiceContext& context, const Request& request, Answer& answer) {
+Result<void> check_can_wait_here(const node::Node& node, const Request& request) {
+  if (!node.freshness().is_behind || is_serializable(request)) return {};
+  return fail(Errc::kUnavailable,
+              "this member is behind the cluster and cannot wait for changes; use another member");
+}
+
+void set_changed_revision(node::Node& node, const Request& request, Answer& answer) {
   std::visit(
       [&]<typename Read>(const Read& read) {
         if constexpr (kHasSubject<Read>) {
           auto& result = std::get<typename RowOf<Read>::Answer>(answer);
           // A forwarded result can be newer than this member's state, and an older leader reports no change.
-          if (!result.changed && result.revision > context.revision()) result.changed = result.revision;
+          if (!result.changed && result.revision > node.machine().revision())
+            result.changed = result.revision;
           // This member's estimate always counts, because the next wait is compared with it.
-          result.changed = std::max(result.changed, std::min(last_change_of(context, read), result.revision));
+          result.changed = std::max(result.changed, std::min(last_change_of(node, read), result.revision));
         }
       },
       request);
 }
 
-AfterRead after_read(const ServiceContext& context, const Request& request, const Answer& answer,
-                     Revision after) {
+AfterRead after_read(node::Node& node, const Request& request, const Answer& answer, Revision after) {
   return std::visit(
       [&]<typename Read>(const Read& read) {
         if constexpr (kHasSubject<Read>) {
@@ -99,13 +115,19 @@ AfterRead after_read(const ServiceContext& context, const Request& request, cons
           if (after > result.revision)
             return allows_stale_result(read) ? AfterRead::kCatchUp : AfterRead::kRespond;
           // A restore gives keys their older revisions again, and starts a new history far above them.
-          if (result.changed < after && after.next() < context.first_watchable()) return AfterRead::kRespond;
+          if (result.changed < after && after.next() < node.machine().first_watchable())
+            return AfterRead::kRespond;
           // This member may have applied a change since the result was read.
-          return last_change_of(context, read) > after ? AfterRead::kReadAgain : AfterRead::kPark;
+          return last_change_of(node, read) > after ? AfterRead::kReadAgain : AfterRead::kPark;
         }
         return AfterRead::kRespond;
       },
       request);
+}
+
+std::shared_ptr<void> hold_parked_read(ParkedCalls::Ticket ticket, WarnList& warn_list, UserId user,
+                                       const CallOptions& options, const Request& request) {
+  return std::make_shared<ParkedRead>(std::move(ticket), warn_list, user, options, request);
 }
 
 ReadSubject::ReadSubject(const Request& request) {

@@ -136,7 +136,7 @@ void add_reads(const state::Transaction& transaction, std::span<const Transact::
 
 std::vector<Use> uses_of(const Request& request) {
   RequestUses uses;
-  std::visit([&uses](const auto& asked) { uses.add(asked); }, request);
+  std::visit([&uses](const auto& method) { uses.add(method); }, request);
   return std::move(uses.found);
 }
 

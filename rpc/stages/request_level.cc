@@ -1,4 +1,4 @@
-#include "rpc/request_level.h"
+#include "rpc/stages/request_level.h"
 
 #include <algorithm>
 #include <variant>

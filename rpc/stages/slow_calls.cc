@@ -1,4 +1,4 @@
-#include "rpc/slow_calls.h"
+#include "rpc/stages/slow_calls.h"
 
 #include <algorithm>
 #include <chrono>

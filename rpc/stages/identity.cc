@@ -1,0 +1,104 @@
+#include "rpc/stages/identity.h"
+
+#include <utility>
+#include <variant>
+
+#include "base/seeded_bug.h"
+#include "rpc/request_traits.h"
+#include "state/feature_level.h"
+
+namespace holdfast::rpc {
+
+namespace {
+
+/// True for the final outcome of a read, and for a cancelled claim, which may have lost its permission.
+bool needs_second_authorization(const Request& request, const Result<Answer>& answer) {
+  if (answer) return is_read(request);
+  const Errc code = answer.error().code;
+  return !is_safe_to_retry(code) && (is_read(request) || code == Errc::kCancelled);
+}
+
+}  // namespace
+
+void IdentityStage::start(Gate& gate, const CallOptions& options, const Request& request) {
+  if (!options.caller || options.caller->token_hash.empty()) return;
+  user_ = gate.identify(options, request);
+  if (options.reach == Reach::kCluster && (options.wait || waits_in_lock_queue(request)))
+    login_ = gate.hold(*options.caller);
+}
+
+Result<void> IdentityStage::authorize(Gate& gate, const CallOptions& options, const Request& request) {
+  const std::uint64_t revision = gate.table().revision();
+  if (revision == authorized_at_ || !options.caller) return {};
+  if (!user_) user_ = gate.identify(options, request);
+  Result<void> allowed = gate.check(*options.caller, user_, request);
+  if (allowed) authorized_at_ = revision;
+  return allowed;
+}
+
+Error IdentityStage::recheck_denial(Gate& gate, const CallOptions& options, const Request& request) {
+  if (auto allowed = reauthorize(gate, options, request); !allowed) return std::move(allowed.error());
+  return {Errc::kUnavailable,
+          "this member had to catch up with changes to the caller's permissions; try again"};
+}
+
+void IdentityStage::authorize_response(Gate& gate, const node::Node& node, const CallOptions& options,
+                                       const Request& request, Result<Answer>& answer) {
+  if (!options.caller || gate.table().revision() == 0) return;
+  if (needs_second_authorization(request, answer) &&
+      !(HOLDFAST_SEEDED_BUG(follower_reads_by_a_stale_role) && !node.is_leader())) {
+    // An entry that was applied while the request waited may have revoked the token.
+    const UserId read_as = user_;
+    const bool is_same_user = waits_in_lock_queue(request) || gate.identify(options, request) == read_as;
+    auto allowed = is_same_user ? authorize(gate, options, request) : reauthorize(gate, options, request);
+    if (!allowed) answer = fail(std::move(allowed.error()));
+    if (answer && user_ != read_as) answer = fail(Errc::kUnavailable, "the caller's user changed; try again");
+  }
+  if (answer) gate.filter(*options.caller, user_, request, *answer);
+}
+
+void IdentityStage::before_retry(bool may_be_queued) {
+  if (!may_be_queued || authorized_at_ == 0) forget_user();
+}
+
+std::optional<state::Author> IdentityStage::author(const state::Machine& machine, const CallOptions& options,
+                                                   const Request& request) const {
+  if (!options.caller || machine.feature_level() < state::level::kUsers) return std::nullopt;
+  state::Author result{user_};
+  if (!user_) return result;
+  if (const auth::User* const known = machine.auth().find(user_)) result.name = known->name;
+  if (const auto* const transact = std::get_if<Transact>(&request)) result.reads = reads_of(*transact);
+  return result;
+}
+
+void IdentityStage::forget_user() {
+  user_ = {};
+  authorized_at_ = 0;
+}
+
+/// Also identifies the caller again, because a certificate can belong to another user in the newer state.
+Result<void> IdentityStage::reauthorize(Gate& gate, const CallOptions& options, const Request& request) {
+  forget_user();
+  return authorize(gate, options, request);
+}
+
+/// The missing entries can add the caller's user, revoke its token, or enable the feature level from which
+/// commands name their author. With that level and no users, an anonymous caller may proceed, because its
+/// command is authorized when it is applied.
+Result<void> check_leader_can_authorize(const node::Node& node, const CallOptions& options) {
+  if (!options.caller || node.is_serving_leader() || HOLDFAST_SEEDED_BUG(new_leader_judges_by_stale_rights))
+    return {};
+  const Caller& caller = *options.caller;
+  const state::Machine& machine = node.machine();
+  const bool is_anonymous = caller.token_hash.empty() && caller.user.empty() && caller.names.empty();
+  if (is_anonymous && machine.auth().revision() == 0 && machine.feature_level() >= state::level::kUsers)
+    return {};
+  return fail(Errc::kUnavailable, "the new leader is catching up with its log; try again");
+}
+
+bool denial_needs_quorum(const state::Machine& machine, const Caller& caller, const Request& request) {
+  const bool lacks_login = caller.token_index > machine.applied();
+  return lacks_login || answered_by(request) != AnsweredBy::kThisMember;
+}
+
+}  // namespace holdfast::rpc

@@ -1,0 +1,53 @@
+#include "rpc/stages/metrics.h"
+
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "raft/quorum.h"
+#include "rpc/request_traits.h"
+
+namespace holdfast::rpc {
+
+void MetricsStage::mark_executing(Instant now) {
+  times_.sent_at(now);
+  forwarded_to_ = MemberId();
+}
+
+void MetricsStage::mark_forwarded(Instant now, MemberId leader, const Request& request) {
+  times_.sent_at(now);
+  forwarded_to_ = leader;
+  // The leader does not report whether the request had to wait.
+  const auto* const inspect = std::get_if<InspectLocks>(&request);
+  if (waits_in_lock_queue(request) || (inspect != nullptr && inspect->wait > milliseconds(0))) mark_waiting();
+}
+
+void MetricsStage::finish(Counters& counters, SlowCalls& slow_calls, const node::Node& node, Instant now,
+                          const CallOptions& options, const Request& request,
+                          const Result<Answer>& answer) const {
+  const Duration took = now - times_.begun;
+  const bool is_slow = !times_.waits && slow_calls.is_slow(took);
+  if (is_slow) log_slow_call(slow_calls, node, now, request, answer);
+  if (options.reach != Reach::kCluster) return counters.calls_of_members.add();
+  CallCounters& method = counters.calls[request.index()];
+  if (is_slow) method.slow.add();
+  if (!times_.waits) method.durations.add(took);
+  if (answer) return method.succeeded.add();
+  (is_unknown(answer.error().code) ? method.unknown : method.failed).add();
+}
+
+void MetricsStage::log_slow_call(SlowCalls& slow_calls, const node::Node& node, Instant now,
+                                 const Request& request, const Result<Answer>& answer) const {
+  const std::vector<Use> uses = uses_of(request);
+  const std::string subject = uses.empty() ? std::string() : uses.front().range.begin;
+  SlowCall slow{Methods::kNames[request.index()], subject, answer ? "ok" : name_of(answer.error().code),
+                times_, now};
+  if (forwarded_to_) {
+    const raft::Member* const leader = raft::find_member(node.membership(), forwarded_to_);
+    slow.passed_to = leader != nullptr ? leader->name : "a former member";
+  }
+  if (times_.is_applied) slow.log = node.log_times();
+  slow_calls.write(slow);
+}
+
+}  // namespace holdfast::rpc

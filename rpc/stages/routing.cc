@@ -1,0 +1,133 @@
+#include "rpc/stages/routing.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "rpc/request_traits.h"
+#include "rpc/stages/request_level.h"
+
+namespace holdfast::rpc {
+
+namespace {
+
+// The backoff is short because a leadership transfer takes only milliseconds.
+constexpr milliseconds kFirstRetryBackoff{2};
+constexpr milliseconds kMaxRetryBackoff{10};
+// A live leader responds within the call's timeout. The margin covers the network.
+constexpr milliseconds kForwardingMargin{50};
+
+/// Retries would add to an overload, and a full disk needs an operator.
+constexpr bool is_worth_retrying(Errc code) {
+  return is_safe_to_retry(code) && code != Errc::kOverloaded && code != Errc::kDiskFull;
+}
+
+Error not_leader_error(const node::Node& node) {
+  const auto leader = node.leader();
+  return {Errc::kNotLeader, leader ? "this member is not the leader; " + leader->name + " is the leader"
+                                   : std::string("this member is not the leader, and no leader is known")};
+}
+
+Error no_leader_error(const Error& last) {
+  return {Errc::kUnavailable,
+          "no leader accepted the request in time, and nothing was changed; last error: " + last.message};
+}
+
+Error unknown_outcome_error(const Error& last) {
+  return {Errc::kUnknown, "timed out; the request may still take effect. Last error: " + last.message};
+}
+
+Error lost_response_error(IfLost rule, const std::string& reason) {
+  if (rule == IfLost::kUnknown)
+    return {Errc::kUnknown, "the leader did not respond; the request may still take effect: " + reason};
+  return {Errc::kUnavailable, "the leader did not respond: " + reason};
+}
+
+}  // namespace
+
+void RoutingStage::start(Instant deadline) {
+  deadline_ = deadline;
+  backoff_ = kFirstRetryBackoff;
+  tried_as_follower_ = is_sent_ = false;
+}
+
+Result<RoutingStage::Target> RoutingStage::choose(const node::Node& node, const CallOptions& options,
+                                                  const Request& request) {
+  const AnsweredBy by = answered_by(request);
+  if (by == AnsweredBy::kThisMember) return Target::kThisMember;
+  if (node.is_stopping()) return fail(stopping_error());
+  if (options.term && options.term != node.term()) return fail(not_leader_error(node));
+  if (node.is_leader()) return by == AnsweredBy::kLeader ? Target::kThisLeader : Target::kThisMember;
+  if (by == AnsweredBy::kAnyMember && !std::exchange(tried_as_follower_, true)) return Target::kThisFollower;
+  if (options.reach == Reach::kThisMember) return fail(not_leader_error(node));
+  return Target::kRemoteLeader;
+}
+
+void RoutingStage::classify_local_error(const node::Node& node, Error& error) const {
+  if (error.code == Errc::kCorrupt && tried_as_follower_ && !node.is_leader())
+    error.code = Errc::kUnavailable;
+}
+
+Result<void> RoutingStage::check_leader(const node::Node& node, MemberId self, MemberId leader,
+                                        const Request& request) {
+  if (leader == self) return fail(not_leader_error(node));  // elected meanwhile, so the retry runs here
+  Result<void> supported = check_leader_level(node.machine(), leader, request);
+  if (supported) return supported;
+  tried_as_follower_ = false;  // a read is retried on this member
+  if (may_have_acted_) return fail(unknown_outcome_error(supported.error()));
+  return supported;
+}
+
+std::unique_ptr<OtherMembers::Waiting> RoutingStage::forward(OtherMembers& others,
+                                                             const node::LeaderInfo& leader,
+                                                             CallOptions options, const Request& request,
+                                                             Callback<void(PassedOn)> done) {
+  options.timeout = std::max<Duration>(options.timeout, milliseconds(1));
+  options.reach = Reach::kThisMember;
+  const auto limit =
+      waits_in_lock_queue(request) ? std::nullopt : std::optional(options.timeout + kForwardingMargin);
+  mark_sent();
+  return others.call({leader.id, leader.name, leader.client_endpoint}, request, options, limit,
+                     std::move(done));
+}
+
+Result<Answer> RoutingStage::classify_forwarded(const Request& request, PassedOn&& result) {
+  switch (result.fate) {
+    case PassedOn::Fate::kAnswered:
+      break;
+    case PassedOn::Fate::kNotSent:
+      is_sent_ = false;
+      break;
+    case PassedOn::Fate::kLost:
+      may_have_acted_ |= if_lost(request) == IfLost::kRepeat;
+      return fail(lost_response_error(if_lost(request), result.answer.error().message));
+  }
+  return std::move(result.answer);
+}
+
+Result<milliseconds> RoutingStage::plan_retry(const node::Node& node, Instant now, const CallOptions& options,
+                                              const Request& request, Error error) {
+  // A claim stays in its lock's queue when the leader steps down or stops.
+  const bool was_sent = std::exchange(is_sent_, false);
+  const bool leader_left = error.code == Errc::kNotLeader || error.code == Errc::kStopping;
+  may_have_acted_ |= was_sent && leader_left && if_lost(request) == IfLost::kRepeat;
+  if (options.reach != Reach::kCluster) return fail(std::move(error));
+
+  const bool is_retryable = is_worth_retrying(error.code);
+  if (is_retryable && node.is_stopping()) return fail(stopping_error());
+  if (is_retryable && remaining(now) > kMaxRetryBackoff)
+    return std::exchange(backoff_, std::min(2 * backoff_, kMaxRetryBackoff));
+  // These errors only prove that the last attempt had no effect.
+  if (may_have_acted_ && (is_safe_to_retry(error.code) || is_access_refusal(error.code)))
+    return fail(unknown_outcome_error(error));
+  return fail(is_retryable ? no_leader_error(error) : std::move(error));
+}
+
+Error RoutingStage::stopping_error() const {
+  if (!may_have_acted_) return {Errc::kStopping, "this member is stopping; use another member"};
+  return {Errc::kUnknown,
+          "this member is stopping, and the request may have taken effect; repeat the request on another "
+          "member, or cancel it there"};
+}
+
+}  // namespace holdfast::rpc
