@@ -132,7 +132,7 @@ void Call::forward_to(const node::LeaderInfo& leader) {
   options.timeout = remaining();
   if (ordering_.is_ordered()) options.term = context_.term();
   metrics_.mark_forwarded(context_.loop.recent(), leader.id, request_);
-  auto responded = [this](PassedOn result) {
+  auto responded = [this](ForwardResult result) {
     const auto forwarded = std::move(forwarded_);  // released when this function returns
     if (result.answer) record_acknowledgement(context_.read_fence, request_, *result.answer);
     attempt_ended(routing_.classify_forwarded(request_, std::move(result)));

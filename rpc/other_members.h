@@ -12,8 +12,8 @@
 
 namespace holdfast::rpc {
 
-/// What became of a call that was passed on.
-struct PassedOn {
+/// The result of a call to another member.
+struct ForwardResult {
   enum class Fate {
     kAnswered,  ///< `answer` is the other member's
     kNotSent,   ///< certainly: `answer` says why
@@ -42,7 +42,8 @@ class OtherMembers {
   /// `done` runs later, once, unless what is returned is destroyed before: at the latest after `within`;
   /// none: when the answer is there, or the connection is gone.
   virtual std::unique_ptr<Waiting> call(const Target& to, const Request& request, const CallOptions& options,
-                                        std::optional<Duration> within, Callback<void(PassedOn)> done) = 0;
+                                        std::optional<Duration> within,
+                                        Callback<void(ForwardResult)> done) = 0;
 };
 
 }  // namespace holdfast::rpc

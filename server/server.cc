@@ -254,7 +254,7 @@ void Server::make_api_server() {
   api_server_ = std::make_unique<rpc::ApiServer>(loop_, *node_, std::move(identity), logging_,
                                                  std::move(data_directory), &transport_->calls(),
                                                  encryption_.clients, options_.requests);
-  api_server_->context().slow_calls.tell(logging_, options_.slow);
+  api_server_->context().slow_calls.log_to(logging_, options_.slow);
   api_server_->context().gate.open(secrets_, logging_);
   api_server_->context().server.peer_authentication = [this] {
     return peer_check_.result(api_server_->context().loop.now());

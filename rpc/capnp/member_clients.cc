@@ -105,17 +105,19 @@ constexpr int kAskLeaderEvery = 4;
 // Long enough for a member that handed over in order to answer what it had taken.
 constexpr int kLeaveAfterChecks = 8;
 
-PassedOn not_sent(std::string why) {
-  return {PassedOn::Fate::kNotSent, fail(Errc::kUnavailable, std::move(why))};
+ForwardResult not_sent(std::string why) {
+  return {ForwardResult::Fate::kNotSent, fail(Errc::kUnavailable, std::move(why))};
 }
-PassedOn lost(std::string why) { return {PassedOn::Fate::kLost, fail(Errc::kUnavailable, std::move(why))}; }
+ForwardResult lost(std::string why) {
+  return {ForwardResult::Fate::kLost, fail(Errc::kUnavailable, std::move(why))};
+}
 
 }  // namespace
 
 class MemberClients::PassedCall final : public Waiting {
  public:
   PassedCall(MemberClients& clients, const Target& to, const Request& request, std::optional<Duration> within,
-             Callback<void(PassedOn)> done)
+             Callback<void(ForwardResult)> done)
       : clients_(clients),
         to_(to),
         method_(method_for(request)),
@@ -132,7 +134,7 @@ class MemberClients::PassedCall final : public Waiting {
     number_ =
         clients_.calls_->call(to_.id, encode_member_call(request, options), [this](Result<Blob> answer) {
           number_ = 0;
-          end(answer ? PassedOn{PassedOn::Fate::kAnswered, decode_member_answer(method_, *answer)}
+          end(answer ? ForwardResult{ForwardResult::Fate::kAnswered, decode_member_answer(method_, *answer)}
                      : failed(std::move(answer.error())));
         });
   }
@@ -140,7 +142,7 @@ class MemberClients::PassedCall final : public Waiting {
   void send_as_client(const Request& request, const CallOptions& options) {
     // The client port does not serve internal methods.
     if (method_.interface_id == capnp::typeId<schema::Internal>())
-      return end_later({PassedOn::Fate::kAnswered, fail(unknown_method({}))});
+      return end_later({ForwardResult::Fate::kAnswered, fail(unknown_method({}))});
     sent_ = clients_.here_.service(to_.id, to_.client_endpoint, method_.interface_id)
                 .then([this, request, options](capnp::Capability::Client service) {
                   is_sent_ = true;
@@ -150,21 +152,21 @@ class MemberClients::PassedCall final : public Waiting {
                 })
                 .then(
                     [this](capnp::Response<capnp::AnyPointer>&& results) {
-                      end_later({PassedOn::Fate::kAnswered, method_.parse(results)});
+                      end_later({ForwardResult::Fate::kAnswered, method_.parse(results)});
                     },
                     [this](kj::Exception&& exception) { end_later(failed(exception)); })
                 .eagerlyEvaluate(nullptr);
   }
 
   /// May destroy this.
-  void end(PassedOn outcome) {
+  void end(ForwardResult outcome) {
     leave();
     timer_.reset();
     auto done = std::move(done_);
     done(std::move(outcome));
   }
   /// Not from inside the promise that this owns, nor while the call is still being made.
-  void end_later(PassedOn outcome) {
+  void end_later(ForwardResult outcome) {
     clients_.loop_.post(
         lifetime_.guard([this, outcome = std::move(outcome)]() mutable { end(std::move(outcome)); }));
   }
@@ -184,18 +186,18 @@ class MemberClients::PassedCall final : public Waiting {
     const auto waited = std::chrono::duration_cast<milliseconds>(within).count();
     end(lost("no response within " + std::to_string(waited) + " ms"));
   }
-  static PassedOn failed(Error error) {
+  static ForwardResult failed(Error error) {
     if (is_unknown(error.code)) return lost(std::move(error.message));
-    return {PassedOn::Fate::kNotSent, fail(std::move(error))};
+    return {ForwardResult::Fate::kNotSent, fail(std::move(error))};
   }
-  PassedOn failed(const kj::Exception& exception) {
+  ForwardResult failed(const kj::Exception& exception) {
     const std::string why = exception.getDescription().cStr();
     if (!is_sent_) {
       clients_.unreachable(to_, why);
       return not_sent(to_.name + " cannot be reached at " + to_.client_endpoint + ": " + why);
     }
     if (exception.getType() == kj::Exception::Type::UNIMPLEMENTED) {
-      return {PassedOn::Fate::kAnswered, fail(unknown_method(": " + why))};
+      return {ForwardResult::Fate::kAnswered, fail(unknown_method(": " + why))};
     }
     return lost(why);
   }
@@ -204,7 +206,7 @@ class MemberClients::PassedCall final : public Waiting {
   const Target to_;
   const ApiMethod& method_;
   const bool is_bounded_;
-  Callback<void(PassedOn)> done_;
+  Callback<void(ForwardResult)> done_;
   Member* member_ = nullptr;
   std::unique_ptr<Loop::Timer> timer_;
   std::uint64_t number_ = 0;  // over the members' own connections, while it is under way
@@ -226,7 +228,7 @@ MemberClients::~MemberClients() noexcept {}  // what KJ's types throw when they 
 std::unique_ptr<OtherMembers::Waiting> MemberClients::call(const Target& to, const Request& request,
                                                            const CallOptions& options,
                                                            std::optional<Duration> within,
-                                                           Callback<void(PassedOn)> done) {
+                                                           Callback<void(ForwardResult)> done) {
   auto sent = send(to, request, options, within, std::move(done));
   // Whoever asks a member how it is waits for its time to be over, and says so.
   if (std::holds_alternative<OwnStatus>(request)) return sent;
@@ -240,7 +242,7 @@ std::unique_ptr<OtherMembers::Waiting> MemberClients::call(const Target& to, con
 std::unique_ptr<MemberClients::PassedCall> MemberClients::send(const Target& to, const Request& request,
                                                                const CallOptions& options,
                                                                std::optional<Duration> within,
-                                                               Callback<void(PassedOn)> done) {
+                                                               Callback<void(ForwardResult)> done) {
   auto call = std::make_unique<PassedCall>(*this, to, request, within, std::move(done));
   const bool all_take_calls =
       calls_ != nullptr && node_.machine().feature_level() >= state::level::kSecondRelease;
@@ -305,7 +307,7 @@ void MemberClients::check(MemberId id, Member& member) {
   member.checks = member.silent_checks = 0;
   // Any outcome is a sign of life: a connection that breaks fails its calls by itself.
   member.asked = send(member.target, OwnStatus{}, {}, std::nullopt,
-                      [&member](const PassedOn&) { member.asked.reset(); });
+                      [&member](const ForwardResult&) { member.asked.reset(); });
 }
 
 void MemberClients::give_up(MemberId id, Member& member) {

@@ -77,7 +77,7 @@ class MemberClients final : public OtherMembers {
   ~MemberClients() noexcept override;
 
   std::unique_ptr<Waiting> call(const Target& to, const Request& request, const CallOptions& options,
-                                std::optional<Duration> within, Callback<void(PassedOn)> done) override;
+                                std::optional<Duration> within, Callback<void(ForwardResult)> done) override;
   /// Calls that may take as long as they do end now.
   void stop();
 
@@ -93,7 +93,7 @@ class MemberClients final : public OtherMembers {
   };
 
   std::unique_ptr<PassedCall> send(const Target& to, const Request& request, const CallOptions& options,
-                                   std::optional<Duration> within, Callback<void(PassedOn)> done);
+                                   std::optional<Duration> within, Callback<void(ForwardResult)> done);
   void check_later();
   void check();
   void check(MemberId id, Member& member);

@@ -94,7 +94,7 @@ class StatusRound {
     options.timeout = within;
     options.reach = Reach::kThisMember;
     waiting_.push_back(context_.others.call({member.id, member.name, member.endpoint}, OwnStatus{}, options,
-                                            within, [this, &member](PassedOn outcome) {
+                                            within, [this, &member](ForwardResult outcome) {
                                               take(member, std::move(outcome.answer));
                                               count_down();
                                             }));

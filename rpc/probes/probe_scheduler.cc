@@ -238,7 +238,7 @@ void ProbeScheduler::ask_other_member(Task& task, ProbeOutcome own, std::size_t 
   options.reach = Reach::kThisMember;
   task.second_opinion = context_.others.call(
       others[task.witness % others.size()], RunProbe{task.key}, options, options.timeout,
-      [this, &task, own = std::move(own), attempts](PassedOn reply) mutable {
+      [this, &task, own = std::move(own), attempts](ForwardResult reply) mutable {
         auto* const other = reply.answer ? std::get_if<ProbeOutcome>(&*reply.answer) : nullptr;
         const bool has_tried = other != nullptr && other->kind != ProbeOutcome::Kind::kNotAllowed;
         if (has_tried && other->kind == ProbeOutcome::Kind::kCompleted)

@@ -81,7 +81,7 @@ Result<void> RoutingStage::check_leader(const node::Node& node, MemberId self, M
 std::unique_ptr<OtherMembers::Waiting> RoutingStage::forward(OtherMembers& others,
                                                              const node::LeaderInfo& leader,
                                                              CallOptions options, const Request& request,
-                                                             Callback<void(PassedOn)> done) {
+                                                             Callback<void(ForwardResult)> done) {
   options.timeout = std::max<Duration>(options.timeout, milliseconds(1));
   options.reach = Reach::kThisMember;
   const auto limit =
@@ -91,14 +91,14 @@ std::unique_ptr<OtherMembers::Waiting> RoutingStage::forward(OtherMembers& other
                      std::move(done));
 }
 
-Result<Answer> RoutingStage::classify_forwarded(const Request& request, PassedOn&& result) {
+Result<Answer> RoutingStage::classify_forwarded(const Request& request, ForwardResult&& result) {
   switch (result.fate) {
-    case PassedOn::Fate::kAnswered:
+    case ForwardResult::Fate::kAnswered:
       break;
-    case PassedOn::Fate::kNotSent:
+    case ForwardResult::Fate::kNotSent:
       is_sent_ = false;
       break;
-    case PassedOn::Fate::kLost:
+    case ForwardResult::Fate::kLost:
       may_have_acted_ |= if_lost(request) == IfLost::kRepeat;
       return fail(lost_response_error(if_lost(request), result.answer.error().message));
   }

@@ -44,9 +44,9 @@ class RoutingStage {
   /// Sends the request to the leader, which will not forward it again. See OtherMembers::call().
   std::unique_ptr<OtherMembers::Waiting> forward(OtherMembers& others, const node::LeaderInfo& leader,
                                                  CallOptions options, const Request& request,
-                                                 Callback<void(PassedOn)> done);
+                                                 Callback<void(ForwardResult)> done);
   /// Returns: the outcome of the forwarded attempt.
-  Result<Answer> classify_forwarded(const Request& request, PassedOn&& result);
+  Result<Answer> classify_forwarded(const Request& request, ForwardResult&& result);
 
   /// Returns: the delay before the next attempt. Errors: the final error of the call.
   Result<milliseconds> plan_retry(const node::Node& node, Instant now, const CallOptions& options,

@@ -21,7 +21,7 @@ std::string ms(Instant from, Instant to) {
 
 }  // namespace
 
-void SlowCalls::tell(LogSink& logging, Duration from) {
+void SlowCalls::log_to(LogSink& logging, Duration from) {
   logging_ = &logging;
   from_ = from == Duration(0) ? Duration::max() : from;
 }

@@ -39,7 +39,7 @@ struct SlowCall {
 class SlowCalls {
  public:
   /// Until this is called nothing counts as slow. `from`: how long a call takes at least; zero: none is slow.
-  void tell(LogSink& logging, Duration from);
+  void log_to(LogSink& logging, Duration from);
   bool is_slow(Duration took) const { return took >= from_; }
   /// Requires: is_slow().
   void write(const SlowCall& call);

@@ -195,7 +195,7 @@ class Gates : private OtherMembers {
     }
   }
   std::unique_ptr<Waiting> call(const Target& to, const Request& request, const CallOptions& options,
-                                std::optional<Duration>, Callback<void(PassedOn)> done) override {
+                                std::optional<Duration>, Callback<void(ForwardResult)> done) override {
     if (std::holds_alternative<KeepAlive>(request)) ++renewals_passed_on;
     if (std::holds_alternative<state::RegisterInstance>(request)) ++registrations_passed_on;
     GatedMember& member = members_.at(to.id.value() - 1);
@@ -206,7 +206,7 @@ class Gates : private OtherMembers {
         request, there,
         [&member, &lifetime = passed->lifetime, done = std::move(done)](Result<Answer> answer) mutable {
           member.loop.post(lifetime.guard([done = std::move(done), answer = std::move(answer)]() mutable {
-            done({PassedOn::Fate::kAnswered, std::move(answer)});
+            done({ForwardResult::Fate::kAnswered, std::move(answer)});
           }));
         });
     return passed;

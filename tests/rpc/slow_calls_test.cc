@@ -39,7 +39,7 @@ TEST_CASE("the line of a slow write says where its time went") {
   Lines log;
   rpc::SlowCalls slow;
   CHECK_FALSE(slow.is_slow(std::chrono::hours(1)));
-  slow.tell(log, milliseconds(100));
+  slow.log_to(log, milliseconds(100));
   CHECK(slow.is_slow(milliseconds(100)));
   CHECK_FALSE(slow.is_slow(milliseconds(99)));
   slow.write(slow_write());
@@ -53,14 +53,14 @@ TEST_CASE("the line of a slow write says where its time went") {
 TEST_CASE("no call is slow if the option is zero") {
   Lines log;
   rpc::SlowCalls slow;
-  slow.tell(log, Duration(0));
+  slow.log_to(log, Duration(0));
   CHECK_FALSE(slow.is_slow(std::chrono::hours(1)));
 }
 
 TEST_CASE("of many slow calls some lines stand for all, and say for how many") {
   Lines log;
   rpc::SlowCalls slow;
-  slow.tell(log, milliseconds(100));
+  slow.log_to(log, milliseconds(100));
   for (int i = 0; i < 25; ++i) slow.write(slow_write());
   CHECK(log.lines.size() == 10);
   rpc::SlowCall later = slow_write();
@@ -80,8 +80,8 @@ TEST_CASE("a user's name is cut short and escaped in the log") {
 TEST_CASE("writes, reads and calls that were passed on are told with the points that they came to") {
   Lines here, there;
   Cluster cluster(3);
-  cluster.leader().server->context().slow_calls.tell(here, kAny);
-  cluster.follower().server->context().slow_calls.tell(there, kAny);
+  cluster.leader().server->context().slow_calls.log_to(here, kAny);
+  cluster.follower().server->context().slow_calls.log_to(there, kAny);
 
   put(cluster, cluster.connect(cluster.leader()).configRequest().send().getConfig(), "app/a", "1");
   REQUIRE(here.lines.size() == 1);
@@ -125,7 +125,7 @@ TEST_CASE("a wait in a lock's queue is not slow") {
   REQUIRE(cluster.run_until([&] { return machine.locks().waiters() == 1; }));
 
   rpc::ServiceContext& context = cluster.leader().server->context();
-  context.slow_calls.tell(log, kAny);
+  context.slow_calls.log_to(log, kAny);
   auto release = locks.releaseRequest();
   release.setLock(as_text("deploy"));
   release.setToken(granted.getOutcome().getOk().getToken());

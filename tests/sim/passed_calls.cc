@@ -9,7 +9,7 @@ namespace holdfast::sim {
 
 namespace {
 
-using Fate = rpc::PassedOn::Fate;
+using Fate = rpc::ForwardResult::Fate;
 
 constexpr milliseconds kBetweenLooks{100};
 
@@ -18,7 +18,7 @@ constexpr milliseconds kBetweenLooks{100};
 /// Goes with the process that waits. The other member goes on with the call all the same.
 class PassedCalls::Call final : public Waiting {
  public:
-  Call(PassedCalls& calls, Member& to, Callback<void(rpc::PassedOn)> done)
+  Call(PassedCalls& calls, Member& to, Callback<void(rpc::ForwardResult)> done)
       : calls_(calls), to_(to), incarnation_(to.incarnation()), done_(std::move(done)) {}
 
   void send(const rpc::Request& request, rpc::CallOptions options, std::optional<Duration> within) {
@@ -59,7 +59,7 @@ class PassedCalls::Call final : public Waiting {
     }));
   }
 
-  void end_soon(rpc::PassedOn outcome) {
+  void end_soon(rpc::ForwardResult outcome) {
     if (std::exchange(is_over_, true)) return;
     auto end = lifetime_.guard([this, outcome = std::move(outcome)]() mutable {
       auto done = std::move(done_);  // it may destroy this
@@ -73,7 +73,7 @@ class PassedCalls::Call final : public Waiting {
   PassedCalls& calls_;
   Member& to_;
   const std::uint64_t incarnation_;
-  Callback<void(rpc::PassedOn)> done_;
+  Callback<void(rpc::ForwardResult)> done_;
   int looks_ = 0;
   bool is_over_ = false;
   node::Lifetime lifetime_;
@@ -86,7 +86,7 @@ PassedCalls::PassedCalls(Member& from, Schedule& schedule, Network& network,
 std::unique_ptr<rpc::OtherMembers::Waiting> PassedCalls::call(const Target& to, const rpc::Request& request,
                                                               const rpc::CallOptions& options,
                                                               std::optional<Duration> within,
-                                                              Callback<void(rpc::PassedOn)> done) {
+                                                              Callback<void(rpc::ForwardResult)> done) {
   auto passed = std::make_unique<Call>(*this, *find_(to.id), std::move(done));
   passed->send(request, options, within);
   return passed;

@@ -16,7 +16,7 @@ class PassedCalls final : public rpc::OtherMembers {
 
   std::unique_ptr<Waiting> call(const Target& to, const rpc::Request& request,
                                 const rpc::CallOptions& options, std::optional<Duration> within,
-                                Callback<void(rpc::PassedOn)> done) override;
+                                Callback<void(rpc::ForwardResult)> done) override;
 
  private:
   class Call;

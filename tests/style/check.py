@@ -44,10 +44,10 @@ EDGES = {
 # What a folder may name of its own module, if not all of it.
 OWN_MODULE = {
     "client/session": r"client/session/",  # knows no network
-    "rpc": r"rpc/((reads|events|auth|catalog|probes)/)?[^/]+$",  # knows no protocol
-    "rpc/etcd": r"rpc/((etcd|reads|events|auth)/)?[^/]+$|rpc/etcd/api/",
+    "rpc": r"rpc/((reads|events|auth|catalog|probes|methods|stages)/)?[^/]+$",  # knows no protocol
+    "rpc/etcd": r"rpc/((etcd|reads|events|auth|methods)/)?[^/]+$|rpc/etcd/api/",
     "rpc/http": r"rpc/(?!consul/)",  # rpc/consul links to rpc/http
-    "rpc/dns": r"rpc/(dns/)?[^/]+$",
+    "rpc/dns": r"rpc/((dns|methods)/)?[^/]+$",
 }
 # Others' headers, and the folders that may include them.
 THIRD_PARTY = {
