@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "rpc/methods.h"
 #include "rpc/wire_size.h"
 
 namespace holdfast::rpc {
