@@ -6,9 +6,9 @@ find_package(CLI11 CONFIG REQUIRED)
 find_package(tomlplusplus CONFIG REQUIRED)
 find_package(SQLite3 REQUIRED)
 
-# What hashes passwords, what clients of etcd speak, what is measured, the messages of DNS, and the client for checks.
+# Password hashing, etcd's protocol, metrics, DNS messages, the client for health checks, and the parser of /v1/ requests.
 find_program(HOLDFAST_PROTOC protoc REQUIRED)
-foreach(library argon2 protobuf nghttp2 prometheus-cpp-core ldns curl)
+foreach(library argon2 protobuf nghttp2 prometheus-cpp-core ldns curl simdjson)
   string(REGEX REPLACE "-.*" "" name ${library})
   find_library(HOLDFAST_${name}_SHARED ${library} REQUIRED)
   add_library(holdfast_${name} INTERFACE)

@@ -36,15 +36,14 @@ class AskedCall final : public Call {
   kj::PromiseFulfiller<Result<Answer>>& fulfiller_;
 };
 
-/// A large result that shares its keys with the state, and therefore takes little memory until it is copied.
+}  // namespace
+
 bool is_worth_delaying(const Answer& answer, capnp::MessageSize size) {
   constexpr std::size_t kLargeResultBytes = 32 * limits::kKiB;
   return size.wordCount * sizeof(capnp::word) >= kLargeResultBytes &&
          (std::holds_alternative<RangePage>(answer) || std::holds_alternative<TransactionAnswer>(answer) ||
           std::holds_alternative<node::ChangesPage>(answer));
 }
-
-}  // namespace
 
 kj::Promise<Result<Answer>> ask(ServiceContext& context, Request request, const CallOptions& options) {
   return net::new_adapted_promise<Result<Answer>, AskedCall>(context, std::move(request), options);

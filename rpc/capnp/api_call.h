@@ -31,6 +31,9 @@ class ApiCall final : public Call {
   kj::Promise<void> delayed_results_ = nullptr;
 };
 
+/// A large result that shares its keys with the state, and therefore takes little memory until it is copied.
+bool is_worth_delaying(const Answer& answer, capnp::MessageSize size);
+
 /// Asks the call layer for something on the way to another answer.
 kj::Promise<Result<Answer>> ask(ServiceContext& context, Request request, const CallOptions& options);
 

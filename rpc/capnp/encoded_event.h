@@ -21,7 +21,7 @@ struct EncodedEvent {
   const capnp::InterfaceSchema::Method method;
   const std::size_t bytes;  ///< an estimate
   net::SharedCall call;
-  std::map<unsigned, SharedText> json_lists;  ///< for watchers over HTTP, by the index of the parameter
+  std::map<unsigned, SharedText> json_lists;  ///< for watchers over HTTP, by the list's pointer index
 };
 
 /// Config.Watcher.changes, with as many changes from index `first` on as fit in one message.

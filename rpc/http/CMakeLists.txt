@@ -1,4 +1,5 @@
-holdfast_module(rpc_http PRECOMPILED calls LINK holdfast_rpc_etcd nlohmann_json::nlohmann_json CapnProto::kj-http holdfast_prometheus)
+holdfast_module(rpc_http PRECOMPILED calls LINK holdfast_rpc_etcd nlohmann_json::nlohmann_json CapnProto::kj-http holdfast_prometheus
+                holdfast_simdjson)
 
 # openapi.json is built from the schemas' comments, which the generated C++ code does not contain.
 set(schemas ${PROJECT_SOURCE_DIR}/schema/api.capnp ${PROJECT_SOURCE_DIR}/schema/streams.capnp)

@@ -3,9 +3,9 @@
 #include <string>
 #include <utility>
 
+#include "base/json_string.h"
 #include "base/text.h"
 #include "rpc/http/answer.h"
-#include "rpc/http/v1/native_json.h"
 
 namespace holdfast::rpc::http {
 namespace {
@@ -58,7 +58,7 @@ kj::Promise<void> redirect_to_page(const Client& client, Response& response) {
 
 kj::Promise<void> send_config(const Client& client, Response& response, std::string_view mode) {
   std::string text = R"({"mode":")" + std::string(mode) + R"(","member":)";
-  write_json_text(client.context.identity.name, text);
+  write_json_string(client.context.identity.name, text);
   return send_answer(response, uncached_headers(client, "application/json"), 200, std::move(text) + "}\n");
 }
 

@@ -1,5 +1,6 @@
 #include "rpc/http/errors.h"
 
+#include "base/json_string.h"
 #include "rpc/http/answer.h"
 #include "rpc/http/gateway/etcd_exchange.h"
 #include "rpc/http/v1/native_json.h"
@@ -42,7 +43,7 @@ std::string rejection_body(ErrorFormat format, unsigned status, std::string_view
                        reason_phrase(status).cStr() + (": " + std::string(message))});
   }
   std::string body = R"({"error":)";
-  write_json_text(message, body);
+  write_json_string(message, body);
   return body + "}\n";
 }
 
@@ -126,18 +127,6 @@ Error error_of(const kj::Exception& exception) {
   const Errc code =
       exception.getType() == kj::Exception::Type::OVERLOADED ? Errc::kOverloaded : Errc::kUnknown;
   return {code, std::string("the request was aborted: ") + exception.getDescription().cStr()};
-}
-
-Result<capnp::DynamicStruct::Reader> ok_of(const capnp::Response<capnp::DynamicStruct>& results) {
-  using capnp::DynamicStruct;
-  KJ_IF_MAYBE (field, results.getSchema().findFieldByName("outcome")) {
-    const auto outcome = results.get(*field).as<DynamicStruct>();
-    if (outcome.has("error")) {
-      return fail(read_error(outcome.get("error").as<DynamicStruct>().as<schema::Error>()));
-    }
-    return outcome.get("ok").as<DynamicStruct>();
-  }
-  return static_cast<const DynamicStruct::Reader&>(results);
 }
 
 }  // namespace holdfast::rpc::http

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <capnp/dynamic.h>
 #include <kj/compat/http.h>
 
 #include <string>
@@ -35,9 +34,5 @@ kj::Promise<void> send_error(Response& response, const kj::HttpHeaderTable& tabl
 
 /// The error of a call that threw `exception`.
 Error error_of(const kj::Exception& exception);
-
-/// The `ok` of the results' outcome, or the results themselves if the method has no outcome.
-/// Errors: the outcome's error.
-Result<capnp::DynamicStruct::Reader> ok_of(const capnp::Response<capnp::DynamicStruct>& results);
 
 }  // namespace holdfast::rpc::http

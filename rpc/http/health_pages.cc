@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/json_string.h"
 #include "base/result.h"
 #include "base/text.h"
 #include "rpc/capnp/api_call.h"
@@ -12,7 +13,6 @@
 #include "rpc/http/answer.h"
 #include "rpc/http/handlers.h"
 #include "rpc/http/url.h"
-#include "rpc/http/v1/native_json.h"
 
 namespace holdfast::rpc::http {
 namespace {
@@ -63,7 +63,7 @@ kj::Promise<void> send_health(Client& client, Response& response, std::string_vi
   std::string text = R"({"health":")";
   text += reason.empty() ? "true" : "false";
   text += R"(","reason":)";
-  write_json_text(reason, text);
+  write_json_string(reason, text);
   return send_answer(response, client.headers, reason.empty() ? 200 : 503, "application/json", text + "}");
 }
 

@@ -15,9 +15,10 @@ constexpr int kMaxDepth = 64;
 // More than the largest transaction has. One may take some 80 bytes, whatever it takes in the text.
 constexpr std::size_t kMostValues = 300'000;
 
-/// Checks the limits before any value is allocated. Whether the text is valid JSON is left to the parser.
-/// The parser's own callback cannot do this job: with a callback, closing an object scans its whole parent.
-Result<void> check_limits(std::string_view text) {
+}  // namespace
+
+// The parser's own callback cannot do this job: with a callback, closing an object scans its whole parent.
+Result<void> check_json_limits(std::string_view text) {
   int depth = 0;
   std::size_t values = 0;
   bool is_in_string = false;
@@ -44,10 +45,8 @@ Result<void> check_limits(std::string_view text) {
   return {};
 }
 
-}  // namespace
-
 Result<Json> parse_json(std::string_view text) {
-  if (auto checked = check_limits(text); !checked) return fail(checked.error());
+  if (auto checked = check_json_limits(text); !checked) return fail(checked.error());
   try {
     return Json::parse(text);
   } catch (const Json::exception& error) {

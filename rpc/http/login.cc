@@ -39,10 +39,15 @@ Authorization read_authorization(const kj::HttpHeaders& headers, const LoginPoli
   return credentials;
 }
 
+std::optional<std::string> token_without_login(const Client& client, const Authorization& shown) {
+  if (!shown.is_basic) return shown.text;
+  // Without users, Basic credentials are meant for a proxy, and must not make a call depend on a leader.
+  if (!client.context.has_users()) return std::string();
+  return std::nullopt;
+}
+
 kj::Promise<Result<std::string>> token_of(Client& client, const Authorization& shown) {
-  // Without users Basic is for a proxy in front, and must not make a call need a leader.
-  if (!shown.is_basic || !client.context.has_users())
-    return Result<std::string>(shown.is_basic ? "" : shown.text);
+  if (auto token = token_without_login(client, shown)) return Result<std::string>(*std::move(token));
   const std::size_t colon = shown.text.find(':');
   if (colon == std::string::npos)
     return Result<std::string>(fail(Errc::kNotLoggedIn, "Basic credentials must be USER:PASSWORD in base64"));

@@ -34,6 +34,8 @@ Authorization read_authorization(const kj::HttpHeaders& headers, const LoginPoli
 
 /// The token for the request's calls. Logs in if the credentials are a password. Empty: no token.
 kj::Promise<Result<std::string>> token_of(Client& client, const Authorization& shown);
+/// The same without a promise. Returns: nullopt if a password has to be checked.
+std::optional<std::string> token_without_login(const Client& client, const Authorization& shown);
 
 /// Fails with DISCONNECTED soon after the client has disconnected. Join a password check with this promise,
 /// so that an abandoned attempt leaves the password queue sooner than other requests are cancelled.

@@ -83,6 +83,7 @@ TEST_CASE("no bytes of a peer harm a member") { replay("peer_frame"); }
 TEST_CASE("no bytes of a client harm a node") { replay("rpc_stream"); }
 TEST_CASE("no bytes of a client that speaks gRPC harm a node") { replay("grpc_stream"); }
 TEST_CASE("no bytes of a client that speaks HTTP/1.1 harm a node") { replay("http_stream"); }
+TEST_CASE("accepted JSON is unchanged after it is written and read again") { replay("native_json"); }
 TEST_CASE("no request of etcd's API harms a node, and each is answered once") { replay("etcd_methods"); }
 TEST_CASE("no command that can be read harms the machine, or parts two of them") { replay("apply"); }
 TEST_CASE("no rows of a checkpoint harm the machine they are loaded into") { replay("snapshot_rows"); }

@@ -17,6 +17,8 @@ void rpc_stream(std::string_view bytes);
 void grpc_stream(std::string_view bytes);
 /// The same of a client that speaks HTTP/1.1, with JSON.
 void http_stream(std::string_view bytes);
+/// A JSON text, read and written as the parameters and the response of every method under /v1/.
+void native_json(std::string_view bytes);
 /// Calls of etcd's API by its methods' names, a piece each, and their requests as bytes.
 void etcd_methods(std::string_view bytes);
 /// Commands applied to the replicated machine, and the checkpoint of what they made.
@@ -39,6 +41,7 @@ std::vector<std::string> peer_frame_seeds();
 std::vector<std::string> rpc_stream_seeds();
 std::vector<std::string> grpc_stream_seeds();
 std::vector<std::string> http_stream_seeds();
+std::vector<std::string> native_json_seeds();
 std::vector<std::string> etcd_methods_seeds();
 std::vector<std::string> apply_seeds();
 std::vector<std::string> snapshot_rows_seeds();
@@ -51,6 +54,7 @@ inline const std::vector<Target>& targets() {
       {"rpc_stream", rpc_stream, rpc_stream_seeds},
       {"grpc_stream", grpc_stream, grpc_stream_seeds},
       {"http_stream", http_stream, http_stream_seeds},
+      {"native_json", native_json, native_json_seeds},
       {"etcd_methods", etcd_methods, etcd_methods_seeds},
       {"apply", apply, apply_seeds},
       {"snapshot_rows", snapshot_rows, snapshot_rows_seeds},

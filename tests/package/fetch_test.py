@@ -23,7 +23,7 @@ class Fetch(unittest.TestCase):
                            env={"CXX": "clang++"} | os.environ, check=True)
             subprocess.run(["cmake", "--build", build, "-j1"], check=True)
             print(f"processor time: {sum(os.times()[2:4]) - sum(before[2:4]):.0f} s")
-            self.assertNotRegex((build / "CMakeCache.txt").read_text(), "(?i)sqlite|spdlog|protobuf|nghttp2|cli11|catch2|mimalloc|nlohmann|toml|holdfast_console")
+            self.assertNotRegex((build / "CMakeCache.txt").read_text(), "(?i)sqlite|spdlog|protobuf|nghttp2|cli11|catch2|mimalloc|nlohmann|simdjson|toml|holdfast_console")
             subprocess.run([build / "user"], env=cluster.environment(), check=True)
             self.assertEqual(cluster.ok("get", "user/held")["entries"][0]["value"], "deploy")
 

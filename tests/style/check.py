@@ -62,6 +62,7 @@ THIRD_PARTY = {
     "nlohmann/": {"rpc/http", "rpc/consul", "cli", "examples", "bench"},
     "nghttp2/": {"net/http2", "bench"},
     "google/": {"rpc/etcd", "rpc/http"},
+    "simdjson.h": {"rpc/http"},
     "prometheus/": {"rpc/http"},
     "ldns/": {"rpc/dns", "server"},
     "curl/": {"server/probes"},

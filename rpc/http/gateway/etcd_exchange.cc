@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/json_string.h"
 #include "base/limits.h"
 #include "rpc/http/answer.h"
 #include "rpc/http/stream_response.h"
-#include "rpc/http/v1/native_json.h"
 
 namespace holdfast::rpc::http {
 namespace {
@@ -66,9 +66,9 @@ unsigned http_status(etcd::Code code) {
 
 std::string error_text(const etcd::Status& status) {
   std::string text = R"({"error":)";
-  write_json_text(status.message, text);
+  write_json_string(status.message, text);
   text += R"(,"message":)";
-  write_json_text(status.message, text);
+  write_json_string(status.message, text);
   return text + R"(,"code":)" + std::to_string(static_cast<int>(status.code)) + R"(,"details":[]})";
 }
 
@@ -273,9 +273,9 @@ void EtcdExchange::end(const etcd::Status& status) {
   if (!has_answered_) http_status_ = as_http;
   std::string text = R"({"error":{"grpc_code":)" + std::to_string(static_cast<int>(status.code)) +
                      R"(,"http_code":)" + std::to_string(as_http) + R"(,"message":)";
-  write_json_text(status.message, text);
+  write_json_string(status.message, text);
   text += R"(,"http_status":)";
-  write_json_text(reason_phrase(as_http).cStr(), text);
+  write_json_string(reason_phrase(as_http).cStr(), text);
   append(text + "}}\n");
 }
 

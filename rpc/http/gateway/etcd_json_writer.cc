@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/json_string.h"
 #include "base/text.h"
 #include "rpc/http/gateway/etcd_json.h"
-#include "rpc/http/v1/native_json.h"
 
 namespace holdfast::rpc::http {
 namespace {
@@ -33,7 +33,7 @@ void write_bytes(std::string_view bytes, std::string& out) {
 void write_enum(const FieldDescriptor& field, int number, std::string& out) {
   const auto* const value = field.enum_type()->FindValueByNumber(number);
   if (!value) return out.append(std::to_string(number)), void();
-  write_json_text(value->name(), out);
+  write_json_string(value->name(), out);
 }
 
 void write_value(const Message& message, const FieldDescriptor& field, int at, std::string& out) {
@@ -64,7 +64,7 @@ void write_value(const Message& message, const FieldDescriptor& field, int at, s
                                     ? fields.GetStringReference(message, &field, &scratch)
                                     : fields.GetRepeatedStringReference(message, &field, at, &scratch);
       return field.type() == FieldDescriptor::TYPE_BYTES ? write_bytes(text, out)
-                                                         : write_json_text(text, out);
+                                                         : write_json_string(text, out);
     }
     case FieldDescriptor::CPPTYPE_MESSAGE:
       return write_json(

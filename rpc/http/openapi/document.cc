@@ -126,7 +126,7 @@ Document describe_success(const NativeMethod& method, const Document& request, C
   const bool has_outcome = method.ok != method.method.getResultType();
   const Comments comments = has_outcome ? comments_of(method.ok) : comments_of(method.method);
   Document body = components.describe_fields(method.ok, comments.fields, Direction::kResponse);
-  if (comes_in_pages(method.ok)) {
+  if (method.paging != NativeMethod::Paging::kNone) {
     body["properties"]["next"] = request;
     body["properties"]["next"]["description"] =
         "The request for the next page. Send it to the same method. Absent on the last page.";

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/json_string.h"
 #include "base/limits.h"
 #include "rpc/http/stream_response.h"
 #include "rpc/http/v1/native_json.h"
@@ -20,8 +21,8 @@ constexpr int kSourcesPerTurn = 16;
 
 /// The JSON of a list in the event's parameters, which all watchers share.
 std::shared_ptr<SharedText> json_of_list(const std::shared_ptr<EncodedEvent>& event, unsigned index,
-                                         const capnp::DynamicValue::Reader& list) {
-  auto encode = [writer = JsonWriter(list)](std::string& out, std::size_t bytes) mutable {
+                                         JsonWriter list) {
+  auto encode = [writer = std::move(list)](std::string& out, std::size_t bytes) mutable {
     return writer.write(out, bytes);
   };
   return {event, &event->json_lists.try_emplace(index, std::move(encode)).first->second};
@@ -66,17 +67,17 @@ kj::Promise<void> EventStream::send(const std::shared_ptr<EncodedEvent>& event, 
                                     std::string_view id) {
   const auto params = params_of(*event);
   std::string text = event_head(name.empty() ? event->method.getProto().getName().cStr() : name) + '{';
-  if (!id.empty()) write_json_text(id, text.append("\"id\":"));
+  if (!id.empty()) write_json_string(id, text.append("\"id\":"));
   bool is_first = id.empty();
-  for (const auto field : params.getSchema().getFields()) {
-    if (field.getType().isStruct() && !params.has(field)) continue;
-    text.append(std::exchange(is_first, false) ? "\"" : ",\"");
-    text.append(field.getProto().getName().cStr()).append("\":");
-    if (field.getType().isList()) {
+  const auto values = params.as<capnp::AnyStruct>();
+  for (const FieldLayout& field : layout_of(params.getSchema()).fields) {
+    if (field.value.kind == ValueKind::kStruct && field.in(values).isNull()) continue;
+    text.append(field.label, std::exchange(is_first, false) ? 1 : 0);
+    if (field.value.kind == ValueKind::kList) {
       backlog_.add(std::exchange(text, {}));
-      backlog_.add(json_of_list(event, field.getIndex(), params.get(field)));
+      backlog_.add(json_of_list(event, field.value.pointer, JsonWriter(values, field)));
     } else {
-      JsonWriter(params.get(field)).write(text);
+      JsonWriter(values, field).write(text);
     }
   }
   backlog_.add(text + "}\n\n");

@@ -26,11 +26,10 @@ std::string leader_data_after(capnp::DynamicStruct::Reader params) {
   using KeyChanges = schema::Config::Watcher::ChangesParams;
   if (params.getSchema() == capnp::Schema::from<KeyChanges>() && params.as<KeyChanges>().getMore()) return {};
   std::string json = R"({"changes":[])";
-  for (const auto field : params.getSchema().getFields()) {
-    const kj::StringPtr name = field.getProto().getName();
-    if (name == "changes") continue;
-    json.append(",\"").append(name.cStr()).append("\":");
-    JsonWriter(params.get(field)).write(json);
+  for (const FieldLayout& field : layout_of(params.getSchema()).fields) {
+    if (field.name == "changes") continue;
+    json += field.label;
+    JsonWriter(params.as<capnp::AnyStruct>(), field).write(json);
   }
   return json + '}';
 }

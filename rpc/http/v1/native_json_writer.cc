@@ -1,152 +1,85 @@
-#include <capnp/schema.h>
-
 #include <charconv>
-#include <cmath>
 #include <cstdint>
-#include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/json_string.h"
 #include "base/text.h"
 #include "rpc/http/v1/native_json.h"
 #include "schema/api.capnp.h"
 #include "schema/error.h"
 #include "schema/fields.h"
-#include "state/operations/checks.h"
 
 namespace holdfast::rpc::http {
 
 namespace {
 
-using capnp::DynamicValue;
-
-template <typename Number>
-void write_number(Number number, std::string& out) {
-  char digits[32];
-  const auto end = std::to_chars(std::begin(digits), std::end(digits), number).ptr;
-  out.append(std::begin(digits), end);
-}
+constexpr std::size_t kTypicalJsonDepth = 4;
 
 void write_unsigned(std::uint64_t number, std::string& out) {
-  const bool as_text = number >= kLeastNumberAsText;
-  if (as_text) out += '"';
-  write_number(number, out);
-  if (as_text) out += '"';
+  if (number < 10) return out.push_back(static_cast<char>('0' + number));
+  char digits[20];
+  const char* const end = std::to_chars(std::begin(digits), std::end(digits), number).ptr;
+  const bool is_quoted = number >= kLeastNumberAsText;
+  if (is_quoted) out += '"';
+  out.append(digits, end - digits);
+  if (is_quoted) out += '"';
 }
 
-void write_signed(std::int64_t number, std::string& out) {
-  if (number < 0) out += '-';
-  write_unsigned(number < 0 ? 0 - static_cast<std::uint64_t>(number) : static_cast<std::uint64_t>(number),
-                 out);
-}
-
-void write_float(double number, std::string& out) {
-  if (!std::isfinite(number)) return out.append("null"), void();
-  write_number(number, out);
-}
-
-void write_data(capnp::Data::Reader data, std::string& out) {
-  if (is_utf8(view_of(data))) return write_json_text(view_of(data), out);
+void write_data(std::string_view bytes, std::string& out) {
+  if (write_json_string_if_utf8(bytes, out)) return;
   out += R"({"base64":")";
-  write_base64(view_of(data), out);
+  write_base64(bytes, out);
   out += "\"}";
 }
 
-void write_enum(capnp::DynamicEnum value, std::string& out) {
-  KJ_IF_MAYBE (enumerant, value.getEnumerant()) {
-    write_json_text(enumerant->getProto().getName().cStr(), out);
-  } else {
-    write_unsigned(value.getRaw(), out);  // of a newer member
-  }
+void write_enumerant(std::uint64_t number, const std::vector<std::string_view>& names, std::string& out) {
+  if (number < names.size()) return write_json_string(names[number], out);
+  write_unsigned(number, out);  // from a newer member
 }
 
-void write_plain_value(const DynamicValue::Reader& value, std::string& out) {
-  switch (value.getType()) {
-    case DynamicValue::BOOL:
-      return out.append(value.as<bool>() ? "true" : "false"), void();
-    case DynamicValue::INT:
-      return write_signed(value.as<std::int64_t>(), out);
-    case DynamicValue::UINT:
-      return write_unsigned(value.as<std::uint64_t>(), out);
-    case DynamicValue::FLOAT:
-      return write_float(value.as<double>(), out);
-    case DynamicValue::TEXT:
-      return write_json_text({value.as<capnp::Text>().begin(), value.as<capnp::Text>().size()}, out);
-    case DynamicValue::DATA:
-      return write_data(value.as<capnp::Data>(), out);
-    case DynamicValue::ENUM:
-      return write_enum(value.as<capnp::DynamicEnum>(), out);
-    case DynamicValue::LIST:
-    case DynamicValue::STRUCT:
-    case DynamicValue::VOID:
-    case DynamicValue::CAPABILITY:
-    case DynamicValue::ANY_POINTER:
-    case DynamicValue::UNKNOWN:
-      return out.append("null"), void();
+/// Text, bytes and lists are written even if they are empty. A struct or a member of a union is written only
+/// if it is set.
+bool is_written(capnp::AnyStruct::Reader parent, const StructLayout& layout, const FieldLayout& field) {
+  if (field.discriminant && layout.discriminant) {
+    if (layout.discriminant->load(parent.getDataSection()) != *field.discriminant) return false;
+    return !field.value.is_pointer() || !field.in(parent).isNull();
   }
-}
-
-/// Text, bytes and lists are there even if they are empty. Of a union only the member that is set is; and no
-/// struct that is not, which would be one of zeros.
-bool is_written(const capnp::DynamicStruct::Reader& value, capnp::StructSchema::Field field) {
-  const auto type = field.getType();
-  if (type.isInterface() || type.isAnyPointer()) return false;
-  if (type.isStruct() || field.getProto().getDiscriminantValue() != capnp::schema::Field::NO_DISCRIMINANT) {
-    return value.has(field);
-  }
-  return true;
+  return field.value.kind != ValueKind::kStruct || !field.in(parent).isNull();
 }
 
 }  // namespace
 
-void write_json_text(std::string_view text, std::string& out) {
-  if (!is_utf8(text)) {
-    out += nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-    return;
-  }
-  out += '"';
-  std::size_t written = 0;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const auto byte = static_cast<unsigned char>(text[i]);
-    if (byte >= 0x20 && byte != '"' && byte != '\\') continue;
-    out.append(text, written, i - written);
-    written = i + 1;
-    if (byte >= 0x20) {
-      out += {'\\', text[i]};
-    } else if (byte == '\n') {
-      out += "\\n";
-    } else {
-      constexpr std::string_view kDigits = "0123456789abcdef";
-      out += {'\\', 'u', '0', '0', kDigits[byte >> 4U], kDigits[byte & 0xfU]};
-    }
-  }
-  out.append(text, written);
-  out += '"';
-}
-
 void write_json(const Error& error, std::string& out) {
   out += "{\"code\":";
-  write_json_text(name_of(error.code), out);
+  write_json_string(name_of(error.code), out);
   out += ",\"message\":";
-  write_json_text(error.message, out);
+  write_json_string(error.message, out);
   if (error.revision) {
     out += ",\"revision\":";
     write_unsigned(error.revision.value(), out);
   }
   if (error.reason != Reason::kNone) {
     out += ",\"reason\":";
-    write_json_text(name_of(error.reason), out);
+    write_json_string(name_of(error.reason), out);
   }
   out += '}';
 }
 
-void write_json(capnp::DynamicStruct::Reader value, std::string& out) { JsonWriter(value).write(out); }
+void write_json(capnp::DynamicStruct::Reader value, std::string& out) {
+  JsonWriter(value.as<capnp::AnyStruct>(), layout_of(value.getSchema())).write(out);
+}
 
 bool JsonWriter::write(std::string& out, std::size_t bytes) {
   const std::size_t before = out.size();
-  if (!std::exchange(has_begun_, true)) begin(root_, out);
+  if (root_layout_ != nullptr) {
+    levels_.reserve(kTypicalJsonDepth);
+    begin_struct(root_, *std::exchange(root_layout_, nullptr), out);
+  } else if (root_field_ != nullptr) {
+    begin_value(root_, std::exchange(root_field_, nullptr)->value, out);
+  }
   while (!levels_.empty() && out.size() - before < bytes) {
-    if (const auto& fields = levels_.back().fields) {
-      next_field(*fields, out);
+    if (levels_.back().layout != nullptr) {
+      next_field(out);
     } else {
       next_element(out);
     }
@@ -154,30 +87,45 @@ bool JsonWriter::write(std::string& out, std::size_t bytes) {
   return levels_.empty();
 }
 
-void JsonWriter::begin(const DynamicValue::Reader& value, std::string& out) {
-  if (value.getType() == DynamicValue::LIST) {
-    out += '[';
-    return levels_.push_back({.elements = value.as<capnp::DynamicList>()});
+void JsonWriter::begin_value(capnp::AnyStruct::Reader parent, const ValueLayout& layout, std::string& out) {
+  switch (layout.kind) {
+    case ValueKind::kBool:
+      out += layout.slot.load(parent.getDataSection()) != 0 ? "true" : "false";
+      return;
+    case ValueKind::kUnsigned:
+      return write_unsigned(layout.slot.load(parent.getDataSection()), out);
+    case ValueKind::kEnum:
+      return write_enumerant(layout.slot.load(parent.getDataSection()), layout.enumerants, out);
+    case ValueKind::kText:
+      return write_json_string(view_of(layout.pointer_in(parent).getAs<capnp::Text>()), out);
+    case ValueKind::kData:
+      return write_data(view_of(layout.pointer_in(parent).getAs<capnp::Data>()), out);
+    case ValueKind::kStruct:
+      return begin_struct(layout.pointer_in(parent).getAs<capnp::AnyStruct>(), *layout.structure, out);
+    case ValueKind::kList: {
+      const auto list = layout.pointer_in(parent).getAs<capnp::AnyList>();
+      out += '[';
+      return levels_.push_back(
+          {.element = layout.element, .elements = list.as<capnp::List<capnp::AnyStruct>>()});
+    }
   }
-  if (value.getType() != DynamicValue::STRUCT) return write_plain_value(value, out);
-  const auto fields = value.as<capnp::DynamicStruct>();
-  if (fields.getSchema() == capnp::Schema::from<schema::Error>()) {
-    return write_json(read_error(fields.as<schema::Error>()), out);
-  }
-  out += '{';
-  levels_.push_back({.fields = fields});
 }
 
-void JsonWriter::next_field(capnp::DynamicStruct::Reader value, std::string& out) {
+void JsonWriter::begin_struct(capnp::AnyStruct::Reader value, const StructLayout& layout, std::string& out) {
+  if (layout.form == StructLayout::Form::kError)
+    return write_json(read_error(value.as<schema::Error>()), out);
+  out += '{';
+  levels_.push_back({.layout = &layout, .fields = value});
+}
+
+void JsonWriter::next_field(std::string& out) {
   Level& level = levels_.back();
-  for (const auto fields = value.getSchema().getFields(); level.next < fields.size();) {
-    const auto field = fields[level.next++];
-    if (!is_written(value, field)) continue;
-    if (std::exchange(level.has_written, true)) out += ',';
-    out += '"';
-    out += field.getProto().getName().cStr();
-    out += "\":";
-    return begin(value.get(field), out);
+  while (level.next < level.layout->fields.size()) {
+    const FieldLayout& field = level.layout->fields[level.next++];
+    if (!is_written(level.fields, *level.layout, field)) continue;
+    const bool needs_comma = std::exchange(level.has_written, true);
+    out += std::string_view(field.label).substr(needs_comma ? 0 : 1);
+    return begin_value(level.fields, field.value, out);
   }
   out += '}';
   levels_.pop_back();
@@ -190,7 +138,9 @@ void JsonWriter::next_element(std::string& out) {
     return levels_.pop_back();
   }
   if (level.next > 0) out += ',';
-  begin(level.elements[level.next++], out);
+  const capnp::AnyStruct::Reader item = level.elements[level.next++];
+  if (level.element->kind == ValueKind::kStruct) return begin_struct(item, *level.element->structure, out);
+  begin_value(item, *level.element, out);
 }
 
 }  // namespace holdfast::rpc::http

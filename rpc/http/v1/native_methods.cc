@@ -4,7 +4,8 @@
 #include <string>
 #include <utility>
 
-#include "rpc/http/v1/native_json.h"
+#include "base/check.h"
+#include "base/json_string.h"
 #include "schema/api.capnp.h"
 #include "schema/fields.h"
 #include "schema/streams.capnp.h"
@@ -15,7 +16,6 @@ namespace {
 
 using capnp::InterfaceSchema;
 using capnp::StructSchema;
-using Answer = NativeMethod::Answer;
 using Methods = std::map<std::string, NativeMethod, std::less<>>;
 
 std::optional<StructSchema::Field> capability_in(StructSchema type) {
@@ -33,11 +33,12 @@ StructSchema ok_of(StructSchema results) {
 }
 
 /// Returns: nullopt if HTTP has no form for it.
-std::optional<Answer> answer_of(InterfaceSchema::Method method) {
-  if (capability_in(method.getParamType())) return Answer::kEvents;
+std::optional<NativeMethod::Answer> answer_of(InterfaceSchema::Method method) {
+  if (capability_in(method.getParamType())) return NativeMethod::Answer::kEvents;
   const auto returned = capability_in(ok_of(method.getResultType()));
-  if (!returned) return Answer::kResults;
-  if (returned->getType().asInterface() == capnp::Schema::from<schema::Cluster::File>()) return Answer::kFile;
+  if (!returned) return NativeMethod::Answer::kResults;
+  if (returned->getType().asInterface() == capnp::Schema::from<schema::Cluster::File>())
+    return NativeMethod::Answer::kFile;
   return std::nullopt;
 }
 
@@ -52,12 +53,12 @@ Methods make_methods() {
       const auto answer = answer_of(method);
       if (!answer) continue;
       all.emplace(std::string(service.getProto().getName().cStr()) + "/" + method.getProto().getName().cStr(),
-                  NativeMethod{service, method, *answer, ok_of(method.getResultType())});
+                  NativeMethod(method, *answer));
     }
   }
   for (const auto method : capnp::Schema::from<schema::Streams>().getMethods()) {
     all.emplace(std::string("streams/") + method.getProto().getName().cStr(),
-                NativeMethod{{}, method, Answer::kStream, method.getResultType()});
+                NativeMethod(method, NativeMethod::Answer::kStream));
   }
   return all;
 }
@@ -75,7 +76,7 @@ const std::string& method_list() {
     const char* separator = "\n";
     for (const auto& [path, method] : native_methods()) {
       out += std::exchange(separator, ",\n");
-      write_json_text("POST /v1/" + path, out);
+      write_json_string("POST /v1/" + path, out);
     }
     return out + "\n],\"openapi\":\"/v1/openapi.json\"}\n";
   }();
@@ -111,36 +112,61 @@ bool turn(Config::ChangeList::Reader page, Config::ChangesParams::Builder change
   return true;
 }
 
-/// True for the lists that use schema::Page, which are all except those of keys.
-bool has_page_field(capnp::StructSchema answer) { return answer.findFieldByName("page") != nullptr; }
-
-capnp::Text::Reader next_cursor(capnp::DynamicStruct::Reader answer) {
-  return answer.get("page").as<schema::PageEnd>().getNext();
-}
-
 }  // namespace
 
-bool has_next_page(capnp::DynamicStruct::Reader answer) {
-  if (has_page_field(answer.getSchema())) return next_cursor(answer).size() > 0;
-  return comes_in_pages(answer.getSchema()) && answer.get("more").as<bool>();
+NativeMethod::NativeMethod(InterfaceSchema::Method method_in, Answer answer_in)
+    : method(method_in),
+      answer(answer_in),
+      api(rpc::find_method(method.getContainingInterface().getProto().getId(), method.getOrdinal())),
+      params_type(method.getParamType()),
+      params_layout(&layout_of(params_type)),
+      call(params_layout->find("call")),
+      outcome(layout_of(method.getResultType()).find("outcome")),
+      ok(ok_of(method.getResultType())),
+      ok_layout(&layout_of(ok)),
+      page_end(ok_layout->find("page")) {
+  INVARIANT(answer != Answer::kResults || (api != nullptr && api->read != nullptr),
+            "the call layer serves the method");
+  INVARIANT(page_end == nullptr || params_layout->find("page") != nullptr,
+            "a method that returns a cursor accepts one");
+  if (page_end != nullptr) paging = Paging::kCursor;
+  if (ok == capnp::Schema::from<Config::Range>()) paging = Paging::kKeys;
+  if (ok == capnp::Schema::from<Config::ChangeList>()) paging = Paging::kChanges;
 }
 
-bool comes_in_pages(capnp::StructSchema answer) {
-  return has_page_field(answer) || answer == capnp::Schema::from<Config::Range>() ||
-         answer == capnp::Schema::from<Config::ChangeList>();
+bool NativeMethod::is_long_poll(capnp::AnyStruct::Reader params) const {
+  if (call != nullptr && call->in(params).getAs<schema::Call>().hasWait()) return true;
+  if (params_type == capnp::Schema::from<schema::Locks::InspectParams>()) {
+    return params.as<schema::Locks::InspectParams>().getWaitMs() != 0;
+  }
+  return params_type == capnp::Schema::from<schema::Cluster::EndpointsParams>();
 }
 
-bool turn_page(capnp::DynamicStruct::Reader answer, capnp::DynamicStruct::Builder request) {
+bool NativeMethod::may_queue_for_lock(capnp::AnyStruct::Reader params) const {
+  return params_type == capnp::Schema::from<schema::Locks::AcquireParams>() &&
+         params.as<schema::Locks::AcquireParams>().getAcquire().getQueue();
+}
+
+capnp::AnyStruct::Reader NativeMethod::ok_in(capnp::AnyStruct::Reader results) const {
+  if (outcome == nullptr) return results;
+  return outcome->in(results).getAs<schema::Outcome<>>().getOk().getAs<capnp::AnyStruct>();
+}
+
+bool NativeMethod::has_next_page(capnp::AnyStruct::Reader page) const {
+  if (paging == Paging::kKeys) return page.as<Config::Range>().getMore();
+  if (paging == Paging::kChanges) return page.as<Config::ChangeList>().getMore();
+  return paging == Paging::kCursor && page_end->in(page).getAs<schema::PageEnd>().getNext().size() > 0;
+}
+
+bool NativeMethod::turn_page(capnp::AnyStruct::Reader page, capnp::AnyStruct::Builder params) const {
   // Only the first page of a blocking read waits.
-  if (request.has("call")) request.get("call").as<schema::Call>().disownWait();
-  if (has_page_field(answer.getSchema())) {
-    request.get("page").as<schema::Page>().setCursor(next_cursor(answer));
-    return true;
-  }
-  if (answer.getSchema() == capnp::Schema::from<Config::Range>()) {
-    return turn(answer.as<Config::Range>(), request.as<Config::GetParams>().getGet());
-  }
-  return turn(answer.as<Config::ChangeList>(), request.as<Config::ChangesParams>());
+  if (call != nullptr && !call->in(params).isNull()) call->in(params).getAs<schema::Call>().disownWait();
+  if (paging == Paging::kKeys) return turn(page.as<Config::Range>(), params.as<Config::GetParams>().getGet());
+  if (paging == Paging::kChanges)
+    return turn(page.as<Config::ChangeList>(), params.as<Config::ChangesParams>());
+  const auto cursor = page_end->in(page).getAs<schema::PageEnd>().getNext();
+  params_layout->find("page")->in(params).getAs<schema::Page>().setCursor(cursor);
+  return true;
 }
 
 }  // namespace holdfast::rpc::http

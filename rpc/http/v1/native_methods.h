@@ -1,10 +1,13 @@
 #pragma once
 
-#include <capnp/dynamic.h>
+#include <capnp/any.h>
 #include <capnp/schema.h>
 
 #include <map>
 #include <string>
+
+#include "rpc/capnp/api_method.h"
+#include "rpc/http/v1/json_layout.h"
 
 namespace holdfast::rpc::http {
 
@@ -17,11 +20,40 @@ struct NativeMethod {
     kFile,     ///< the bytes of a schema::Cluster::File
     kStream,   ///< a method of schema/streams.capnp: the calls on its `events`, as server-sent events
   };
+  /// How a client continues a list that does not fit in one response.
+  enum class Paging {
+    kNone,
+    kCursor,   ///< with a schema::Page
+    kKeys,     ///< after the last key of a schema::Config::Range
+    kChanges,  ///< after the last change of a schema::Config::ChangeList
+  };
 
-  capnp::InterfaceSchema::Method service;  ///< returns the method's interface; unset for kStream
+  NativeMethod(capnp::InterfaceSchema::Method method_in, Answer answer_in);
+
+  /// Whether the request waits for a change and has no effect.
+  bool is_long_poll(capnp::AnyStruct::Reader params) const;
+  bool may_queue_for_lock(capnp::AnyStruct::Reader params) const;
+
+  /// The struct of the type `ok` in the results of a successful call.
+  capnp::AnyStruct::Reader ok_in(capnp::AnyStruct::Reader results) const;
+  bool has_next_page(capnp::AnyStruct::Reader page) const;
+  /// Changes the request for `page` into the request for the next page. All pages of keys have one revision.
+  /// Returns: false if nothing follows. Requires: has_next_page().
+  bool turn_page(capnp::AnyStruct::Reader page, capnp::AnyStruct::Builder params) const;
+
   capnp::InterfaceSchema::Method method;
-  Answer answer = Answer::kResults;
-  capnp::StructSchema ok;  ///< what it answers with, if it has an outcome: its `ok`; else its results
+  Answer answer;
+  const ApiMethod* api;  ///< converts to and from the types of the call layer; null for kStream
+
+  capnp::StructSchema params_type;
+  const StructLayout* params_layout;
+  const FieldLayout* call;  ///< in the parameters; null if the method has no such field
+
+  const FieldLayout* outcome;  ///< in the results; null if the method has no such field
+  capnp::StructSchema ok;      ///< the `ok` of the outcome, or else the results
+  const StructLayout* ok_layout;
+  const FieldLayout* page_end;  ///< in `ok`; set for Paging::kCursor
+  Paging paging = Paging::kNone;
 };
 
 /// By path, "config/put", in order. What returns other capabilities than those above is not there.
@@ -31,13 +63,5 @@ const std::map<std::string, NativeMethod, std::less<>>& native_methods();
 const std::string& method_list();
 /// The text of /v1/openapi.json. Defined in rpc/http/openapi/document.cc.
 const std::string& openapi_document();
-
-/// Lists that come in pages: one answer may not have all that was asked for.
-bool comes_in_pages(capnp::StructSchema answer);
-bool has_next_page(capnp::DynamicStruct::Reader answer);
-
-/// Makes the request that was answered the one for what follows. All pages of keys are of one revision.
-/// Returns: false if nothing follows. Requires: has_next_page().
-bool turn_page(capnp::DynamicStruct::Reader answer, capnp::DynamicStruct::Builder request);
 
 }  // namespace holdfast::rpc::http
