@@ -12,13 +12,13 @@ namespace holdfast::storage {
 namespace {
 
 // A pack contains all values that one delete removed, so it can be as large as the state. Above this size,
-// SQLite is not allowed to copy it.
+// a read bypasses the copy that SQLite makes of a column.
 constexpr std::size_t kLargePackBytes = 4 << 20;
 
 /// About what a pack occupies: with its row's other columns, and with what leads from page to page.
 std::uint64_t bytes_in_file(std::uint64_t changes) { return changes + changes / 1024 + 40; }
 
-LargeValue large_pack(Connection& connection, Revision first, Access access) {
+LargeValue open_pack(Connection& connection, Revision first, Access access) {
   return {connection, "history", "changes", static_cast<std::int64_t>(first.value()), access};
 }
 
@@ -75,10 +75,11 @@ void HistoryTable::add(Revision previous, const node::HistoryRow& row) {
   add_.bind_number(0, row.first.value())
       .bind_number(1, row.last.value())
       .bind_number(2, previous.value())
-      .bind_number(3, checksum_of(previous, row));
-  if (row.changes.size() <= kLargePackBytes) return add_.bind_bytes(4, row.changes.view()).run();
-  add_.bind_zeros(4, row.changes.size()).run();
-  large_pack(connection_, row.first, Access::kReadWrite).write(row.changes.view());
+      .bind_number(3, checksum_of(previous, row))
+      .bind_zeros(4, row.changes.size())
+      .run();
+  // SQLite would copy a bound value into a record first, and from there into the pages.
+  open_pack(connection_, row.first, Access::kReadWrite).write(row.changes.view());
 }
 
 std::vector<node::HistoryRow> HistoryTable::read(Revision from, Revision last, std::size_t most_bytes) {
@@ -90,7 +91,7 @@ std::vector<node::HistoryRow> HistoryTable::read(Revision from, Revision last, s
   read_.bind_number(0, from.value()).bind_number(1, last.value()).bind_number(2, kLargePackBytes);
   while ((rows.empty() || bytes < most_bytes) && read_.step()) {
     node::HistoryRow row{Revision(read_.number(0)), Revision(read_.number(1)), Blob(read_.bytes(4))};
-    if (row.changes.empty()) row.changes = large_pack(connection_, row.first, Access::kReadOnly).read();
+    if (row.changes.empty()) row.changes = open_pack(connection_, row.first, Access::kReadOnly).read();
     const Revision previous(read_.number(2));
     if (read_.number(3) != checksum_of(previous, row)) {
       damaged("the checksum of its history at revision " + std::to_string(row.first.value()) +
