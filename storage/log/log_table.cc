@@ -78,19 +78,19 @@ void LogTable::look(Index first) {
 
 void LogTable::put(const LogPack& pack) {
   // As large as its page from the first, so that it has the page to itself and room in it to grow.
-  padded_ = pack.entries;
-  padded_.resize(std::max(padded_.size(), kPackBytes));
+  std::string_view entries = pack.entries;
+  if (entries.size() < kPackBytes)
+    entries = padded_.assign(entries).append(kPackBytes - entries.size(), '\0');
   Row& row = row_for(pack.first);
-  row.bytes = padded_.size();
+  row.bytes = entries.size();
   put_.bind_number(0, pack.first.value())
       .bind_number(1, pack.last.value())
       .bind_number(2, pack.term.value())
       .bind_number(3, pack.chain)
       .bind_number(4, pack.entries.size())
-      .bind_bytes(5, padded_)
+      .bind_bytes(5, entries)
       .bind(6, row.slot)
       .run();
-  if (padded_.size() > kPackBytes) padded_ = {};
 }
 
 LogTable::Row& LogTable::row_for(Index first) {
