@@ -1,6 +1,7 @@
 #include "state/history.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "base/check.h"
 
@@ -18,6 +19,16 @@ constexpr std::size_t kTrimStep = 1024;
 constexpr std::size_t kBytesBesideText = sizeof(config::Change) + 48;
 
 std::size_t size_of(const config::Change& change) { return kBytesBesideText + change.text_bytes(); }
+
+/// A pack ends with the revision that fills it. Requires: next != end.
+History::Changes::const_iterator end_of_pack(History::Changes::const_iterator next,
+                                             History::Changes::const_iterator end) {
+  std::size_t bytes = 0;
+  for (std::size_t count = 0; next != end && count < kPackChanges && bytes < kPackBytes; ++count)
+    bytes += size_of(*next++);
+  const Revision last = std::prev(next)->revision();
+  return std::find_if(next, end, [last](const config::Change& change) { return change.revision() != last; });
+}
 
 }  // namespace
 
@@ -58,19 +69,10 @@ void History::freeze() {
 std::vector<HistoryPack> History::take(std::size_t most_packs) {
   std::vector<HistoryPack> packs;
   while (packs.size() < most_packs && frozen_begin_ < frozen_end_) {
-    std::vector<config::Change> taken;
-    std::size_t bytes = 0;
-    while (frozen_begin_ < frozen_end_) {
-      const config::Change& next = changes_[frozen_begin_];
-      const bool begins_revision = taken.empty() || taken.back().revision() != next.revision();
-      if (begins_revision && (taken.size() >= kPackChanges || bytes >= kPackBytes)) break;
-      bytes += size_of(next);
-      taken.push_back(next);
-      ++frozen_begin_;
-    }
-    const Revision first = taken.front().revision();
-    const Revision last = taken.back().revision();
-    packs.push_back({first, last, std::move(taken)});
+    const auto first = changes_.cbegin() + static_cast<std::ptrdiff_t>(frozen_begin_);
+    const auto end = end_of_pack(first, changes_.cbegin() + static_cast<std::ptrdiff_t>(frozen_end_));
+    packs.push_back({first->revision(), std::prev(end)->revision(), std::vector<config::Change>(first, end)});
+    frozen_begin_ += packs.back().changes.size();
   }
   return packs;
 }
