@@ -28,6 +28,19 @@ Refusal second_copy(const Hello& hello, const Endpoint& there) {
               "because a machine or data directory was copied or a --name was reused; stop the duplicate"};
 }
 
+/// Decodes a frame in the receive buffer if it fits there. Returns: nothing if no complete frame has arrived.
+std::optional<Result<Decoded>> decode_next(net::FramedStream& stream) {
+  if (const auto buffered = stream.look(); buffered.size() > 0) {
+    Result<Decoded> decoded = decode(buffered);
+    stream.pass(buffered);
+    return decoded;
+  }
+  const auto frame = stream.take();
+  if (!frame) return Result<Decoded>(fail(frame.error()));
+  if (!*frame) return std::nullopt;
+  return decode(**frame);
+}
+
 }  // namespace
 
 IncomingLink::IncomingLink(Context& context, Owner& owner, net::Socket socket)
@@ -140,14 +153,11 @@ void IncomingLink::on_frames() {
       answers_wait_ = true;
       return;
     }
-    const auto frame = stream_.take();
-    if (!frame) {
-      return close(frame.error().message);
-    }
-    if (!*frame) {
+    auto next = decode_next(stream_);
+    if (!next) {
       break;
     }
-    auto decoded = decode(**frame);
+    Result<Decoded>& decoded = *next;
     if (!decoded) {
       return close(decoded.error().message);
     }
