@@ -570,7 +570,7 @@ Frame encode(const Cancel& cancel) {
 }
 
 Result<Decoded> decode(kj::ArrayPtr<const capnp::word> frame) {
-  Result<Decoded> result = bad("nothing was read");
+  Result<Decoded> result = Decoded(Alive{});  // replaced, unless there is an exception
   // The library reports what it dislikes by exceptions; this is the edge at which they end.
   auto exception = kj::runCatchingExceptions([&] {
     capnp::ReaderOptions options;
