@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::size_t kSmallestPiece = 4 * 1024;
 constexpr std::size_t kLargestPiece = 64 * 1024;
-constexpr std::size_t kCopyBelow = 16 * 1024;  // a frame as small as this is cheaper to copy than to gather
+constexpr std::size_t kCopyBelow = kSmallestPiece;  // a smaller frame is cheaper to copy than to gather
 constexpr std::size_t kMaxPiecesPerWrite = 64;
 
 std::size_t header_words(std::size_t segments) { return (segments + 2) / 2; }
@@ -76,6 +76,7 @@ void OutgoingQueue::add(Frame frame) {
   Piece piece;
   piece.end = whole.size();
   piece.frame = kj::mv(frame);
+  next_piece_ = 0;  // a small frame between two large frames must not get a large buffer
   pieces_.push_back(std::move(piece));
 }
 
