@@ -74,6 +74,11 @@ static_assert(kSmallestBuffer >= 1024, "the longest header and its frame's first
 FrameAssembler::FrameAssembler(std::size_t max_frame_bytes, Allocation allocation)
     : max_frame_bytes_(max_frame_bytes), allocation_(allocation), wanted_capacity_(kSmallestBuffer) {}
 
+void FrameAssembler::use_large_buffer() {
+  wanted_capacity_ = kLargestBuffer;
+  is_adaptive_ = false;
+}
+
 void FrameAssembler::begin_large_frame() {
   const auto header = read_frame_header(unread(), max_frame_bytes_);
   if (!header || !*header || (*header)->frame_bytes <= kSmallestBuffer) {
@@ -124,6 +129,7 @@ void FrameAssembler::added(std::size_t bytes) {
   }
   const bool filled = end_ + bytes == buffer_.size();
   end_ += bytes;
+  if (!is_adaptive_) return;
   if (filled) {
     wanted_capacity_ = std::min(buffer_.size() * 2, kLargestBuffer);
   } else if (bytes < buffer_.size() / 4) {

@@ -64,6 +64,8 @@ class FrameAssembler {
   std::size_t large_frame_bytes() const { return large_filled_; }
   /// Of the frames that have not begun to arrive.
   void set_max_frame_bytes(std::size_t bytes) { max_frame_bytes_ = bytes; }
+  /// Stops adapting the buffer to the traffic, and uses the largest size.
+  void use_large_buffer();
 
  private:
   std::span<const std::byte> unread() const;
@@ -72,6 +74,7 @@ class FrameAssembler {
 
   std::size_t max_frame_bytes_;
   Allocation allocation_;
+  bool is_adaptive_ = true;
 
   // Small frames: what was read and not yet given out is [begin_, end_).
   kj::Array<kj::byte> buffer_;

@@ -332,6 +332,7 @@ void FramedStream::set_max_frame_bytes(std::size_t bytes) {
   state_->max_sent_frame_bytes_ = bytes;
   state_->assembler_.set_max_frame_bytes(bytes);
 }
+void FramedStream::use_large_read_buffer() { state_->assembler_.use_large_buffer(); }
 bool FramedStream::was_refused() const { return state_->socket_.was_refused(); }
 bool FramedStream::is_certified_for(const std::string& host) const {
   return state_->socket_.is_certified_for(host);

@@ -97,6 +97,8 @@ class FramedStream {
 
   /// Of both directions. A handshake's frames are small; what follows need not be.
   void set_max_frame_bytes(std::size_t bytes);
+  /// For the few streams whose reads vary so much in size that an adaptive buffer would often be replaced.
+  void use_large_read_buffer();
   /// Socket::was_refused()
   bool was_refused() const;
   /// Socket::is_certified_for()

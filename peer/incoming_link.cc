@@ -115,6 +115,7 @@ void IncomingLink::on_hello(const Hello& hello) {
   name_ = hello.name;
   greeting_ = hello;
   stream_.set_max_frame_bytes(limits::kMaxPeerFrameBytes);
+  stream_.use_large_read_buffer();
   if (hello.for_calls) serve_calls();
   stream_.when_readable([this] { on_frames(); });
   owner_.welcomed(*this);

@@ -217,6 +217,14 @@ TEST_CASE("a queue gives out what the library would have written") {
   CHECK(written == expected);
 }
 
+TEST_CASE("a large read buffer keeps its size after small reads") {
+  FrameAssembler assembler(kMax);
+  assembler.use_large_buffer();
+  const std::string frame = frame_of(1, 'a');
+  CHECK(feed(assembler, frame + frame, frame.size()).size() == 2);
+  CHECK(assembler.space().size() == 64 * 1024);
+}
+
 TEST_CASE("memory that was shown stays in place while more is added") {
   OutgoingQueue queue;
   auto frame = [](char mark) {
