@@ -7,6 +7,7 @@
 
 #include "base/crc32c.h"
 #include "storage/checkpoint/checkpoint_digests.h"
+#include "storage/sqlite/failure.h"
 
 namespace holdfast::storage {
 namespace {

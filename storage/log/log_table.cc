@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "storage/sqlite/failure.h"
 
 namespace holdfast::storage {
 
