@@ -22,10 +22,10 @@ template <typename M>
 struct MethodCodec {
   using Params = typename M::Params;
   using Results = typename M::Results;
-  using Asked = typename M::Request;
-  using Answered = typename RowOf<Asked>::Answer;
+  using MethodRequest = typename M::Request;
+  using Answered = typename RowOf<MethodRequest>::Answer;
 
-  static Asked&& with_page(Asked&& asked, [[maybe_unused]] typename Params::Reader params) {
+  static MethodRequest&& with_page(MethodRequest&& asked, [[maybe_unused]] typename Params::Reader params) {
     if constexpr (requires { params.getPage(); }) {
       if (params.hasPage())
         asked.page = Page{string_of(params.getPage().getCursor()), params.getPage().getLimit()};
@@ -35,12 +35,12 @@ struct MethodCodec {
 
   static Result<Request> read(capnp::AnyPointer::Reader params) {
     using Read = decltype(M::read(params.getAs<Params>()));
-    if constexpr (std::is_same_v<Read, Result<Asked>>) {
+    if constexpr (std::is_same_v<Read, Result<MethodRequest>>) {
       Read asked = M::read(params.getAs<Params>());
       if (!asked) return fail(std::move(asked.error()));
-      return Request(std::in_place_type<Asked>, with_page(*std::move(asked), params.getAs<Params>()));
+      return Request(std::in_place_type<MethodRequest>, with_page(*std::move(asked), params.getAs<Params>()));
     } else {
-      return Request(std::in_place_type<Asked>,
+      return Request(std::in_place_type<MethodRequest>,
                      with_page(M::read(params.getAs<Params>()), params.getAs<Params>()));
     }
   }
@@ -80,7 +80,7 @@ struct MethodCodec {
   static void write(const Request& request, const CallOptions& options, capnp::AnyPointer::Builder raw) {
     auto params = raw.initAs<Params>();
     if constexpr (requires { params.initCall(); }) write_options(options, params.initCall());
-    const auto& asked = std::get<Asked>(request);
+    const auto& asked = std::get<MethodRequest>(request);
     M::write(asked, params);
     if constexpr (requires { params.initPage(); }) {
       if (!asked.page) return;

@@ -137,7 +137,7 @@ void write_auth(const Answer& answer, pb::AuthRoleGetResponse& out) {
 
 template <typename In, typename Out>
 struct AuthTranslation {
-  using Asked = In;
+  using EtcdRequest = In;
   using Answered = Out;
 
   static Outcome<Request> read(const In& in, const ServiceContext&) { return auth_request(in); }

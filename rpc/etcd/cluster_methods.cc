@@ -69,23 +69,23 @@ MemberEntry* find(MemberList& list, std::uint64_t id) {
 using Wanted = std::optional<Request>;
 
 struct List {
-  using Asked = pb::MemberListRequest;
+  using EtcdRequest = pb::MemberListRequest;
   using Answered = pb::MemberListResponse;
 
-  static Outcome<Wanted> request(const Asked&, MemberList&) { return Wanted(); }
-  static void write(const Asked&, const MemberChanged&, MemberList&, const Invocation&, Answered&) {}
+  static Outcome<Wanted> request(const EtcdRequest&, MemberList&) { return Wanted(); }
+  static void write(const EtcdRequest&, const MemberChanged&, MemberList&, const Invocation&, Answered&) {}
 };
 
 struct Add {
-  using Asked = pb::MemberAddRequest;
+  using EtcdRequest = pb::MemberAddRequest;
   using Answered = pb::MemberAddResponse;
 
-  static Outcome<Wanted> request(const Asked& asked, MemberList&) {
+  static Outcome<Wanted> request(const EtcdRequest& asked, MemberList&) {
     const std::string address = address_in(asked.peerurls());
     if (address.empty()) return refuse(refusals::kBadMemberUrls);
     return AddMember{name_for_address(address, !asked.islearner()), address};
   }
-  static void write(const Asked& asked, const MemberChanged& changed, MemberList& list,
+  static void write(const EtcdRequest& asked, const MemberChanged& changed, MemberList& list,
                     const Invocation& invocation, Answered& out) {
     MemberEntry added;
     added.member.id = changed.id;
@@ -97,15 +97,15 @@ struct Add {
 };
 
 struct Remove {
-  using Asked = pb::MemberRemoveRequest;
+  using EtcdRequest = pb::MemberRemoveRequest;
   using Answered = pb::MemberRemoveResponse;
 
-  static Outcome<Wanted> request(const Asked& asked, MemberList& list) {
+  static Outcome<Wanted> request(const EtcdRequest& asked, MemberList& list) {
     const MemberEntry* const member = find(list, asked.id());
     if (!member) return refuse(refusals::kMemberNotFound);
     return RemoveMember{member->member.name};
   }
-  static void write(const Asked& asked, const MemberChanged&, MemberList& list, const Invocation&,
+  static void write(const EtcdRequest& asked, const MemberChanged&, MemberList& list, const Invocation&,
                     Answered&) {
     std::erase_if(list.members,
                   [&](const MemberEntry& entry) { return entry.member.id.value() == asked.id(); });
@@ -113,27 +113,27 @@ struct Remove {
 };
 
 struct Promote {
-  using Asked = pb::MemberPromoteRequest;
+  using EtcdRequest = pb::MemberPromoteRequest;
   using Answered = pb::MemberPromoteResponse;
 
-  static Outcome<Wanted> request(const Asked& asked, MemberList& list) {
+  static Outcome<Wanted> request(const EtcdRequest& asked, MemberList& list) {
     const MemberEntry* const member = find(list, asked.id());
     if (!member) return refuse(refusals::kMemberNotFound);
     if (member->role != MemberRole::kLearner) return refuse(refusals::kNotLearner);
     return PromoteMember{member->member.name};
   }
-  static void write(const Asked& asked, const MemberChanged& changed, MemberList& list, const Invocation&,
-                    Answered&) {
+  static void write(const EtcdRequest& asked, const MemberChanged& changed, MemberList& list,
+                    const Invocation&, Answered&) {
     find(list, asked.id())->role = changed.role;
   }
 };
 
 /// Members tell each other where they are.
 struct Update {
-  using Asked = pb::MemberUpdateRequest;
+  using EtcdRequest = pb::MemberUpdateRequest;
   using Answered = pb::MemberUpdateResponse;
 
-  static Outcome<Wanted> request(const Asked& asked, MemberList& list) {
+  static Outcome<Wanted> request(const EtcdRequest& asked, MemberList& list) {
     const MemberEntry* const member = find(list, asked.id());
     if (!member) return refuse(refusals::kMemberNotFound);
     const std::string address = address_in(asked.peerurls());
@@ -141,27 +141,28 @@ struct Update {
     if (address != member->member.peer_address) return refuse(kSaysItself);
     return Wanted();
   }
-  static void write(const Asked&, const MemberChanged&, MemberList&, const Invocation&, Answered&) {}
+  static void write(const EtcdRequest&, const MemberChanged&, MemberList&, const Invocation&, Answered&) {}
 };
 
 /// Looks who takes part, changes that if it is wanted, and answers with the members as they are then.
 template <typename Change>
 class MemberChange final : public Work {
  public:
-  using Asked = typename Change::Asked;
+  using EtcdRequest = typename Change::EtcdRequest;
 
   static std::unique_ptr<Work> begin(const Invocation& invocation, Responder& responder,
                                      const google::protobuf::Message* message) {
-    auto work = std::make_unique<MemberChange>(invocation, responder, static_cast<const Asked&>(*message));
-    work->look();
+    auto work =
+        std::make_unique<MemberChange>(invocation, responder, static_cast<const EtcdRequest&>(*message));
+    work->read_leader();
     return work;
   }
 
-  MemberChange(const Invocation& invocation, Responder& responder, const Asked& asked)
+  MemberChange(const Invocation& invocation, Responder& responder, const EtcdRequest& asked)
       : invocation_(invocation), responder_(responder), asked_(asked), calls_(invocation.context) {}
 
  private:
-  void look() {
+  void read_leader() {
     ListMembers list;
     if constexpr (requires { asked_.linearizable(); }) list.serializable = !asked_.linearizable();
     calls_.ask(list, invocation_.options(), [this](Result<Answer> answer) {
@@ -190,14 +191,14 @@ class MemberChange final : public Work {
 
   const Invocation invocation_;
   Responder& responder_;
-  const Asked asked_;
+  const EtcdRequest asked_;
   MemberList list_;
   CallSequence calls_;
 };
 
 template <typename Change>
 Method changes(std::string_view name) {
-  return {kClusterService, name,  Change::Asked::default_instance(),
+  return {kClusterService, name,  Change::EtcdRequest::default_instance(),
           false,           false, &MemberChange<Change>::begin};
 }
 

@@ -16,14 +16,14 @@ namespace {
 
 /// Election's Observe: the present leader's key, what it is changed to, then the next leader's.
 ///
-///     look --a leader: tell--> watch its key --deleted--> look
-///       `----none------------> watch the queue --a put--> look
+///     read --a leader: tell--> watch its key --deleted--> read
+///       `----none------------> watch the queue --a put--> read
 class LeaderObserver final : public Work, private Watch::Listener {
  public:
   LeaderObserver(const Invocation& invocation, Responder& responder, std::string name);
 
  private:
-  void look();
+  void read_leader();
   void found(const RangePage& page);
   void ready() override;
   void take();
@@ -57,10 +57,10 @@ LeaderObserver::LeaderObserver(const Invocation& invocation, Responder& responde
       options_(invocation.options()),
       name_(std::move(name)),
       calls_(context_) {
-  look();
+  read_leader();
 }
 
-void LeaderObserver::look() {
+void LeaderObserver::read_leader() {
   calls_.ask(first_of(name_), options_, [this](Result<Answer> answer) {
     if (is_over_) return;
     if (!answer) return end(status_of(answer.error()));
@@ -101,7 +101,7 @@ void LeaderObserver::take() {
   }
   if (!is_gone) return;
   watch_.reset();
-  look();
+  read_leader();
 }
 
 void LeaderObserver::tell(const config::KeyValue& leader, Revision revision) {
@@ -169,10 +169,10 @@ Request if_elected(const api::LeaderKey& leader, state::Step step) {
 }
 
 struct Proclaim {
-  using Asked = api::ProclaimRequest;
+  using EtcdRequest = api::ProclaimRequest;
   using Answered = api::ProclaimResponse;
 
-  static Outcome<Request> read(const Asked& asked, const ServiceContext&) {
+  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
     if (!asked.has_leader()) return refuse(kNoLeaderKey);
     const LeaseId lease(static_cast<std::uint64_t>(asked.leader().lease()));
     return if_elected(asked.leader(), state::PutStep{asked.leader().key(), Blob(asked.value()), lease});
@@ -186,10 +186,10 @@ struct Proclaim {
 
 /// One who does not lead has nothing to resign, which is no error.
 struct Resign {
-  using Asked = api::ResignRequest;
+  using EtcdRequest = api::ResignRequest;
   using Answered = api::ResignResponse;
 
-  static Outcome<Request> read(const Asked& asked, const ServiceContext&) {
+  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
     if (!asked.has_leader()) return refuse(kNoLeaderKey);
     return if_elected(asked.leader(), state::DeleteStep{config::KeyRange::one(asked.leader().key())});
   }
@@ -199,10 +199,12 @@ struct Resign {
 };
 
 struct Leader {
-  using Asked = api::LeaderRequest;
+  using EtcdRequest = api::LeaderRequest;
   using Answered = api::LeaderResponse;
 
-  static Outcome<Request> read(const Asked& asked, const ServiceContext&) { return first_of(asked.name()); }
+  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
+    return first_of(asked.name());
+  }
   static Status write(Answer& answer, const ServiceContext& context, Answered& out) {
     const auto& page = std::get<RangePage>(answer);
     if (page.entries.empty()) return kNoLeader.status();

@@ -10,11 +10,11 @@ namespace health = ::grpc::health::v1;
 constexpr std::string_view kHealthService = "grpc.health.v1.Health";
 
 struct Check {
-  using Asked = health::HealthCheckRequest;
+  using EtcdRequest = health::HealthCheckRequest;
   using Answered = health::HealthCheckResponse;
 
   /// The empty service stands for the whole server.
-  static Outcome<Request> read(const Asked& asked, const ServiceContext&) {
+  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
     if (!asked.service().empty()) return refuse(Status{Code::kNotFound, "unknown service"});
     return CheckHealth{};
   }

@@ -237,15 +237,15 @@ using google::protobuf::Message;
 
 /// One key as it is.
 struct PlainGet {
-  using Asked = pb::RangeRequest;
+  using EtcdRequest = pb::RangeRequest;
   using Answered = pb::RangeResponse;
 
-  static bool is(const Asked& asked) {
+  static bool is(const EtcdRequest& asked) {
     return asked.range_end().empty() && asked.revision() <= 0 && asked.min_mod_revision() == 0 &&
            asked.max_mod_revision() == 0 && asked.min_create_revision() == 0 &&
            asked.max_create_revision() == 0;
   }
-  static Outcome<Request> read(const Asked& asked, const ServiceContext&) {
+  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
     if (asked.key().empty()) return refuse(refusals::kKeyNotProvided);
     GetRange get;
     get.range = config::KeyRange::one(asked.key());
@@ -263,13 +263,13 @@ struct PlainGet {
 };
 
 struct PlainPut {
-  using Asked = pb::PutRequest;
+  using EtcdRequest = pb::PutRequest;
   using Answered = pb::PutResponse;
 
-  static bool is(const Asked& asked) {
+  static bool is(const EtcdRequest& asked) {
     return !asked.prev_kv() && !asked.ignore_value() && !asked.ignore_lease();
   }
-  static Outcome<Request> read(const Asked& asked, const ServiceContext&) {
+  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
     if (asked.key().empty()) return refuse(refusals::kKeyNotProvided);
     const LeaseId lease(static_cast<std::uint64_t>(asked.lease()));
     return Request(config::Put{asked.key(), Blob(asked.value()), lease, {}});
@@ -280,15 +280,15 @@ struct PlainPut {
 };
 
 struct PlainDelete {
-  using Asked = pb::DeleteRangeRequest;
+  using EtcdRequest = pb::DeleteRangeRequest;
   using Answered = pb::DeleteRangeResponse;
 
   /// The call layer refuses a range that ends before it begins, except in a transaction.
-  static bool is(const Asked& asked) {
+  static bool is(const EtcdRequest& asked) {
     const std::string& end = asked.range_end();
     return !asked.prev_kv() && (end.empty() || asked.key() < end || range_of({}, end).end.empty());
   }
-  static Outcome<Request> read(const Asked& asked, const ServiceContext&) {
+  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
     if (asked.key().empty()) return refuse(refusals::kKeyNotProvided);
     return Request(DeleteRange{{range_of(asked.key(), asked.range_end()), {}}});
   }

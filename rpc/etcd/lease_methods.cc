@@ -103,14 +103,14 @@ LeaseId lease_of(std::int64_t id) { return LeaseId(static_cast<std::uint64_t>(id
 std::int64_t number_of(LeaseId lease) { return static_cast<std::int64_t>(lease.value()); }
 
 struct Grant {
-  using Asked = pb::LeaseGrantRequest;
+  using EtcdRequest = pb::LeaseGrantRequest;
   using Answered = pb::LeaseGrantResponse;
 
   // etcd's, with its default election timeout.
   static constexpr std::chrono::seconds kLeastTtl{2};
   static constexpr std::chrono::seconds kMostTtl{9'000'000'000};
 
-  static Outcome<Request> read(const Asked& asked, const ServiceContext&) {
+  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
     if (asked.ttl() > kMostTtl.count()) return refuse(refusals::kTtlTooLarge);
     const std::chrono::seconds ttl = std::max(std::chrono::seconds(asked.ttl()), kLeastTtl);
     return state::GrantLease{ttl, lease_of(asked.id())};
@@ -124,10 +124,10 @@ struct Grant {
 };
 
 struct Revoke {
-  using Asked = pb::LeaseRevokeRequest;
+  using EtcdRequest = pb::LeaseRevokeRequest;
   using Answered = pb::LeaseRevokeResponse;
 
-  static Outcome<Request> read(const Asked& asked, const ServiceContext&) {
+  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
     if (asked.id() == 0) return refuse(refusals::kLeaseNotFound);
     return state::RevokeLease{lease_of(asked.id())};
   }

@@ -38,10 +38,10 @@ class Lock final : public MutexCall {
 };
 
 struct Unlock {
-  using Asked = ::v3lockpb::UnlockRequest;
+  using EtcdRequest = ::v3lockpb::UnlockRequest;
   using Answered = ::v3lockpb::UnlockResponse;
 
-  static Outcome<Request> read(const Asked& asked, const ServiceContext&) {
+  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
     if (asked.key().empty()) return refuse(refusals::kKeyNotProvided);
     return DeleteRange{config::Delete{config::KeyRange::one(asked.key()), {}}};
   }

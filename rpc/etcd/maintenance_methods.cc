@@ -107,10 +107,10 @@ pb::AlarmType alarm_of(const node::Condition& condition) {
 
 /// Without a quorum: it is how people see that there is none.
 struct ReadStatus {
-  using Asked = pb::StatusRequest;
+  using EtcdRequest = pb::StatusRequest;
   using Answered = pb::StatusResponse;
 
-  static Outcome<Request> read(const Asked&, const ServiceContext&) { return OwnStatus{}; }
+  static Outcome<Request> read(const EtcdRequest&, const ServiceContext&) { return OwnStatus{}; }
   static void write(const Answer& found, const ServiceContext& context, Answered& answer) {
     const auto& own = std::get<MemberStatus>(found);
     const MemberId leader = context.leader();
@@ -135,10 +135,10 @@ struct ReadStatus {
 };
 
 struct Hash {
-  using Asked = pb::HashRequest;
+  using EtcdRequest = pb::HashRequest;
   using Answered = pb::HashResponse;
 
-  static Outcome<Request> read(const Asked&, const ServiceContext&) { return DigestState{}; }
+  static Outcome<Request> read(const EtcdRequest&, const ServiceContext&) { return DigestState{}; }
   static void write(const Answer& found, const ServiceContext& context, Answered& answer) {
     const std::uint64_t digest = std::get<StateDigest>(found).value;
     write_header(context, *answer.mutable_header());
@@ -147,10 +147,10 @@ struct Hash {
 };
 
 struct HashKv {
-  using Asked = pb::HashKVRequest;
+  using EtcdRequest = pb::HashKVRequest;
   using Answered = pb::HashKVResponse;
 
-  static Outcome<Request> read(const Asked& asked, const ServiceContext&) {
+  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
     return HashKeys{Revision(static_cast<std::uint64_t>(std::max<std::int64_t>(asked.revision(), 0)))};
   }
   static void write(const Answer& found, const ServiceContext& context, Answered& answer) {
@@ -225,10 +225,10 @@ class ListAlarms final : public Work {
 
 /// Files give back what is unused by themselves; a checkpoint lets go of the log and of compacted history.
 struct Defragment {
-  using Asked = pb::DefragmentRequest;
+  using EtcdRequest = pb::DefragmentRequest;
   using Answered = pb::DefragmentResponse;
 
-  static Outcome<Request> read(const Asked&, const ServiceContext&) { return WriteCheckpoint{}; }
+  static Outcome<Request> read(const EtcdRequest&, const ServiceContext&) { return WriteCheckpoint{}; }
   static void write(const Answer&, const ServiceContext&, Answered&) {}
 };
 

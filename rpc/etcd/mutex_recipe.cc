@@ -60,7 +60,7 @@ void audit_denied_waiter(const std::string& key, const Error& denial, ServiceCon
 
 config::KeyRange queue_of(const std::string& name) { return config::KeyRange::prefix(name + "/"); }
 
-MutexRecipe* MutexRecipe::add(const Invocation& invocation, Responder& responder, Asked asked, Done done) {
+MutexRecipe* MutexRecipe::add(const Invocation& invocation, Responder& responder, Claim asked, Done done) {
   auto key = std::make_shared<MutexRecipe>(invocation, responder, std::move(asked), std::move(done));
   auto& detached = invocation.context.detached;
   key->self_ = detached.insert(detached.end(), key);
@@ -68,7 +68,7 @@ MutexRecipe* MutexRecipe::add(const Invocation& invocation, Responder& responder
   return key.get();
 }
 
-MutexRecipe::MutexRecipe(const Invocation& invocation, Responder& responder, Asked asked, Done done)
+MutexRecipe::MutexRecipe(const Invocation& invocation, Responder& responder, Claim asked, Done done)
     : context_(invocation.context),
       responder_(responder),
       options_(options_of(invocation)),
@@ -115,11 +115,11 @@ void MutexRecipe::put_done(const TransactionAnswer& answer) {
   } else {
     return fail_with(refusals::kTimedOut.status());
   }
-  look();
+  read_queue();
 }
 
 /// At the key and the one before it.
-void MutexRecipe::look() {
+void MutexRecipe::read_queue() {
   GetRange get;
   get.range = queue_of(asked_.name);
   get.create_revision.most = created_;
@@ -182,7 +182,7 @@ void MutexRecipe::ready() {
   });
   if (!has_news && check_right_to(key_, put_at_, context_, options_)) return;
   watches_.clear();
-  look();
+  read_queue();
 }
 
 void MutexRecipe::leave() {
@@ -238,7 +238,7 @@ void MutexRecipe::destroy_soon() {
   context_.loop.post(lifetime_.guard([this] { context_.detached.erase(self_); }));
 }
 
-MutexCall::MutexCall(const Invocation& invocation, Responder& responder, MutexRecipe::Asked asked)
+MutexCall::MutexCall(const Invocation& invocation, Responder& responder, MutexRecipe::Claim asked)
     : key_(MutexRecipe::add(invocation, responder, std::move(asked),
                             [this, &responder](const Outcome<MutexRecipe::First>& first) {
                               if (first) {

@@ -18,7 +18,7 @@ config::KeyRange queue_of(const std::string& name);
 
 /// A key in such a queue, named after its lease, which waits until it is the first one.
 ///
-///     [grant a lease] --> put --> look --it is the first--> done
+///     [grant a lease] --> put --> read --it is the first--> done
 ///                                  ^ `--wait until it, or the one before it, is deleted--.
 ///                                  `-----------------------------------------------------'
 ///
@@ -27,7 +27,7 @@ config::KeyRange queue_of(const std::string& name);
 /// one leaves to be removed is not removed under a later one.
 class MutexRecipe final : private Watch::Listener {
  public:
-  struct Asked {
+  struct Claim {
     std::string name;
     LeaseId lease;  ///< zero: one of a minute is granted, which nobody keeps alive
     std::string value;
@@ -42,8 +42,8 @@ class MutexRecipe final : private Watch::Listener {
 
   /// `done` runs once, later, unless leave() is called before; until then it knows `responder`, the caller's.
   /// The key destroys itself after an error. One that is the first waits for keep() or leave().
-  static MutexRecipe* add(const Invocation& invocation, Responder& responder, Asked asked, Done done);
-  MutexRecipe(const Invocation& invocation, Responder& responder, Asked asked, Done done);
+  static MutexRecipe* add(const Invocation& invocation, Responder& responder, Claim asked, Done done);
+  MutexRecipe(const Invocation& invocation, Responder& responder, Claim asked, Done done);
 
   /// Its caller has been told that it is the first.
   void keep() { destroy_soon(); }
@@ -56,7 +56,7 @@ class MutexRecipe final : private Watch::Listener {
   void grant();
   void put();
   void put_done(const TransactionAnswer& answer);
-  void look();
+  void read_queue();
   void found(const RangePage& page);
   void wait(Revision from);
   void ready() override;
@@ -70,7 +70,7 @@ class MutexRecipe final : private Watch::Listener {
   ServiceContext& context_;
   Responder& responder_;  // is there as long as done_ is
   const CallOptions options_;
-  const Asked asked_;
+  const Claim asked_;
   Done done_;  // empty: the caller was told, or has gone
   std::list<std::shared_ptr<void>>::iterator self_;
 
@@ -91,7 +91,7 @@ class MutexRecipe final : private Watch::Listener {
 /// A call that is answered when its key is the first.
 class MutexCall : public Work {
  public:
-  MutexCall(const Invocation& invocation, Responder& responder, MutexRecipe::Asked asked);
+  MutexCall(const Invocation& invocation, Responder& responder, MutexRecipe::Claim asked);
   ~MutexCall() override;
   void delivered() override;
 

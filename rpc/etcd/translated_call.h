@@ -12,9 +12,9 @@ namespace holdfast::rpc::etcd {
 /// A method that is one request of the call layer, which its answer has all of. `Translation`:
 ///
 ///     struct Compaction {
-///       using Asked = pb::CompactionRequest;
+///       using EtcdRequest = pb::CompactionRequest;
 ///       using Answered = pb::CompactionResponse;
-///       static Outcome<Request> read(const Asked& asked, const ServiceContext& context);
+///       static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext& context);
 ///       static void write(Answer& answer, const ServiceContext& context, Answered& out);
 ///     };
 ///     constexpr std::string_view kService = "etcdserverpb.KV";
@@ -26,7 +26,7 @@ class TranslatedCall final : public Work, private Call {
  public:
   static std::unique_ptr<Work> begin(const Invocation& invocation, Responder& responder,
                                      const google::protobuf::Message* message) {
-    const auto& asked = static_cast<const typename Translation::Asked&>(*message);
+    const auto& asked = static_cast<const typename Translation::EtcdRequest&>(*message);
     Outcome<Request> request = Translation::read(asked, invocation.context);
     if (!request) {
       responder.end(request.error());
@@ -68,7 +68,7 @@ class TranslatedCall final : public Work, private Call {
 
 template <typename Translation>
 Method translated(std::string_view service, std::string_view name) {
-  return {service, name,  Translation::Asked::default_instance(),
+  return {service, name,  Translation::EtcdRequest::default_instance(),
           false,   false, &TranslatedCall<Translation>::begin};
 }
 
