@@ -37,6 +37,7 @@ class Cluster:
 
     name = ""
     loader = ""  # the program that loads it
+    scheme = "http"
 
     def __init__(self, bin_dir: pathlib.Path, scratch: pathlib.Path, nodes: int = 3) -> None:
         self.bin_dir = bin_dir
@@ -128,10 +129,11 @@ class Cluster:
 class Holdfast(Cluster):
     name = "holdfast"
     loader = "holdfast-bench"
+    server_dir: Optional[pathlib.Path] = None  # the directory of holdfastd, if it differs from that of the clients
 
     def command(self, node: int) -> list[str]:
         members = ",".join(f"n{other}={peer}" for other, peer in enumerate(self.peers))
-        return [str(self.bin_dir / "holdfastd"), "--name", f"n{node}", "--data-dir", str(self.path / f"n{node}"),
+        return [str((self.server_dir or self.bin_dir) / "holdfastd"), "--name", f"n{node}", "--data-dir", str(self.path / f"n{node}"),
                 "--listen", self.clients[node], "--peer-listen", self.peers[node], "--cluster", members,
                 "--cluster-token", self.path.name]
 
@@ -151,6 +153,7 @@ class HoldfastTls(Holdfast):
     """With TLS between clients and members, and between members."""
 
     name = "holdfast-tls"
+    scheme = "https"
 
     def certificates(self, node: int) -> str:
         return str(self.path / "certs" / f"n{node}")

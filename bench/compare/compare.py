@@ -11,8 +11,10 @@ import subprocess
 import sys
 from typing import Callable
 
+import cpu_time
 from chart import bar_chart
 from clusters import KINDS, Cluster, Etcd, Failed, exit_on_sigterm
+from http_loads import http_load
 
 TREE = pathlib.Path(__file__).resolve().parents[2]
 # What it is, and the load generator's options. Reads come first: etcd reads more slowly after many writes, until it is restarted.
@@ -25,6 +27,8 @@ LOADS: dict[str, list[object]] = {
     "writes, 1000 in flight": ["put", "--connections", 100, "--in-flight", 1000],
     "lock and unlock, 64 in flight": ["lock", "--connections", 16, "--in-flight", 64],
 }
+HTTP_LOADS = {"HTTP reads, 64 in flight": "get", "HTTP writes, 64 in flight": "put"}
+ALL_LOADS = sorted([*LOADS, *HTTP_LOADS], key=lambda name: "reads" not in name)
 FIGURES = {"rate": "per second", "p99_us": "p99 us", "cpu_s_per_100k": "servers' CPU s for 100,000"}
 
 TITLES = {"holdfast": "Holdfast, native API", "holdfast-tls": "Holdfast, TLS", "holdfast-as-etcd": "Holdfast, etcd API", "etcd": "etcd"}
@@ -37,9 +41,9 @@ def measure(cluster: Cluster, seconds: float, measured: Measured) -> None:
     cluster.load("put", "--in-order", "--total", 10_000, "--connections", 16, "--in-flight", 64)
     cluster.stop()
     cluster.start()
-    for name, options in LOADS.items():
+    for name in ALL_LOADS:
         before = cluster.cpu_seconds()
-        figures = cluster.load(*options, "--duration", seconds)
+        figures = cluster.load(*LOADS[name], "--duration", seconds) if name in LOADS else http_load(cluster, HTTP_LOADS[name], seconds)
         figures["cpu_s_per_100k"] = (cluster.cpu_seconds() - before) / figures["count"] * 100_000
         print(f"  {cluster.name}, {name}: {figures['rate']:,.0f} a second", file=sys.stderr, flush=True)
         for figure in FIGURES:
@@ -51,7 +55,7 @@ def table(measured: Measured) -> str:
     services = list(measured)
     lines = ["| | " + " | ".join(services) + (" | ratio |" if len(services) == 2 else " |"),
              "|---" * (len(services) + 1 + (len(services) == 2)) + "|"]
-    for name in LOADS:
+    for name in ALL_LOADS:
         for figure, title in FIGURES.items():
             medians = [statistics.median(measured[service][name][figure]) for service in services]
             cells = [f"{median:,.{2 if figure == 'cpu_s_per_100k' else 0}f}" for median in medians]
@@ -97,7 +101,7 @@ def find_etcd(program: str) -> tuple[str, str]:
     return os.path.abspath(found), words[2]
 
 
-def main() -> int:
+def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--services", default="holdfast,etcd", help=f"comma-separated list of {', '.join(KINDS)} (default: %(default)s)")
     parser.add_argument("--rounds", type=int, default=5, help="number of rounds per service (default: %(default)s)")
@@ -111,27 +115,48 @@ def main() -> int:
     parser.add_argument("--json", action="store_true", help="print the values of all rounds instead of a table")
     parser.add_argument("--chart", type=pathlib.Path, metavar="FILE",
                         help="write an SVG chart of the rates to FILE, and print the manual's shorter table")
+    parser.add_argument("--cpu", action="store_true", help="measure only Holdfast's CPU time per operation, natively and over HTTP")
+    parser.add_argument("--baseline", type=pathlib.Path, metavar="DIR", help="with --cpu, alternate with the holdfastd in DIR")
     options = parser.parse_args()
+    if options.baseline and not (options.cpu and (options.baseline / "holdfastd").is_file()):
+        parser.error("--baseline needs --cpu and a directory that contains holdfastd")
+    if options.cpu and options.chart:
+        parser.error("--chart cannot be used with --cpu")
     if options.chart and (options.chart.is_dir() or not os.access(options.chart.parent, os.W_OK)):
         parser.error(f"--chart {options.chart}: name a file in a writable directory")
-    services = options.services.split(",")
-    if unknown := set(services) - set(KINDS):
+    if unknown := set(options.services.split(",")) - set(KINDS):
         parser.error(f"unknown service {', '.join(sorted(unknown))}: use {', '.join(KINDS)}")
-    exit_on_sigterm()
-    measured: Measured = {service: {name: {figure: [] for figure in FIGURES} for name in LOADS} for service in services}
+    if shutil.which("wrk") is None:
+        parser.error("the HTTP loads need wrk: install it with scripts/deps --peers")
+    return options
+
+
+def compare_services(options: argparse.Namespace) -> None:
+    services = options.services.split(",")
+    measured: Measured = {service: {name: {figure: [] for figure in FIGURES} for name in ALL_LOADS} for service in services}
     kinds: dict[str, Callable[[pathlib.Path, pathlib.Path], Cluster]] = dict(KINDS)
+    if Etcd.name in services:
+        program, version = find_etcd(options.etcd)
+        print(f"etcd {version}: {program}", file=sys.stderr, flush=True)
+        kinds[Etcd.name] = functools.partial(Etcd, program=program)
+    for _ in range(options.rounds):
+        for service in services:
+            with kinds[service](options.bin.resolve(), options.scratch) as cluster:
+                measure(cluster, options.seconds, measured)
+    print(json.dumps(measured) if options.json else summary(measured) if options.chart else table(measured))
+    if options.chart:
+        options.chart.write_text(chart(measured), encoding="utf-8")
+
+
+def main() -> int:
+    options = parse_options()
+    exit_on_sigterm()
     try:
-        if Etcd.name in services:
-            program, version = find_etcd(options.etcd)
-            print(f"etcd {version}: {program}", file=sys.stderr, flush=True)
-            kinds[Etcd.name] = functools.partial(Etcd, program=program)
-        for _ in range(options.rounds):
-            for service in services:
-                with kinds[service](options.bin.resolve(), options.scratch) as cluster:
-                    measure(cluster, options.seconds, measured)
-        print(json.dumps(measured) if options.json else summary(measured) if options.chart else table(measured))
-        if options.chart:
-            options.chart.write_text(chart(measured), encoding="utf-8")
+        if options.cpu:
+            times = cpu_time.measure(options.bin, options.baseline, options.scratch, options.rounds, options.seconds)
+            print(json.dumps(times) if options.json else cpu_time.table(times))
+        else:
+            compare_services(options)
     except (Failed, OSError) as error:
         print(f"compare.py: {error}", file=sys.stderr)
         return 1

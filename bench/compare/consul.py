@@ -128,7 +128,7 @@ def parse_options() -> argparse.Namespace:
     if min(options.rounds, options.seconds, options.samples, options.instances, options.queries, options.interval) < 1:
         parser.error("numbers and durations must be at least 1")
     if {"catalog", "agent"} & set(options.parts) and shutil.which("wrk") is None:
-        parser.error("the parts catalog and agent need wrk: install it with apt-get install wrk")
+        parser.error("the parts catalog and agent need wrk: install it with scripts/deps --peers")
     return options
 
 

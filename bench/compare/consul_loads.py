@@ -11,16 +11,15 @@ import pathlib
 import select
 import socket
 import statistics
-import subprocess
 import threading
 import time
 from typing import Any, Callable, Optional
 
-from clusters import Cluster, Failed, die_with_parent
+from clusters import Cluster, Failed
+from http_loads import run_wrk
 
 SERVICES = 100
 NODES = 100
-WRK_CONNECTIONS = 64
 THREADS = 16
 TIMEOUT_SECONDS = 60.0
 PARK_SECONDS = 0.01  # for a blocking query to reach its server
@@ -34,10 +33,6 @@ request = function()
   number = number + 1
   local body = template:gsub("@(%u+)@", {NUMBER = number, SERVICE = number % services, NODE = math.floor(number / services) % nodes})
   return wrk.format("PUT", nil, nil, body)
-end
-done = function(summary)
-  local errors = summary.errors
-  print(summary.requests, summary.duration, errors.connect + errors.read + errors.write + errors.status + errors.timeout)
 end
 """
 
@@ -128,26 +123,19 @@ def register_all(address: str, path: str, entries: list[dict[str, object]], sour
 def registrations(path: str, entry: dict[str, object], cluster: Cluster, sizes: Sizes) -> Figures:
     """Registers new instances at the leader. `entry` contains the placeholders of WRK_SCRIPT."""
     leader, follower, _ = leader_and_followers(cluster)
-    script = cluster.path / "register.lua"
-    script.write_text(f"local template, services, nodes = [==[{json.dumps(entry)}]==], {SERVICES}, {NODES}{WRK_SCRIPT}")
+    script = f"local template, services, nodes = [==[{json.dumps(entry)}]==], {SERVICES}, {NODES}{WRK_SCRIPT}"
     cpu_before, loader_before = cluster.cpu_seconds(), sum(os.times()[2:4])
-    run = subprocess.run(["wrk", "--threads", "1", "--connections", str(WRK_CONNECTIONS), "--duration", str(sizes.seconds),
-                          "--timeout", "60", "--script", str(script), f"http://{leader}/v1/{path}"],
-                         capture_output=True, text=True, check=False, preexec_fn=die_with_parent)
+    figures = run_wrk(cluster, f"http://{leader}/v1/{path}", script, sizes.seconds)
     cpu, loader_cpu = cluster.cpu_seconds() - cpu_before, sum(os.times()[2:4]) - loader_before
-    if run.returncode != 0 or run.stderr:
-        raise Failed(f"wrk failed: {run.stderr.strip()}")
-    count, microseconds, errors = map(int, run.stdout.splitlines()[-1].split())
-    if errors or not count:
-        raise Failed(f"{cluster.name}: {count} responses and {errors} errors from {path}")
+    count = figures["count"]
     # Consul's agent acknowledges a registration even if it could not write the registration to the catalog.
     with Connection(follower) as connection:
         listed = sum(len(connection.call("GET", f"catalog/service/s-{service}?consistent")) for service in range(SERVICES))
     if listed < count:
         raise Failed(f"{cluster.name} acknowledged {count} registrations, but its catalog lists {listed}")
-    return {f"{path}: per second": count / microseconds * 1e6,
+    return {f"{path}: per second": figures["rate"],
             f"{path}: servers' CPU time for each, us": cpu / count * 1e6,
-            f"{path}: wrk's use of a core, %": loader_cpu / microseconds * 1e8}
+            f"{path}: wrk's use of a core, %": loader_cpu / figures["seconds"] * 100}
 
 
 def notifications(writer: Connection, watcher: Connection, samples: int) -> list[float]:

@@ -16,6 +16,7 @@ sys.path.insert(0, str(COMPARE))
 import chart  # noqa: E402
 import clusters  # noqa: E402
 import compare  # noqa: E402
+import cpu_time  # noqa: E402
 import growth  # noqa: E402
 
 needs_etcd = unittest.skipUnless(shutil.which("etcd") and (BIN / "holdfast-load-etcd").exists(),
@@ -40,11 +41,18 @@ def run(program, *words, cwd=None):
 class Tables(unittest.TestCase):
     def test_a_ratio_above_one_is_better_for_every_figure(self):
         def measured(rates, latency, cpu):
-            return {name: {"rate": rates, "p99_us": [latency], "cpu_s_per_100k": [cpu]} for name in compare.LOADS}
+            return {name: {"rate": rates, "p99_us": [latency], "cpu_s_per_100k": [cpu]} for name in compare.ALL_LOADS}
         text = compare.table({"holdfast": measured([100, 900, 300], 50, 2.0), "etcd": measured([150], 200, 5.0)})
         self.assertIn("| writes, 1 in flight: per second | 300 | 150 | 2.0 |", text)
         self.assertIn("| writes, 1 in flight: p99 us | 50 | 200 | 4.0 |", text)
         self.assertIn("| writes, 1 in flight: servers' CPU s for 100,000 | 2.00 | 5.00 | 2.5 |", text)
+
+    def test_cpu_times_are_compared_with_the_baseline_and_with_the_native_api(self):
+        baseline = dict.fromkeys(cpu_time.LOADS, [50])
+        text = cpu_time.table({"build": baseline | {"native put": [90, 40, 10]}, "baseline": baseline})
+        self.assertIn("| native put, us | 40.0 | 50.0 | 0.80 |", text)
+        self.assertIn("| HTTP put relative to native | 1.25 | 1.00 | 1.25 |", text)
+        self.assertIn("| native put, us | 50.0 |\n", cpu_time.table({"build": baseline}))
 
     def test_growth_has_a_row_for_each_number_of_keys(self):
         rounds = [{"writes_per_second": rate, "memory_mib": 10.0} for rate in (100, 5000, 2000)]
@@ -90,7 +98,7 @@ class Charts(unittest.TestCase):
 class Runs(unittest.TestCase):
     def check(self, service, *options, cwd=None):
         measured = run("compare.py", "--services", service, "--rounds", "1", "--seconds", "0.2", *options, cwd=cwd)
-        self.assertEqual(list(measured[service]), list(compare.LOADS))
+        self.assertEqual(list(measured[service]), compare.ALL_LOADS)
         for name, figures in measured[service].items():
             self.assertGreater(figures["rate"][0], 0, name)
 
@@ -114,6 +122,16 @@ class Runs(unittest.TestCase):
             wrapper.chmod(0o755)
             self.check("etcd", "--etcd", "./other-etcd", cwd=directory)
             self.assertLessEqual({"--name n0", "--name n1", "--name n2"}, set(calls.read_text().splitlines()))
+
+    def test_the_baseline_needs_only_a_server(self):
+        with tempfile.TemporaryDirectory() as directory:
+            wrapper = pathlib.Path(directory, "holdfastd")
+            wrapper.write_text(f'#!/bin/sh\necho >> "$0.calls"\nexec "{BIN}/holdfastd" "$@"\n')
+            wrapper.chmod(0o755)
+            times = run("compare.py", "--cpu", "--baseline", ".", "--rounds", "1", "--seconds", "0.2", cwd=directory)
+            self.assertEqual(wrapper.with_suffix(".calls").read_text(), "\n" * 3)
+        for build in ("build", "baseline"):
+            self.assertEqual([len(times[build][load]) for load in cpu_time.LOADS], [1] * 5)
 
     def test_a_wrong_etcd_program_is_rejected_before_the_first_round(self):
         for program, message in [(COMPARE / "missing", "is not an executable file"), (COMPARE, "is not an executable file"),

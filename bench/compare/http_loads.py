@@ -1,0 +1,62 @@
+"""Loads over HTTP/1.1, which wrk generates."""
+import base64
+import json
+import math
+import subprocess
+
+from clusters import Cluster, Etcd, Failed, die_with_parent
+
+CONNECTIONS = 64
+VALUE = "v" * 256
+
+PRINT_SUMMARY = """
+done = function(summary, latency)
+  local errors = summary.errors
+  local failed = errors.connect + errors.read + errors.write + errors.status + errors.timeout
+  print(summary.requests, summary.duration, latency:percentile(99), failed)
+end
+"""
+# The requests are formatted in advance, because wrk competes with the servers for CPU time.
+POST_RANDOM_BODY = """
+local requests = {}
+init = function()
+  for body in io.lines("bodies") do
+    table.insert(requests, wrk.format("POST", nil, {["Content-Type"] = "application/json"}, body))
+  end
+end
+request = function() return requests[math.random(#requests)] end
+"""
+
+
+def run_wrk(cluster: Cluster, url: str, script: str, seconds: float) -> dict[str, float]:
+    """Runs a Lua script in the cluster's directory. Raises Failed if a request failed."""
+    (cluster.path / "load.lua").write_text(script + PRINT_SUMMARY)
+    run = subprocess.run(["wrk", "--threads", "1", "--connections", str(CONNECTIONS), "--duration", str(math.ceil(seconds)),
+                          "--timeout", "60", "--script", "load.lua", url],
+                         cwd=cluster.path, capture_output=True, text=True, check=False, preexec_fn=die_with_parent)
+    if run.returncode != 0 or run.stderr:
+        raise Failed(f"wrk failed: {run.stderr.strip()}")
+    count, microseconds, p99_us, errors = map(int, run.stdout.splitlines()[-1].split())
+    if errors or not count:
+        raise Failed(f"{cluster.name}: {count} responses and {errors} errors from {url}")
+    return {"count": count, "seconds": microseconds / 1e6, "rate": count / microseconds * 1e6, "p99_us": p99_us}
+
+
+def native_body(operation: str, key: str) -> object:
+    return {operation: {"key": key, "value": VALUE} if operation == "put" else {"range": {"key": key}}}
+
+
+def gateway_body(operation: str, key: str) -> object:
+    fields = {"key": key, "value": VALUE} if operation == "put" else {"key": key}
+    return {name: base64.b64encode(text.encode()).decode() for name, text in fields.items()}
+
+
+def http_load(cluster: Cluster, operation: str, seconds: float, keys: int = 10_000) -> dict[str, float]:
+    """Sends the operation "get" or "put" to the leader, with the keys and values of holdfast-bench."""
+    if cluster.loader == Etcd.loader:
+        path, body = "/v3/kv/put" if operation == "put" else "/v3/kv/range", gateway_body
+    else:
+        path, body = f"/v1/config/{operation}", native_body
+    bodies = (json.dumps(body(operation, f"/bench/key{number:09}"), separators=(",", ":")) for number in range(keys))
+    (cluster.path / "bodies").write_text("\n".join(bodies))
+    return run_wrk(cluster, f"{cluster.scheme}://{cluster.leader() or cluster.clients[0]}{path}", POST_RANDOM_BODY, seconds)
