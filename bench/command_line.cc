@@ -46,15 +46,11 @@ void add_options(CLI::App& app, Load& load, Seconds& seconds) {
   app.add_option("--call-timeout", load.call_timeout, "Request timeout in milliseconds")
       ->check(CLI::Range(1, 600'000));
   app.add_option("--seed", load.seed, "Random seed for the sequence of keys");
-  auto* const bursts =
-      app.add_flag("--bursts", load.bursts,
-                   "Start the next --in-flight operations only when all previous ones have completed");
   app.add_flag(
          "--library", load.library,
          "Use the C++ client library, with one client and one thread per concurrent operation (at most 256)")
       ->excludes(connections)
-      ->excludes(spread)
-      ->excludes(bursts);
+      ->excludes(spread);
 }
 
 void add_tls_options(CLI::App& app, client::TlsOptions& tls) {

@@ -40,7 +40,6 @@ struct Load {
   std::uint64_t total = 200'000;
   Duration duration{0};  ///< if not 0, it ends the run instead of `total`
   double rate = 0.0;     ///< operations a second; 0: each worker goes on when its last one was answered
-  bool bursts = false;   ///< the workers wait for each other after every operation
   bool spread = false;   ///< use all endpoints; else only the leader
   bool library = false;  ///< through the client library, with a thread for each call in flight
   milliseconds call_timeout{10'000};

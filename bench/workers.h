@@ -28,8 +28,6 @@ class Workers {
 
   net::EventLoop& loop_;
   const std::size_t count_;
-  const bool in_bursts_;
-  bool is_finished_ = false;
   Pace pace_;
   Operation operation_;
 };

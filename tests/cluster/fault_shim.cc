@@ -8,7 +8,9 @@
 #include <unistd.h>
 
 #include <poll.h>
+#include <algorithm>
 #include <atomic>
+#include <csignal>
 #include <cstdint>
 #include <cstdlib>
 #include <ctime>
@@ -17,13 +19,13 @@ namespace {
 
 constexpr std::int64_t kSecond = 1'000'000'000;
 constexpr std::int64_t kSyncStep = 10'000'000;
-constexpr std::int64_t kSlowdown = 100;
 
 /// In nanoseconds.
 struct Faults {
   std::atomic<std::int64_t> sync_time;
   std::atomic<std::int64_t> wall_offset;
-  std::atomic<std::int64_t> slow_since;  ///< from this monotonic time on, time passes kSlowdown times slower
+  std::atomic<std::int64_t> monotonic_stop;  ///< the time at which the clock stops, or 0
+  std::atomic<std::int64_t> wall_stop;
 };
 
 const Faults& faults() {
@@ -47,6 +49,20 @@ void delay_sync() {
     poll(nullptr, 0, kSyncStep / 1'000'000);
 }
 
+std::int64_t limit_time(std::int64_t now, std::int64_t stop) { return stop == 0 ? now : std::min(now, stop); }
+
+bool has_clock_stopped() {
+  timespec now{};
+  clock_gettime(CLOCK_MONOTONIC, &now);
+  return to_nanoseconds(now) == faults().monotonic_stop;
+}
+
+/// tests/cost makes callgrind write its counts before getsid(), which the server never calls. A signal
+/// handler itself cannot be the trigger.
+void dump_counts(int) { getsid(0); }
+
+[[gnu::constructor]] void install_dump_handler() { static_cast<void>(std::signal(SIGURG, dump_counts)); }
+
 }  // namespace
 
 // NOLINTBEGIN(readability-inconsistent-declaration-parameter-name): glibc uses reserved names
@@ -63,25 +79,22 @@ int fdatasync(int file) {
 int clock_gettime(clockid_t clock, timespec* time) noexcept {
   const int result = original<clock_gettime>("clock_gettime")(clock, time);
   const std::int64_t now = to_nanoseconds(*time);
-  const std::int64_t since = faults().slow_since;
-  if (clock == CLOCK_REALTIME) *time = to_timespec(now + faults().wall_offset);
-  if (clock == CLOCK_MONOTONIC && since != 0 && now > since)
-    *time = to_timespec(since + (now - since) / kSlowdown);
+  if (clock == CLOCK_REALTIME)
+    *time = to_timespec(limit_time(now, faults().wall_stop) + faults().wall_offset);
+  if (clock == CLOCK_MONOTONIC) *time = to_timespec(limit_time(now, faults().monotonic_stop));
   return result;
 }
 
 int timerfd_settime(int timer, int flags, const itimerspec* wanted, itimerspec* old) noexcept {
   itimerspec real = *wanted;
-  if (flags == 0 && faults().slow_since != 0)
-    real.it_value = to_timespec(to_nanoseconds(real.it_value) * kSlowdown);
+  if (flags == 0 && has_clock_stopped()) real.it_value = {};  // disarms the timer
   return original<timerfd_settime>("timerfd_settime")(timer, flags, &real, old);
 }
 
 int pthread_cond_clockwait(pthread_cond_t* condition, pthread_mutex_t* mutex, clockid_t clock,
                            const timespec* until) {
-  const std::int64_t since = faults().slow_since;
-  const timespec real =
-      since == 0 ? *until : to_timespec(since + (to_nanoseconds(*until) - since) * kSlowdown);
-  return original<pthread_cond_clockwait>("pthread_cond_clockwait")(condition, mutex, clock, &real);
+  if (has_clock_stopped() && to_nanoseconds(*until) > faults().monotonic_stop)
+    return pthread_cond_wait(condition, mutex);
+  return original<pthread_cond_clockwait>("pthread_cond_clockwait")(condition, mutex, clock, until);
 }
 // NOLINTEND(readability-inconsistent-declaration-parameter-name)

@@ -5,7 +5,7 @@ import time
 
 from cluster import BIN, Cluster
 
-FIELDS = ("sync_time", "wall_offset", "slow_since")
+FIELDS = ("sync_time", "wall_offset", "monotonic_stop", "wall_stop")
 HUNG = 3600  # the time of a sync that does not return during a test
 
 
@@ -32,8 +32,7 @@ class Faulty(Cluster):
     def set_clock_offset(self, seconds, *names):
         self.set_fault("wall_offset", seconds, names)
 
-    def slow_down_time(self):
-        """The change starts in the future, because a member must never see its monotonic clock go back."""
-        lead = 0.3
-        self.set_fault("slow_since", time.monotonic() + lead, ())
-        time.sleep(lead)
+    def stop_clocks(self):
+        """Suspend the members first, because a member must never see its monotonic clock go back."""
+        self.set_fault("monotonic_stop", time.monotonic(), ())
+        self.set_fault("wall_stop", time.time(), ())

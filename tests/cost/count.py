@@ -1,13 +1,8 @@
 #!/usr/bin/env python3
-"""What a put, a get and a lock cost a member, counted in instructions by valgrind: no clock, so the same on a busy machine.
+"""Counts the instructions that a put, a get and a lock cost a member: see README.md.
 
-    count.py            counts and compares with baseline.json; exit 1 if one has grown by more than a fifth, or if users add
-                        more than a tenth to a put or the audit log more than 15%, or if a lock and unlock costs too much
-                        beside a put; 77 if it cannot say
-    count.py --print    counts only
-    count.py --renew    counts three times and makes the medians the new baseline
-
-HOLDFAST_BIN says where the programs are; build/release/bin unless set.
+The exit status is 1 if a count exceeds its limit, and 77 if the test is skipped.
+HOLDFAST_BIN is the directory of the programs. The default is build/release/bin.
 """
 import argparse
 import json
@@ -25,14 +20,15 @@ TOP = HERE.parent.parent
 os.environ.setdefault("HOLDFAST_BIN", str(TOP / "build" / "release" / "bin"))
 sys.path.insert(0, str(HERE.parent / "cluster"))
 
-from cluster import BIN, eventually  # noqa: E402 (it reads HOLDFAST_BIN)
+import lockstep  # noqa: E402
+from cluster import BIN, Running, eventually  # noqa: E402 (it reads HOLDFAST_BIN)
 from faults import Faulty  # noqa: E402
 from with_users import WithUsers, bearer, request  # noqa: E402
 
 BASELINE = HERE / "baseline.json"
 RENEW = "tests/cost/count.py --renew"
-# Far above what one count differs from the next (see README.md), well below what is worth a look.
-TOLERANCE = 0.20
+# README.md explains the variance that this must exceed.
+TOLERANCE = 0.03
 # What users and the audit log may add to a put. Figures with these endings are compared with those without, not with the baseline.
 WITH_USERS = "_with_users"
 WITH_AUDIT = "_with_audit"
@@ -40,15 +36,13 @@ FEATURES = {WITH_USERS: ("users", 0.10), WITH_AUDIT: ("audit lines", 0.15)}
 # The most that a lock and unlock may cost the three members together, in puts of the same count. The count is 1.2 to 1.4.
 LOCK_IN_PUTS = 1.6
 MORE_COUNTS = 2
-# Of a run in which another member came to lead: its figures are nobody's.
+# How often a run is repeated if the leader changes.
 MORE_RUNS = 2
 SKIPPED = 77
 # Operations of one kind, a burst of them at a time: each burst is read, committed and answered in a few turns of the loop.
 BURST = 64
-# So many that checkpoints and packs of the history have their full size.
-PUTS = 64 * BURST
-GETS = 16 * BURST
-LOCKS = 32 * BURST
+# There are enough puts to fill the packs of the history. The gets read keys that the puts have written.
+TOTALS = {"put": 64 * BURST, "get": 8 * BURST, "lock": 32 * BURST, "http_put": 32 * BURST, "http_get": 8 * BURST}
 
 
 class Cannot(Exception):
@@ -61,8 +55,10 @@ class CountedCluster(WithUsers, Faulty):
     counting = False
     as_root = None
 
-    def __init__(self, members, users=False, options=()):
-        super().__init__(members, options=options)
+    def __init__(self, program, users=False, options=()):
+        super().__init__(3, options=options)
+        self.program = program
+        self.dumps = 0
         self.users = users
 
     def __enter__(self):
@@ -79,8 +75,9 @@ class CountedCluster(WithUsers, Faulty):
         self.counting = True
         super().__enter__()
         self.on_all_members("kv/range", {"key": "AA=="})
-        # Under valgrind, the event loop's time limits would split the bursts, more often on a slower machine.
-        self.slow_down_time()
+        lockstep.suspend_when_idle(*self.servers.values())
+        self.stop_clocks()
+        lockstep.resume(*self.servers.values())
         return self
 
     def on_all_members(self, method, body):
@@ -99,14 +96,13 @@ class CountedCluster(WithUsers, Faulty):
         self.variables = {"HOLDFAST_TOKEN_FILE": str(self.log_in("writer"))}
 
     def server_words(self, name):
+        words = [str(self.program), *super().server_words(name)[1:]]
         if not self.counting:
-            return super().server_words(name)
-        # Few heartbeats, and no elections but the first, which n1 repeats if several stood in it: the slower the machine, the
-        # more of them there would be to count.
-        patience = "3s" if name == "n1" else "60s"
-        # The only checkpoint is at the end of a run. Each periodic checkpoint would add 4% to a put.
-        return ["valgrind", "--tool=callgrind", "--callgrind-out-file=/dev/null", *super().server_words(name),
-                "--election-timeout", patience, "--heartbeat-interval", "500ms", "--checkpoint-interval", "1h", "--slow", "1m"]
+            return words
+        # The long timeouts prevent a second election before the clocks stop.
+        return ["valgrind", "--tool=callgrind", f"--callgrind-out-file={self.dir / name}.counts", "--dump-before=getsid",
+                *words, "--election-timeout", "3s" if name == "n1" else "60s", "--heartbeat-interval", "500ms",
+                "--checkpoint-interval", "1h", "--slow", "1m"]
 
     def await_ready(self, name):
         def ready():
@@ -120,74 +116,82 @@ class CountedCluster(WithUsers, Faulty):
         return [name for _, name in sorted(terms)]
 
     def load(self, leader, operation, total):
-        command = [BIN / "holdfast-bench", operation, "--endpoints", self.endpoint(leader), "--connections", "1",
-                   "--in-flight", str(BURST), "--bursts", "--total", str(total)]
-        done = subprocess.run(command, capture_output=True, timeout=120, check=False, env=self.environment())
-        assert done.returncode == 0, done
+        if operation.startswith("http_"):
+            words = [sys.executable, "-B", HERE / "http_load.py", operation.removeprefix("http_"), self.endpoint(leader), BURST, total]
+        else:  # --spread skips the search for the leader, which has a short timeout.
+            words = [BIN / "holdfast-bench", operation, "--endpoints", self.endpoint(leader), "--spread", "--connections", 1,
+                     "--in-flight", BURST, "--total", total]
+        lockstep.suspend_when_idle(*self.servers.values())
+        client = Running(words, self.environment())
+        self.background.append(client)
+        lockstep.run_client(client.process, self.servers[leader], [self.servers[name] for name in self.names if name != leader])
+        lockstep.resume(*self.servers.values())
+        assert client.end() == 0, client.errors()
+        if not operation.endswith("get"):
+            self.on_all_members("kv/range", {"key": "AA=="})  # waits for the last write
+            for _ in range(2):  # The second checkpoint writes the keys that the first one has left.
+                self.on_all_members("maintenance/defragment", {})
 
     def instructions(self):
-        """Ends the members. Returns: what each of them has executed from its start to its end, by name.
-
-        A graceful shutdown would make the count depend on the machine, because it has a time limit for its checkpoint."""
-        self.on_all_members("kv/range", {"key": "AA=="})  # waits for the last write
-        for _ in range(2):  # The second checkpoint writes the keys that the first one has left.
-            self.on_all_members("maintenance/defragment", {})
+        """Returns the instructions of each member since the previous call."""
+        def read_total(name):
+            path = self.dir / f"{name}.counts.{self.dumps}"
+            found = eventually(lambda: path.exists() and re.search(rb"\ntotals: (\d+)\n", path.read_bytes()), f"{path} is written", 90)
+            return int(found[1])
+        lockstep.await_state(self.servers.values(), b"S")
         for server in self.servers.values():
-            server.send_signal(signal.SIGALRM)  # fatal, but unlike SIGKILL it lets valgrind report
-        for server in self.servers.values():
-            server.wait(60)
-        return {name: int(re.search(r"Collected : (\d+)", self.log(name)).group(1)) for name in self.names}
+            server.send_signal(signal.SIGURG)  # calls dump_counts() of fault_shim.cc
+        self.dumps += 1
+        return {name: read_total(name) for name in self.names}
 
 
-def run(loads, users=False, options=()):
-    """Returns: what the leader has executed, and a follower."""
+def count_operation(cluster, leader, operation):
+    """Returns the instructions per operation by role. Subtracting a single burst removes fixed costs, such as that of connecting."""
+    counts = []
+    for total in (BURST, BURST, BURST + TOTALS[operation]):  # The first burst warms up the members.
+        cluster.load(leader, operation, total)
+        counts.append(cluster.instructions())
+    _, short, long = counts
+    each = {name: (long[name] - short[name]) / TOTALS[operation] for name in long}
+    figures = {f"{operation}_leader": round(each.pop(leader))}
+    if not operation.endswith("get"):
+        figures[f"{operation}_follower"] = round(statistics.mean(each.values()))
+    return figures
+
+
+def run(program, operations, users=False, options=()):
+    """Counts the operations in order on one new cluster."""
     for _ in range(1 + MORE_RUNS):
-        with CountedCluster(members=3, users=users, options=options) as cluster:
+        with CountedCluster(program, users=users, options=options) as cluster:
             before = cluster.elected()
-            leader = before[-1]
-            for operation, total in loads:
-                cluster.load(leader, operation, total)
+            figures = {}
+            for operation in operations:
+                figures |= count_operation(cluster, before[-1], operation)
             after = cluster.elected()
             if after == before:
-                executed = cluster.instructions()
-                return {"leader": executed.pop(leader), "follower": sum(executed.values()) / len(executed)}
+                return figures
     raise AssertionError(f"the roles changed while they were counted: {before} were elected before it, {after} after it")
 
 
-def count():
-    """Returns: the instructions per operation. A run with only one burst is subtracted from each run, which removes the cost of startup
-    and the first burst. Users change that cost, so they have their own short run."""
-    first, puts, gets = ("put", BURST), ("put", PUTS), ("get", GETS)
-    # One after the other: members that wait for a core tear their bursts, and miss their timeouts.
-    bare, written, read, by_user = run([first]), run([first, puts]), run([first, gets]), run([first, puts], users=True)
-    bare_with_users = run([first], users=True)
-    locked = run([first, ("lock", LOCKS)])
-    audited = run([first, puts], options=("--audit-log", os.devnull))
-
-    def each(more, role, operations, less=bare):
-        return round((more[role] - less[role]) / operations)
-    return {"put_leader": each(written, "leader", PUTS), "put_follower": each(written, "follower", PUTS),
-            "get_leader": each(read, "leader", GETS),
-            "lock_leader": each(locked, "leader", LOCKS), "lock_follower": each(locked, "follower", LOCKS),
-            "put_leader" + WITH_AUDIT: each(audited, "leader", PUTS),
-            "put_leader" + WITH_USERS: each(by_user, "leader", PUTS, bare_with_users),
-            "put_follower" + WITH_USERS: each(by_user, "follower", PUTS, bare_with_users)}
+def count(program):
+    figures = run(program, TOTALS)
+    figures["put_leader" + WITH_AUDIT] = run(program, ["put"], options=("--audit-log", os.devnull))["put_leader"]
+    return figures | {name + WITH_USERS: value for name, value in run(program, ["put"], users=True).items()}
 
 
-def compiler():
+def compiler(program):
     """As the server says itself."""
-    notes = subprocess.run(["readelf", "-p", ".comment", BIN / "holdfastd"], capture_output=True, text=True, check=True).stdout
+    notes = subprocess.run(["readelf", "-p", ".comment", program], capture_output=True, text=True, check=True).stdout
     lines = re.findall(r"^ *\[ *[0-9a-f]+\] *(.*)$", notes, re.MULTILINE)
     return ", ".join(sorted({line for line in lines if "GCC" in line or "clang" in line}))
 
 
-def renew():
-    counts = [count() for _ in range(3)]
+def renew(program):
+    counts = [count(program) for _ in range(3)]
     for each in counts:
         print(json.dumps(each))
-    figures = {name: round(statistics.median(each[name] for each in counts)) for name in counts[0]
-               if not name.endswith(tuple(FEATURES)) and not name.startswith("lock_")}
-    BASELINE.write_text(json.dumps({"compiler": compiler(), "instructions": figures}, indent=2) + "\n")
+    figures = {name: round(statistics.median(each[name] for each in counts)) for name in counts[0] if not name.endswith(tuple(FEATURES))}
+    BASELINE.write_text(json.dumps({"compiler": compiler(program), "instructions": figures}, indent=2) + "\n")
     print(f"{BASELINE.relative_to(TOP)} says now: {json.dumps(figures)}")
 
 
@@ -221,18 +225,18 @@ def lock_in_puts(counted):
     return on_all_members("lock") / on_all_members("put")
 
 
-def compare():
+def compare(program):
     baseline = json.loads(BASELINE.read_text())
-    if compiler() != baseline["compiler"]:
-        print(f"note: the baseline was counted with {baseline['compiler']}, this server was built by {compiler()}")
-    counted = count()
+    if compiler(program) != baseline["compiler"]:
+        print(f"note: the baseline was counted with {baseline['compiler']}, this server was built by {compiler(program)}")
+    counted = count(program)
     lines, grown = verdict(baseline["instructions"], counted)
     feature_lines, costly = verdict_on_features(counted)
     for _ in range(MORE_COUNTS):
         if not grown and not costly and lock_in_puts(counted) <= LOCK_IN_PUTS:
             break
-        # What comes in between, an election or a burst that was torn, only adds: the lowest count is the best one.
-        again = count()
+        # A random checkpoint of the write-ahead log may have raised the count.
+        again = count(program)
         counted = {name: min(counted[name], again[name]) for name in counted}
         lines, grown = verdict(baseline["instructions"], counted)
         feature_lines, costly = verdict_on_features(counted)
@@ -253,17 +257,20 @@ def main():
     parser.add_argument("--print", action="store_true", help="count only")
     parser.add_argument("--renew", action="store_true", help="make what is counted the new baseline")
     parser.add_argument("--skip", metavar="WHY", help="do nothing but say so")
+    parser.add_argument("--server", type=pathlib.Path, default=BIN / "holdfastd", metavar="PROGRAM",
+                        help="the holdfastd to count, for example that of an older commit (default: %(default)s)")
     arguments = parser.parse_args()
+    program = arguments.server.resolve()
     try:
         if arguments.skip:
             raise Cannot(arguments.skip)
         if shutil.which("valgrind") is None or shutil.which("readelf") is None:
             raise Cannot("valgrind or readelf is not installed; scripts/deps --tests installs them")
         if arguments.renew:
-            return renew() or 0
+            return renew(program) or 0
         if arguments.print:
-            return print(json.dumps(count())) or 0
-        return compare()
+            return print(json.dumps(count(program))) or 0
+        return compare(program)
     except Cannot as why:
         print(f"skipped: {why}")
         return SKIPPED
