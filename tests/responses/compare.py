@@ -78,7 +78,10 @@ def report(pairs, examples):
             groups[group].append((label, old.request or new.request, values))
     for (kind, place), found in sorted(groups.items()):
         print(f"{kind} {place}: {len(found)} responses")
-        for label, request, values in found[:examples]:
+        distinct = {}
+        for label, request, values in found:
+            distinct.setdefault((label if kind != MESSAGE else "", excerpts(*values)), (label, request, values))
+        for label, request, values in list(distinct.values())[:examples]:
             shown = re.sub(rb" HTTP/1.1\r\nHost: localhost\r\n(Content-Length: \d+\r\n\r\n)?", b" ", request[:300])
             print("  {}: {}\n    old: {}\n    new: {}".format(label, shown, *excerpts(*values)))
     statuses = collections.Counter(re.sub(r"HTTP/\S+ (\d)[^(]*", r"\1xx", old.status) for _, old, _ in pairs)

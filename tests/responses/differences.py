@@ -54,7 +54,7 @@ def value_differences(old, new, path=""):
             yield from value_differences(*pair, path + "[]")
     elif old != new or type(old) is not type(new):
         is_message = path.endswith((".message", ".error", ".What", ".description", ".summary")) and type(old) is type(new) is str
-        yield MESSAGE if is_message else "value", path, old, new
+        yield (MESSAGE, path[path.rindex("."):], old, new) if is_message else ("value", path, old, new)
 
 
 def differences(old, new):
