@@ -13,6 +13,8 @@ MASKS = [(re.compile(pattern), new) for pattern, new in [
     (rb'"id":"[0-9a-f]{16}"', b'"id":"*"'),
     (rb'^{"address":"127.0.0.1:\d+"', b'{"address":"127.0.0.1:*"'),
     (rb'^{"(tokens|leases)":.*', lambda found: re.sub(rb'"(next|cursor)":"[^"]+"', rb'"\1":"*"', found[0])),
+    # Tokens are ordered by their random IDs, which decides whether a page of one user's tokens is the last page.
+    (rb'^({"tokens":.*?),"page":.*', rb'\1}'),
     (rb'"TTL":"\d+","grantedTTL"', b'"TTL":"*","grantedTTL"'),
     (rb'"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"', b'"*"'),
 ]]
