@@ -26,13 +26,18 @@ std::optional<Http1Request::Rejection> Http1Request::parse() {
     return Rejection{kLargeHeaders, std::string(kHeadersTooLarge)};
   }
   const std::string_view head = head_;
-  const bool is_http_1_0 = trimmed(head.substr(0, head.find('\n'))).ends_with("HTTP/1.0");
+  std::string_view version = head.substr(0, head.find('\n'));
+  version = trimmed(version.substr(target_.end() - head.begin()));
+  const bool is_http_1_0 = version == "HTTP/1.0";
+  // KJ ignores the rest of the line, so "DELETE /v1/kv/my key" would delete the key "my".
+  const bool has_space_in_target = version.find_first_of(" \t") != std::string_view::npos;
   const std::size_t empty_line_bytes = head.ends_with("\r\n") ? 2 : 1;
   const auto parsed = headers_.tryParseRequest({head_.data(), head_.size() - empty_line_bytes});
   if (parsed.is<kj::HttpHeaders::ProtocolError>()) {
     const auto& error = parsed.get<kj::HttpHeaders::ProtocolError>();
     return Rejection{error.statusCode, error.description.cStr()};
   }
+  if (has_space_in_target) return Rejection{400, "the URL contains a space; write it as %20"};
   line_ = parsed.get<kj::HttpHeaders::Request>();
   const Result<BodyFraming> framing =
       BodyFraming::from_headers(find_header(headers_, kj::HttpHeaderId::CONTENT_LENGTH),

@@ -69,7 +69,7 @@ void HttpConnection::read_head() {
   if (const std::size_t head_bytes = head_scanner_.scan(input)) return serve(head_bytes);
   if (input.size() == kMaxHeadBytes) return abort(kLargeHeaders, kHeadersTooLarge);
   if (stream_.has_input_ended()) return close();
-  if (input.empty()) return;
+  if (input.empty()) return stream_.free_input();
   if (state_ == State::kIdle) enter(State::kReadingHead);
   stream_.read_more();
 }

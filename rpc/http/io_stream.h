@@ -41,6 +41,8 @@ class IoStream final : public kj::AsyncIoStream, private net::ByteStream::Handle
   /// Valid until the next call of consume(), or until more input arrives.
   std::string_view input() const { return incoming_.peek(); }
   void consume(std::size_t bytes) { incoming_.skip(bytes); }
+  /// Frees the input buffer, which no budget covers while it is empty. Requires: input() is empty.
+  void free_input() { incoming_.discard(); }
   /// Reads once more even if the input buffer is full.
   void read_more() { stream_.set_reading(true); }
   bool has_input_ended() const { return incoming_.has_ended(); }

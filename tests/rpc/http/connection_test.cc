@@ -110,6 +110,7 @@ TEST_CASE("what is no request, or too large, is refused with a reason") {
   SECTION("an unknown encoding whose name resembles another error") {
     request = "POST /v3/kv/put HTTP/1.1\r\nTransfer-Encoding: headers too large\r\n\r\n", status = 400;
   }
+  SECTION("a space in the URL") { request = "GET /version 2 HTTP/1.1\r\n\r\n", status = 400; }
   SECTION("no header") { request = "GET / HTTP/1.1\r\nnonsense\r\n\r\n", status = 400; }
   SECTION("two lengths") {
     request = "POST /v3/kv/put HTTP/1.1\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n";
