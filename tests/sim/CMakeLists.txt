@@ -8,7 +8,8 @@ endforeach()
 # What is behind the clients' protocol.
 file(GLOB calls CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/rpc/*.cc ${CMAKE_SOURCE_DIR}/rpc/reads/*.cc ${CMAKE_SOURCE_DIR}/rpc/auth/*.cc
      ${CMAKE_SOURCE_DIR}/rpc/catalog/*.cc ${CMAKE_SOURCE_DIR}/rpc/methods/*.cc ${CMAKE_SOURCE_DIR}/rpc/stages/*.cc)
-list(APPEND simulated ${calls} ${CMAKE_SOURCE_DIR}/rpc/events/cluster_monitor.cc ${CMAKE_SOURCE_DIR}/tls/sha256.cc)
+list(APPEND simulated ${calls} ${CMAKE_SOURCE_DIR}/rpc/events/cluster_monitor.cc ${CMAKE_SOURCE_DIR}/rpc/probes/probe_outcome.cc
+     ${CMAKE_SOURCE_DIR}/tls/sha256.cc)
 list(REMOVE_ITEM simulated ${CMAKE_SOURCE_DIR}/base/check.cc)
 # The disk under the crash tests of storage/.
 set(faulty_disk fault_vfs.cc faulty_disk.cc faulty_files.cc)
