@@ -35,7 +35,7 @@ void IoStream::finish(Callback<void()> done) {
   incoming_.end();
   release_request();
   finished_ = std::move(done);
-  stream_.end();
+  stream_.write_soon();
 }
 
 void IoStream::write_now(std::initializer_list<std::string_view> texts) {
@@ -120,7 +120,10 @@ void IoStream::fill(std::string& out) {
     room_ = nullptr;
   }
   // A large response keeps its connection until it is written, so that the response can still be evicted.
-  if (finished_ && out.size() <= kMaxBytesAfterClose) std::exchange(finished_, {})();
+  // After end(), the output would outlive an evicted or lost connection, and no budget would cover it.
+  if (!finished_ || out.size() > kMaxBytesAfterClose) return;
+  stream_.end();
+  std::exchange(finished_, {})();
 }
 
 void IoStream::ended(const std::optional<Error>& why) {

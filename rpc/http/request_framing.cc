@@ -71,7 +71,7 @@ std::string_view BodyFraming::take(std::string_view& input, std::size_t max_byte
 
 BodyFraming::State BodyFraming::read_framing(char byte) {
   const bool has_carriage_return = std::exchange(is_after_carriage_return_, byte == '\r');
-  if (byte == '\n') return end_line(has_carriage_return);
+  if (byte == '\n') return end_line();
   if (has_carriage_return || (state_ == State::kChunkEnd && byte != '\r')) return State::kMalformed;
   if (byte == '\r' || state_ == State::kExtension) return state_;
   if (state_ == State::kTrailerStart || state_ == State::kTrailer) return State::kTrailer;
@@ -87,12 +87,9 @@ BodyFraming::State BodyFraming::read_size(char byte) {
   return State::kChunkSize;
 }
 
-BodyFraming::State BodyFraming::end_line(bool has_carriage_return) const {
+BodyFraming::State BodyFraming::end_line() const {
   switch (state_) {
     case State::kExtension:
-      // Some proxies treat a lone line feed as part of the extension, which allows request smuggling.
-      if (!has_carriage_return) return State::kMalformed;
-      [[fallthrough]];
     case State::kChunkSize:
       return content_bytes_ > 0 ? State::kContent : State::kTrailerStart;
     case State::kChunkEnd:

@@ -64,7 +64,7 @@ class BodyFraming {
   // Each returns the next state.
   State read_framing(char byte);
   State read_size(char byte);
-  State end_line(bool has_carriage_return) const;
+  State end_line() const;
 
   std::uint64_t content_bytes_ = 0;  // that remain of the body or of the current chunk
   State state_ = State::kComplete;

@@ -140,7 +140,8 @@ class ResponseMemory(unittest.TestCase):
     def test_many_large_reads_that_are_not_read(self):
         with small_member() as cluster:
             store_logs(cluster, 12)
-            requests = {"/v1/": GET_LOGS, "Cap'n Proto": record_get(cluster)}
+            closing = GET_LOGS.replace(b"\r\n", b"\r\nConnection: close\r\n", 1)
+            requests = {"/v1/": GET_LOGS, "Connection: close": closing, "Cap'n Proto": record_get(cluster)}
             for protocol, request in requests.items():
                 evictions = metric(cluster, "evictions_total", "responses")
                 with self.subTest(protocol), contextlib.ExitStack() as stack:

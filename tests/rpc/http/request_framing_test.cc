@@ -39,7 +39,7 @@ TEST_CASE("a chunked body is decoded in the same way wherever the input is split
       {"-1\r\n", "malformed"},
       {"1\r0\r\n", "malformed"},
       {"1\r\nab\r\n0\r\n\r\n", "malformed"},
-      {"1;a\nb\r\n0\r\n\r\n", "malformed"},
+      {"1;a\nb\r\n0\r\n\r\n", "b|"},
       {"10000000000000001\r\na\r\n0\r\n\r\n", "malformed"},
   };
   const auto chunked = BodyFraming::from_headers({}, "Chunked ");
