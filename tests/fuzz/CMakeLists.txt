@@ -1,7 +1,8 @@
 # The targets with a driver that needs no libFuzzer: it replays corpora and regressions, in every build.
 set(fault_vfs ${CMAKE_SOURCE_DIR}/tests/storage/fault_vfs.cc ${CMAKE_SOURCE_DIR}/tests/storage/faulty_disk.cc)
 holdfast_test(fuzz PRECOMPILED test_calls SOURCES ${fault_vfs} EXCLUDE libfuzzer_entry.cc LINK holdfast_server)
-target_compile_definitions(test_fuzz PRIVATE HOLDFAST_FUZZ_INPUTS="${CMAKE_CURRENT_SOURCE_DIR}")
+# Without HAVE_STDBOOL_H, ldns redefines bool for the rest of the unit.
+target_compile_definitions(test_fuzz PRIVATE HAVE_STDBOOL_H HOLDFAST_FUZZ_INPUTS="${CMAKE_CURRENT_SOURCE_DIR}")
 
 # The fuzzers themselves: clang only, and everything they link has to be compiled for it (preset fuzz). Each links
 # no more than its target needs.
