@@ -796,6 +796,11 @@ interface Locks {
   # - lease: Required. The lease that holds the lock.
   # - token: Required. The fencing token of the exclusive hold.
 
+  enqueue @10 (call :Call, acquire :Acquire) -> (outcome :Outcome(Grant));
+  # Requests a lock without waiting for it. The request returns as soon as the claim is granted or queued, and otherwise
+  # behaves as `locks/acquire`. The token is 0 if the claim waits. A claims watch of `streams/watch` reports its outcome.
+  # - acquire: Required. The lock request. Set `queue` to join the queue of a busy lock.
+
   struct Acquire {
     # A request for a lock.
 
@@ -809,7 +814,7 @@ interface Locks {
     # The longest wait in the queue in milliseconds, after which the request fails with `wait_timed_out`. Ignored if
     # `bounded` is false.
     attempt @7 :UInt64;
-    # The client's number for this request, which a retry and `locks/cancel` repeat.
+    # The client's number for this request, which a retry and `locks/cancel` repeat. Its high 32 bits are the claim group.
     # See docs/internals/client-protocol.md.
     also @8 :List(Text);            # Further locks. All locks are granted together, under one token.
     permits @9 :UInt32;             # With the mode `permit`, the number of holders that the semaphore allows.
@@ -838,7 +843,7 @@ interface Locks {
   }
 
   struct Grant {
-    # A granted lock.
+    # A granted lock. In a response to `locks/enqueue`, the token 0 means that the claim waits as of the revision.
 
     token @0 :UInt64;               # The fencing token. A later grant of the lock has a higher token.
     revision @1 :UInt64;            # A revision at which the lock is held.

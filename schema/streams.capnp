@@ -11,7 +11,7 @@ interface Streams {
   # method's parameters are the event's data.
 
   watch @0 (call :Api.Call, watches :List(Watch), heartbeatMs :UInt32, events :WatchEvents);
-  # Watches keys, services, locks and the cluster on one stream. Each watch has its own id and position, and can end
+  # Watches keys, services, locks, claims and the cluster on one stream. Each watch has its own id and position, and can end
   # without ending the others. The stream closes when its last watch has ended.
   # - call: The access token, and the timeout for opening each watch.
   # - watches: Required. The watches, at most 1,000.
@@ -25,7 +25,7 @@ interface Streams {
   # - heartbeatMs: The longest time between two events in milliseconds, from 100 to 60,000. 0 selects 5,000.
 
   struct Watch {
-    # One watch of a stream. Set exactly one of `keys`, `service`, `locks` and `cluster`.
+    # One watch of a stream. Set exactly one of `keys`, `service`, `locks`, `cluster` and `claims`.
 
     id @0 :Text;                        # Required. Identifies the watch in its events. It must be unique in the stream, and at most 128 bytes long.
     union {
@@ -33,6 +33,7 @@ interface Streams {
       service @2 :ServiceWatch;         # Watches the instances of a service.
       locks @3 :LocksWatch;             # Watches the holders and waiters of a lock.
       cluster @4 :ClusterWatch;         # Watches the members, the leader and the client endpoints.
+      claims @5 :ClaimsWatch;           # Watches the lock requests of one client.
     }
   }
 
@@ -64,6 +65,22 @@ interface Streams {
 
   struct ClusterWatch {
     # A watch of the cluster, as the member that serves the stream knows it. It always starts with the current state.
+  }
+
+  struct ClaimsWatch {
+    # A watch of the claims of a group, as the member that serves the stream knows them. It always starts with a snapshot.
+
+    group @0 :UInt32;                   # Required. The claim group: the high 32 bits of each request's `attempt`. It must not be 0.
+  }
+
+  struct Claim {
+    # The state of a lock request. A claim without a token or an error waits.
+
+    lock @0 :Text;                      # The name of the lock.
+    lease @1 :UInt64;                   # The lease of the request.
+    attempt @2 :UInt64;                 # The `attempt` of the request.
+    token @3 :UInt64;                   # The fencing token if the claim holds the lock. Otherwise 0.
+    error @4 :Api.Error;                # Present if the claim has left the queue without a grant.
   }
 
   interface WatchEvents {
@@ -116,14 +133,23 @@ interface Streams {
     # - id: The id of the watch.
     # - error: The cause.
 
-    heartbeat @7 ();
+    heartbeat @7 (heartbeatMs :UInt32);
     # The stream had no other event for the heartbeat interval.
+    # - heartbeatMs: If present, the heartbeat interval from now on. It requires the header `Holdfast-Max-Heartbeat-Ms`.
 
     leaderLost @8 ();
     # The member has no leader, so the watches may be stale. The stream stays open.
 
     leaderFound @9 ();
     # The member has a leader again.
+
+    claims @10 (id :Text, claims :List(Claim), revision :UInt64, snapshot :Bool, more :Bool);
+    # The claims that were granted or failed after waiting, or a snapshot of all claims of the group.
+    # - id: The id of the watch.
+    # - claims: The claims.
+    # - revision: The revision of this report. Ignore a report that is older than the response to the claim's `locks/enqueue`.
+    # - snapshot: True if the event is part of a snapshot. The member can send a new snapshot at any time.
+    # - more: True if the snapshot continues in the watch's next event.
   }
 
   interface AcquireEvents {
