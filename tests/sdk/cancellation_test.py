@@ -33,6 +33,15 @@ class Cancellation(Scenario):
         self.await_no_leases_except(leases)
         self.assertEqual(self.cluster.lock_state(self.name)["delayMs"], 0, "the cancellation started the lock delay")
 
+    def test_a_grant_that_a_waiter_missed_is_undone(self):
+        client = self.connect()
+        lock, holder = self.lose_queued_grant(client, delay_ms=50_000)
+        client.call("cancel", handle=lock)
+        client.error(lock, "cancelled")
+        self.proxy.heal()
+        until(lambda: holder["lease"] not in self.cluster.leases(), "the lease is revoked")
+        self.assert_released()
+
     def assert_still_renewed(self, client, lock):
         throughout(SHORT_TTL_MS / 1000 + 0.6, lambda: self.cluster.tokens(self.name) == [client.token(lock)], "the lock is held")
 

@@ -75,10 +75,10 @@ class Options(Connecting):
 
 class RefusingAddresses(Scenario):
     def setUp(self):
-        """A pause after each of these addresses would add up to at least 25 s."""
+        """A client that chooses at random tries half of these addresses on average. Pauses between them would add at least 25 s."""
         super().setUp()
         self.refusing = []
-        for _ in range(100):
+        for _ in range(200):
             bound = self.enterContext(socket.socket())
             bound.bind(("127.0.0.1", 0))
             self.refusing.append(f"127.0.0.1:{bound.getsockname()[1]}")
@@ -91,7 +91,8 @@ class RefusingAddresses(Scenario):
     def test_a_watch_does_not_pause_between_addresses(self):
         client = self.connect_with_spare()
         watch = self.watch(client)
-        self.proxy.refuse()
+        self.expect_revision(client, watch, self.cluster.write({self.key: "open"}), {self.key: "open"})
+        self.switch_to_spare()
         revision = self.connect(endpoints=[self.spare.address]).put(self.key, "moved")
         with self.on_time():
             self.expect_revision(client, watch, revision, {self.key: "moved"})
@@ -99,12 +100,18 @@ class RefusingAddresses(Scenario):
     def test_a_renewal_does_not_pause_between_addresses(self):
         client = self.connect_with_spare()
         lock = self.hold(client, ttl_ms=15_000)
-        self.proxy.refuse()
-        until(self.spare.greetings, "the client reaches the last address")
+        self.switch_to_spare()
+        until(self.spare.greetings, "the client reaches the spare address")
         self.assertTrue(client.is_safe(lock))
 
+    def switch_to_spare(self):
+        self.spare.heal()
+        self.proxy.refuse()
+
     def connect_with_spare(self):
+        """The spare address refuses connections at first, so that the client cannot start there."""
         self.spare = FaultProxy(self.cluster.client_ports["n1"])
+        self.spare.refuse()
         self.addCleanup(self.spare.refuse)
         return self.connect(endpoints=[self.proxy.address, *self.refusing, self.spare.address], discovery=False)
 

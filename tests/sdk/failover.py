@@ -38,6 +38,7 @@ class Failover:
             client.open("register", service=self.name, instance="one", address="127.0.0.1", port=8081, ttl_ms=TTL_MS)
             holder, waiter = self.hold(client, ttl_ms=TTL_MS), self.enqueue(client, ttl_ms=TTL_MS)
             queue, lease = self.cluster.waiters(self.name), self.cluster.instances(self.name)["one"]["lease"]
+            self.await_one_stream()
             for read in [client.send("get", key=counter) for _ in range(10)]:  # Fills the connection pool.
                 client.result(read)
         writes = [client.send("put", key=counter, value="") for _ in range(10)]

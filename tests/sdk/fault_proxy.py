@@ -7,12 +7,14 @@ from cluster import free_ports
 
 OVERLAP = 256  # Bytes of the previous read in which a marker may begin.
 GREETING_SIZE = 1024
+WATCH_REQUEST = b"POST /v1/streams/watch"
 
 
 class Connection:
     def __init__(self, client, server):
         self.client, self.server = client, server
         self.greeting = b""  # The first bytes from the client.
+        self.is_watch_stream = False
         self.withholds_responses = False
         self.is_closed = False
 
@@ -77,6 +79,11 @@ class FaultProxy:
         """Returns the first bytes of all open connections."""
         with self.changed:
             return b"".join(connection.greeting for connection in self.connections)
+
+    def watch_streams(self):
+        """Counts the open connections whose latest request is a plaintext streams/watch."""
+        with self.changed:
+            return sum(connection.is_watch_stream and not connection.is_closed for connection in self.connections)
 
     def redirect(self, target_port):
         """Closes the open connections, ends all faults, and forwards new connections to another port."""
@@ -146,6 +153,10 @@ class FaultProxy:
         def contains(marker):
             # The marker must end in the new bytes, or an earlier request on this connection could match.
             return marker and marker in recent[-(size + len(marker) - 1):]
+        if contains(WATCH_REQUEST):
+            connection.is_watch_stream = True
+        elif contains(b"POST /v1/"):
+            connection.is_watch_stream = False
         if contains(self.request_marker):
             self.request_marker, connection.withholds_responses = None, True
         if contains(self.stall_marker):

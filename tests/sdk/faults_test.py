@@ -11,16 +11,15 @@ class ListFailover(Failover, Scenario):
     def move_watch(self, fault):
         """Breaks the member that serves a watch. Returns the seconds by which the next change was late."""
         self.rename()
-        client = self.connect()
-        watch = self.watch(client)
-        for proxy in self.cluster.proxies.values():
-            proxy.look_for(f"{self.name} pair 0")
-        written = [self.write_pair(0)]
-        self.expect_revision(client, watch, *written[0])
-        member = next(name for name, proxy in self.cluster.proxies.items() if proxy.has_seen_marker)
-        follower = client.open("follow", prefix=self.prefix)
+        with self.route.preferring("n1"):
+            client = self.connect()
+            watch = self.watch(client)
+            written = [self.write_pair(0)]
+            self.expect_revision(client, watch, *written[0])
+            follower = client.open("follow", prefix=self.prefix)
+            self.await_one_stream()
 
-        fault(member)
+        fault("n1")
         deadline = time.monotonic() + MOVE_LIMIT
         written.append(self.write_pair(1))
         deadline = max(deadline, time.monotonic() + 0.5)  # An election can delay the change itself.
@@ -35,6 +34,7 @@ class ListFailover(Failover, Scenario):
         self.await_copy(client, follower, states[-1])
         for event in client.events(follower):
             self.assertIn(event["values"], map(encoded, states))
+        client.stop()
         return late
 
     def check_watch_moves(self, fault):

@@ -160,7 +160,7 @@ class Safety(Scenario):
     def test_a_waiter_that_was_granted_the_lock_while_paused_does_not_use_the_expired_grant(self):
         client = self.connect()
         token = self.cluster.acquire(self.name)
-        lock = self.enqueue(client, ttl_ms=SHORT_TTL_MS)
+        lock = self.enqueue_and_listen(client, ttl_ms=SHORT_TTL_MS)
         client.pause()
         self.cluster.call("locks/release", lock=self.name, token=token)
         self.await_expiry()
@@ -176,6 +176,19 @@ class Safety(Scenario):
         throughout(SHORT_TTL_MS / 1000 + 1.5, lambda: self.cluster.tokens(self.name) == [client.token(lock)], "the lock is held")
         client.event(follower, "changed")
         self.assertTrue(client.is_safe(lock))
+
+    def test_a_waiter_whose_grant_is_lost_receives_the_same_token(self):
+        client = self.connect()
+        lock, holder = self.lose_queued_grant(client)
+        self.proxy.heal()
+        self.assertEqual(client.token(lock), int(holder["token"]))
+
+    def test_a_waiter_does_not_use_a_lost_grant_that_has_been_released(self):
+        client = self.connect()
+        lock, holder = self.lose_queued_grant(client)
+        self.cluster.call("locks/release", lock=self.name, token=holder["token"])
+        self.proxy.heal()
+        self.assertEqual([client.token(lock)], self.cluster.tokens(self.name))
 
     def test_lost_responses_to_an_acquire_and_a_release_are_retried(self):
         client = self.connect()

@@ -60,6 +60,18 @@ class Members(WithUsers):
         action()
         return next(name for name, proxy in self.proxies.items() if proxy.has_seen_marker)
 
+    @contextlib.contextmanager
+    def reachable_only(self, member):
+        """The other members refuse clients in this block."""
+        others = [proxy for name, proxy in self.proxies.items() if name != member]
+        for proxy in others:
+            proxy.refuse()
+        try:
+            yield
+        finally:
+            for proxy in others:
+                proxy.heal()
+
     def make_leader(self, name):
         eventually(lambda: self.leader() == name or self.run("leader", "transfer", name).status == 0, f"{name} is the leader", LIMIT)
 

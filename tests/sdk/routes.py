@@ -29,10 +29,11 @@ class AddressList:
 
     @contextlib.contextmanager
     def preferring(self, member: str) -> Iterator[None]:
-        """Directs the clients that start in this block to the member. A client may still reorder its addresses."""
+        """Directs the clients that start in this block to the member, whether they choose the first or a random address."""
         self.first = member
         try:
-            yield
+            with self.cluster.reachable_only(member):
+                yield
         finally:
             self.first = "n1"
 
@@ -61,7 +62,8 @@ class OneName(AddressList):
     @contextlib.contextmanager
     def preferring(self, member: str) -> Iterator[None]:
         self.publish(*sorted(self.cluster.names, key=lambda name: name != member))
-        yield
+        with self.cluster.reachable_only(member):
+            yield
 
 
 class Balancer(AddressList):
