@@ -102,8 +102,10 @@ struct Change {
   Revision revision;
   /// How long it had waited if it is granted, cancelled or timed out; how long it had held if it is released.
   milliseconds lasted{0};
-  std::string by = {};    ///< kUnlocked: the operator; kAlreadyRun: who made the run
-  std::string text = {};  ///< kUnlocked: why; kAlreadyRun: the run's name
+  std::string by = {};     ///< kUnlocked: the operator; kAlreadyRun: who made the run
+  std::string text = {};   ///< kUnlocked: why; kAlreadyRun: the run's name
+  bool ends_wait = false;  ///< the attempt was in the queue, and is granted or has failed
+  UserId user = {};        ///< if `ends_wait`: Waiter::user
   friend bool operator==(const Change&, const Change&) = default;
 };
 

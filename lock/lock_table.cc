@@ -49,8 +49,11 @@ Waiter waiter_of(const Acquire& acquire, const std::string& lock, Ticket ticket,
 
 Change change_of_waiter(ChangeType type, const std::string& lock, const Waiter& waiter,
                         const LockTable::Moment& moment) {
-  return Change{type,    lock,         waiter.lease,    waiter.attempt,
+  Change change{type,    lock,         waiter.lease,    waiter.attempt,
                 Token(), waiter.owner, moment.revision, age_of(waiter, moment.now, moment.wall)};
+  change.ends_wait = type != ChangeType::kQueued;
+  change.user = waiter.user;
+  return change;
 }
 
 /// A claim that comes at this moment can hold it.
@@ -110,8 +113,10 @@ Result<Acquired> LockTable::acquire(const Acquire& acquire, Ticket ticket, const
   }
   if (!must_wait) {
     const Token token = next_token(changes);
-    for (const std::string& name : names)
+    for (const std::string& name : names) {
       grant(name, waiter_of(acquire, name, ticket, moment), token, moment, changes);
+      changes.back().ends_wait = false;
+    }
     return Acquired{token, 0};
   }
   for (const std::string& name : names) {

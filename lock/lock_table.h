@@ -17,6 +17,7 @@
 #include "base/time.h"
 #include "lock/change.h"
 #include "lock/claim.h"
+#include "lock/claim_groups.h"
 #include "lock/past_holders.h"
 #include "lock/runs.h"
 #include "lock/wait_index.h"
@@ -96,10 +97,8 @@ class LockTable {
   /// Returns: null unless that token holds the lock.
   const Holder* find_holder(std::string_view lock, Token token) const;
   const Table& all() const { return locks_; }
-  /// Locks that have a holder.
-  std::size_t held() const { return held_; }
-  /// In all queues.
-  std::size_t waiters() const { return waiters_; }
+  std::size_t held() const { return held_; }        ///< locks that have a holder
+  std::size_t waiters() const { return waiters_; }  ///< in all queues
   /// The lease's claims, in order of the locks' names; null if none.
   const Claims* attached_to(LeaseId lease) const;
   const std::map<LeaseId, Claims>& by_lease() const { return by_lease_; }
@@ -108,6 +107,7 @@ class LockTable {
   /// All locks of the claim, in order; `lock` is one of them.
   std::vector<std::string> locks_of(std::string_view lock, Claim claim) const;
   const WaitIndex& waits() const { return waits_; }
+  const ClaimGroups& groups() const { return groups_; }
   /// The lease holds a lock that an operator has unlocked.
   bool is_evicted(LeaseId lease) const;
   /// The earliest deadline of any waiter or delay.
@@ -116,8 +116,7 @@ class LockTable {
   std::optional<WallTime> next_wall_deadline() const;
   /// Waiters and former holders whose deadline is at or before `now` or `wall`, the earliest first.
   std::vector<OverdueWaiter> overdue(ClusterTime now, std::size_t most, WallTime wall = {}) const;
-  /// The number of the last grant; the next one is this plus one.
-  Token last_token() const { return last_token_; }
+  Token last_token() const { return last_token_; }  ///< of the last grant; the next one is this plus one
   const Runs& runs() const { return runs_; }
   const PastHolders& past() const { return past_; }
   /// The estimated memory of the locks and their claims, without runs and past holders.
@@ -192,6 +191,7 @@ class LockTable {
   std::set<std::tuple<ClusterTime, std::string, Claim>> deadlines_;
   std::set<std::tuple<WallTime, std::string, Token>> wall_deadlines_;
   WaitIndex waits_;
+  ClaimGroups groups_;
   std::size_t held_ = 0;
   std::size_t waiters_ = 0;
   std::size_t claim_bytes_ = 0;

@@ -142,7 +142,9 @@ const Holder& LockTable::update_holder(const std::string& lock, Token token,
   Holder& holder = locks_.at(lock).holders.at(token);
   holder_changes_.touch({token, lock}, &holder);
   claim_bytes_ -= lock::memory_bytes(lock, holder);
+  groups_.remove(holder);
   change(holder);
+  groups_.add(holder);
   claim_bytes_ += lock::memory_bytes(lock, holder);
   return holder;
 }

@@ -114,6 +114,7 @@ void LockTable::load_holder(const std::string& name, Holder holder) {
     return;
   }
   note_claim(name, holder.lease, {true, token.value()}, holder.is_joint);
+  groups_.add(holder);
   if (lock.holders.empty()) ++held_;
   lock.holders.insert_or_assign(token, std::move(holder));
 }
@@ -130,6 +131,7 @@ Holder LockTable::unload_holder(const std::string& name, Token token) {
   if (holder.lease) {
     if (lock.holders.empty()) --held_;
     forget_claim(name, holder.lease);
+    groups_.remove(holder);
   } else {
     deadlines_.erase({deadline_of(holder), name, Claim{true, token.value()}});
     if (const auto wall = wall_deadline_of(holder)) wall_deadlines_.erase({*wall, name, token});
@@ -148,12 +150,14 @@ void LockTable::index_waiter(const std::string& lock, const Waiter& waiter) {
   claim_bytes_ += lock::memory_bytes(lock, waiter);
   if (waiter.deadline) deadlines_.emplace(*waiter.deadline, lock, Claim{false, waiter.ticket});
   waits_.add(lock, waiter);
+  groups_.add(waiter);
 }
 
 void LockTable::unindex_waiter(const std::string& lock, const Waiter& waiter) {
   claim_bytes_ -= lock::memory_bytes(lock, waiter);
   if (waiter.deadline) deadlines_.erase({*waiter.deadline, lock, Claim{false, waiter.ticket}});
   waits_.remove(lock, waiter);
+  groups_.remove(waiter);
 }
 
 void LockTable::freeze() {

@@ -12,7 +12,9 @@ Error taken_over(const std::string& lock) {
           {}};
 }
 
-Result<Grant> outcome_of(const lock::Change& change) {
+}  // namespace
+
+Result<Grant> outcome_of_wait(const lock::Change& change) {
   switch (change.type) {
     case lock::ChangeType::kGranted:
       return Grant{change.token, change.revision};
@@ -27,8 +29,6 @@ Result<Grant> outcome_of(const lock::Change& change) {
       return fail(Errc::kCancelled, "the wait for lock '" + change.lock + "' was cancelled");
   }
 }
-
-}  // namespace
 
 std::uint64_t Grants::await(std::string lock, LeaseId lease, std::uint64_t attempt, Done done) {
   Claim claim(std::move(lock), lease);
@@ -63,7 +63,7 @@ void Grants::on_change(const lock::Change& change) {
     if (waiting.attempt < change.attempt) {
       waiting.done(fail(taken_over(change.lock)));
     } else {
-      waiting.done(outcome_of(change));
+      waiting.done(outcome_of_wait(change));
     }
   }
 }

@@ -20,6 +20,9 @@ struct Grant {
   LeaseId outer_lease = {};  ///< see lock::Acquired
 };
 
+/// The result for a waiter that has left its queue with this change.
+Result<Grant> outcome_of_wait(const lock::Change& change);
+
 class Grants {
  public:
   using Done = Callback<void(Result<Grant>)>;

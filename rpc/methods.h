@@ -71,6 +71,7 @@ using Methods = Table<
         IfLost::kUnknown>,
     Row<"unlock", lock::Unlock, state::Done, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
     Row<"downgrade_lock", DowngradeLock, node::Grant, Filter::kNone, AnsweredBy::kLeader, IfLost::kRepeat>,
+    Row<"watch_claims", WatchClaims, OpenedWatch, Filter::kNone, AnsweredBy::kThisMember>,
     // Services
     Row<"register_instance", state::RegisterInstance, state::Done, Filter::kNone, AnsweredBy::kLeader,
         IfLost::kUnknown>,

@@ -42,7 +42,7 @@ bool is_ordered_write(const Request& request) {
 
 bool waits_in_lock_queue(const Request& request) {
   const auto* const acquire = std::get_if<AcquireLock>(&request);
-  return acquire != nullptr && acquire->acquire.queue;
+  return acquire != nullptr && acquire->acquire.queue && !acquire->returns_when_queued;
 }
 
 }  // namespace holdfast::rpc

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "node/lifetime.h"
+#include "node/watch/claim_watchers.h"
 #include "node/watch/config_watchers.h"
 #include "node/watch/registry_watchers.h"
 
@@ -17,7 +18,8 @@ class WatchHub::Impl {
   Impl(const state::Machine& machine, CheckpointStore& checkpoint_store, Loop& loop, const Bounds& bounds)
       : loop_(loop),
         config_(machine, checkpoint_store, bounds, [this](WatchId id) { notify(id); }),
-        registry_(machine, [this](WatchId id) { notify(id); }) {}
+        registry_(machine, [this](WatchId id) { notify(id); }),
+        claims_(machine, bounds, [this](WatchId id) { notify(id); }) {}
 
   WatchPlace new_place() { return ++last_place_; }
   /// All that is told in the order of ids is told place by place.
@@ -31,7 +33,7 @@ class WatchHub::Impl {
   }
   void close(WatchId id) {
     sinks_.erase(id);
-    if (!config_.close(id)) registry_.close(id);
+    if (!config_.close(id) && !claims_.close(id)) registry_.close(id);
   }
   /// From here on the watch may be told again.
   void taking(WatchId id) { sinks_.at(id).told = false; }
@@ -44,6 +46,7 @@ class WatchHub::Impl {
   Instant now() const { return loop_.now(); }
   ConfigWatchers& config() { return config_; }
   RegistryWatchers& registry() { return registry_; }
+  ClaimWatchers& claims() { return claims_; }
 
  private:
   struct Sink {
@@ -85,6 +88,7 @@ class WatchHub::Impl {
   WatchPlace last_place_ = 0;
   ConfigWatchers config_;
   RegistryWatchers registry_;
+  ClaimWatchers claims_;
   Lifetime lifetime_;
 };
 
@@ -120,17 +124,32 @@ RegistryBatch WatchHub::take_registry(WatchId watch, std::size_t most_bytes) {
   return impl_->registry().take(watch, most_bytes);
 }
 
+WatchId WatchHub::open_claims(lock::ClaimGroup group, WatchSink& sink) {
+  WatchId id = impl_->open(sink, 0);
+  impl_->claims().open(id, group);
+  return id;
+}
+
+ClaimsBatch WatchHub::take_claims(WatchId watch) {
+  impl_->taking(watch);
+  return impl_->claims().take(watch);
+}
+
 void WatchHub::close(WatchId watch) { impl_->close(watch); }
 
 void WatchHub::wake_all() { impl_->wake_all(); }
 void WatchHub::count(Held& held) const {
   impl_->config().count(held);
   impl_->registry().count(held);
+  impl_->claims().count(held);
 }
 
 void WatchHub::replacing(const state::Machine& next) { impl_->registry().replacing(next); }
 
-void WatchHub::replaced(Revision before) { impl_->config().replaced(before); }
+void WatchHub::replaced(Revision before) {
+  impl_->config().replaced(before);
+  impl_->claims().replaced();
+}
 
 Instant WatchHub::due() const { return impl_->config().due(); }
 
@@ -140,6 +159,7 @@ void WatchHub::on_events(const std::vector<state::Event>& events) {
   impl_->config().on_events(events);
   for (const state::Event& event : events) {
     if (const auto* change = std::get_if<registry::Change>(&event)) impl_->registry().on_change(*change);
+    if (const auto* change = std::get_if<lock::Change>(&event)) impl_->claims().on_change(*change);
   }
 }
 

@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "config/config_table.h"
+#include "lock/claim_groups.h"
 #include "node/bounds.h"
 #include "node/ports/checkpoint_store.h"
 #include "node/ports/loop.h"
@@ -81,6 +82,26 @@ struct RegistryBatch {
   std::optional<Routing> routing = {};  ///< of that service
 };
 
+/// The state of a claim on one lock.
+struct ClaimReport {
+  std::string lock;
+  LeaseId lease;
+  std::uint64_t attempt = 0;
+  Result<Token> token;  ///< zero: the claim waits. An error: it has left the queue without a grant
+  Revision revision;    ///< at which the claim had this state
+  UserId user = {};     ///< who made the request; zero for a holder in a snapshot
+
+  /// An estimate, in memory and in an event.
+  std::size_t bytes() const {
+    return sizeof(*this) + lock.size() + (token ? 0 : token.error().message.size());
+  }
+};
+
+struct ClaimsBatch {
+  std::vector<ClaimReport> claims;        ///< in revision order
+  std::optional<Revision> snapshot = {};  ///< if set, these are all claims of the group at that revision
+};
+
 class WatchHub {
  public:
   WatchHub(const state::Machine& machine, CheckpointStore& checkpoint_store, Loop& loop,
@@ -106,6 +127,12 @@ class WatchHub {
   WatchId open_registry(std::string service, WatchSink& sink, bool routable = false);
   /// Ends with the change that reaches `most_bytes`. May be empty: work is done in bounded steps.
   RegistryBatch take_registry(WatchId watch, std::size_t most_bytes);
+
+  /// A snapshot of the group's claims, then each claim that leaves a queue. A new snapshot replaces reports
+  /// that exceed the bound, or that this member has skipped.
+  WatchId open_claims(lock::ClaimGroup group, WatchSink& sink);
+  /// May be empty.
+  ClaimsBatch take_claims(WatchId watch);
 
   void close(WatchId watch);
   /// Tells every sink, whether or not there is something to take: rights have changed.

@@ -193,7 +193,9 @@ void add_answer_details(AuditLine& line, const Answered& answer) {
   if constexpr (kIsOneOf<Answered, state::Deleted>) line.number("deleted", answer.count);
   if constexpr (kIsOneOf<Answered, TransactionAnswer>) line.boolean("succeeded", answer.succeeded);
   if constexpr (kIsOneOf<Answered, state::KeysEdited>) line.boolean("succeeded", answer.failures.empty());
-  if constexpr (kIsOneOf<Answered, node::Grant>) line.number("fencing_token", answer.token.value());
+  if constexpr (kIsOneOf<Answered, node::Grant>) {
+    if (answer.token) line.number("fencing_token", answer.token.value());
+  }
   if constexpr (kIsOneOf<Answered, IssuedToken>) line.text("token_id", answer.id);
 }
 

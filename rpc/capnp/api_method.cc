@@ -23,10 +23,13 @@ struct ApiTable {
   }
 
   void add(const ApiMethod& method) {
-    const ApiMethod& added = by_number.emplace(Key(method.interface_id, method.number), method).first->second;
-    if (!method.local) by_request[method.request] = &added;
+    const Key key(method.interface_id, method.number);
+    const ApiMethod& added = by_number.emplace(key, method).first->second;
+    if (!method.local && key != enqueue) by_request[method.request] = &added;
   }
 
+  // It shares its request with Locks.acquire.
+  const Key enqueue{capnp::typeId<schema::Locks>(), schema::method_number<schema::Locks>("enqueue")};
   std::map<Key, ApiMethod> by_number;
   std::array<const ApiMethod*, std::variant_size_v<Request>> by_request{};
 };
@@ -85,6 +88,8 @@ const ApiMethod* find_method(std::uint64_t interface_id, std::uint16_t number) {
 bool may_be_passed_on(const Request& request) { return table().by_request.at(request.index()) != nullptr; }
 
 const ApiMethod& method_for(const Request& request) {
+  const auto* const acquire = std::get_if<AcquireLock>(&request);
+  if (acquire != nullptr && acquire->returns_when_queued) return table().by_number.at(table().enqueue);
   const ApiMethod* const method = table().by_request.at(request.index());
   INVARIANT(method != nullptr, "what one member alone can answer is not passed on");
   return *method;

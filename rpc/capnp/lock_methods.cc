@@ -32,6 +32,19 @@ struct AcquireMethod : AnsweredWithGrant {
   }
 };
 
+struct EnqueueMethod : AnsweredWithGrant {
+  using Params = Locks::EnqueueParams;
+  using Results = Locks::EnqueueResults;
+  using Request = AcquireLock;
+
+  static AcquireLock read(Params::Reader params) {
+    return {.acquire = read_lock_request<lock::Acquire>(params.getAcquire()), .returns_when_queued = true};
+  }
+  static void write(const AcquireLock& request, Params::Builder params) {
+    write_lock_request(request.acquire, params.initAcquire());
+  }
+};
+
 struct DowngradeMethod : AnsweredWithGrant {
   using Params = Locks::DowngradeParams;
   using Results = Locks::DowngradeResults;
@@ -295,7 +308,8 @@ std::vector<ApiMethod> lock_methods() {
           api_method<Locks, ReleaseMethod>("release"),   api_method<Locks, ShowLocksMethod>("show"),
           api_method<Locks, CheckLockMethod>("check"),   api_method<Locks, InspectLocksMethod>("inspect"),
           api_method<Locks, ProclaimMethod>("proclaim"), api_method<Locks, AskToResignMethod>("askToResign"),
-          api_method<Locks, UnlockMethod>("unlock"),     api_method<Locks, DowngradeMethod>("downgrade")};
+          api_method<Locks, UnlockMethod>("unlock"),     api_method<Locks, DowngradeMethod>("downgrade"),
+          api_method<Locks, EnqueueMethod>("enqueue")};
 }
 
 }  // namespace holdfast::rpc

@@ -76,6 +76,19 @@ void wait_in_queue(node::Node& node, const lock::Acquire& acquire, Pending pendi
       [pending = std::move(pending)](Outcome grant) mutable { end_with(std::move(grant), pending); });
 }
 
+/// The claim waits at the returned revision, so its outcome has a higher revision. The command that queued it
+/// raised the revision, so a snapshot from before that command has a lower revision.
+Outcome outcome_of_enqueue(const state::Machine& machine, const lock::Acquire& acquire) {
+  return standing(machine, acquire).value_or(node::Grant{Token(), machine.revision()});
+}
+
+/// A client takes a successful enqueue as proof that every member can serve its watch of claims.
+Result<void> check_can_enqueue(const node::Node& node) {
+  Result<void> enabled = state::check_level(state::level::kClaimGroups, node.machine().feature_level());
+  if (enabled || node.is_serving_leader()) return enabled;
+  return fail(Errc::kUnavailable, "the new leader is catching up with its log; try again");
+}
+
 }  // namespace
 
 Result<void> AcquireLock::validate() const {
@@ -86,6 +99,9 @@ Result<void> AcquireLock::validate() const {
 /// counts, and the log keeps it.
 void AcquireLock::start(ServiceContext& context, const CallOptions& options, Duration within,
                         Pending pending) const {
+  if (returns_when_queued) {
+    if (auto able = check_can_enqueue(context.node); !able) return pending.end(fail(std::move(able).error()));
+  }
   lock::Acquire proposed = acquire;
   // They serve only to show cycles: a lock is not refused for them.
   const std::uint16_t level = context.node.machine().feature_level();
@@ -95,8 +111,11 @@ void AcquireLock::start(ServiceContext& context, const CallOptions& options, Dur
   propose<state::LockAnswer>(
       context, std::move(proposed), options, within, std::move(pending),
       [&node = context.node, this](Pending wanted, const state::LockAnswer& answer) {
-        if (!answer.acquired.token) return wait_in_queue(node, acquire, std::move(wanted));
-        wanted.end(Answer(node::Grant{answer.acquired.token, answer.revision, answer.acquired.outer_lease}));
+        const lock::Acquired& acquired = answer.acquired;
+        if (acquired.token)
+          return wanted.end(Answer(node::Grant{acquired.token, answer.revision, acquired.outer_lease}));
+        if (returns_when_queued) return end_with(outcome_of_enqueue(node.machine(), acquire), wanted);
+        wait_in_queue(node, acquire, std::move(wanted));
       });
 }
 

@@ -24,6 +24,8 @@ class Pending;
 /// claim stays, and asking again meets it. Errors: of the lock table and of node::Grants.
 struct AcquireLock {
   lock::Acquire acquire;
+  /// locks/enqueue: a claim that has to wait is answered immediately, with the token zero.
+  bool returns_when_queued = false;
 
   Result<void> validate() const;
   void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;

@@ -46,6 +46,8 @@ class RequestUses : public state::Uses {
   void add(const ShowLocks& show) { show_locks(show.lock); }
   void add(const InspectLocks& inspect) { show_locks(inspect.lock); }
   void add(const CheckLock& check) { names(How::kRead, What::kLocks, check.lock); }
+  /// Watch::take_claims() filters the claims.
+  void add(const WatchClaims&) { login(); }
 
   // --- Services
   void add(const ListServices&) { login(); }

@@ -33,6 +33,32 @@ void uncount_watch(ServiceContext& context, node::FairTaskQueue::Owner connectio
   if (--open->second.count == 0) context.watches.erase(open);
 }
 
+/// A request like the one that opened a watch with this use.
+Request watch_request_of(const Use& use) {
+  if (use.what == Use::What::kKeys) return WatchKeys{{use.range, {}}};
+  if (use.what == Use::What::kServices) return WatchService{use.range.begin};
+  return WatchClaims{};
+}
+
+Use use_of_lock(Use::How how, const node::ClaimReport& claim) {
+  return {how, Use::What::kLocks, config::KeyRange::one(claim.lock)};
+}
+
+void apply_permissions(const state::Machine& machine, UserId user, std::vector<node::ClaimReport>& claims) {
+  std::erase_if(claims, [&](const node::ClaimReport& claim) {
+    const lease::Lease* const lease = machine.leases().find(claim.lease);
+    const bool is_own = claim.user == user || (lease != nullptr && lease->owner == user);
+    return !is_own && !state::has_access(machine.tables(), user, use_of_lock(Use::How::kRead, claim));
+  });
+  // The loss of a permission cancels a claim. Its user receives the same error as from locks/acquire.
+  for (node::ClaimReport& claim : claims) {
+    if (claim.user != user || claim.token || claim.token.error().code != Errc::kCancelled) continue;
+    const Use write = use_of_lock(Use::How::kWrite, claim);
+    if (auto allowed = state::check_access(machine.tables(), user, {&write, 1}); !allowed)
+      claim.token = fail(std::move(allowed).error());
+  }
+}
+
 }  // namespace
 
 Result<std::shared_ptr<void>> count_watch(ServiceContext& context, const CallOptions& call) {
@@ -92,9 +118,7 @@ std::optional<Error> Watch::lost_right() {
 
 void Watch::audit_denial(const Error& denial) {
   if (!audited_user_) return;
-  const Use& use = read_->uses().front();
-  const Request request = use.what == Use::What::kKeys ? Request(WatchKeys{{use.range, {}}})
-                                                       : Request(WatchService{use.range.begin});
+  const Request request = watch_request_of(read_->uses().front());
   context_.audit->record(context_.wall_time(), {*caller_, protocol_, *audited_user_}, request, fail(denial));
   audited_user_.reset();
 }
@@ -107,6 +131,14 @@ node::ConfigBatch Watch::take_keys(std::size_t most_bytes) {
 node::RegistryBatch Watch::take_instances(std::size_t most_bytes) {
   if (auto lost = lost_right()) return {{}, {}, false, std::move(lost)};
   return context_.node.watches().take_registry(in_hub_, most_bytes);
+}
+
+Result<node::ClaimsBatch> Watch::take_claims() {
+  if (auto lost = lost_right()) return fail(*std::move(lost));
+  node::ClaimsBatch batch = context_.node.watches().take_claims(in_hub_);
+  const state::Machine& machine = context_.node.machine();
+  if (caller_ && machine.auth().mode() == auth::Mode::kOn) apply_permissions(machine, user_, batch.claims);
+  return batch;
 }
 
 Revision Watch::position() const { return context_.node.watches().position(in_hub_); }
@@ -146,6 +178,18 @@ void WatchService::start(ServiceContext& context, const CallOptions& call, Durat
   };
   if (!is_linearizable) return open({});
   context.node.linearizable_read(within, std::move(open));
+}
+
+void WatchClaims::start(ServiceContext& context, const CallOptions& call, Duration, Pending pending) const {
+  if (group == 0) {
+    return pending.end(
+        fail(Errc::kInvalidArgument,
+             "the claim group is 0; choose another group, and put it in the high 32 bits of each attempt"));
+  }
+  if (auto room = check_room(context, call); !room) return pending.end(fail(std::move(room.error())));
+  auto watch = std::make_shared<Watch>(context, call, true, pending.user(), uses_of(*this));
+  watch->in_hub_ = context.node.watches().open_claims(group, *watch);
+  pending.end(Answer(OpenedWatch{std::move(watch), {context.identity.cluster, {}, 0}}));
 }
 
 }  // namespace holdfast::rpc

@@ -54,10 +54,14 @@ class Watch final : private node::WatchSink {
   /// Both end the watch once its client may not read what it watches.
   node::ConfigBatch take_keys(std::size_t most_bytes);
   node::RegistryBatch take_instances(std::size_t most_bytes);
+  /// Only the claims that the client requested, whose lease it owns, or whose lock it may read.
+  /// Errors: the reason why the watch has ended.
+  Result<node::ClaimsBatch> take_claims();
   /// Of a watch of keys: WatchHub::position().
   Revision position() const;
 
  private:
+  friend struct WatchClaims;
   friend struct WatchKeys;
   friend struct WatchService;
 
@@ -106,6 +110,13 @@ struct WatchService {
   ClusterId cluster = {};        ///< that was watched before; zero: none
   bool is_linearizable = false;  ///< this member brings itself up to date first
   bool routable = false;         ///< only the instances that receive traffic
+
+  void start(ServiceContext& context, const CallOptions& call, Duration within, Pending pending) const;
+};
+
+/// The same for the claims of a group.
+struct WatchClaims {
+  lock::ClaimGroup group = 0;
 
   void start(ServiceContext& context, const CallOptions& call, Duration within, Pending pending) const;
 };

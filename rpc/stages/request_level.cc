@@ -16,6 +16,7 @@ std::uint16_t level_of_request(const Operation& operation) {
 }
 
 std::uint16_t level_of_request(const AcquireLock& request) {
+  if (request.returns_when_queued) return state::level::kClaimGroups;
   // A leader may ignore these two terms, as AcquireLock::start() does below their levels.
   lock::Acquire acquire = request.acquire;
   acquire.terms.around.clear();

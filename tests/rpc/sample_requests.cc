@@ -96,6 +96,7 @@ std::vector<Request> sample_requests() {
       state::AskToResign{"l", Token(13), "next"},
       lock::Unlock{"l", Token(13), true, {"me", "why"}},
       DowngradeLock{{"l", LeaseId(3), Token(13)}},
+      WatchClaims{7},
       state::RegisterInstance{"web", registered, Revision(7)},
       state::DeregisterInstance{"web", "web-1", LeaseId(9)},
       state::SetMaintenance{"web", "web-1", true},

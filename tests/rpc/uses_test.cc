@@ -67,6 +67,7 @@ proclaim: write locks l;
 ask_to_resign: write locks l;
 unlock: administer locks l;
 downgrade_lock: write locks l;
+watch_claims: login;
 register_instance: write services web; write leases 9;
 deregister_instance: write services web;
 set_maintenance: write services web;
@@ -117,7 +118,8 @@ TEST_CASE("a method that any user may call has a filter, unless its response nam
     if (needs_only_login && Methods::kFilters.at(request.index()) == Filter::kNone)
       unfiltered += std::string(Methods::kNames.at(request.index())) + " ";
   }
-  CHECK(unfiltered == "find_revision grant_lease create_session log_out ");
+  // A watch of claims filters each of its batches.
+  CHECK(unfiltered == "find_revision grant_lease watch_claims create_session log_out ");
 }
 
 TEST_CASE("a query of keys needs permission for its whole range, and a list of the catalog needs a login") {

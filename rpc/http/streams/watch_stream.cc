@@ -9,6 +9,7 @@
 #include "node/watch/watch_group.h"
 #include "rpc/http/errors.h"
 #include "rpc/http/streams/change_watches.h"
+#include "rpc/http/streams/claims_watch.h"
 #include "rpc/http/streams/state_watches.h"
 #include "rpc/http/streams/stream_request.h"
 #include "schema/error.h"
@@ -22,6 +23,8 @@ using WatchEvents = schema::Streams::WatchEvents;
 using WatchRequest = schema::Streams::Watch;
 
 constexpr std::size_t kMaxWatchesPerStream = 1'000;
+// Each of these watches can have a snapshot in memory, because it does not wait for room in the stream.
+constexpr std::size_t kMaxClaimsWatchesPerStream = 4;
 constexpr std::size_t kMaxWatchIdBytes = 128;
 
 /// `group` is shared by the stream's watches of keys.
@@ -54,6 +57,7 @@ kj::Promise<Error> run_watch(const StreamRequest& request, WatchRequest::Reader 
                              const std::shared_ptr<node::WatchGroup>& group) {
   if (watch.isLocks()) return watch_locks(request, watch);
   if (watch.isCluster()) return watch_cluster(request, watch);
+  if (watch.isClaims()) return watch_claims(request, watch);
   // Each watch opens in its own event, so that a request with many watches does not block the loop.
   return kj::evalLater([&request, watch, group] { return open_changes(request, watch, group); })
       .then([&request, watch](OpenedFeed feed) -> kj::Promise<Error> {
@@ -82,7 +86,13 @@ Result<void> validate_watches(capnp::List<WatchRequest>::Reader watches) {
                     std::to_string(kMaxWatchesPerStream) + "; watch prefixes, or open another stream");
   }
   std::set<std::string> ids;
+  std::size_t claims_watches = 0;
   for (const auto watch : watches) {
+    if (watch.isClaims() && ++claims_watches > kMaxClaimsWatchesPerStream) {
+      return fail(Errc::kLimitExceeded, "a stream can have at most " +
+                                            std::to_string(kMaxClaimsWatchesPerStream) +
+                                            " watches of claims; use one group for all claims of a client");
+    }
     const std::string id = string_of(watch.getId());
     if (id.empty() || id.size() > kMaxWatchIdBytes) {
       return fail(Errc::kInvalidArgument, "watches[" + std::to_string(ids.size()) + "] needs an id of 1 to " +

@@ -69,6 +69,7 @@ std::vector<std::pair<rpc::Request, const char*>> table_cases() {
       {state::AskToResign{"shop/l", Token(1), ""}, "writer locks"},
       {lock::Unlock{"shop/l", {}}, "range-admin cluster-admin"},
       {DowngradeLock{{"shop/l", missing, Token(1)}}, "writer locks"},
+      {WatchClaims{1}, kAnyUser},
       {instance, "writer services"},
       {state::DeregisterInstance{"shop/web", "1", {}}, "writer services"},
       {state::SetMaintenance{"shop/web", "1", true}, "writer services"},
@@ -134,7 +135,7 @@ const std::map<std::string, std::set<std::string>> kAuditLines = {
     {"admin user:reader", {"issue_token"}},
     {"read ",
      {"find_revision", "browse_keys", "search_keys", "list_leases", "list_lease_ids", "list_local_lease_ids",
-      "list_services"}},
+      "list_services", "watch_claims"}},
     {"read cluster", {"show_status"}},
     {"read key:shop/k", {"get_range", "list_changes", "watch_keys"}},
     {"read lease:", {"show_lease", "list_attached_keys"}},
@@ -188,6 +189,7 @@ const std::vector<NativeCase> kNativeCases = {
     {"registry/watch", ""},
     {"registry/setMaintenance", "writer services", R"({"service":"shop/web","id":"1"})"},
     {"locks/acquire", "writer locks", R"({"acquire":{"lock":"shop/l","lease":99}})"},
+    {"locks/enqueue", "writer locks", R"({"acquire":{"lock":"shop/l","lease":99}})"},
     {"locks/cancel", "writer locks", R"({"lock":"shop/l","lease":99})"},
     {"locks/release", "writer locks", R"({"lock":"shop/l","token":1})"},
     {"locks/show", "reader locks", R"({"lock":"shop/l"})"},
@@ -232,6 +234,7 @@ const std::vector<NativeCase> kStreamCases = {
     {"streams/watch", "reader keys", R"({"watches":[{"id":"w","keys":{"range":{"key":"shop/k"}}}]})"},
     {"streams/watch", "reader services", R"({"watches":[{"id":"w","service":{"service":"shop/web"}}]})"},
     {"streams/watch", "reader locks", R"({"watches":[{"id":"w","locks":{"lock":"shop/l"}}]})"},
+    {"streams/watch", kAnyUser, R"({"watches":[{"id":"w","claims":{"group":1}}]})"},
     {"streams/acquire", "writer locks", R"({"acquire":{"lock":"shop/l","lease":99}})"},
 };
 
