@@ -1,7 +1,7 @@
 #pragma once
 
 #include <cstddef>
-#include <deque>
+#include <list>
 
 #include "node/watch/watch_hub.h"
 
@@ -17,7 +17,7 @@ struct WatchGroup {
 
   std::size_t watches = 0;
   std::size_t reads = 0;
-  std::deque<WatchId> waiting;  ///< for a read, in order of arrival; some may be closed
+  std::list<WatchId> waiting;  ///< for a read, in order of arrival; some may be closed
 };
 
 }  // namespace holdfast::node
