@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <asio/error.hpp>
 #include <asio/post.hpp>
+#include <asio/steady_timer.hpp>
+#include <chrono>
 #include <utility>
 #include <vector>
 
@@ -17,6 +19,9 @@ namespace {
 // What a connection is read into: it grows with what comes, since thousands may be idle.
 constexpr std::size_t kSmallestRead = 512;
 constexpr std::size_t kLargestRead = 64 * limits::kKiB;
+// A larger read buffer is freed after the connection has received nothing for kTrimInterval.
+constexpr std::size_t kLargestIdleRead = 4 * limits::kKiB;
+constexpr std::chrono::seconds kTrimInterval{1};
 // Written at once; then others have their turn.
 constexpr std::size_t kMaxBytesPerTurn = 512 * limits::kKiB;
 
@@ -48,6 +53,8 @@ class ByteStream::State : public std::enable_shared_from_this<State> {
  private:
   void read();
   void on_read(asio::error_code error, std::size_t bytes);
+  void schedule_trim();
+  void trim_if_idle();
   void write();
   /// An empty buffer is not charged to the budget, so only a small one is kept.
   void free_write_buffer() {
@@ -59,6 +66,9 @@ class ByteStream::State : public std::enable_shared_from_this<State> {
   Handler* handler_;  // null: the stream is gone
   EndOfTurn& end_of_turn_;
   std::vector<char> incoming_;
+  std::unique_ptr<asio::steady_timer> trim_timer_;  // only while incoming_ is large
+  bool has_read_ = false;                           // since the timer was set
+  bool is_trimming_ = false;                        // the read was cancelled to free its buffer
   bool reads_ = true;
   bool is_reading_ = false;  // incoming_ is in use, by a read or by the handler
   bool is_over_ = false;     // nothing more arrives
@@ -89,6 +99,7 @@ void ByteStream::State::on_read(asio::error_code error, std::size_t bytes) {
   if (handler_ && !is_over_ && bytes > 0) handler_->received({incoming_.data(), bytes});
   is_reading_ = false;
   if (!handler_ || is_over_) return;
+  if (std::exchange(is_trimming_, false) && error == asio::error::operation_aborted) error.clear();
   if (error == asio::error::eof) {
     is_over_ = true;
     return handler_->ended(std::nullopt);
@@ -102,7 +113,27 @@ void ByteStream::State::on_read(asio::error_code error, std::size_t bytes) {
   const std::size_t wanted = std::clamp(2 * bytes, kSmallestRead, kLargestRead);
   const bool must_grow = bytes == incoming_.size() && wanted > bytes;
   if (must_grow || wanted < incoming_.size() / 4) incoming_ = std::vector<char>(wanted);
+  has_read_ = true;
+  if (incoming_.size() > kLargestIdleRead && !trim_timer_) schedule_trim();
   read();
+}
+
+void ByteStream::State::schedule_trim() {
+  has_read_ = false;
+  trim_timer_ = std::make_unique<asio::steady_timer>(socket_.get_executor(), kTrimInterval);
+  trim_timer_->async_wait([weak = weak_from_this()](asio::error_code error) {
+    if (const auto self = weak.lock(); self && !error) self->trim_if_idle();
+  });
+}
+
+/// The pending read uses the buffer, so the read is cancelled, and on_read() shrinks the buffer.
+void ByteStream::State::trim_if_idle() {
+  trim_timer_.reset();
+  if (!handler_ || is_over_ || end_wanted_ || incoming_.size() <= kLargestIdleRead) return;
+  // Cancelling would also abort a write.
+  if (has_read_ || !is_reading_ || is_writing_) return schedule_trim();
+  is_trimming_ = true;
+  socket_.cancel();
 }
 
 void ByteStream::State::write_soon() {

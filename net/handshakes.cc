@@ -72,7 +72,9 @@ void Handshakes::run_next() {
   // Where no other one waits the loop was held up, not flooded.
   const bool is_last = queue->second.empty();
   if (is_last) queues_.erase(queue);
-  next.step(!is_last && std::chrono::steady_clock::now() - next.since > kLate);
+  const bool is_late = !is_last && std::chrono::steady_clock::now() - next.since > kLate;
+  if (is_late) ++late_steps_;
+  next.step(is_late);
 }
 
 Handshakes::UnderWay::UnderWay(Handshakes& all, Callback<void()> give_up)

@@ -4,6 +4,7 @@
 #include <asio/ip/address.hpp>
 #include <asio/steady_timer.hpp>
 #include <chrono>
+#include <cstdint>
 #include <deque>
 #include <list>
 #include <map>
@@ -32,6 +33,8 @@ class Handshakes : public asio::execution_context::service {
   /// turns: a host that floods keeps no other one out, clients no member, and newcomers nobody who has begun.
   /// `is_late`: it waited for so long, and others do too, that a first step is not worth its time any more.
   void run(Step kind, const asio::ip::address& host, Callback<void(bool is_late)> step);
+  /// How many steps have run with `is_late`.
+  std::uint64_t late_steps() const { return late_steps_; }
 
   /// A handshake that has begun: it holds memory until it is over.
   class UnderWay {
@@ -66,6 +69,7 @@ class Handshakes : public asio::execution_context::service {
   bool is_due_ = false;                          // run_some()
   Time paid_until_{};                            // by then others have had their share of the time
   std::list<Callback<void()>> under_way_;        // what gives each up, the oldest first
+  std::uint64_t late_steps_ = 0;
 };
 
 }  // namespace holdfast::net

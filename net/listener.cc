@@ -13,7 +13,8 @@ namespace {
 
 constexpr std::chrono::milliseconds kPauseAfterFailure{100};
 constexpr std::chrono::seconds kBetweenWarnings{10};
-constexpr int kBacklog = 1024;
+// A client that finds the queue full waits a second before it tries again. Linux allows 4,096 by default.
+constexpr int kBacklog = 4096;
 // Few enough that a flood of new connections does not delay the existing ones, and enough that a new client
 // does not wait one turn of a busy loop for each connection ahead of it.
 constexpr int kAcceptsPerTurn = 8;
@@ -112,6 +113,7 @@ void Listener::State::on_accept(asio::error_code error, asio::ip::tcp::socket so
 
 void Listener::State::admit(asio::ip::tcp::socket socket) {
   if (connections() >= options_.max_connections) {
+    options_.count->add_refused();
     warn("connection_refused",
          "the limit of " + std::to_string(options_.max_connections) + " connections has been reached");
     asio::error_code ignored;

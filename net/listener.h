@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <memory>
 
 #include "base/callback.h"
@@ -20,9 +21,14 @@ class ConnectionCount {
   /// Counted until its last copy is gone.
   std::shared_ptr<void> place() const { return place_; }
 
+  /// Connections that were closed because the limit was reached.
+  std::uint64_t refused() const { return refused_; }
+  void add_refused() { ++refused_; }
+
  private:
   // Owners: this, and each connection.
   std::shared_ptr<int> place_ = std::make_shared<int>(0);
+  std::uint64_t refused_ = 0;
 };
 
 /// Accepts connections until it is destroyed. When descriptors run out it waits a little and goes on; a

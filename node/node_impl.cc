@@ -102,7 +102,7 @@ Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
           [this](state::Operation operation, Callback<void()> settled) {
             propose_duty(std::move(operation), std::move(settled));
           },
-          options_.history, [this] { return wall_clock_.at(now()); }),
+          options_.history, [this] { return wall_clock_.at(now()); }, options_.busy_until),
       founding_wait_(duties_),
       watches_(*machine_, ports.checkpoint_store, ports.loop, options_.bounds),
       past_reads_(*machine_, ports.checkpoint_store, ports.loop),

@@ -47,6 +47,9 @@ struct Options {
   std::size_t snapshot_piece_bytes = 256 << 10;
   Duration snapshot_patience =
       std::chrono::seconds(30);  ///< with one that is sent a checkpoint and gets no further
+  /// Returns the instant until which this member may have unread renewals because it is overloaded. Leases
+  /// get a grace period until then: see LeaseClock::to_end(). Empty: the member is never overloaded.
+  std::function<Instant(Instant now)> busy_until;
   Bounds bounds;
 };
 

@@ -30,6 +30,7 @@
 #include "rpc/loop.h"
 #include "rpc/methods/cluster.h"
 #include "rpc/other_members.h"
+#include "rpc/overload.h"
 #include "rpc/reads/newest_changes.h"
 #include "rpc/reads/parked_calls.h"
 #include "rpc/reads/read_fence.h"
@@ -118,6 +119,8 @@ struct ServiceContext {
   const DataDirectory data_directory;
   const RequestLimits limits;
   OtherMembers& others;
+
+  Overload overload;
 
   // The queues in which calls wait.
   node::FairTaskQueue answers;  ///< reads and watch events that are ready to run

@@ -27,6 +27,10 @@ constexpr std::uint64_t kReservedAddressBytes = 160 * kMiB;
 constexpr std::uint64_t kMinBacklogBytes = 8 * kMiB;
 constexpr std::uint64_t kMaxBacklogBytes = 1024 * kMiB;
 
+// A typical connection uses about a quarter of this.
+constexpr std::uint64_t kMemoryPerConnectionBytes = 64 * limits::kKiB;
+constexpr std::uint64_t kMinDefaultConnections = 2048;
+
 std::uint64_t saturating_minus(std::uint64_t a, std::uint64_t b) { return a - std::min(a, b); }
 
 /// Treats zero as no limit.
@@ -129,6 +133,11 @@ void apply_memory_budget(const MemoryBudget& budget, node::Options& options) {
 
 std::uint64_t page_cache_bytes(const MemoryBudget& budget) {
   return budget.usable_bytes == 0 ? 0 : backlog_bytes(budget.usable_bytes) / 4;
+}
+
+std::size_t default_max_connections(const MemoryBudget& budget) {
+  if (budget.usable_bytes == 0) return SIZE_MAX;
+  return std::max(budget.usable_bytes / kMemoryPerConnectionBytes, kMinDefaultConnections);
 }
 
 }  // namespace holdfast::server

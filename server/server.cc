@@ -135,16 +135,16 @@ Server::~Server() noexcept(false) {
 }
 
 Result<void> Server::take_client_ports() {
-  net::Listener::Options to_clients;
-  to_clients.logging = &logging_;
+  to_clients_.logging = &logging_;
   const std::size_t descriptors = raise_descriptor_limit();
   const std::size_t of_dns =
       options_.dns.listen.empty() ? 0 : std::min(DnsPorts::kMaxConnections, descriptors / 2);
   max_probes_ = probe_connections(descriptors - of_dns);
-  to_clients.max_connections =
-      client_connections(options_.max_connections, descriptors - of_dns - max_probes_);
-  to_clients.encryption = encryption_.clients;
-  auto listeners = listen_on(options_.listen, loop_, to_clients,
+  const std::size_t wanted =
+      options_.max_connections != 0 ? options_.max_connections : default_max_connections(memory_);
+  to_clients_.max_connections = client_connections(wanted, descriptors - of_dns - max_probes_);
+  to_clients_.encryption = encryption_.clients;
+  auto listeners = listen_on(options_.listen, loop_, to_clients_,
                              [this](net::Socket socket) { accept(std::move(socket)); });
   if (!listeners) return blame("--listen", listeners.error());
   listeners_ = *std::move(listeners);
@@ -226,6 +226,9 @@ Result<void> Server::make_node() {
   apply_memory_budget(memory_, node_options);
   node_options.wall_clock = unix_time;
   node_options.earliest_wall_time = kEarliestWallTime.time_since_epoch();
+  node_options.busy_until = [this](Instant now) {
+    return api_server_ ? api_server_->context().overload.busy_until(now) : now;
+  };
   node_options.outdated = [this](const Error&) { logging_.exit(kCannotRun); };
   node_options.diverged = [this](const Error&) { logging_.exit(kCannotRun); };
   node_options.state_differs = [this](const Error& error) { give_up_state(error); };
@@ -284,6 +287,13 @@ void Server::start_probes() {
   probes_ = std::make_unique<rpc::ProbeScheduler>(api_server_->context(), std::move(runner), logging_,
                                                   std::move(settings));
   probes_->start();
+}
+
+void Server::start_load_monitor() {
+  rpc::Overload& overload = api_server_->context().overload;
+  overload.set_connections([this] { return to_clients_.count->value(); }, to_clients_.max_connections);
+  load_monitor_ = std::make_unique<LoadMonitor>(loop_, *to_clients_.count, overload);
+  load_monitor_->start();
 }
 
 void Server::tell_restored(const Backup& backup) {
@@ -347,6 +357,7 @@ void Server::start() {
   promotion_ = std::make_unique<Promotion>(api_server_->context());
   promotion_->start();
   start_probes();
+  start_load_monitor();
   if (dns_) dns_->start(api_server_->context(), random_seed());
   api_server_->context().gate.warn_list().scan();
 }

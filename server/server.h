@@ -22,6 +22,7 @@
 #include "server/dns_ports.h"
 #include "server/encryption.h"
 #include "server/listening.h"
+#include "server/load_monitor.h"
 #include "server/logging.h"
 #include "server/loop.h"
 #include "server/memory_budget.h"
@@ -87,6 +88,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   Result<void> make_node();
   void make_api_server();
   void start_probes();
+  void start_load_monitor();
   void tell_restored(const Backup& backup);
   storage::Poster poster();
   storage::FatalHandler fatal_handler();
@@ -126,6 +128,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   bool cut_short_ = false;
   std::string client_endpoint_;
   std::size_t max_probes_ = 0;
+  net::Listener::Options to_clients_;
   Refusals refusals_;
   std::set<MemberId> connected_;
   NodeLoop node_loop_;
@@ -137,6 +140,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   Argon2Secrets secrets_{loop_};
   PeerCheck peer_check_{options_, encryption_, logging_};
   std::unique_ptr<rpc::ApiServer> api_server_;
+  std::unique_ptr<LoadMonitor> load_monitor_;
   std::unique_ptr<Promotion> promotion_;
   std::unique_ptr<rpc::ProbeScheduler> probes_;  // between start() and stop()
   std::unique_ptr<Protocols> protocols_;

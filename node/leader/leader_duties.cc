@@ -30,14 +30,15 @@ constexpr milliseconds kBetweenCheckExpiries{10};
 
 LeaderDuties::LeaderDuties(const state::Machine& machine, LeaseClock& leases, const ClusterClock& clock,
                            Members members, Propose propose, const HistoryLimits& history,
-                           std::function<WallTime()> wall_clock)
+                           std::function<WallTime()> wall_clock, std::function<Instant(Instant)> busy_until)
     : machine_(machine),
       leases_(leases),
       clock_(clock),
       members_(std::move(members)),
       propose_(std::move(propose)),
       history_(history),
-      wall_clock_(std::move(wall_clock)) {}
+      wall_clock_(std::move(wall_clock)),
+      busy_until_(std::move(busy_until)) {}
 
 void LeaderDuties::start_leading() {
   is_serving_leader_ = true;
@@ -116,7 +117,8 @@ Instant LeaderDuties::due() const {
 
 void LeaderDuties::end_leases(Instant now) {
   while (ends_under_way_ < kMaxEndsUnderWay && leases_.next_deadline() <= now) {
-    std::vector<LeaseId> overdue = leases_.to_end(now, limits::kExpiryBatch);
+    std::vector<LeaseId> overdue =
+        leases_.to_end(now, limits::kExpiryBatch, busy_until_ ? busy_until_(now) : now);
     if (overdue.empty()) return;
     ++ends_under_way_;
     propose(state::EndLeases{std::move(overdue)}, [this] { --ends_under_way_; });

@@ -65,7 +65,8 @@ class LeaderDuties {
   using Members = std::function<const raft::Membership&()>;
 
   LeaderDuties(const state::Machine& machine, LeaseClock& leases, const ClusterClock& clock, Members members,
-               Propose propose, const HistoryLimits& history = {}, std::function<WallTime()> wall_clock = {});
+               Propose propose, const HistoryLimits& history = {}, std::function<WallTime()> wall_clock = {},
+               std::function<Instant(Instant)> busy_until = {});
 
   /// Requires: `leases` and `clock` run.
   void start_leading();
@@ -122,8 +123,9 @@ class LeaderDuties {
   const ClusterClock& clock_;
   Members members_;
   Propose propose_;
-  const HistoryLimits history_;                 // as the options say
-  const std::function<WallTime()> wall_clock_;  // may be none
+  const HistoryLimits history_;                       // as the options say
+  const std::function<WallTime()> wall_clock_;        // may be none
+  const std::function<Instant(Instant)> busy_until_;  // Options::busy_until
 
   bool is_serving_leader_ = false;
   std::uint64_t leadership_ = 0;        // counts: what an earlier office proposed settles nothing here

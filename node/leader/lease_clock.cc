@@ -47,7 +47,15 @@ LeaseClock::Renewal LeaseClock::renew(LeaseId lease, Instant now) {
 }
 
 void LeaseClock::stop_renewals(LeaseId lease) {
-  if (const auto found = timers_.find(lease); found != timers_.end()) found->second.is_renewable = false;
+  const auto found = timers_.find(lease);
+  if (found == timers_.end()) return;
+  Timer& timer = found->second;
+  timer.is_renewable = false;
+  if (!timer.queued || *timer.queued <= timer.deadline) return;
+  // The lease is in a grace period, which ends now.
+  deadlines_.erase({*timer.queued, lease});
+  timer.queued.reset();
+  queue(lease, timer);
 }
 
 milliseconds LeaseClock::remaining(LeaseId lease, Instant now) const {
@@ -85,7 +93,7 @@ void LeaseClock::end_decided(LeaseId lease, const lease::LeaseTable& leases) {
 
 bool LeaseClock::undecided(LeaseId lease) const { return undecided_.count(lease) > 0; }
 
-std::vector<LeaseId> LeaseClock::to_end(Instant now, std::size_t most) {
+std::vector<LeaseId> LeaseClock::to_end(Instant now, std::size_t most, Instant grace_until) {
   std::vector<LeaseId> ended;
   for (LeaseId lease : ending_) {
     if (ended.size() == most) return ended;
@@ -97,7 +105,10 @@ std::vector<LeaseId> LeaseClock::to_end(Instant now, std::size_t most) {
     Timer& timer = timers_.at(lease);
     timer.queued.reset();
     if (undecided(lease)) continue;  // queued again if it survives that
-    if (timer.deadline <= now || HOLDFAST_SEEDED_BUG(expire_by_the_first_deadline)) {
+    const Instant grace_end = std::min<Instant>(grace_until, timer.deadline + timer.ttl);
+    if (timer.deadline <= now && timer.is_renewable && now < grace_end) {
+      queue_at(lease, timer, grace_end);
+    } else if (timer.deadline <= now || HOLDFAST_SEEDED_BUG(expire_by_the_first_deadline)) {
       ended.push_back(lease);
     } else {
       queue(lease, timer);
@@ -111,10 +122,10 @@ Instant LeaseClock::next_deadline() const {
   return deadlines_.empty() ? kNever : deadlines_.begin()->first;
 }
 
-void LeaseClock::queue(LeaseId lease, Timer& timer) {
+void LeaseClock::queue_at(LeaseId lease, Timer& timer, Instant when) {
   if (timer.queued) return;
-  timer.queued = timer.deadline;
-  deadlines_.emplace(timer.deadline, lease);
+  timer.queued = when;
+  deadlines_.emplace(when, lease);
 }
 
 }  // namespace holdfast::node

@@ -53,7 +53,8 @@ class LeaseClock {
 
   /// Leases to propose the end of: those ending already with something still attached, then those overdue;
   /// none whose end is undecided. At most `most`. They are given once: end_proposed() must follow for each.
-  std::vector<LeaseId> to_end(Instant now, std::size_t most);
+  /// An overdue lease that can be renewed is kept until `grace_until`, but for at most one more TTL.
+  std::vector<LeaseId> to_end(Instant now, std::size_t most, Instant grace_until = Instant::min());
   /// When to_end() may have something; kNever if nothing is to come.
   Instant next_deadline() const;
 
@@ -61,10 +62,12 @@ class LeaseClock {
   struct Timer {
     milliseconds ttl{0};
     Instant deadline;
-    std::optional<Instant> queued;  ///< its place in deadlines_: at `deadline` or earlier
+    std::optional<Instant>
+        queued;  ///< its place in deadlines_: at `deadline` or earlier, except in a grace period
     bool is_renewable = true;
   };
-  void queue(LeaseId lease, Timer& timer);
+  void queue(LeaseId lease, Timer& timer) { queue_at(lease, timer, timer.deadline); }
+  void queue_at(LeaseId lease, Timer& timer, Instant when);
 
   bool counting_ = false;
   std::unordered_map<LeaseId, Timer> timers_;  // never iterated: its order is nobody's business

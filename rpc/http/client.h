@@ -4,6 +4,7 @@
 #include <kj/compat/http.h>
 #include <kj/timer.h>
 
+#include <cstdint>
 #include <memory>
 
 #include "base/result.h"
@@ -68,7 +69,9 @@ struct Client {
   LazySignal gone = {};               ///< fires when the client disconnects or this member stops
   bool is_stopping = false;           ///< this member
   bool is_polling = false;  ///< the request only waits for a change, so it is cancelled early on disconnect
-  IoStream* http1_stream = nullptr;  ///< for the upgrade to a WebSocket; null in HTTP/2
+  bool is_shed = false;     ///< the request was rejected for overload, so an HTTP/1.1 connection closes
+  std::uint32_t max_heartbeat_ms = 0;  ///< from the header of a request for a stream; zero: absent
+  IoStream* http1_stream = nullptr;    ///< for the upgrade to a WebSocket; null in HTTP/2
 
   /// The options of calls that are made for this client.
   CallOptions options() const {
@@ -78,7 +81,17 @@ struct Client {
     return options;
   }
 
-  Result<void> check_wait_limit() const { return waiting ? waiting->check_wait_limit() : Result<void>(); }
+  /// Errors: kOverloaded if the connection or the member has no capacity for another waiting request.
+  Result<void> check_wait_limit() {
+    return waiting ? waiting->check_wait_limit() : admit_stream(/*has_watches=*/false);
+  }
+  /// Errors: kOverloaded if the member has no capacity for another stream.
+  Result<void> admit_stream(bool has_watches) {
+    Result<void> admitted = http1_stream ? context.overload.admit_waiting_request() : Result<void>();
+    if (admitted && has_watches) admitted = context.overload.admit_watches(context.loop.now());
+    is_shed = !admitted;
+    return admitted;
+  }
   /// Marks the request as waiting for an event, so that it does not delay other requests of its connection.
   void start_waiting() {
     if (waiting) waiting->start_waiting();

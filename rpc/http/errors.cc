@@ -9,6 +9,8 @@
 namespace holdfast::rpc::http {
 namespace {
 
+constexpr const char* kRetryAfterSeconds = "2";
+
 Errc code_of_rejection(unsigned status) {
   switch (status) {
     case 403:
@@ -118,8 +120,13 @@ unsigned status_of(Errc code) {
 
 kj::Promise<void> send_error(Response& response, const kj::HttpHeaderTable& table, const Error& error,
                              unsigned status) {
-  return send_answer(response, table, status == 0 ? status_of(error.code) : status, "application/json",
-                     coded_body(error));
+  if (status == 0) status = status_of(error.code);
+  if (error.code != Errc::kOverloaded)
+    return send_answer(response, table, status, "application/json", coded_body(error));
+  kj::HttpHeaders headers(table);
+  headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
+  headers.add("Retry-After", kRetryAfterSeconds);
+  return send_answer(response, headers, status, coded_body(error));
 }
 
 Error error_of(const kj::Exception& exception) {

@@ -7,6 +7,7 @@
 #include <utility>
 #include "base/text.h"
 #include "rpc/http/answer.h"
+#include "rpc/http/client.h"
 #include "tls/sha256.h"
 
 namespace holdfast::rpc::http {
@@ -40,6 +41,7 @@ kj::Own<kj::AsyncOutputStream> Http1Response::send(unsigned status, kj::StringPt
                                                    kj::Maybe<std::uint64_t> length) {
   start_head(status, reason);
   if (status == 413 || !request_.allows_next_request()) is_last_ = true;
+  if (client_.is_shed || !client_.context.overload.allows_idle_connections()) is_last_ = true;
   if (is_last_) stream_.write_now({"Connection: close\r\n"});
   if (status != 204 && status != 304) {
     has_body_ = request_.verb() != kj::HttpMethod::HEAD;

@@ -27,8 +27,8 @@ constexpr milliseconds kRequestGrace{kAfterEnd / kj::MILLISECONDS};
 }  // namespace
 
 struct HttpConnection::Exchange {
-  Exchange(IoStream& stream, std::size_t head_bytes)
-      : request(stream, head_bytes), response(stream, request) {}
+  Exchange(IoStream& stream, std::size_t head_bytes, const Client& client)
+      : request(stream, head_bytes), response(stream, request, client) {}
 
   Http1Request request;
   Http1Response response;
@@ -75,7 +75,7 @@ void HttpConnection::read_head() {
 }
 
 void HttpConnection::serve(std::size_t head_bytes) {
-  exchange_ = kj::heap<Exchange>(stream_, head_bytes);
+  exchange_ = kj::heap<Exchange>(stream_, head_bytes, client_);
   enter(State::kServing);
   Http1Request& request = exchange_->request;
   if (const auto rejection = request.parse()) return reject(rejection->status, rejection->message);

@@ -370,7 +370,8 @@ std::vector<OptionValue> options_of_recovery() {
 std::vector<OptionValue> options_of_clients() {
   return {
       {"max-connections", "NUMBER",
-       "Maximum number of client connections. The file descriptor limit of the process can reduce it [10000]",
+       "Maximum number of client connections. The file descriptor limit of the process can reduce it [one "
+       "per 64KiB of memory]",
        [](const std::string& text, Options& options) { return apply_count(text, options.max_connections); }},
       {"max-request-bytes", "SIZE",
        "Maximum total size of the keys and values in one write, up to 12MiB. Use the same value on every "

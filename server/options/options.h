@@ -109,7 +109,7 @@ struct Options {
   milliseconds slow{100};  ///< calls that take as long leave a line in the log; zero: none does
   milliseconds election_timeout{800};
   milliseconds heartbeat_interval{100};
-  std::size_t max_connections = limits::kMaxConnections;  ///< of clients
+  std::size_t max_connections = 0;  ///< of clients; zero: derived from the memory limit
   rpc::RequestLimits requests;
   milliseconds handshake_timeout{10'000};  ///< for a client's first message, from when it connected
   std::string certs;                       ///< directory whose files complete the two below

@@ -27,6 +27,12 @@ kj::Promise<void> serve_etcd_method(Client& client, const HttpRequest& request, 
     return send_answer(response, gateway_headers(client.headers), 501,
                        error_text(etcd::unknown_method(grpc)));
   }
+  if (method->lasts() && method->name != "LeaseKeepAlive") {
+    if (const auto admitted = client.admit_stream(/*has_watches=*/false); !admitted) {
+      return send_answer(response, gateway_headers(client.headers), 503,
+                         error_text({etcd::Code::kUnavailable, admitted.error().message}));
+    }
+  }
   const bool is_websocket = is_websocket_handshake(client, request);
   // With POST each renewal of a lease is a request of its own, so it is the connection that outlasts the
   // token. Patroni would lose its leader's key otherwise: it does not log in again when a renewal is refused.

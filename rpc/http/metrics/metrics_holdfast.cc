@@ -131,6 +131,20 @@ void add_buffers(const std::vector<BufferUse>& budgets, Metrics& out) {
   }
 }
 
+void add_overload(const Overload& overload, Metrics& out) {
+  out.gauge("holdfast_client_connections", "Open client connections.",
+            static_cast<double>(overload.connections()));
+  out.gauge("holdfast_client_connection_limit", "The effective limit on client connections.",
+            static_cast<double>(overload.connection_limit()));
+  const auto rejections = [&out](const char* reason, const Counter& count) {
+    out.counter("holdfast_overload_rejections_total",
+                "Streams and waiting requests that were rejected for overload.", number(count),
+                {{"reason", reason}});
+  };
+  rejections("connections", overload.rejected_for_connections());
+  rejections("lag", overload.rejected_for_lag());
+}
+
 void add_disk(const DataDirectory& directory, Metrics& out) {
   if (directory.storage_use) {
     const node::StorageUse use = directory.storage_use();
@@ -181,6 +195,7 @@ void add_holdfast_metrics(const ServiceContext& context, Metrics& out) {
   out.counter("holdfast_audit_dropped_lines_total", "Lines that could not be written to the audit log.",
               context.audit != nullptr ? static_cast<double>(context.audit->dropped()) : 0);
   if (context.server.buffer_use) add_buffers(context.server.buffer_use(), out);
+  add_overload(context.overload, out);
   add_memory(context.node.memory(), out);
   add_disk(context.data_directory, out);
 }

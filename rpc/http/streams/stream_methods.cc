@@ -41,14 +41,16 @@ kj::Promise<void> respond_with(Client& client, kj::HttpService::Response& respon
                                std::size_t sources, auto run) {
   const auto heartbeat_ms = heartbeat_of(params);
   if (!heartbeat_ms) return send_error(response, client.headers, heartbeat_ms.error());
+  auto stream = kj::heap<EventStream>(client, sources);
+  const milliseconds interval =
+      stream->enable_heartbeats(milliseconds(*heartbeat_ms), milliseconds(client.max_heartbeat_ms));
   const auto started = new_event<Events>("started");
   auto fields = started->call.params().template initAs<typename Events::StartedParams>();
-  fields.setHeartbeatMs(*heartbeat_ms);
+  fields.setHeartbeatMs(static_cast<std::uint32_t>(interval.count()));
   fields.setClusterId(client.context.identity.cluster.value());
 
-  auto stream = kj::heap<EventStream>(client, sources);
   auto request = kj::heap<StreamRequest>(StreamRequest{client, *stream, params.getCall()});
-  auto written = stream->respond(client, response, params_of(*started), *heartbeat_ms * kj::MILLISECONDS);
+  auto written = stream->respond(client, response, params_of(*started));
   // Sources that have ended leave the writer to finish. An exception in a source aborts the response.
   auto running = run(*request).then([]() -> kj::Promise<void> { return kj::NEVER_DONE; });
   return written.exclusiveJoin(kj::mv(running)).attach(kj::mv(request)).attach(kj::mv(stream));

@@ -4,6 +4,7 @@
 
 #include "base/json_string.h"
 #include "base/limits.h"
+#include "net/kj_time.h"
 #include "rpc/http/stream_response.h"
 #include "rpc/http/v1/native_json.h"
 #include "rpc/methods/page.h"
@@ -13,7 +14,7 @@ namespace holdfast::rpc::http {
 namespace {
 
 // Between comments, so that proxies keep an idle connection open.
-constexpr auto kLongestSilence = 15 * kj::SECONDS;
+constexpr milliseconds kLongestSilence{15'000};
 // Small events are written together up to this size.
 constexpr std::size_t kStreamCapacityBytes = 64 * limits::kKiB;
 constexpr std::size_t kEventOverheadBytes = 128;
@@ -48,12 +49,19 @@ EventStream::EventStream(const Client& client, std::size_t sources)
       charge_(client.accounts.responses),
       cluster_(context_.cluster_monitor, connection_, [this] {
         if (is_leader_event_due()) wake_writer();
-      }) {}
+      }) {
+  context_.overload.add_stream();
+}
+
+milliseconds EventStream::enable_heartbeats(milliseconds requested, milliseconds longest) {
+  requested_heartbeat_ = requested;
+  longest_heartbeat_ = longest;
+  heartbeat_ = context_.overload.heartbeat_interval(requested, longest);
+  return heartbeat_;
+}
 
 kj::Promise<void> EventStream::respond(Client& client, kj::HttpService::Response& response,
-                                       capnp::DynamicStruct::Reader started,
-                                       std::optional<kj::Duration> heartbeat) {
-  heartbeat_ = heartbeat;
+                                       capnp::DynamicStruct::Reader started) {
   has_started_ = true;
   text_ = event_head("started");
   write_json(started, text_);
@@ -121,9 +129,18 @@ kj::Promise<void> EventStream::write_to(kj::AsyncOutputStream& out, kj::Timer& t
 kj::Promise<void> EventStream::wait_for_text(kj::Timer& timer) {
   auto awaited = kj::newPromiseAndFulfiller<void>();
   awaited_ = kj::mv(awaited.fulfiller);
-  return awaited.promise.exclusiveJoin(timer.afterDelay(heartbeat_.value_or(kLongestSilence)).then([this] {
-    if (text_.empty() && backlog_.empty()) text_ = heartbeat_ ? event_head("heartbeat") + "{}\n\n" : ":\n\n";
+  const milliseconds silence = heartbeat_ > milliseconds(0) ? heartbeat_ : kLongestSilence;
+  return awaited.promise.exclusiveJoin(timer.afterDelay(net::to_kj(silence)).then([this] {
+    if (text_.empty() && backlog_.empty()) text_ = next_heartbeat();
   }));
+}
+
+std::string EventStream::next_heartbeat() {
+  if (heartbeat_ == milliseconds(0)) return ":\n\n";
+  const milliseconds interval =
+      context_.overload.heartbeat_interval(requested_heartbeat_, longest_heartbeat_);
+  if (std::exchange(heartbeat_, interval) == interval) return event_head("heartbeat") + "{}\n\n";
+  return event_head("heartbeat") + "{\"heartbeatMs\":" + std::to_string(interval.count()) + "}\n\n";
 }
 
 void EventStream::wake_writer() {

@@ -9,7 +9,6 @@
 #include <cstddef>
 #include <list>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -34,11 +33,16 @@ class EventStream {
  public:
   /// The stream ends when each of its `sources` has called end_source().
   EventStream(const Client& client, std::size_t sources);
+  ~EventStream() noexcept(false) { context_.overload.remove_stream(); }
 
-  /// Sends the response, with `started` as the data of the first event. Without a `heartbeat` interval, a
+  /// Enables heartbeats. A member with many streams stretches the interval up to `longest`.
+  /// Returns: the first interval, which `started` must announce. Heartbeats announce later intervals.
+  milliseconds enable_heartbeats(milliseconds requested, milliseconds longest);
+
+  /// Sends the response, with `started` as the data of the first event. Without heartbeats, a
   /// silent stream contains only occasional comments. Requires: `client` and this object outlive the promise.
   kj::Promise<void> respond(Client& client, kj::HttpService::Response& response,
-                            capnp::DynamicStruct::Reader started, std::optional<kj::Duration> heartbeat);
+                            capnp::DynamicStruct::Reader started);
 
   /// Sends the event's parameters as its data, and resolves when they were written. An empty `name` selects
   /// the name of the event's method. An `id` becomes the first field. Requires: respond() was called.
@@ -62,6 +66,7 @@ class EventStream {
 
   kj::Promise<void> write_to(kj::AsyncOutputStream& out, kj::Timer& timer);
   kj::Promise<void> wait_for_text(kj::Timer& timer);
+  std::string next_heartbeat();
   void wake_writer();
   void update_charge();
   bool is_leader_event_due() const;
@@ -73,7 +78,9 @@ class EventStream {
   const node::FairTaskQueue::Owner connection_;
   std::size_t sources_;
   bool has_started_ = false;
-  std::optional<kj::Duration> heartbeat_;
+  milliseconds heartbeat_{0};  // as last announced; zero: no heartbeats
+  milliseconds requested_heartbeat_{0};
+  milliseconds longest_heartbeat_{0};
 
   // Output, in this order.
   std::size_t writing_bytes_ = 0;

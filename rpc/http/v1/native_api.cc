@@ -1,7 +1,10 @@
+#include <charconv>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
 #include "base/text.h"
+#include "rpc/http/answer.h"
 #include "rpc/http/handlers.h"
 #include "rpc/http/login.h"
 #include "rpc/http/request_body.h"
@@ -32,10 +35,25 @@ kj::Promise<void> serve_with_token(Client& client, const NativeMethod& method, s
   return serve_call(client, method, body, token, response);
 }
 
+/// Zero if the header is absent or is not a number.
+std::uint32_t read_max_heartbeat_ms(const kj::HttpHeaders& headers) {
+  const std::string_view text = find_header(headers, "Holdfast-Max-Heartbeat-Ms").value_or("");
+  const char* const end = text.data() + text.size();
+  std::uint32_t interval = 0;
+  return std::from_chars(text.data(), end, interval).ptr == end ? interval : 0;
+}
+
 /// `body` outlives the promise.
 kj::Promise<void> serve_with_body(Client& client, const HttpRequest& request, std::string_view body,
                                   Response& response) {
   const NativeMethod& method = *find_native_method(request.path);
+  if (method.answer == NativeMethod::Answer::kStream || method.answer == NativeMethod::Answer::kEvents) {
+    // A rejection must be cheap, so it precedes the login and the parsing of the body.
+    const bool has_watches = request.path.ends_with("/watch");
+    if (const auto admitted = client.admit_stream(has_watches); !admitted)
+      return send_error(response, client.headers, admitted.error());
+    client.max_heartbeat_ms = has_watches ? read_max_heartbeat_ms(request.headers) : 0;
+  }
   if (const auto token = token_without_login(client, request.credentials)) {
     return serve_with_token(client, method, body, *token, response);
   }

@@ -61,7 +61,7 @@ kj::Promise<void> stream_feed(Client& client, Response& response, std::unique_pt
     // A watch of instances has no position until its first event, which follows immediately.
     stream->set_leader_data({});
   }
-  auto written = stream->respond(client, response, started, {});
+  auto written = stream->respond(client, response, started);
   auto send = [&stream = *stream](const std::shared_ptr<EncodedEvent>& event) {
     stream.set_leader_data(leader_data_after(params_of(*event)));
     return stream.send(event);

@@ -1,0 +1,80 @@
+#include "rpc/overload.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+namespace holdfast::rpc {
+
+namespace {
+
+constexpr Duration kOverloadLag = milliseconds(250);
+// With fewer connections, lag has another cause than new streams, so rejecting them would not help.
+constexpr std::size_t kStormConnections = 2'000;
+// A member that lags permanently must still accept its clients eventually.
+constexpr std::size_t kStreamsPerLateSample = 64;
+
+// A client whose renewal has failed needs this long to back off and reconnect.
+constexpr Duration kRenewalRetryTime = milliseconds(2'000);
+constexpr Duration kMaxRecoveryTime = milliseconds(5'000);
+
+// 2,000 heartbeats per second. The interval changes in steps, because each change is announced.
+constexpr milliseconds kHeartbeatStep{500};
+constexpr std::size_t kStreamsPerHeartbeatStep = 1'000;
+
+}  // namespace
+
+void Overload::set_connections(std::function<std::size_t()> count, std::size_t limit) {
+  count_connections_ = std::move(count);
+  connection_limit_ = limit;
+}
+
+void Overload::record_sample(Instant now, Instant next_due) {
+  busy_until_ = busy_until(now);
+  sampled_lag_ = lag(now);
+  sample_due_ = next_due;
+  admitted_since_sample_ = 0;
+}
+
+void Overload::record_dropped_connection(Instant now) {
+  busy_until_ = std::max(busy_until_, now + kRenewalRetryTime);
+}
+
+Result<void> Overload::admit_waiting_request() {
+  if (connections() <= connection_limit_ - connection_limit_ / 10) return {};
+  rejected_for_connections_.add();
+  return fail(Errc::kOverloaded, "this member is near its limit of " + std::to_string(connection_limit_) +
+                                     " connections and accepts no new streams or waiting requests; use "
+                                     "another member, or try again later");
+}
+
+Result<void> Overload::admit_watches(Instant now) {
+  const bool is_storm =
+      std::max(sampled_lag_, lag(now)) >= kOverloadLag && connections() >= kStormConnections;
+  if (++admitted_since_sample_ <= kStreamsPerLateSample || !is_storm) return {};
+  rejected_for_lag_.add();
+  return fail(Errc::kOverloaded,
+              "this member is too busy to open a new stream; use another member, or try again later");
+}
+
+bool Overload::allows_idle_connections() const {
+  return connections() <= connection_limit_ - connection_limit_ / 20;
+}
+
+/// An overdue sample counts too, because after a stall the leader may check its leases before the sample
+/// runs.
+Instant Overload::busy_until(Instant now) const {
+  const Duration late = lag(now);
+  if (late < kOverloadLag) return busy_until_;
+  const Duration shortest = connections() >= kStormConnections ? kRenewalRetryTime : kOverloadLag;
+  return std::max(busy_until_, now + std::clamp(late, shortest, kMaxRecoveryTime));
+}
+
+milliseconds Overload::heartbeat_interval(milliseconds requested, milliseconds longest) const {
+  if (streams_ <= kStreamsPerHeartbeatStep) return requested;
+  const auto steps = static_cast<std::int64_t>((streams_ - 1) / kStreamsPerHeartbeatStep + 1);
+  return std::max(requested, std::min<milliseconds>(steps * kHeartbeatStep, longest));
+}
+
+}  // namespace holdfast::rpc

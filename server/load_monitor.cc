@@ -1,0 +1,26 @@
+#include "server/load_monitor.h"
+
+#include <utility>
+
+#include "net/handshakes.h"
+
+namespace holdfast::server {
+
+namespace {
+
+constexpr milliseconds kLoadSampleInterval{200};
+
+}  // namespace
+
+void LoadMonitor::sample() {
+  const Instant now = loop_.now();
+  const std::uint64_t dropped =
+      clients_.refused() + asio::use_service<net::Handshakes>(loop_.io()).late_steps();
+  if (std::exchange(dropped_, dropped) != dropped) overload_.record_dropped_connection(now);
+  const Instant next = now + kLoadSampleInterval;
+  overload_.record_sample(now, next);
+  // Like a request, the sample waits behind the sockets that are ready, and then behind KJ's events.
+  alarm_.set(next, [this] { sampling_ = kj::evalLater([this] { sample(); }).eagerlyEvaluate(nullptr); });
+}
+
+}  // namespace holdfast::server

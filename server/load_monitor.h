@@ -1,0 +1,34 @@
+#pragma once
+
+#include <kj/async.h>
+
+#include <cstdint>
+
+#include "net/alarm.h"
+#include "net/event_loop.h"
+#include "net/listener.h"
+#include "rpc/overload.h"
+
+namespace holdfast::server {
+
+/// Periodically reports the lag of the event loop and dropped client connections. Thread: the loop's.
+class LoadMonitor {
+ public:
+  /// The arguments must outlive this object.
+  LoadMonitor(net::EventLoop& loop, const net::ConnectionCount& clients, rpc::Overload& overload)
+      : loop_(loop), clients_(clients), overload_(overload) {}
+
+  void start() { sample(); }
+
+ private:
+  void sample();
+
+  net::EventLoop& loop_;
+  const net::ConnectionCount& clients_;
+  rpc::Overload& overload_;
+  std::uint64_t dropped_ = 0;  // as of the last sample
+  net::Alarm alarm_{loop_};
+  kj::Promise<void> sampling_ = nullptr;
+};
+
+}  // namespace holdfast::server
