@@ -34,6 +34,7 @@ class FaultProxy:
         self.address = f"{host}:{self.port}"
         self.changed = threading.Condition()  # Guards the fields below.
         self.connections = set()
+        self.accepted = 0  # Connections since the start.
         self.listener = None
         self.response_marker, self.has_seen_marker, self.has_sent_marker = None, False, False
         self.heal()
@@ -111,6 +112,8 @@ class FaultProxy:
         with listener, contextlib.suppress(OSError):
             while True:
                 client, _ = listener.accept()
+                with self.changed:
+                    self.accepted += 1
                 threading.Thread(target=self.serve, args=(listener, client), daemon=True).start()
 
     def serve(self, listener, client):

@@ -37,12 +37,13 @@ class Scenario(unittest.TestCase):
     """The scenarios of a class share a cluster. Each scenario has its own adapters and names, and starts without faults."""
 
     size, tls, route_type = 1, False, AddressList
+    server_options = ()
 
     @classmethod
     def setUpClass(cls):
         cls.sdk = sdks.selected()
         cls.command = cls.sdk.adapter()
-        cls.cluster = Members(cls.size, tls=cls.tls, one_port=cls.route_type.needs_one_port).__enter__()
+        cls.cluster = Members(cls.size, tls=cls.tls, options=cls.server_options, one_port=cls.route_type.needs_one_port).__enter__()
         cls.addClassCleanup(cls.cluster.close)
         cls.route = cls.route_type(cls.enterClassContext(contextlib.ExitStack()), cls.cluster)
         cls.proxy = cls.cluster.proxies["n1"]

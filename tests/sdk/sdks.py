@@ -61,16 +61,20 @@ class Sdk:
     # Destroying a C++ Client releases its locks, which is released behavior.
     close_releases_locks: bool = False
     uses_http: bool = True
+    # The adapter runs each task of `contend` in a thread, because it uses blocking calls.
+    needs_thread_per_task: bool = False
 
 
 SDKS = {
-    "python": Sdk(lambda: [*PYTHON, ROOT / "tests/sdk/python/adapter.py", "sync"], cancel_reaches_held_lock=False),
+    "python": Sdk(lambda: [*PYTHON, ROOT / "tests/sdk/python/adapter.py", "sync"], cancel_reaches_held_lock=False,
+                  needs_thread_per_task=True),
     "asyncio": Sdk(lambda: [*PYTHON, ROOT / "tests/sdk/python/adapter.py", "asyncio"]),
     "go": Sdk(lambda: [build_go("tests/sdk/go")]),
     # By default, the JVM caches the addresses of a name for 30 s.
     "java": Sdk(lambda: [*JAVA, "-Dsun.net.inetaddr.ttl=0", "-cp", build_java(), "Adapter"], cancel_reaches_held_lock=False),
     "js": Sdk(lambda: ["node", build_js() / "adapter.mjs"]),
-    "cpp": Sdk(lambda: [BIN / "sdk_adapter"], cancel_reaches_held_lock=False, close_releases_locks=True, uses_http=False),
+    "cpp": Sdk(lambda: [BIN / "sdk_adapter"], cancel_reaches_held_lock=False, close_releases_locks=True, uses_http=False,
+               needs_thread_per_task=True),
 }
 
 # The commands that start the copies of examples/orders.
