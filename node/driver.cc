@@ -92,6 +92,7 @@ void Driver::apply_slice() {
     // Others may have less of their processors.
     carry_out(step(raft::LongWork{ports_.loop.now() - begun}));
   }
+  if (std::exchange(is_commit_urgent_, false)) carry_out(step(raft::AnnounceCommit{}));
   applying_ = false;
   if (applied > 0) listener_.slice_applied(slice_begun);
   // What was announced leaves at the end of this turn.

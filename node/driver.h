@@ -79,6 +79,9 @@ class Driver {
   /// Also tells the log store. Does nothing if it was compacted further already.
   void compact(Index through);
 
+  /// While an entry is being applied: steps raft::AnnounceCommit at the end of the slice.
+  void announce_commit() { is_commit_urgent_ = true; }
+
   /// While on, nothing is applied: the machine is about to be another.
   void hold_applying(bool on);
 
@@ -138,6 +141,7 @@ class Driver {
   LogTimes log_times_;
   bool held_ = false;
   bool applying_ = false;
+  bool is_commit_urgent_ = false;
   bool slice_posted_ = false;
   Index announced_long_work_;  // of the newest such entry
   Lifetime lifetime_;

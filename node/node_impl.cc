@@ -362,6 +362,10 @@ void Node::Impl::publish(const std::vector<state::Event>& events) {
                             {"why", change->text}});
     }
     grants_.on_change(*change);
+    // The new holder may watch its claims on a follower, and the lock is idle until that member reports it.
+    const bool is_handover = change->ends_wait && change->token;
+    if (is_handover && is_serving_leader_ && lock::claim_group_of(change->attempt) != 0)
+      driver_.announce_commit();
   }
 }
 

@@ -80,6 +80,9 @@ void dispatch(Replica& replica, Input input) {
                  [&](ConfirmLeadership in) { confirm_leadership(replica, in.id); },
                  [&](TransferLeadership in) { begin_transfer(replica, in.to); },
                  [&](LongWork in) { expect_long_work(replica, in.time); },
+                 [&](AnnounceCommit) {
+                   if (Leader* leader = replica.leading()) leader->urgent_commit = replica.commit;
+                 },
                  [&](Compact in) { compact(replica, in.through); },
                  [&](ChangeMembership& in) { change_membership(replica, std::move(in.target)); },
                  [&](PeerConnected& in) {

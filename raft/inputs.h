@@ -53,6 +53,9 @@ struct ChangeMembership {
 struct LongWork {
   Duration time;
 };
+/// Clients of followers wait for what is committed, so a leader skips Options::commit_news_delay for it.
+struct AnnounceCommit {};
+
 /// Entries up to and including `through` are in a durable checkpoint and need not be kept.
 struct Compact {
   Index through;
@@ -95,6 +98,6 @@ struct SpaceChanged {
 
 using Input = std::variant<Tick, Receive, Propose, Persisted, ConfirmLeadership, TransferLeadership,
                            ChangeMembership, Compact, LongWork, PeerConnected, PeerGreeted, PeerLost,
-                           BeginInstall, Installed, InstallAbandoned, SpaceChanged>;
+                           BeginInstall, Installed, InstallAbandoned, SpaceChanged, AnnounceCommit>;
 
 }  // namespace holdfast::raft

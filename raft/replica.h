@@ -50,6 +50,7 @@ struct Leader {
   bool heartbeat_due = false;              ///< everybody is to hear from this leader before the step ends
   std::optional<Instant> commit_news_due;  ///< while a follower is owed the news of a commit
   std::optional<Instant> last_commit;      ///< when the commit index last advanced
+  Index urgent_commit;                     ///< the commit index at the last AnnounceCommit
   bool commits_often = false;  ///< the last two commits were less than Options::commit_news_delay apart
   bool records_due = true;     ///< what members say of themselves may not be on record; see member_records.h
 };

@@ -85,7 +85,8 @@ void send_what_is_due(Replica& replica) {
     if (send_entries(replica, id, progress)) continue;
     const bool owes = owes_commit(replica, progress);
     // Who is removed by what was committed is led no longer than this step.
-    const bool due = replica.now >= news_due || !is_member(replica.membership(), id);
+    const bool due = replica.now >= news_due || progress.told_commit < leader.urgent_commit ||
+                     !is_member(replica.membership(), id);
     if (leader.heartbeat_due || (owes && due))
       send_heartbeat(replica, id, progress);
     else

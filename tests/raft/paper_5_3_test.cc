@@ -275,6 +275,14 @@ TEST_CASE("news of a commit waits for its delay, and then reaches who has heard 
   CHECK(single.sent.empty());
   CHECK(single.core.deadline() == single.now + milliseconds(10));
 
+  SECTION("an announced commit is sent to each follower as soon as it has no entries in flight") {
+    single.step(AnnounceCommit{});
+    CHECK(of_kind<AppendEntries>(single.sent).size() == 1);
+    single.receive(3, 1, accepted(2));
+    const auto news = of_kind<AppendEntries>(single.sent);
+    REQUIRE(news.size() == 2);
+    for (const auto& [to, told] : news) CHECK(told.commit == Index(2));
+  }
   SECTION("it leaves at its time, though more was committed meanwhile") {
     single.pass(milliseconds(4));
     single.receive(3, 1, accepted(2));
