@@ -20,6 +20,7 @@ namespace {
 client::Options settings_of(const Options& options) {
   client::Options settings;
   settings.endpoints = options.endpoints;
+  settings.random_first_endpoint = false;
   settings.call_timeout = options.timeout;
   // Ends before the call does, so that the call can tell what became of it.
   settings.connect_timeout =

@@ -86,13 +86,28 @@ void LeaseKeeper::keep(LeaseId lease, milliseconds ttl, Instant sent_at, std::sh
   kept_.insert_or_assign(lease, Kept{.safety = session::SafeUntil(ttl, sent_at),
                                      .state = std::move(state),
                                      .on_lost = std::move(on_lost)});
-  arm();
+  arm_at(kept_.at(lease).safety.due());
+}
+
+void LeaseKeeper::transfer(std::shared_ptr<LeaseState> state, Callback<void(Error)> on_lost) {
+  const auto found = kept_.find(state->lease());
+  if (found == kept_.end()) return;
+  Kept& kept = found->second;
+  state->extend(kept.safety.until());
+  kept.strict = false;
+  kept.state = std::move(state);
+  kept.on_lost = std::move(on_lost);
+}
+
+void LeaseKeeper::expose(LeaseId lease) {
+  const auto found = kept_.find(lease);
+  if (found != kept_.end() && found->second.state) found->second.state->expose();
 }
 
 void LeaseKeeper::insist(LeaseId lease) {
   if (auto found = kept_.find(lease); found != kept_.end()) {
     found->second.strict = true;
-    arm();
+    arm_at(found->second.safety.until());
   }
 }
 
@@ -170,11 +185,13 @@ void LeaseKeeper::arm() {
       next = std::min(next, kept.safety.until());
     }
   }
-  if (next >= armed_) {
-    return;
-  }
-  armed_ = next;
-  alarm_.set(next);
+  arm_at(next);
+}
+
+void LeaseKeeper::arm_at(Instant time) {
+  if (time >= armed_) return;
+  armed_ = time;
+  alarm_.set(time);
 }
 
 kj::Promise<void> LeaseKeeper::send(std::vector<LeaseId> batch, Duration patience) {

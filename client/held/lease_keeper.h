@@ -50,6 +50,11 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
   /// then, and telling `state` is left to it. Its error is kLeaseNotFound if the service has ended the lease.
   void keep(LeaseId lease, milliseconds ttl, Instant sent_at, std::shared_ptr<LeaseState> state,
             Callback<void(Error)> on_lost);
+  /// Replaces the state and the callback of the state's lease, and undoes insist(). Does nothing if the lease
+  /// is not kept.
+  void transfer(std::shared_ptr<LeaseState> state, Callback<void(Error)> on_lost);
+  /// Calls LeaseState::expose() if the lease is kept.
+  void expose(LeaseId lease);
   /// From now on the lease counts as lost when it is no longer safe, whatever the service may still think.
   void insist(LeaseId lease);
   /// An instance was registered under the lease. `on_missing` runs whenever a keepalive that was sent from
@@ -77,6 +82,7 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
   void lose_unsafe(Instant at);
   void send_due(Instant at);
   void arm();
+  void arm_at(Instant time);
   kj::Promise<void> send(std::vector<LeaseId> batch, Duration patience);
   struct Renewal {
     milliseconds ttl;  ///< zero: it has ended

@@ -27,6 +27,12 @@ bool LeaseState::wait_lost(Duration limit) const {
                            [this]() { return lost_.has_value(); });
 }
 
+std::shared_ptr<LeaseState> LeaseState::for_next_holder() const {
+  auto next = make_fork_safe<LeaseState>(lease(), Instant::min());
+  next->is_exposed_ = is_exposed_;
+  return next;
+}
+
 void LeaseState::extend(Instant safe_until) {
   std::lock_guard guard(mutex_);
   safe_until_ = std::max(safe_until_, safe_until);

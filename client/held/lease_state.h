@@ -4,6 +4,8 @@
 #include <mutex>
 #include <optional>
 
+#include <atomic>
+#include <memory>
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/time.h"
@@ -27,7 +29,13 @@ class LeaseState {
   /// Waits until it is lost, at most `limit`. Returns: true if it is lost.
   bool wait_lost(Duration limit) const;
 
+  /// Prevents the reuse of the lease, because other code knows its ID and may attach something to it.
+  void expose() const { *is_exposed_ = true; }
+  bool is_exposed() const { return *is_exposed_; }
+
   // For the I/O thread.
+  /// A separate state of the same lease, which is not safe until it is extended.
+  std::shared_ptr<LeaseState> for_next_holder() const;
   void extend(Instant safe_until);
   /// Another lease takes the place of one that ended.
   void renew(LeaseId lease, Instant safe_until);
@@ -38,6 +46,8 @@ class LeaseState {
 
  private:
   OwnerProcess owner_;
+  // Owners: the states of all holders of the lease.
+  std::shared_ptr<std::atomic<bool>> is_exposed_ = std::make_shared<std::atomic<bool>>(false);
   mutable std::mutex mutex_;
   mutable std::condition_variable changed_;
   // Guarded by mutex_.

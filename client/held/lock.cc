@@ -212,7 +212,10 @@ Result<void> Lock::Impl::proclaim(std::string value) {
 
 const std::string& Lock::name() const { return impl_->held().name; }
 std::uint64_t Lock::token() const { return impl_->held().token().value(); }
-LeaseId Lock::lease() const { return {impl_->held().lease->lease().value()}; }
+LeaseId Lock::lease() const {
+  impl_->held().lease->expose();
+  return {impl_->held().lease->lease().value()};
+}
 bool Lock::is_nested() const { return impl_->held().is_nested; }
 bool Lock::is_safe() const { return impl_->safe_for() > Duration(0); }
 milliseconds Lock::safe_for() const { return in_ms(impl_->safe_for()); }

@@ -35,7 +35,12 @@ LockClaim::LockClaim(Engine& engine, std::uint64_t number, LockWish wish)
       wish_(with_own_leases(std::move(wish), engine.held_locks())),
       deadline_(!options_.queue ? engine.call_deadline()
                 : options_.wait ? now() + clamp_limit(*options_.wait)
-                                : kNever) {}
+                                : kNever) {
+  for (const LeaseId lease : wish_.inside) engine_.keeper().expose(lease);
+  engine_.idle_leases().pin(wish_.around);
+}
+
+LockClaim::~LockClaim() noexcept(false) { engine_.idle_leases().unpin(wish_.around); }
 
 Result<HeldLock> LockClaim::start_holding(Token token) {
   outage_ended();
@@ -110,12 +115,21 @@ kj::Promise<Result<void>> LockClaim::release(std::uint64_t guard, ReleaseOptions
     return Result<void>(fail(named(Errc::kNotHolder, "the lock was lost before it was released")));
   }
   return end_hold(releasing_.emplace(std::move(options))).then([this](Result<void> result) {
+    if (result && can_reuse_lease()) {
+      engine_.idle_leases().add(*lease_state_, options_.ttl);
+    } else {
+      release_remote_claim(false);
+    }
     releasing_.reset();
     lease_state_->suspend();
-    release_remote_claim(false);
     discard();
     return result;
   });
+}
+
+bool LockClaim::can_reuse_lease() const {
+  return lease_ && !is_closed_ && !was_repeated_ && !releasing_->cancel && downgrade_ == Downgrade::kNone &&
+         !lease_state_->is_exposed();
 }
 
 bool LockClaim::needs_downgrade() const {
@@ -178,8 +192,10 @@ kj::Promise<Result<void>> LockClaim::end_hold(const ReleaseOptions& options) {
 }
 
 kj::Promise<Result<void>> LockClaim::send_release(const std::string& successor, Instant deadline) {
-  return release_claim(engine_.caller(), {name_, token_, successor}, deadline,
-                       [this] { return lease_state_->is_safe(); });
+  return release_claim(engine_.caller(), {name_, token_, successor}, deadline, [this] {
+    was_repeated_ = true;
+    return lease_state_->is_safe();
+  });
 }
 
 void LockClaim::token_rejected(Token token) {

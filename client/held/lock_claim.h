@@ -55,6 +55,7 @@ struct ReleaseOptions {
 class LockClaim final : public Task {
  public:
   LockClaim(Engine& engine, std::uint64_t number, LockWish wish);
+  ~LockClaim() noexcept(false) override;
 
   /// Errors: kLockHeld, kWaitTimedOut, kCancelled, kUnavailable, kUnknown (given up, but it may be granted
   /// until that was said). After an error the claim discards itself.
@@ -62,7 +63,7 @@ class LockClaim final : public Task {
   /// Another guard, for the thread that holds it. Errors: kInvalidArgument, if it wishes for more than it
   /// has.
   Result<HeldLock> enter_again(std::uint64_t guard, const LockWish& wish);
-  /// With the last guard: releases, ends the lease, and discards the claim. With the last write guard:
+  /// With the last guard: releases, gives up the lease, and discards the claim. With the last write guard:
   /// downgrades. Errors: kNotHolder, kUnavailable, kUnknown.
   kj::Promise<Result<void>> release(std::uint64_t guard, ReleaseOptions options);
 
@@ -87,7 +88,10 @@ class LockClaim final : public Task {
   kj::Promise<Held> end_after_grace();
   /// Reports kUnknown instead of a rejection if this request may have used up its `once` run.
   Error with_honest_outcome(Error error) const;
+  kj::Promise<Held> with_idle_lease();
   kj::Promise<Held> with_new_lease();
+  /// Requires: the keeper renews the lease of `lease_state_`.
+  kj::Promise<Held> request_lock();
   kj::Promise<Error> all_refuse();
   kj::Promise<Held> queue();
   kj::Promise<Held> wait_over(kj::Own<Link> link);
@@ -103,6 +107,7 @@ class LockClaim final : public Task {
   /// Returns: whether it was held.
   bool stop_holding();
   bool needs_downgrade() const;
+  bool can_reuse_lease() const;
   kj::Promise<Result<void>> downgrade();
   Result<void> downgraded(Result<Token> token, bool is_retry);
   /// Releases or cancels the claim in the cluster, without revoking the lease.
@@ -137,7 +142,8 @@ class LockClaim final : public Task {
   bool asked_ = false;  ///< under the present lease: there may be a claim
   LeaseId lease_;       ///< the claim's own lease; none for a nested reader
   Token token_;
-  int possible_grants_ = 0;  ///< the attempts under the present lease that the cluster has not rejected
+  int possible_grants_ = 0;    ///< the attempts under the present lease that the cluster has not rejected
+  bool was_repeated_ = false;  ///< a delayed copy of a request may still arrive
   bool may_have_lost_grant_ = false;         ///< under an earlier lease
   std::shared_ptr<LeaseState> lease_state_;  // owners: see HeldLock
   std::map<std::uint64_t, Guard> guards_;

@@ -38,7 +38,7 @@ kj::Promise<Result<HeldLock>> LockClaim::acquire() {
   auto given_up = cancelled.promise.then(
       [this]() { return Held(fail(named(Errc::kCancelled, "the wait was cancelled"))); });
   if (deadline_ != kNever) given_up = given_up.exclusiveJoin(end_of_wait());
-  return with_new_lease().exclusiveJoin(kj::mv(given_up)).then([this](Held held) -> Held {
+  return with_idle_lease().exclusiveJoin(kj::mv(given_up)).then([this](Held held) -> Held {
     if (held) return held;
     abandon();
     return fail(with_honest_outcome(std::move(held.error())));
@@ -79,6 +79,28 @@ Error LockClaim::with_honest_outcome(Error error) const {
           {}};
 }
 
+/// The attempt numbers of a reused lease rise, because this claim is newer than every released claim.
+kj::Promise<Result<HeldLock>> LockClaim::with_idle_lease() {
+  lease_state_ = engine_.idle_leases().take(options_.ttl);
+  if (!lease_state_) return with_new_lease();
+  lease_ = lease_state_->lease();
+  engine_.keeper().transfer(lease_state_, [this](Error why) { lease_lost(std::move(why)); });
+  return request_lock().then([this](Held held) -> kj::Promise<Held> {
+    if (held || held.error().code != Errc::kLeaseNotFound) return held;
+    forget_lease();
+    return with_new_lease();
+  });
+}
+
+kj::Promise<Result<HeldLock>> LockClaim::request_lock() {
+  auto lost = kj::newPromiseAndFulfiller<void>();
+  lost_ = kj::mv(lost.fulfiller);
+  auto over = lost.promise.then([this]() {
+    return Held(fail(named(Errc::kLeaseNotFound, "the lease expired or was revoked during the wait")));
+  });
+  return (options_.queue ? queue() : try_once()).exclusiveJoin(kj::mv(over));
+}
+
 kj::Promise<Result<HeldLock>> LockClaim::with_new_lease() {
   Instant start = now();
   granting_ = grant_lease(engine_.caller(), "lock \"" + name_ + "\"", options_.ttl, reach_deadline()).fork();
@@ -103,12 +125,7 @@ kj::Promise<Result<HeldLock>> LockClaim::with_new_lease() {
         lease_state_ = make_fork_safe<LeaseState>(lease_, session::SafeUntil(granted->ttl, start).until());
         engine_.keeper().keep(lease_, granted->ttl, start, lease_state_,
                               [this](Error why) { lease_lost(std::move(why)); });
-        auto lost = kj::newPromiseAndFulfiller<void>();
-        lost_ = kj::mv(lost.fulfiller);
-        auto over = lost.promise.then([this]() {
-          return Held(fail(named(Errc::kLeaseNotFound, "the lease expired or was revoked during the wait")));
-        });
-        return (options_.queue ? queue() : try_once()).exclusiveJoin(kj::mv(over));
+        return request_lock();
       })
       .then([this](Held held) -> kj::Promise<Held> {
         if (!held && !lease_ && outlasts(held.error())) {
@@ -200,7 +217,7 @@ kj::Promise<Result<HeldLock>> LockClaim::wait_over(kj::Own<Link> link) {
 }
 
 Exchange<LockGrant> LockClaim::ask(const Attempt& attempt) {
-  asked_ = true;
+  if (std::exchange(asked_, true)) was_repeated_ = true;
   ++possible_grants_;
   std::optional<milliseconds> wait;
   if (options_.queue && deadline_ != kNever) {

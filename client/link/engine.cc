@@ -14,14 +14,25 @@
 
 namespace holdfast::sdk {
 
+namespace {
+
+/// The same `seed` selects the same first address.
+session::Endpoints initial_endpoints(const client::Options& options, std::uint64_t seed, Random jitter) {
+  session::Endpoints endpoints(options.endpoints, jitter);
+  if (options.random_first_endpoint) endpoints.start_at(static_cast<std::uint32_t>(seed));
+  return endpoints;
+}
+
+}  // namespace
+
 Engine::Engine(net::EventLoop& loop, const client::Options& options, net::Encryption encryption,
                std::uint64_t seed)
     : loop_(loop),
       options_(options),
       encryption_(std::move(encryption)),
-      calls_(loop, session::Endpoints(options.endpoints, Random(seed)), options.connect_timeout, encryption_,
+      calls_(loop, initial_endpoints(options, seed, Random(seed)), options.connect_timeout, encryption_,
              outage_),
-      keepalives_(loop, session::Endpoints(options.endpoints, Random(seed + 1)), options.connect_timeout,
+      keepalives_(loop, initial_endpoints(options, seed, Random(seed + 1)), options.connect_timeout,
                   encryption_, outage_),
       caller_(loop, calls_, login_, Random(seed + 2)),
       login_(caller_, options.credentials, options.call_timeout,
@@ -30,6 +41,10 @@ Engine::Engine(net::EventLoop& loop, const client::Options& options, net::Encryp
                  notify([on_rejected, error = to_public(why)] { on_rejected(error); });
              }),
       keeper_(loop, keepalives_, login_),
+      idle_leases_(loop, keeper_,
+                   [this](LeaseId lease) {
+                     remote_release(revoke_lease(caller_, lease, call_deadline()).ignoreResult());
+                   }),
       stamps_(loop, caller_, keeper_, options.session_ttl, options.call_timeout),
       leader_finder_(loop, calls_, keepalives_),
       last_number_(Random(seed + 3).next() >> 1),
@@ -98,6 +113,7 @@ kj::Promise<void> Engine::close(Duration limit) {
   for (auto& [number, task] : tasks_by_number_) {
     task->close();
   }
+  idle_leases_.revoke_all();
   if (LeaseId session = stamps_.close()) {
     remote_release(revoke_lease(caller_, session, now() + limit).ignoreResult());
   }

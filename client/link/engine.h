@@ -13,6 +13,7 @@
 #include "client/calls/caller.h"
 #include "client/calls/stamps.h"
 #include "client/held/held_locks.h"
+#include "client/held/idle_leases.h"
 #include "client/held/lease_keeper.h"
 #include "client/link/channel.h"
 #include "client/link/leader_finder.h"
@@ -47,6 +48,7 @@ class Engine final : private kj::TaskSet::ErrorHandler {
   Channel& calls() { return calls_; }
   Login& login() { return login_; }
   LeaseKeeper& keeper() { return keeper_; }
+  IdleLeases& idle_leases() { return idle_leases_; }
   HeldLocks& held_locks() { return held_locks_; }
   /// Every call of a user goes through here.
   Caller& caller() {
@@ -108,6 +110,7 @@ class Engine final : private kj::TaskSet::ErrorHandler {
   Caller caller_;
   Login login_;
   LeaseKeeper keeper_;
+  IdleLeases idle_leases_;
   Stamps stamps_;
   LeaderFinder leader_finder_;
   HeldLocks held_locks_;

@@ -93,6 +93,7 @@ void Endpoints::resolved(const std::string& endpoint, std::vector<std::string> i
   const auto first = std::ranges::find_if(members_, is_of_endpoint);
   if (first == members_.end() || ips.empty()) return;
   ips.resize(std::min(ips.size(), kMaxAddressesPerName));
+  std::rotate(ips.begin(), ips.begin() + static_cast<std::ptrdiff_t>(offset_ % ips.size()), ips.end());
   std::vector<Member> entries;
   for (std::string& ip : ips) {
     Route route{endpoint, std::move(ip)};

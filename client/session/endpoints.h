@@ -41,6 +41,9 @@ class Endpoints {
       : Endpoints(std::move(addresses), random, {}) {}
   Endpoints(std::vector<std::string> addresses, Random random, Backoff backoff);
 
+  /// Rotates the order of the endpoints, and of each name's addresses, by `offset`.
+  void start_at(std::size_t offset) { turn_ = offset_ = offset; }
+
   /// Returns: whom to try now; nullopt if everybody is being tried or left alone: see ready_at(). Those that
   /// failed least come first, of these the configured ones.
   std::optional<std::string> next(Instant now);
@@ -95,6 +98,7 @@ class Endpoints {
   Random random_;
   std::vector<Member> members_;
   std::string preferred_;
+  std::size_t offset_ = 0;
   std::size_t turn_ = 0;  ///< where the rotation goes on
 };
 

@@ -124,6 +124,7 @@ std::string Members::client_certs() const { return options_.tls ? certs() + "/" 
 client::Options Members::client_options() const {
   client::Options options;
   options.endpoints = own_endpoints();
+  options.random_first_endpoint = false;
   options.tls.certs = client_certs();
   return options;
 }

@@ -323,6 +323,7 @@ Answer judged(const Error& error, const Job& job, const std::string& what) {
 client::Options options_of(const Job& job, Random& random) {
   client::Options options;
   options.endpoints = job.endpoints;
+  options.random_first_endpoint = false;
   options.tls.certs = job.certs;
   options.connect_timeout = milliseconds(500);
   options.call_timeout = milliseconds(random.between(600, 4000));

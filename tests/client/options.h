@@ -10,6 +10,7 @@ inline client::Options options_for(const Service& service,
                                    std::chrono::milliseconds session_ttl = std::chrono::milliseconds(0)) {
   client::Options options;
   options.endpoints = service.endpoints();
+  options.random_first_endpoint = false;
   options.connect_timeout = std::chrono::milliseconds(500);
   options.call_timeout = std::chrono::seconds(5);
   options.session_ttl = session_ttl;

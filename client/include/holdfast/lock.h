@@ -83,7 +83,8 @@ class [[nodiscard]] Lock {
   /// token still holds the lock. Errors: kNotHolder if the lock is lost or released; then neither branch ran.
   Result<TransactionResult> transact(const Transaction& transaction) const;
 
-  /// Releases and ends the lease. Errors: kNotHolder if it was lost before; kUnknown.
+  /// Releases the lock. If lease() was called, also revokes the lease. Errors: kNotHolder if it was lost
+  /// before; kUnknown.
   Result<void> release();
   /// Like release(), but also clears the minimum hold time. Use it if the work never started. A `once` run
   /// stays used. Of a reentrant lock's guards, only the last one can clear the minimum hold time.

@@ -31,6 +31,8 @@ struct Options {
   /// Receives one line when a lock or a registration is lost, and when an outage starts or ends. Runs on the
   /// executor. By default, the lines go to standard error.
   std::function<void(const std::string&)> on_warning = {};
+  /// Spreads clients over the members. False: try `endpoints` in the given order.
+  bool random_first_endpoint = true;
 };
 
 /// What variables say: HOLDFAST_ENDPOINTS, HOLDFAST_TIMEOUT, HOLDFAST_USER, _PASSWORD_FILE, _TOKEN_FILE, and

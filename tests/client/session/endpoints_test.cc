@@ -10,6 +10,16 @@ using holdfast::session::Endpoints;
 namespace {
 Instant at(int ms) { return Instant(milliseconds(ms)); }
 Endpoints three() { return Endpoints({"a:1", "b:1", "c:1"}, Random(1)); }
+TEST_CASE("an offset selects the first endpoint, and the first address of a name") {
+  Endpoints list({"a:1", "b:1", "c:1"}, Random(1));
+  list.start_at(4);
+  CHECK(list.next(Instant()) == "b:1");
+  Endpoints name({"a:1"}, Random(1));
+  name.start_at(5);
+  name.resolved("a:1", {"10.0.0.1", "10.0.0.2", "10.0.0.3"});
+  CHECK(name.route("a:1").ip == "10.0.0.3");
+}
+
 }  // namespace
 
 TEST_CASE("failed members are left alone while others are tried in turn") {

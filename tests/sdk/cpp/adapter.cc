@@ -12,6 +12,8 @@
 #include <string>
 #include <thread>
 
+#include <latch>
+#include <vector>
 #include "holdfast/callback_client.h"
 #include "holdfast/client.h"
 #include "holdfast/resolver.h"
@@ -169,6 +171,8 @@ class Adapter {
                                                                 {"snapshot", &Adapter::snapshot},
                                                                 {"setting", &Adapter::setting},
                                                                 {"cancel", &Adapter::cancel},
+                                                                {"contend", &Adapter::contend},
+                                                                {"cycles", &Adapter::cycles},
                                                                 {"is_safe", &Adapter::is_safe},
                                                                 {"proclaim", &Adapter::proclaim},
                                                                 {"leader", &Adapter::leader},
@@ -336,6 +340,48 @@ class Adapter {
       handle->cancel = calls_.value().campaign(request.at("name"), request.at("value"), options, asked,
                                                respond_and_keep(id, handle->leadership));
     }
+  }
+
+  /// The callbacks all run on the client's I/O thread.
+  Json contend(const Json& request) {
+    const int tasks = request.at("tasks");
+    const int locks = request.at("locks");
+    std::vector<std::uint64_t> last_tokens(locks);
+    int succeeded = 0;
+    int overlaps = 0;
+    std::string error;
+    std::latch finished(tasks);
+    const auto finish = [&](const Result<void>& done) {
+      if (done) ++succeeded;
+      if (!done && error.empty()) error = done.error().message;
+      finished.count_down();
+    };
+    for (int task = 0; task < tasks; ++task) {
+      const int number = task % locks;
+      calls_.value().lock("contend/" + std::to_string(number), parse_lock_options(request),
+                          [&, number](Result<Lock> lock) {
+                            if (!lock) return finish(tl::unexpected(lock.error()));
+                            if (std::exchange(last_tokens[number], lock->token()) >= lock->token())
+                              ++overlaps;
+                            CallbackClient::release(*std::move(lock), finish);
+                          });
+    }
+    finished.wait();
+    return {{"succeeded", succeeded}, {"overlaps", overlaps}, {"error", error}};
+  }
+
+  Json cycles(const Json& request) {
+    const auto start = std::chrono::steady_clock::now();
+    const std::string prefix = request.at("prefix");
+    std::atomic<int> left = request.at("count").get<int>();
+    const auto work = [&] {
+      for (int number = left--; number > 0; number = left--)
+        check(client()->lock(prefix + std::to_string(number)).value().release());
+    };
+    std::vector<std::future<void>> workers(request.at("workers").get<std::size_t>());
+    for (auto& worker : workers) worker = std::async(std::launch::async, work);
+    for (auto& worker : workers) worker.get();
+    return {{"seconds", std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count()}};
   }
 
   Json cancel(const Json& request) {
