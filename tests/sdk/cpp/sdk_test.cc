@@ -293,3 +293,27 @@ TEST_CASE_METHOD(Member, "the program's asio receives signals while the library'
 }
 
 }  // namespace
+
+TEST_CASE_METHOD(Member, "a released lease serves the next lock, unless other code knows its ID") {
+  const auto lease_of = [this](const std::string& name) {
+    return client.locks(name).value().at(0).holders.at(0).lease.value;
+  };
+  std::optional<Lock> first;
+  std::optional<Lock> second;
+  const auto is_reused_after = [&](const std::function<void()>& use_first) {
+    second.reset();
+    first = client.lock("first").value();
+    const std::uint64_t lease = lease_of("first");
+    use_first();
+    REQUIRE(first->release());
+    second = client.lock("second").value();
+    CHECK(second->is_safe());
+    CHECK(!first->is_safe());
+    return lease_of("second") == lease;
+  };
+  CHECK(eventually([&] { return is_reused_after([] {}); }));
+  CHECK(!is_reused_after([&] { static_cast<void>(first->lease()); }));
+  CHECK(!is_reused_after([&] { REQUIRE(client.lock("nested")); }));
+  second.reset();
+  CHECK(eventually([&] { return client.list_leases().value().empty(); }));
+}
