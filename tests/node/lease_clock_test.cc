@@ -33,6 +33,31 @@ TEST_CASE("an unlocked lease is renewed no more, and has its time, under a new l
   CHECK(clock.to_end(at(1999), 10) == std::vector{kLease});
 }
 
+TEST_CASE("a busy leader gives an overdue lease a grace period") {
+  LeaseClock clock;
+  clock.start(with_lease(), at(0));
+  CHECK(clock.to_end(at(1000), 10, at(1300)).empty());
+  CHECK(clock.next_deadline() == at(1300));
+
+  SECTION("that ends with the overload") {
+    CHECK(clock.to_end(at(1300), 10, at(1300)) == std::vector{kLease});
+  }
+  SECTION("of at most one TTL in total") {
+    CHECK(clock.to_end(at(1300), 10, at(1999)).empty());
+    CHECK(clock.to_end(at(1999), 10, at(9000)).empty());
+    CHECK(clock.to_end(at(2000), 10, at(9000)) == std::vector{kLease});
+  }
+  SECTION("in which the lease can be renewed") {
+    CHECK(clock.renew(kLease, at(1200)) == Renewal::kRenewed);
+    CHECK(clock.to_end(at(2199), 10).empty());
+    CHECK(clock.to_end(at(2200), 10) == std::vector{kLease});
+  }
+  SECTION("unless the lease is unlocked") {
+    clock.stop_renewals(kLease);
+    CHECK(clock.to_end(at(1001), 10, at(9000)) == std::vector{kLease});
+  }
+}
+
 TEST_CASE("a new leader gives every lease its whole TTL again") {
   lease::LeaseTable leases = with_lease();
   LeaseClock clock;

@@ -72,6 +72,12 @@ TEST_CASE("the option max-memory overrides the limits of the system, and 0 disab
   CHECK(page_cache_bytes(none) == 0);
 }
 
+TEST_CASE("the default connection limit follows the memory limit") {
+  CHECK(default_max_connections(choose_memory_budget(1024 * kMiB, {})) == 16'384);
+  CHECK(default_max_connections(choose_memory_budget(16 * kMiB, {})) == 2048);
+  CHECK(default_max_connections({}) == SIZE_MAX);
+}
+
 TEST_CASE("two states at the highest threshold and the buffers fit into the memory limit") {
   for (std::uint64_t limit = 100 * kMiB; limit < 1'000'000 * kMiB; limit *= 2) {
     node::Options options;

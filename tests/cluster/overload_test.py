@@ -1,0 +1,93 @@
+"""An overloaded member: reserved connections, the grace period of leases, heartbeats, and idle read buffers."""
+import contextlib
+import http.client
+import json
+import signal
+import time
+import unittest
+
+from cluster import PATIENCE, Cluster, eventually
+from http2_client import Http2
+from stalled_clients import connect
+
+WATCH = {"watches": [{"id": "a", "keys": {"range": {"key": "a"}}}], "heartbeatMs": 100}
+
+
+def next_event(response, name):
+    while (line := response.readline()) != f"event: {name}\n".encode():
+        assert line, "the stream has ended"
+    return json.loads(response.readline().removeprefix(b"data: "))
+
+
+class Overload(unittest.TestCase):
+    def start(self, *options, tls=False):
+        self.cluster = self.enterContext(Cluster(members=1, options=options, tls=tls))
+        self.link = self.dial()
+
+    def dial(self):
+        link = http.client.HTTPConnection(self.cluster.endpoint("n1"), timeout=PATIENCE)
+        link.sock = connect(self.cluster)
+        return self.enterContext(contextlib.closing(link))
+
+    def send(self, path, body=None, headers=(), link=None):
+        link = link or self.dial()
+        link.request("POST" if body else "GET", path, body and json.dumps(body).encode(), dict(headers))
+        return self.enterContext(link.getresponse())
+
+    def call(self, method, **body):
+        response = self.send("/v1/" + method, body, link=self.link)
+        result = json.load(response)
+        self.assertEqual(response.status, 200, result)
+        return result
+
+    def test_streams_and_idle_connections_cannot_take_the_reserve(self):
+        self.start("--max-connections", "200")
+        lease = self.call("leases/grant", ttlMs=600_000)["lease"]
+        for _ in range(181):
+            if self.send("/v1/config/watch", {"range": {"key": "a"}}).status != 200:
+                break
+        poll = {"call": {"wait": {"after": 1}}, "get": {"range": {"key": "a"}}}
+        acquire = {"acquire": {"lock": "a", "lease": lease, "queue": True}}
+        for method, body in {"streams/watch": WATCH, "config/get": poll, "streams/acquire": acquire, "locks/acquire": acquire}.items():
+            response = self.send("/v1/" + method, body)
+            self.assertEqual((response.status, response.headers["Retry-After"], response.will_close), (503, "2", True), method)
+            self.assertEqual(json.load(response)["error"]["code"], "overloaded")
+        self.assertEqual(self.send("/v3/watch", {"create_request": {"key": "YQ=="}}).status, 503)
+        for _ in range(40):
+            self.assertEqual(json.load(self.send("/v1/leases/keepAlive", {"leases": [lease]}))["ended"], [])
+        self.assertIn(b'holdfast_overload_rejections_total{reason="connections"} 6\n', self.send("/metrics").read())
+
+    def test_a_lease_survives_a_stall_of_the_leader(self):
+        self.start()
+        lease = self.call("leases/grant", ttlMs=6000)["lease"]
+        self.cluster.kill("n1", signal.SIGSTOP)
+        time.sleep(6.1)
+        self.cluster.kill("n1", signal.SIGCONT)
+        self.call("config/put", put={"key": "a", "value": "1"})  # an expiry would be proposed by now
+        self.assertEqual(self.call("leases/keepAlive", leases=[lease])["ended"], [])
+
+    def test_many_streams_stretch_the_heartbeats_of_clients_that_allow_it(self):
+        self.start()
+        header = {"Holdfast-Max-Heartbeat-Ms": "300"}
+        early = self.send("/v1/streams/watch", WATCH, header)
+        self.assertEqual(next_event(early, "started")["heartbeatMs"], 100)
+        with Http2(self.cluster) as others:
+            for _ in range(1000):
+                others.send("/v1/config/watch", {"range": {"key": "a"}})
+            self.assertEqual(eventually(lambda: next_event(early, "heartbeat"), "a longer interval"), {"heartbeatMs": 300})
+            self.assertEqual(next_event(self.send("/v1/streams/watch", WATCH, header), "started")["heartbeatMs"], 300)
+            fixed = self.send("/v1/streams/watch", WATCH)
+            self.assertEqual((next_event(fixed, "started")["heartbeatMs"], next_event(fixed, "heartbeat")), (100, {}))
+        self.assertEqual(eventually(lambda: next_event(early, "heartbeat"), "the requested interval"), {"heartbeatMs": 100})
+
+    def test_a_connection_works_after_its_large_read_buffer_was_freed(self):
+        for tls in (False, True):
+            with self.subTest(tls=tls):
+                self.start(tls=tls)
+                self.call("config/put", put={"key": "a", "value": "v" * 60_000})
+                time.sleep(2.3)  # the buffer is freed within two seconds
+                self.call("config/put", put={"key": "a", "value": "v" * 60_000})
+
+
+if __name__ == "__main__":
+    unittest.main()

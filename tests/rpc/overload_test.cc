@@ -1,0 +1,83 @@
+#include "rpc/overload.h"
+
+#include <algorithm>
+
+#include "tests/catch.h"
+
+namespace holdfast::rpc {
+namespace {
+
+/// A member with a limit of 10,000 connections, whose first sample is due at time zero.
+struct LoadedMember {
+  LoadedMember() {
+    overload.set_connections([this] { return connections; }, 10'000);
+    overload.record_sample(time(-200), time(0));
+  }
+  static Instant time(int ms) { return Instant(milliseconds(ms)); }
+  void sample(int ms) { overload.record_sample(time(ms), time(ms + 200)); }
+  int admitted_of_100(int ms) {
+    int admitted = 0;
+    for (int i = 0; i < 100; ++i) admitted += overload.admit_watches(time(ms)) ? 1 : 0;
+    return admitted;
+  }
+
+  std::size_t connections = 0;
+  Overload overload;
+};
+
+TEST_CASE("waiting requests are rejected before idle connections are closed") {
+  LoadedMember member;
+  member.connections = 9'000;
+  CHECK(member.overload.admit_waiting_request().has_value());
+  member.connections = 9'001;
+  CHECK_FALSE(member.overload.admit_waiting_request().has_value());
+  member.connections = 9'500;
+  CHECK(member.overload.allows_idle_connections());
+  member.connections = 9'501;
+  CHECK_FALSE(member.overload.allows_idle_connections());
+}
+
+TEST_CASE("only a lagging member with many connections limits new watches") {
+  LoadedMember member;
+  member.connections = 1'999;
+  member.sample(1'000);
+  CHECK(member.admitted_of_100(1'000) == 100);
+  member.connections = 2'000;
+  member.sample(2'000);
+  CHECK(member.admitted_of_100(2'000) == 64);
+  CHECK(member.overload.rejected_for_lag().value() == 36);
+  member.sample(2'210);
+  CHECK(member.admitted_of_100(2'210) == 100);
+}
+
+TEST_CASE("a member counts as busy for a bounded time after a stall or a dropped connection") {
+  LoadedMember member;
+  const auto busy_until = [&member](int ms) {
+    const Instant now = LoadedMember::time(ms);
+    return std::max(member.overload.busy_until(now), now).time_since_epoch() / milliseconds(1);
+  };
+  CHECK(busy_until(249) == 249);
+  CHECK(busy_until(1'000) == 2'000);  // before the late sample has run
+  member.sample(1'000);
+  member.sample(1'200);
+  CHECK(busy_until(1'200) == 2'000);
+  member.overload.record_dropped_connection(LoadedMember::time(1'200));
+  CHECK(busy_until(1'200) == 3'200);
+  CHECK(busy_until(60'000) == 65'000);
+}
+
+TEST_CASE("the heartbeat interval grows with the number of streams as far as the client allows") {
+  Overload overload;
+  const auto interval = [&overload](int requested, int longest) {
+    return overload.heartbeat_interval(milliseconds(requested), milliseconds(longest)).count();
+  };
+  CHECK(interval(100, 5'000) == 100);
+  for (int i = 0; i < 5'000; ++i) overload.add_stream();
+  CHECK(interval(500, 5'000) == 2'500);
+  CHECK(interval(500, 1'000) == 1'000);
+  CHECK(interval(500, 0) == 500);
+  CHECK(interval(9'000, 5'000) == 9'000);
+}
+
+}  // namespace
+}  // namespace holdfast::rpc
