@@ -238,5 +238,22 @@ TEST_CASE_METHOD(Fixture, "a registry watcher is notified when a snapshot deregi
   CHECK(hub.take_registry(watch, 9999).lost == Keys{"b"});
 }
 
+TEST_CASE_METHOD(Fixture, "a watch of claims receives a snapshot of an installed image") {
+  const LeaseId lease =
+      std::get<state::LeaseGranted>(*both(state::GrantLease{milliseconds(1000)}).reply).lease;
+  const WatchId watch = hub.open_claims(1, sink);
+  loop.run();
+  CHECK(hub.take_claims(watch).claims.empty());
+
+  only_leader(lock::Acquire{"a", lease, lock::Mode::kExclusive, "", true, {}, std::uint64_t{1} << 32});
+  install();
+  loop.run();
+  CHECK(sink.told == 2);
+  const ClaimsBatch batch = hub.take_claims(watch);
+  CHECK(batch.snapshot.value_or(Revision()) == leader.revision());
+  REQUIRE(batch.claims.size() == 1);
+  CHECK(batch.claims.front().token.value() == Token(1));
+}
+
 }  // namespace
 }  // namespace holdfast::node

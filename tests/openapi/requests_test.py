@@ -60,6 +60,15 @@ class Responses(DescribedApi):
         self.ok("leases/revoke", lease=holder)
         self.assertEqual(self.ok("leases/keepAlive", leases=[holder, waiter])["ended"], [holder])
 
+    def test_claims(self):
+        self.ok("locks/acquire", acquire={"lock": "claimed", "lease": self.lease()})
+        claim = {"lock": "claimed", "lease": self.lease(), "attempt": str(2 ** 62 + 1)}
+        self.ok("locks/enqueue", acquire=claim | {"queue": True})
+        events = self.events("streams/watch", watches=[{"id": "c", "claims": {"group": 2 ** 30}}])
+        until(events, ["claims"])
+        self.ok("locks/cancel", **claim)
+        until(events, ["claims"])
+
     def test_a_stream_of_many_watches(self):
         revision = self.ok("config/put", put={"key": "many"})["revision"]
         events = self.events("streams/watch", heartbeatMs=100, watches=[
