@@ -1,9 +1,9 @@
 // Ref: docs/internals/client-protocol.md, "Acquiring a lock".
 import { hostname } from "node:os";
 
+import { Claim, type Request } from "./claim.js";
 import type { Core } from "./core.js";
 import { hasCode, invalid, messageOf, RejectedError, UnknownOutcomeError } from "./errors.js";
-import { Failure } from "./failure.js";
 import type { Lease } from "./leases.js";
 import { now } from "./time.js";
 import type { CallOptions } from "./types.js";
@@ -69,17 +69,12 @@ export interface Grant {
   readonly lease: Lease;
 }
 
-type Request = { lock: string; queue: boolean; once: string | undefined } & Record<string, unknown>;
-
 /** The leases under which the cluster may have granted the request. Such a grant uses up a `once` run. */
 type PossibleGrants = Set<bigint>;
 
 const DEFAULT_TTL_MS = 10_000;
-const HEARTBEAT_MS = 1000;
 /** The cluster's clock can lag during an election, so the wait also ends locally after this margin. */
 const WAIT_MARGIN_MS = 500;
-/** Each request has a new lease, so the attempt number never needs to increase. */
-const ATTEMPT = 1;
 
 /** @internal Waits for a lock, or for the leadership if `value` is given. A failure leaves no claim. */
 export async function acquire(core: Core, name: string, options: LockOptions, limits: Limits, value?: string):
@@ -88,16 +83,17 @@ export async function acquire(core: Core, name: string, options: LockOptions, li
   const request = describeRequest(name, options, value);
   const waitUntil = request.queue ? now() + (options.waitMs ?? Infinity) : Infinity;
   const waiting = request.queue ? { signal: limits.signal, deadline: waitUntil + WAIT_MARGIN_MS } : limits;
-  const ttlMs = options.ttlMs ?? DEFAULT_TTL_MS;
+  const ttlMs = Math.ceil(options.ttlMs ?? DEFAULT_TTL_MS);
 
   // A lock request fails quickly at a wrong address, but a candidate waits for the cluster.
   const failsQuickly = value === undefined && limits.deadline < waiting.deadline;
-  let lease = failsQuickly ? await core.leases.grant(ttlMs, limits) : undefined;
+  let lease = core.idleLeases.take(ttlMs);
+  if (failsQuickly) lease ??= await core.leases.grant(ttlMs, { ...limits, queueUntil: waiting.deadline });
   const grants: PossibleGrants = new Set();
   try {
     for (;;) {
       lease ??= await grantLease(core, ttlMs, options.timeoutMs ?? core.config.timeoutMs, waiting);
-      const token = await claim(core, request, lease, grants, waitUntil, waiting);
+      const token = await acquireUnder(core, request, lease, grants, waitUntil, waiting);
       if (token !== undefined) return { name, token, lease };
       lease = undefined;
     }
@@ -118,7 +114,7 @@ async function grantLease(core: Core, ttlMs: number, timeoutMs: number, { signal
   for (;;) {
     const callDeadline = Math.min(now() + timeoutMs, deadline);
     try {
-      return await core.leases.grant(ttlMs, { signal, deadline: callDeadline });
+      return await core.leases.grant(ttlMs, { signal, deadline: callDeadline, queueUntil: deadline });
     } catch (error) {
       if (callDeadline === deadline || !hasCode(error, "unavailable")) throw error;
     }
@@ -134,7 +130,6 @@ function describeRequest(lock: string, options: LockOptions, value: string | und
   return {
     lock, mode, permits, once, value,
     also: also && [...also],
-    attempt: ATTEMPT,
     queue: options.waitMs !== 0,
     owner: options.owner ?? `${hostname()}:${String(process.pid)}`,
     delayMs: wholeMs(options.delayMs),
@@ -142,39 +137,26 @@ function describeRequest(lock: string, options: LockOptions, value: string | und
   };
 }
 
-/** Returns the token, or undefined if the lease has ended. Removes the claim unless it returns a token. */
-async function claim(core: Core, request: Request, lease: Lease, grants: PossibleGrants, waitUntil: number,
-  limits: Limits): Promise<bigint | undefined> {
-  const { rpc, leases } = core;
-  const send = async (): Promise<bigint | undefined> => {
-    const waitMs = waitUntil === Infinity ? undefined : wholeMs(Math.max(waitUntil - now(), 1));
-    const body = { acquire: { ...request, lease: lease.id, waitMs } };
-    let token;
-    try {
-      // The stream is read to its end, so that its connection can be reused.
-      for await (const event of rpc.stream("streams/acquire", body, HEARTBEAT_MS, limits)) {
-        if (event.name === "granted") token = BigInt(event.data.token);
-      }
-    } catch (error) {
-      if (error instanceof Failure && error.kind === "ambiguous") grants.add(lease.id);
-      throw error;
-    }
-    grants.add(lease.id);
-    return token;
-  };
+/** Returns the token, or undefined if the request needs a new lease. Only a success leaves a claim. */
+async function acquireUnder(core: Core, request: Request, lease: Lease, grants: PossibleGrants,
+  waitUntil: number, limits: Limits): Promise<bigint | undefined> {
+  const claim = new Claim(core, request, lease, waitUntil, limits);
   try {
-    const token = await rpc.retry(limits, send);
+    const token = await claim.send();
+    if (token !== undefined || claim.isAmbiguous) grants.add(lease.id);
+    if (claim.isAmbiguous) lease.isReusable = false;
     await confirm(core, lease, limits);
     limits.signal.throwIfAborted();
     if (!lease.ended.aborted) return token;
   } catch (error) {
+    if (claim.isAmbiguous) grants.add(lease.id);
     if (!hasCode(error, "lease_not_found")) {
       // A retry would have returned a grant under this lease, unless an operator has unlocked that grant.
       if (request.once !== undefined && grants.has(lease.id) && hasCode(error, "lock_held", "wait_timed_out")
         && await isRenewable(core, lease, limits)) grants.delete(lease.id);
-      const cancellation = { lock: request.lock, lease: lease.id, attempt: ATTEMPT };
-      leases.revoke(lease, (cleanup) => rpc.call("locks/cancel", cancellation, cleanup));
-      throw error;
+      core.leases.revoke(lease, (cleanup) => core.rpc.call("locks/cancel", claim.id, cleanup));
+      // After a rotation of the credentials, a reused lease can belong to another user.
+      if (lease.acquisitions === 1 || !hasCode(error, "permission_denied")) throw error;
     }
   }
   lease.end();

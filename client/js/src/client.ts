@@ -98,8 +98,8 @@ export class Client implements AsyncDisposable {
   watch(key: Data, options: WatchOptions = {}): Promise<Watch<Revision>> {
     return this.#core.run(options, { prefix: check.flag, from: check.bigintFrom(1n) }, (limits) => {
       check.data("the key", key);
-      return openWatch(this.#core, options.signal, limits,
-        (subscription) => revisions(subscription, range(key, options.prefix), options.from));
+      return openWatch<Revision>(this.#core, options.signal, limits,
+        (deliver) => revisions(range(key, options.prefix), options.from, deliver));
     });
   }
 
@@ -150,7 +150,8 @@ export class Client implements AsyncDisposable {
   observe(name: string, options: CallOptions = {}): Promise<Watch<Leader | undefined>> {
     return this.#core.run(options, {}, (limits) => {
       check.nonEmptyText("the election name", name);
-      return openWatch(this.#core, options.signal, limits, (subscription) => leaders(subscription, name));
+      return openWatch<Leader | undefined>(this.#core, options.signal, limits,
+        (deliver) => leaders(name, deliver));
     });
   }
 

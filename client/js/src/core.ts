@@ -1,30 +1,39 @@
+import { Claims } from "./claims.js";
 import { messageOf } from "./errors.js";
+import { IdleLeases } from "./idle.js";
 import { Leases } from "./leases.js";
 import { Lifetime } from "./lifetime.js";
+import { Multiplexer } from "./multiplexer.js";
 import type { Config } from "./options.js";
 import { Rpc } from "./rpc.js";
 import { Writer } from "./session.js";
 import { Subscription } from "./subscription.js";
-import { keepAlive, now } from "./time.js";
+import { backoffMs, keepAlive, now } from "./time.js";
 import type { CallOptions } from "./types.js";
 import { callChecks, type Check, fields } from "./validate.js";
 import { ignore, type Limits, pause, Scope } from "./waiting.js";
 
-const DISCOVERY_HEARTBEAT_MS = 5000;
 const RESTART_PAUSE_MS = 1000;
+const MAX_RESTART_PAUSE_MS = 5000;
 
 /** The parts that a client shares with its locks, watches and registrations. */
 export class Core {
   readonly lifetime: Lifetime;
   readonly rpc: Rpc;
   readonly leases: Leases;
+  readonly idleLeases: IdleLeases;
   readonly writer: Writer;
+  readonly streams: Multiplexer;
+  readonly claims: Claims;
 
   constructor(readonly config: Config) {
     this.lifetime = new Lifetime(config.timeoutMs);
     this.rpc = new Rpc(config, this.lifetime);
     this.leases = new Leases(this.rpc, this.lifetime, config.warn);
+    this.idleLeases = new IdleLeases(this.leases, this.lifetime.closing);
     this.writer = new Writer(this.rpc, this.leases, this.lifetime, config.sessionTtlMs);
+    this.streams = new Multiplexer(this.rpc);
+    this.claims = new Claims(this.streams, this.lifetime.closing);
     if (config.discover) this.rpc.onContact = () => { this.#startDiscovery(); };
   }
 
@@ -54,20 +63,24 @@ export class Core {
       this.config.warn(`${description} failed and will be retried: ${reported}`);
     };
     void (async () => {
-      while (!signal.aborted) {
+      for (let failures = 0; !signal.aborted;) {
+        const startedAt = now();
         await task().catch(report);
-        await pause(RESTART_PAUSE_MS, signal);
+        if (now() - startedAt > MAX_RESTART_PAUSE_MS && !this.rpc.isFailing) failures = 0;
+        await pause(backoffMs(++failures, RESTART_PAUSE_MS, MAX_RESTART_PAUSE_MS), signal);
       }
     })();
   }
 
   #startDiscovery(): void {
     this.rpc.onContact = ignore;
-    const subscription = new Subscription(this.rpc, this.lifetime.closing, DISCOVERY_HEARTBEAT_MS);
-    this.supervise("the discovery of members", subscription.signal, async () => {
-      for await (const event of subscription.events(() => ({ cluster: {} }))) {
-        if (event.name === "cluster") this.rpc.members.discovered(event.data.endpoints);
-      }
-    });
+    const { closing } = this.lifetime;
+    const subscription = new Subscription(this.streams);
+    this.supervise("the discovery of members", closing, () => subscription.run({
+      describe: () => ({ cluster: {} }),
+      receive: ({ name, data }) => {
+        if (name === "cluster") this.rpc.members.discovered(data.endpoints);
+      },
+    }, closing));
   }
 }

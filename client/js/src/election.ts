@@ -5,9 +5,11 @@ import type { Grant } from "./acquire.js";
 import type { Core } from "./core.js";
 import { hasCode } from "./errors.js";
 import { Lock } from "./lock.js";
+import type { Source } from "./stream.js";
 import { Subscription } from "./subscription.js";
 import type { CallOptions } from "./types.js";
 import * as check from "./validate.js";
+import type { Deliver } from "./watch.js";
 import type { Holders } from "./wire.js";
 
 /** The leader of an election. */
@@ -28,12 +30,12 @@ export class Leadership extends Lock {
   constructor(core: Core, grant: Grant, signal: AbortSignal | undefined) {
     super(core, grant, signal);
     this.#core = core;
-    const subscription = new Subscription(core.rpc, this.signal);
-    core.supervise(`watching the election ${this.name}`, this.signal, async () => {
-      for await (const holders of holdersOf(subscription, this.name)) {
-        if (holders.some((one) => one.askedToResign && BigInt(one.token) === this.token)) this.#asked.abort();
-      }
+    const subscription = new Subscription(core.streams);
+    const source = holdersOf(this.name, (holders) => {
+      if (holders.some((one) => one.askedToResign && BigInt(one.token) === this.token)) this.#asked.abort();
     });
+    core.supervise(`watching the election ${this.name}`, this.signal,
+      () => subscription.run(source, this.signal));
   }
 
   /** Changes the value that observers receive, or rejects with LockLostError. */
@@ -51,10 +53,13 @@ export class Leadership extends Lock {
   }
 }
 
-async function* holdersOf(subscription: Subscription, lock: string): AsyncGenerator<Holders, void> {
-  for await (const event of subscription.events(() => ({ locks: { lock, holdersOnly: true } }))) {
-    if (event.name === "locks") yield event.data.locks[0]?.holders ?? [];
-  }
+function holdersOf(lock: string, onHolders: (holders: Holders) => void): Source {
+  return {
+    describe: () => ({ locks: { lock, holdersOnly: true } }),
+    receive({ name, data }) {
+      if (name === "locks") onHolders(data.locks[0]?.holders ?? []);
+    },
+  };
 }
 
 /** @internal */
@@ -62,13 +67,12 @@ export function toLeader([holder]: Holders): Leader | undefined {
   return holder && { value: holder.value, owner: holder.owner, token: BigInt(holder.token) };
 }
 
-/** @internal Yields the current leader, and then each change. */
-export async function* leaders(subscription: Subscription, name: string):
-    AsyncGenerator<[Leader | undefined], void> {
+/** @internal Delivers the current leader, and then each change. */
+export function leaders(name: string, deliver: Deliver<Leader | undefined>): Source {
   let last: Leader | undefined | null = null;
-  for await (const holders of holdersOf(subscription, name)) {
+  return holdersOf(name, (holders) => {
     const leader = toLeader(holders);
-    if (!isDeepStrictEqual(leader, last)) yield [leader];
+    if (!isDeepStrictEqual(leader, last)) deliver([leader], leader?.value.length ?? 0);
     last = leader;
-  }
+  });
 }

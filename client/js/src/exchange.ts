@@ -9,6 +9,7 @@ import { afterInput } from "./time.js";
 import { ignore, onAbort } from "./waiting.js";
 
 const CONNECT_TIMEOUT_MS = 1000;
+const MAX_RETRY_AFTER_MS = 60_000;
 
 /**
  * One HTTP request and its response. The request is written only to an established connection, so that
@@ -72,6 +73,17 @@ export class Exchange {
     } catch {
       return undefined;
     }
+  }
+
+  /** Classifies a response that is not a success. */
+  rejection(status: number, body: unknown): Failure {
+    const failure = Failure.fromResponse(this.#member.name, status, body);
+    if (failure.code === "overloaded") {
+      const seconds = Number(this.#response?.headers["retry-after"]);
+      if (seconds > 0) failure.retryAfterMs = Math.min(1000 * seconds, MAX_RETRY_AFTER_MS);
+      failure.shedsConnection = this.#response?.headers.connection?.toLowerCase() === "close";
+    }
+    return failure;
   }
 
   /** Classifies an error that one of the methods above has thrown. */

@@ -13,6 +13,9 @@ const STATE_MACHINE = [
 ];
 const PROXY_LIMIT = "the request exceeds a proxy's size limit, such as nginx's client_max_body_size";
 
+/** The reason that the client assigns if a member is too old to know the method. */
+export const UNKNOWN_METHOD = "unknown_method";
+
 /** The failure of one attempt. Ref: docs/internals/client-protocol.md, "The outcome of an attempt". */
 export class Failure extends Error {
   /** Set if the credentials have changed since the attempt, or a new login can change them. */
@@ -23,6 +26,10 @@ export class Failure extends Error {
   isUnsent = false;
   /** Set if the request was not sent, and another address has not failed yet. */
   skipsPause = false;
+  /** The time for which an overloaded member has asked not to receive new streams. */
+  retryAfterMs = 0;
+  /** Set if an overloaded member has no capacity for the connection. */
+  shedsConnection = false;
 
   constructor(
     readonly kind: "temporary" | "ambiguous" | "rejected",
@@ -38,6 +45,7 @@ export class Failure extends Error {
     if (TEMPORARY.includes(code)) return new Failure("temporary", message, code);
     const isKnown = code === "disk_full" || code === "invalid_argument" || SERVER_FAULTS.includes(code);
     const kind = code === "unknown" || (status >= 500 && !isKnown) ? "ambiguous" : "rejected";
+    if (status === 404 && code === "invalid_argument") reason = UNKNOWN_METHOD;
     return new Failure(kind, message, code, reason === "" ? undefined : reason);
   }
 
@@ -60,6 +68,11 @@ export class Failure extends Error {
 
   get concernsCredentials(): boolean {
     return CREDENTIALS.includes(this.code);
+  }
+
+  /** True if the request is malformed or too large. */
+  get concernsRequest(): boolean {
+    return this.exceedsProxyLimit || this.code === "invalid_argument" || this.code === "limit_exceeded";
   }
 
   /** True for a rejection by one member's limits. Another member may have accepted an earlier attempt. */

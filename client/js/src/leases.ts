@@ -1,8 +1,8 @@
 // Ref: docs/internals/client-protocol.md, "Renewing leases".
 import { hasCode, messageOf } from "./errors.js";
 import type { Lifetime } from "./lifetime.js";
-import type { Rpc } from "./rpc.js";
-import { after, Instant, now } from "./time.js";
+import type { Call, Rpc } from "./rpc.js";
+import { after, backoffMs, Instant, now } from "./time.js";
 import { ignore, type Limits, Scope, Waiters } from "./waiting.js";
 
 /** The rest of the TTL covers the difference between the clock rates of the client and the leader. */
@@ -21,6 +21,10 @@ export class Lease {
   endsWhenUnsafe = false;
   /** The send time of the last renewal that found no service instance under this lease. */
   emptyAt = -Infinity;
+  /** The number of lock requests that have used this lease. */
+  acquisitions = 0;
+  /** False if a delayed request could still affect the lease, which then must not serve another lock. */
+  isReusable = true;
 
   /** `confirmed` is the send time of the last acknowledged grant or renewal. */
   constructor(readonly id: bigint, readonly ttlMs: number, public confirmed: Instant) {}
@@ -52,6 +56,7 @@ interface Batch {
   /** The time of the next renewal. It is -Infinity while a renewal is in progress. */
   dueAt: number;
   cancelTimer: () => void;
+  failures: number;
   problem?: string | undefined;
 }
 
@@ -69,10 +74,14 @@ export class Leases {
   }
 
   /** A cancelled grant finishes in the background, because only its response names the lease to revoke. */
-  async grant(ttlMs: number, limits: Limits): Promise<Lease> {
-    const sent = new Instant();
-    const granting = this.#rpc
-      .call("leases/grant", { ttlMs: Math.ceil(ttlMs) }, { ...limits, finishesAttempt: true })
+  async grant(ttlMs: number, limits: Call): Promise<Lease> {
+    let sent: Instant;
+    const request = (): object => {
+      // Each attempt grants a lease of its own, so the TTL counts from the attempt that succeeds.
+      sent = new Instant();
+      return { ttlMs: Math.ceil(ttlMs) };
+    };
+    const granting = this.#rpc.call("leases/grant", request, { ...limits, finishesAttempt: true })
       .then((response) => new Lease(BigInt(response.lease), Number(response.ttlMs), sent));
     try {
       const lease = await this.#rpc.within(granting, { signal: limits.signal, deadline: Infinity });
@@ -95,7 +104,7 @@ export class Leases {
   #startRenewing(lease: Lease): void {
     const { ttlMs } = lease;
     const batch = this.#batches.get(ttlMs)
-      ?? { ttlMs, leases: new Set(), dueAt: Infinity, cancelTimer: ignore };
+      ?? { ttlMs, leases: new Set(), dueAt: Infinity, cancelTimer: ignore, failures: 0 };
     this.#batches.set(ttlMs, batch);
     batch.leases.add(lease);
     lease.ended.addEventListener("abort", () => {
@@ -121,12 +130,14 @@ export class Leases {
         await this.#send(waiting.splice(0, MAX_LEASES_PER_RENEWAL), batch.ttlMs);
       }
       batch.problem = undefined;
+      batch.failures = 0;
     } catch (error) {
       if (this.#lifetime.stopped.aborted) return;
       const problem = hasCode(error, "unavailable") ? batch.problem : messageOf(error);
       if (problem !== batch.problem) this.#warn(`a lease renewal was rejected: ${messageOf(error)}`);
       batch.problem = problem;
-      earliest = now() + Math.min(Math.max(batch.ttlMs / 20, 5), 250);
+      batch.failures++;
+      earliest = now() + retryPauseMs(batch);
     }
     const next = [...batch.leases].reduce((time, lease) => Math.min(time, dueAt(lease)), Infinity);
     this.#schedule(batch, Math.max(next, earliest));
@@ -136,12 +147,18 @@ export class Leases {
     const sent = new Instant();
     const deadline = now() + Math.max(ttlMs / 6, MIN_RENEWAL_TIMEOUT_MS);
     const response = await this.#rpc.call("leases/keepAlive", { leases: leases.map(({ id }) => id) },
-      { signal: this.#lifetime.stopped, deadline, isUrgent: true });
+      { signal: this.#lifetime.stopped, deadline, isUrgent: true, neverPauses: true });
     for (const [index, lease] of leases.entries()) {
       if (Number(response.ttlMs[index]) > 0) lease.renewed(sent, response.instances?.[index]);
       else lease.end();
     }
   }
+}
+
+/** The pause grows only if no held lock depends on the next attempt. */
+function retryPauseMs({ ttlMs, leases, failures }: Batch): number {
+  const guardsLock = [...leases].some((lease) => lease.endsWhenUnsafe && lease.safeMs() > 0);
+  return backoffMs(guardsLock ? 1 : failures, Math.min(Math.max(ttlMs / 20, 5), 250), ttlMs / 6);
 }
 
 function dueAt(lease: Lease): number {

@@ -28,6 +28,7 @@ export class Lock implements AsyncDisposable {
   readonly #core: Core;
   readonly #lease: Lease;
   readonly #work: Scope;
+  readonly #unlinkLease: () => void;
   #loss: LockLostError | undefined;
   #release: Promise<void> | undefined;
   #cancelTimer = ignore;
@@ -43,7 +44,7 @@ export class Lock implements AsyncDisposable {
     this.signal = this.#work.signal;
     core.lifetime.lockAcquired();
     lease.endsWhenUnsafe = true;
-    onAbort(lease.ended, () => {
+    this.#unlinkLease = onAbort(lease.ended, () => {
       this.#cancelTimer();
       if (this.#release) return;
       this.lose(String(lease.ended.reason));
@@ -109,6 +110,9 @@ export class Lock implements AsyncDisposable {
   /** @internal Ends the lease in the cluster, as an expiry would. */
   revokeLease(options: CallOptions): Promise<void> {
     return this.#core.run(options, {}, async (limits) => {
+      // The lease of a released lock may already serve another lock.
+      if (this.#release) return;
+      this.#lease.isReusable = false;
       try {
         await this.#core.rpc.call("leases/revoke", { lease: this.#lease.id }, limits);
       } catch (error) {
@@ -140,15 +144,17 @@ export class Lock implements AsyncDisposable {
   }
 
   async #releaseOnce(timeoutMs: number | undefined): Promise<void> {
-    const { rpc, leases, lifetime } = this.#core;
+    const { rpc, leases, idleLeases, lifetime } = this.#core;
     // The application's abort listeners run below. If one calls release(), this promise must be stored.
     await Promise.resolve();
     const call = idempotent(this.#core.limits(lifetime.stopped, timeoutMs));
+    let isConfirmed = false;
     try {
       if (this.#lease.safeMs() === 0) throw this.lose(String(this.#lease.ended.reason), true);
       this.#work.abort(new LockLostError(`lock ${this.name} has been released`));
       const request = { lock: this.name, token: this.token };
       await keepAlive(lifetime.track(rpc.call("locks/release", request, call)));
+      isConfirmed = !call.isAmbiguous;
     } catch (error) {
       if (!hasCode(error, "not_holder", "lock_not_found")) throw error;
       // Under a safe lease, the earlier ambiguous attempt explains why the token is missing.
@@ -156,7 +162,10 @@ export class Lock implements AsyncDisposable {
         throw this.lose("another client has removed it", true);
       }
     } finally {
-      leases.revoke(this.#lease);
+      this.#unlinkLease();
+      this.#cancelTimer();
+      if (isConfirmed) idleLeases.put(this.#lease);
+      else leases.revoke(this.#lease);
       await this.#letClientStop();
     }
   }

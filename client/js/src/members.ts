@@ -11,7 +11,7 @@ export interface Route {
   readonly pool: Pool;
 }
 
-/** The client uses one address until that address fails. */
+/** The client starts on a random address, and uses it until that address fails. */
 export class Members {
   readonly #lookups = new Waiters();
   #endpoints: Endpoint[];
@@ -21,8 +21,19 @@ export class Members {
   #failures = 0;
 
   constructor(addresses: readonly Address[]) {
-    this.#endpoints = withoutDuplicates(addresses.map((address) => new Endpoint(address, true)));
+    // The name that is resolved first is used first, so the order of the lookups must be random too.
+    this.#endpoints = withoutDuplicates(shuffled(addresses).map((address) => new Endpoint(address, true)));
     this.#update();
+  }
+
+  get count(): number {
+    return this.#members.length;
+  }
+
+  /** The time until an address accepts new streams. */
+  get streamDelayMs(): number {
+    if (this.count === 0) return 0;
+    return Math.max(Math.min(...this.#members.map(({ noStreamsUntil }) => noStreamsUntil)) - now(), 0);
   }
 
   /** True while there are more addresses than failures since the last success. */
@@ -36,6 +47,15 @@ export class Members {
     if (!this.#isUsed) this.#lookUp();
     this.#isUsed = true;
     return this.#current && { member: this.#current, pool: this.#current.pool };
+  }
+
+  /** Like route(), but avoids the members that have rejected a stream. */
+  streamRoute(): Route | undefined {
+    const route = this.route();
+    const accepts = ({ noStreamsUntil }: Member): boolean => noStreamsUntil <= now();
+    if (!route || accepts(route.member)) return route;
+    const member = healthiest(this.#members.filter(accepts)) ?? route.member;
+    return { member, pool: member.pool };
   }
 
   /** Waits for the next lookup to finish. Throws Failure if there is still no address. */
@@ -58,8 +78,27 @@ export class Members {
     pool.drain();
     member.pool = new Pool();
     member.avoidUntil = now() + backoffMs(++member.consecutiveFailures, 50, 2000);
-    if (member === this.#current) this.#current = this.#bestAlternative() ?? member;
+    this.avoid({ member, pool });
     this.#lookUp(member.endpoint);
+  }
+
+  /** Sends further calls to another address if possible, but leaves the member's connections open. */
+  avoid({ member }: Route): void {
+    if (member === this.#current) this.#current = this.#bestAlternative() ?? member;
+  }
+
+  avoidForStreams({ member }: Route, hintMs: number): void {
+    member.noStreamsUntil = now() + hintMs * (1 + Math.random());
+  }
+
+  /** Forgets all failures, and continues with new connections to a random configured address. */
+  startOver(): void {
+    for (const member of this.#members) {
+      member.consecutiveFailures = member.avoidUntil = 0;
+      member.pool.drain();
+      member.pool = new Pool();
+    }
+    this.#current = healthiest(this.#members);
   }
 
   /** Replaces the discovered endpoints. A configured endpoint always stays. */
@@ -94,12 +133,23 @@ export class Members {
   }
 
   #bestAlternative(): Member | undefined {
-    const time = now();
-    return this.#members.filter((member) => member !== this.#current).sort((a, b) =>
-      Number(a.avoidUntil > time) - Number(b.avoidUntil > time)
-      || a.consecutiveFailures - b.consecutiveFailures
-      || Number(b.endpoint.isConfigured) - Number(a.endpoint.isConfigured))[0];
+    return healthiest(this.#members.filter((member) => member !== this.#current));
   }
+}
+
+/** Breaks ties at random, so that clients spread over the members. */
+function healthiest(members: readonly Member[]): Member | undefined {
+  const time = now();
+  return shuffled(members).sort((a, b) =>
+    Number(a.avoidUntil > time) - Number(b.avoidUntil > time)
+    || a.consecutiveFailures - b.consecutiveFailures
+    || Number(b.endpoint.isConfigured) - Number(a.endpoint.isConfigured))[0];
+}
+
+function shuffled<T>(items: readonly T[]): T[] {
+  const result: T[] = [];
+  for (const item of items) result.splice(Math.floor(Math.random() * (result.length + 1)), 0, item);
+  return result;
 }
 
 function withoutDuplicates(endpoints: Endpoint[]): Endpoint[] {

@@ -14,6 +14,10 @@ export class OutageLog {
     this.#warn = warn;
   }
 
+  get isFailing(): boolean {
+    return this.#failingSince !== undefined;
+  }
+
   failed(problem: string): void {
     this.#failingSince ??= now();
     if (this.#isLogged || now() - this.#failingSince < MIN_OUTAGE_MS) return;

@@ -2,7 +2,9 @@ import * as http from "node:http";
 import * as https from "node:https";
 
 /** The client closes idle connections first, so that no request races with a close by the other side. */
-const KEEP_ALIVE = { keepAlive: true, timeout: 15_000 };
+const ORDINARY = { keepAlive: true, timeout: 5000 };
+/** One connection stays open from each renewal to the next. */
+const URGENT = { keepAlive: true, timeout: 15_000, maxFreeSockets: 1 };
 
 /** The connections to one address, from one failure of that address to the next. */
 export class Pool {
@@ -11,9 +13,10 @@ export class Pool {
 
   /** Urgent requests have their own connections. */
   agent(isSecure: boolean, isUrgent: boolean): http.Agent {
-    if (!isSecure) return this.#plain[Number(isUrgent)] ??= new http.Agent(KEEP_ALIVE);
+    const options = isUrgent ? URGENT : ORDINARY;
+    if (!isSecure) return this.#plain[Number(isUrgent)] ??= new http.Agent(options);
     // A resumed TLS session would keep the identity of a certificate that has been replaced.
-    return this.#secure[Number(isUrgent)] ??= new https.Agent({ ...KEEP_ALIVE, maxCachedSessions: 0 });
+    return this.#secure[Number(isUrgent)] ??= new https.Agent({ ...options, maxCachedSessions: 0 });
   }
 
   /** Closes the idle connections now, and each other connection when its request has finished. */

@@ -9,7 +9,7 @@ import { idempotent } from "./rpc.js";
 import { keepAlive, now } from "./time.js";
 import type { CallOptions } from "./types.js";
 import * as check from "./validate.js";
-import { type Limits, onAbort, pause, Scope, Semaphore } from "./waiting.js";
+import { type Limits, onAbort, Scope, Semaphore } from "./waiting.js";
 
 export interface HealthOptions extends CallOptions {
   /** The reason for the health, for people. */
@@ -17,7 +17,6 @@ export interface HealthOptions extends CallOptions {
 }
 
 const DEFAULT_TTL_MS = 10_000;
-const RETRY_PAUSE_MS = 200;
 /** The errors with which a request finds the instance missing under its lease. */
 const MISSING = ["service_not_found", "instance_not_found", "not_holder", "lease_not_found"];
 /** The errors for a report that the cluster will never accept, for example because its note is too long. */
@@ -207,12 +206,13 @@ export class Registration implements AsyncDisposable {
       const action = this.#isLost ? "be registered again" : "report its health";
       this.#core.config.warn(`${this.#describe()} could not ${action}: ${logged}`);
     };
-    while (!this.signal.aborted) {
+    for (let failures = 0; !this.signal.aborted;) {
       if (this.#isMissing() || this.#isReportPending) {
-        const limits = this.#core.limits(this.signal);
-        await this.#inTurn(limits, () => this.#repair(limits)).catch(log);
-        await pause(RETRY_PAUSE_MS, this.signal);
+        const limits = { ...this.#core.limits(this.signal), neverPauses: true };
+        await this.#inTurn(limits, () => this.#repair(limits)).then(() => { failures = 0; }, log);
+        await this.#core.rpc.backOff(++failures, this.signal);
       } else {
+        failures = 0;
         await this.#lease.changed.wait({ signal: this.signal });
       }
     }

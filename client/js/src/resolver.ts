@@ -2,10 +2,11 @@
 import type { Core } from "./core.js";
 import type { Health } from "./instance.js";
 import { Picker } from "./picker.js";
+import type { Source } from "./stream.js";
 import { Subscription } from "./subscription.js";
 import { now } from "./time.js";
 import * as check from "./validate.js";
-import { type Limits, pause, Scope } from "./waiting.js";
+import { ignore, type Limits, pause, Scope } from "./waiting.js";
 import type * as wire from "./wire.js";
 
 /** An instance of a service. */
@@ -34,31 +35,57 @@ function toInstance(json: wire.Instance): Instance {
   };
 }
 
+/** Reports complete batches of changes. The first batch of each stream is the whole list. */
+function batchesOf(service: string, linearizable: boolean,
+  report: (changes: wire.InstanceChange[], lost: string[], isWhole: boolean) => void): Source {
+  let clusterId: wire.Int64 | undefined;
+  let parts: wire.InstanceChange[][] = [];
+  let isWhole = true;
+  return {
+    describe: () =>
+      ({ service: { service, routable: true, ...linearizable && { linearizable, clusterId } } }),
+    receive({ name, data }) {
+      if (name === "started") {
+        clusterId ??= data.clusterId;
+        parts = [];
+        isWhole = true;
+      } else if (name === "service") {
+        parts.push(data.changes);
+        if (!data.complete) return;
+        report(parts.splice(0).flat(), data.lost, isWhole);
+        isWhole = false;
+      }
+    },
+  };
+}
+
 /** A list of the instances that should receive traffic. It stays current, and is kept during an outage. */
 export class Resolver implements Disposable {
   readonly #service: string;
   readonly #scope: Scope;
   readonly #subscription: Subscription;
-  #clusterId: wire.Int64 | undefined;
   readonly #routable = new Map<string, wire.Instance>();
   /** The instances that may be used if their leases turn out to have expired together. */
   #fallback = new Map<string, wire.Instance>();
   #instances: readonly Instance[] = [];
   readonly #picker = new Picker<Instance>();
-  /** True once the current stream has delivered its linearizable list. */
+  /** True once a linearizable list has arrived. */
   #hasCurrentList = false;
 
   private constructor(core: Core, service: string) {
     this.#service = service;
     this.#scope = new Scope(core.lifetime.closing);
-    this.#subscription = new Subscription(core.rpc, this.#scope.signal);
+    this.#subscription = new Subscription(core.streams);
   }
 
   /** @internal */
   static async open(core: Core, service: string, limits: Limits): Promise<Resolver> {
     const resolver = new Resolver(core, service);
-    let updates = resolver.#updates();
-    let first: Promise<unknown> | undefined = updates.next();
+    let firstRun: Promise<void> | undefined;
+    const first = new Promise<void>((resolve, reject) => {
+      firstRun = resolver.#watch(resolve);
+      firstRun.catch(reject);
+    });
     const opening = new Scope(limits.signal);
     try {
       const staleList = resolver.#useStaleList(core, opening.signal, (now() + limits.deadline) / 2);
@@ -66,21 +93,15 @@ export class Resolver implements Disposable {
       await core.rpc.within(Promise.race([first, staleList.catch(() => first)]), limits);
     } catch (error) {
       resolver.close();
-      void updates.return();
       throw error;
     } finally {
       opening.abort();
     }
-    core.supervise(`watching the service ${service}`, resolver.#scope.signal, async () => {
-      try {
-        await first;
-        while (!(await updates.next()).done);
-      } finally {
-        // After `history_changed`, the resolver continues with the restored cluster.
-        resolver.#clusterId = undefined;
-        first = undefined;
-        updates = resolver.#updates();
-      }
+    core.supervise(`watching the service ${service}`, resolver.#scope.signal, () => {
+      // After `history_changed`, a new watch continues with the restored cluster.
+      const run = firstRun ?? resolver.#watch(ignore);
+      firstRun = undefined;
+      return run;
     });
     return resolver;
   }
@@ -96,7 +117,7 @@ export class Resolver implements Disposable {
 
   /** True while no member with a leader confirms the list, for example during an outage. */
   get stale(): boolean {
-    return !this.#hasCurrentList || !this.#subscription.isLive;
+    return !this.#subscription.isLive;
   }
 
   /** Returns a random instance in proportion to the weights, or undefined if no instance is available. */
@@ -123,44 +144,29 @@ export class Resolver implements Disposable {
   }
 
   /** Reads the list of any member, and uses it at the time `useAt` unless a current list has arrived. */
-  async #useStaleList({ rpc }: Core, signal: AbortSignal, useAt: number): Promise<void> {
+  async #useStaleList({ streams }: Core, signal: AbortSignal, useAt: number): Promise<void> {
     await pause(Math.min(STALE_READ_DELAY_MS, useAt - now()), signal);
-    const watch = { service: { service: this.#service, routable: true } };
-    let parts: wire.InstanceChange[][] = [];
-    for await (const { name, data } of new Subscription(rpc, signal).events(() => watch)) {
-      if (name === "started") parts = [];
-      if (name !== "service") continue;
-      parts.push(data.changes);
-      if (data.complete) break;
-    }
+    const reading = new Scope(signal);
+    let list: wire.InstanceChange[] = [];
+    await new Subscription(streams).run(batchesOf(this.#service, false, (changes) => {
+      list = changes;
+      reading.abort();
+    }), reading.signal);
     await pause(useAt - now(), signal);
     signal.throwIfAborted();
-    if (!this.#hasCurrentList) this.#apply(parts.flat(), new Set());
+    if (!this.#hasCurrentList) this.#apply(list, new Set());
   }
 
-  /** Yields after each update of the list. */
-  async *#updates(): AsyncGenerator<void, void> {
-    const describe = (): object => ({
-      service: { service: this.#service, routable: true, linearizable: true, clusterId: this.#clusterId },
-    });
-    let parts: wire.InstanceChange[][] = [];
-    for await (const { name, data } of this.#subscription.events(describe)) {
-      if (name === "started") {
-        this.#clusterId ??= data.clusterId;
-        parts = [];
-        this.#hasCurrentList = false;
-      } else if (name === "service") {
-        parts.push(data.changes);
-        if (!data.complete) continue;
-        if (!this.#hasCurrentList) {
-          this.#routable.clear();
-          this.#subscription.confirm();
-          this.#hasCurrentList = true;
-        }
-        this.#apply(parts.splice(0).flat(), new Set(data.lost));
-        yield;
+  #watch(onUpdate: () => void): Promise<void> {
+    return this.#subscription.run(batchesOf(this.#service, true, (changes, lost, isWhole) => {
+      if (isWhole) {
+        this.#routable.clear();
+        this.#subscription.confirm();
+        this.#hasCurrentList = true;
       }
-    }
+      this.#apply(changes, new Set(lost));
+      onUpdate();
+    }), this.#scope.signal);
   }
 
   #apply(changes: wire.InstanceChange[], lost: Set<string>): void {

@@ -6,13 +6,16 @@ import type { Lifetime } from "./lifetime.js";
 import { Members, type Route } from "./members.js";
 import type { Config } from "./options.js";
 import { OutageLog } from "./outage.js";
-import { backoffMs, now } from "./time.js";
+import { backgroundPauseMs, backoffMs, jitter, now, recoveryPauseMs } from "./time.js";
 import { Transport } from "./transport.js";
-import { ignore, type Limits, onAbort, pause, Semaphore, settles } from "./waiting.js";
+import { ignore, type Limits, onAbort, pause, Semaphore, settles, Waiters } from "./waiting.js";
 import type { Method, Responses, StreamEvent } from "./wire.js";
 
 /** Further calls wait for a connection, so that a burst does not exhaust the descriptors. */
 const MAX_CONCURRENT_CALLS = 64;
+/** These calls free resources, so they go first and can use further connections. */
+const PRIORITY_METHODS: readonly Method[] = ["locks/release", "locks/cancel", "leases/revoke"];
+const RESERVED_CALLS = 8;
 const MIN_ATTEMPT_MS = 50;
 const MAX_ATTEMPT_MS = 600_000;
 const MAX_LOGINS = 2;
@@ -30,9 +33,22 @@ export interface Call extends Limits {
   readonly isUrgent?: boolean;
   /** If true, the signal prevents further attempts, but does not interrupt the current attempt. */
   readonly finishesAttempt?: boolean;
+  /** If true, the call fails instead of pausing between attempts, because its caller has its own backoff. */
+  readonly neverPauses?: boolean;
+  /**
+   * The call can wait for a connection until this time. The wait postpones `deadline` for as long as
+   * other calls receive responses.
+   */
+  readonly queueUntil?: number;
+  readonly maxAttemptMs?: number;
+  /** Runs after each attempt that may have taken effect. */
+  readonly onAmbiguous?: () => void;
   /** The retry loop sets this field once an attempt of a write may have taken effect. */
   isAmbiguous?: boolean;
 }
+
+/** The body of a call, or a function that returns the body of each attempt. */
+type Body = object | (() => object);
 
 /** Describes a write that can be repeated without a session. */
 export function idempotent(limits: Limits): Call {
@@ -43,12 +59,16 @@ export class Rpc {
   readonly members: Members;
   /** Runs after every successful attempt. */
   onContact = ignore;
+  /** Runs after the first success that follows a failure. */
+  onRecovery = ignore;
 
   readonly #stopped: AbortSignal;
   readonly #auth: Auth;
   readonly #transport: Transport;
   readonly #outage: OutageLog;
-  readonly #slots = new Semaphore(MAX_CONCURRENT_CALLS);
+  readonly #slots = new Semaphore(MAX_CONCURRENT_CALLS, RESERVED_CALLS);
+  readonly #recovered = new Waiters();
+  #lastResponseAt = 0;
   #lastProblem: string | undefined;
 
   constructor(config: Config, { stopped }: Lifetime) {
@@ -61,9 +81,32 @@ export class Rpc {
     onAbort(stopped, () => { this.members.close(); });
   }
 
-  call<M extends Method>(method: M, request: object, call: Call): Promise<Responses[M]> {
-    const run = (): Promise<object> => this.retry(call, () => this.#post(method, request, call));
-    return (call.isUrgent ? run() : this.#slots.run(call, this.queueTimedOut, run)) as Promise<Responses[M]>;
+  /** True from a failure of a member until the next response that needed a leader. */
+  get isFailing(): boolean {
+    return this.#outage.isFailing;
+  }
+
+  call<M extends Method>(method: M, request: Body, call: Call): Promise<Responses[M]> {
+    const run = (admitted = call): Promise<Responses[M]> =>
+      this.retry(admitted, () => this.#post(method, request, admitted)) as Promise<Responses[M]>;
+    if (call.isUrgent) return run();
+    const { signal, deadline, queueUntil } = call;
+    if (queueUntil === undefined) {
+      return this.#slots.run(call, this.queueTimedOut, run, PRIORITY_METHODS.includes(method));
+    }
+    const queuedAt = now();
+    return this.#slots.run({ signal, deadline: queueUntil }, this.queueTimedOut, () => {
+      const progressMs = Math.max(this.#lastResponseAt - queuedAt, 0);
+      return run({ ...call, deadline: Math.min(deadline + progressMs, queueUntil) });
+    });
+  }
+
+  /** Pauses background work after consecutive failures. The end of an outage shortens the pause. */
+  async backOff(failures: number, signal: AbortSignal): Promise<void> {
+    const deadline = now() + backgroundPauseMs(failures);
+    if (await this.#recovered.wait({ signal, deadline })) {
+      await pause(Math.min(recoveryPauseMs(), deadline - now()), signal);
+    }
   }
 
   /** Repeats an attempt that throws Failure, and throws only the SDK's errors or the signal's reason. */
@@ -79,29 +122,37 @@ export class Rpc {
       } catch (error) {
         if (!(error instanceof Failure)) throw call.isAmbiguous ? unknownOutcome(error) : error;
         if (error.hasNewCredentials && ++logins <= MAX_LOGINS) continue;
+        if (error.kind === "ambiguous") call.onAmbiguous?.();
         throwUnlessRepeatable(call, error);
         failures++;
         if (error.skipsPause) continue;
       }
+      if (call.neverPauses) throw call.isAmbiguous ? unknownOutcome(this.timedOut()) : this.timedOut();
       await pause(Math.min(backoffMs(++pauses), call.deadline - now()), call.signal);
     }
   }
 
-  /** Makes one attempt at a stream. An `ended` event becomes a Failure. */
+  /** Makes one attempt at a stream. An `ended` event is thrown as a Failure, unless it names a watch. */
   async *stream(method: string, request: object, heartbeatMs: number, limits: Limits):
       AsyncGenerator<StreamEvent, void> {
     const token = await this.#auth.token(limits);
     let route;
-    while (!(route = this.members.route())) await this.#resolve(limits);
+    while (!(route = this.members.streamRoute())) await this.#resolve(limits);
     const attempt = { ...limits, ...route, method, token, body: { ...request, heartbeatMs } };
     const openedAt = now();
-    const keepUntil = openedAt + LEADERLESS_STREAM_MS * (0.5 + Math.random() / 2);
+    const keepUntil = openedAt + LEADERLESS_STREAM_MS * jitter();
     let lacksLeader = false;
     let isFinished = false;
     try {
-      for await (const event of this.#transport.stream(attempt, 3 * heartbeatMs)) {
+      for await (const event of this.#transport.stream(attempt, heartbeatMs)) {
         const { name } = event;
-        if (name === "ended") throw Failure.fromError(event.data.error);
+        if (name === "ended") {
+          const failure = Failure.fromError(event.data.error);
+          if (!event.data.id) throw failure;
+          this.#failed(route, token, failure);
+          yield { ...event, failure };
+          continue;
+        }
         if (name === "watching") this.onContact();
         const provesLeader = name === "leaderFound" || name === "granted";
         lacksLeader = name === "leaderLost" || (lacksLeader && !provesLeader);
@@ -115,6 +166,9 @@ export class Rpc {
     } catch (error) {
       if (lacksLeader && error instanceof Failure && error.kind === "ambiguous") {
         error.message = `${route.member.name} has no leader`;
+      }
+      if (error instanceof Failure && error.retryAfterMs > 0) {
+        this.members.avoidForStreams(route, error.retryAfterMs);
       }
       if (!limits.signal.aborted) this.#failed(route, token, error);
       throw error;
@@ -136,23 +190,27 @@ export class Rpc {
     "unavailable", "the call timed out in the client's queue, because the client sends at most "
       + `${String(MAX_CONCURRENT_CALLS)} calls at a time: start fewer calls at once, or raise timeoutMs`);
 
-  async #post(method: Method, request: object, call: Call): Promise<object> {
+  async #post(method: Method, request: Body, call: Call): Promise<object> {
     const token = method === "auth/logIn" ? undefined : await this.#auth.token(call);
     let route;
     while (!(route = this.members.route())) await this.#resolve(call);
     const leftMs = call.deadline - now();
     // Half of the time is kept for another member, in case this member hangs. A renewal is short already.
     const isShared = call.write !== "single" && method !== "leases/keepAlive";
-    const limitMs = Math.min(leftMs, isShared ? Math.max(leftMs / 2, 500) : leftMs, MAX_ATTEMPT_MS);
+    const { maxAttemptMs = MAX_ATTEMPT_MS } = call;
+    const limitMs = Math.min(leftMs, isShared ? Math.max(leftMs / 2, 500) : leftMs, maxAttemptMs);
     const timeoutMs = Math.max(Math.floor(limitMs - Math.min(limitMs / 8, 200)), 1);
-    const body = { ...request, call: { timeoutMs, ...call.session?.() } };
+    const fields = typeof request === "function" ? (request as () => object)() : request;
+    const body = { ...fields, call: { timeoutMs, ...call.session?.() } };
     const signal = call.finishesAttempt ? this.#stopped : call.signal;
     try {
       const response = await this.#transport
         .post({ ...route, isUrgent: call.isUrgent, method, body, token, signal, deadline: now() + limitMs });
+      this.#lastResponseAt = now();
       this.#succeeded(route);
       return response;
     } catch (error) {
+      if (error instanceof Failure && error.shedsConnection) this.members.avoid(route);
       if (!signal.aborted) this.#failed(route, token, error);
       throw error;
     }
@@ -171,7 +229,11 @@ export class Rpc {
   #succeeded(route: Route): void {
     this.#lastProblem = undefined;
     this.members.succeeded(route);
-    this.#outage.reachedLeader();
+    if (this.isFailing) {
+      this.#outage.reachedLeader();
+      this.#recovered.wakeAll();
+      this.onRecovery();
+    }
     this.onContact();
   }
 

@@ -38,7 +38,7 @@ export class Settings extends Values implements Disposable {
     this.#range = range(prefix, true);
     this.#onChange = onChange;
     this.#scope = new Scope(core.lifetime.closing);
-    this.#subscription = new Subscription(core.rpc, this.#scope.signal);
+    this.#subscription = new Subscription(core.streams);
     const reporter = new Reporter(prefix, core.config.warn);
     this.#copy = { revision: 0n, entries: Entries.from([]), reporter };
   }
@@ -91,7 +91,8 @@ export class Settings extends Values implements Disposable {
   async #follow(): Promise<void> {
     const position = this.#position ?? await this.#read(this.#core.limits(this.#scope.signal));
     try {
-      for await (const changes of keyChanges(this.#subscription, this.#range, position)) this.#apply(changes);
+      const source = keyChanges(this.#range, position, (changes) => { this.#apply(changes); });
+      await this.#subscription.run(source, this.#scope.signal);
     } catch (error) {
       if (!hasCode(error, "compacted", "history_changed", "future_revision")) throw error;
       this.#position = undefined;

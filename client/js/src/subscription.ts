@@ -1,95 +1,80 @@
 // Ref: docs/internals/client-protocol.md, "Streams".
+import { RejectedError } from "./errors.js";
 import { Failure } from "./failure.js";
-import { LEADER_REPORT_MS, type Rpc } from "./rpc.js";
-import { backoffMs, Instant, now } from "./time.js";
-import { pause } from "./waiting.js";
+import type { Multiplexer } from "./multiplexer.js";
+import { type Source, Watcher } from "./stream.js";
+import { Instant, now } from "./time.js";
+import { onAbort, Scope } from "./waiting.js";
 import type { StreamEvent } from "./wire.js";
 
-/** Three missed heartbeats end a stream, which leaves half of the 3 s in which a watch must move. */
-const HEARTBEAT_MS = 500;
-const STABLE_AFTER_MS = 1000;
+const MAX_LOGINS = 2;
 /** How long an established watch waits for a rotated secret to arrive in its file. */
 const ROTATION_GRACE_MS = 15_000;
 
-/** One watch, which is reopened on another member whenever its stream breaks. */
+/** Runs one watch at a time on the client's streams, and decides which failures end the watch. */
 export class Subscription {
-  readonly #rpc: Rpc;
-  readonly #heartbeatMs: number;
+  readonly #streams: Multiplexer;
+  #watcher: Watcher | undefined;
   #confirmed = new Instant();
-  #stream: "closed" | "open" | "leaderless" = "closed";
-  /** Set from `leaderLost` until the next confirmation, which can come from a later stream. */
-  #doubtsLeader = false;
   #isEstablished = false;
+  #deniedAt: number | undefined;
+  #logins = 0;
 
-  constructor(rpc: Rpc, readonly signal: AbortSignal, heartbeatMs = HEARTBEAT_MS) {
-    this.#rpc = rpc;
-    this.#heartbeatMs = heartbeatMs;
+  constructor(streams: Multiplexer) {
+    this.#streams = streams;
   }
 
   /** The time since a member with a leader last confirmed the data. */
   get ageMs(): number {
-    return this.#confirmed.elapsedMs();
+    return this.#lastConfirmed().elapsedMs();
   }
 
-  /** True while a stream is open, and its member has not reported the loss of its leader. */
+  /** True while the watch has its state, and its member has not reported the loss of its leader. */
   get isLive(): boolean {
-    return this.#stream === "open" && !this.signal.aborted;
+    return this.#watcher?.isCurrent === true && !this.#watcher.stream?.lacksLeader;
   }
 
   /** Resets the age, for example after a linearizable read. */
   confirm(): void {
     this.#confirmed = new Instant();
-    this.#doubtsLeader = false;
   }
 
-  /**
-   * Yields the events of successive streams, and calls `describe` for the request of each stream.
-   * Ends only by throwing RejectedError or the signal's reason.
-   */
-  async *events(describe: () => object): AsyncGenerator<StreamEvent, never> {
-    let deniedAt: number | undefined;
-    for (let failures = 0, logins = 0; ;) {
-      this.signal.throwIfAborted();
-      const openedAt = now();
-      try {
-        for await (const event of this.#open(describe())) {
-          this.#observe(event, now() - openedAt);
-          if (event.name === "watching") [deniedAt, logins] = [undefined, 0];
-          yield event;
-        }
-      } catch (error) {
-        if (!(error instanceof Failure)) throw error;
-        if (error.skipsPause) continue;
-        if (error.kind === "rejected" && !(error.hasNewCredentials && ++logins <= 2)) {
-          deniedAt ??= now();
-          const mayRotate = this.#isEstablished && error.concernsCredentials;
-          if (!mayRotate || now() - deniedAt > ROTATION_GRACE_MS) throw error.toRejection();
-        }
-      } finally {
-        this.#stream = "closed";
-      }
-      if (now() - openedAt >= STABLE_AFTER_MS) failures = 0;
-      await pause(backoffMs(++failures), this.signal);
-    }
+  /** Feeds the source until the signal aborts. Rejects with RejectedError if the watch cannot continue. */
+  async run(source: Source, signal: AbortSignal): Promise<void> {
+    const scope = new Scope(signal);
+    const receive = (event: StreamEvent): void => {
+      if (event.name === "watching") this.#established();
+      source.receive(event);
+    };
+    const watcher = new Watcher({ describe: () => source.describe(), receive }, (error) => {
+      if (!(error instanceof Failure)) scope.abort(error);
+      else if (error.exceedsProxyLimit) scope.abort(new RejectedError("limit_exceeded", error.message));
+      else if (!this.#canRetry(error)) scope.abort(error.toRejection());
+    });
+    this.#confirmed = this.#lastConfirmed();
+    this.#streams.add(this.#watcher = watcher);
+    await new Promise<void>((resolve) => onAbort(scope.signal, () => {
+      this.#streams.remove(watcher);
+      resolve();
+    }));
+    if (!signal.aborted) scope.signal.throwIfAborted();
   }
 
-  #open(watch: object): AsyncGenerator<StreamEvent, void> {
-    return this.#rpc.stream("streams/watch", { watches: [{ id: "watch", ...watch }] }, this.#heartbeatMs,
-      { signal: this.signal, deadline: Infinity });
+  #lastConfirmed(): Instant {
+    const byStream = this.#watcher?.confirmed;
+    return byStream && byStream.monotonic > this.#confirmed.monotonic ? byStream : this.#confirmed;
   }
 
-  #observe({ name }: StreamEvent, streamAgeMs: number): void {
-    if (name === "watching") this.#isEstablished = true;
-    if (name === "leaderLost") {
-      this.#stream = "leaderless";
-      this.#doubtsLeader = true;
-    } else if (name === "leaderFound") {
-      this.#stream = "open";
-      this.confirm();
-    } else if (name !== "started" && this.#stream !== "leaderless") {
-      this.#stream = "open";
-      // A member without a leader can open the watch, and send `leaderLost` after the first events.
-      if (streamAgeMs >= (this.#doubtsLeader ? LEADER_REPORT_MS : this.#heartbeatMs)) this.confirm();
-    }
+  #established(): void {
+    this.#isEstablished = true;
+    this.#deniedAt = undefined;
+    this.#logins = 0;
+  }
+
+  #canRetry(failure: Failure): boolean {
+    if (failure.kind !== "rejected") return true;
+    if (failure.hasNewCredentials && ++this.#logins <= MAX_LOGINS) return true;
+    this.#deniedAt ??= now();
+    return this.#isEstablished && failure.concernsCredentials && now() - this.#deniedAt <= ROTATION_GRACE_MS;
   }
 }

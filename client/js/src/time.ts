@@ -65,7 +65,51 @@ export async function keepAlive<T>(promise: Promise<T>): Promise<T> {
   }
 }
 
-/** The pause after a number of consecutive failures: exponential, with a random factor from 0.5 to 1. */
-export function backoffMs(failures: number, firstMs = 20, maxMs = 500): number {
-  return Math.min(firstMs * 2 ** (failures - 1), maxMs) * (0.5 + Math.random() / 2);
+/** A timer that can be moved. */
+export class Alarm {
+  readonly #action: () => void;
+  #dueAt = Infinity;
+  #cancel: (() => void) | undefined;
+
+  constructor(action: () => void) {
+    this.#action = action;
+  }
+
+  set(delayMs: number): void {
+    this.#cancel?.();
+    this.#dueAt = now() + delayMs;
+    this.#cancel = after(delayMs, () => {
+      this.#dueAt = Infinity;
+      this.#action();
+    });
+  }
+
+  /** Like set(), but never postpones the action. */
+  advance(delayMs: number): void {
+    if (now() + delayMs < this.#dueAt) this.set(delayMs);
+  }
+
+  cancel(): void {
+    this.set(Infinity);
+  }
+}
+
+/** A random factor from 0.5 to 1. */
+export function jitter(): number {
+  return 0.5 + Math.random() / 2;
+}
+
+/** The pause after a number of consecutive failures, which grows exponentially. */
+export function backoffMs(failures: number, firstMs = 20, maxMs = 500, factor = jitter()): number {
+  return Math.min(firstMs * 2 ** (failures - 1), maxMs) * factor;
+}
+
+/** The backoff of streams and of other work that has no deadline. */
+export function backgroundPauseMs(failures: number, factor = jitter()): number {
+  return backoffMs(failures, 100, 5000, factor);
+}
+
+/** The rest of a background pause after an outage. It is random, so that clients do not return together. */
+export function recoveryPauseMs(): number {
+  return 1000 * Math.random();
 }

@@ -13,6 +13,8 @@ import { serialize, type StreamEvent } from "./wire.js";
 
 /** The errors of a TLS handshake with a server that has no TLS. An untrusted certificate has other codes. */
 const NO_TLS_CODE = /^(ERR_SSL_.*|EPROTO|ECONNRESET)$/;
+/** Lets a member with thousands of streams send fewer heartbeats than the request asks for. */
+const WATCH_HEADERS = { "Holdfast-Max-Heartbeat-Ms": "5000" };
 
 /**
  * Node's own class. Mocking libraries such as msw and nock replace http.request(), and wrap or extend
@@ -49,7 +51,7 @@ export class Transport {
       const status = await exchange.status();
       const body = await exchange.readJson();
       if (status === 200 && isObject(body)) return body;
-      throw Failure.fromResponse(attempt.member.name, status, body);
+      throw exchange.rejection(status, body);
     } catch (error) {
       throw this.#classify(error, exchange, attempt);
     } finally {
@@ -57,18 +59,20 @@ export class Transport {
     }
   }
 
-  /** Reads only while the consumer waits, so a slow consumer costs no memory and causes no timeout. */
-  async *stream(attempt: Attempt, silenceMs: number): AsyncGenerator<StreamEvent, void> {
+  /** Fails after three heartbeat intervals of silence. The member can announce a longer interval. */
+  async *stream(attempt: Attempt, heartbeatMs: number): AsyncGenerator<StreamEvent, void> {
     const exchange = this.#open(attempt);
-    const expectInput = (): void => { exchange.limit(Math.min(silenceMs, attempt.deadline - now())); };
+    const expectInput = (): void => { exchange.limit(Math.min(3 * heartbeatMs, attempt.deadline - now())); };
     try {
       expectInput();
       const status = await exchange.status();
-      if (status !== 200) throw Failure.fromResponse(attempt.member.name, status, await exchange.readJson());
+      if (status !== 200) throw exchange.rejection(status, await exchange.readJson());
       const parser = new EventParser();
       for (let chunk; (chunk = await exchange.read()) !== undefined;) {
-        exchange.limit(Infinity);
-        yield* parser.push(chunk);
+        for (const event of parser.push(chunk)) {
+          if (event.data.heartbeatMs) heartbeatMs = event.data.heartbeatMs;
+          yield event;
+        }
         expectInput();
       }
     } catch (error) {
@@ -93,6 +97,7 @@ export class Transport {
         host: member.endpoint.name.replace(tls ? /:443$/ : /:80$/, ""),
         "content-type": "application/json",
         "content-length": Buffer.byteLength(text),
+        ...method === "streams/watch" && WATCH_HEADERS,
         ...token === undefined ? {} : { authorization: `Bearer ${token}` },
       },
     };

@@ -99,27 +99,35 @@ export class Waiters {
   }
 }
 
-/** Admits a limited number of tasks at a time, in order of arrival. */
+/**
+ * Admits a limited number of tasks at a time, in order of arrival. Tasks with priority go first, and can
+ * also use the reserved permits.
+ */
 export class Semaphore {
-  readonly #waiters = new Waiters();
+  readonly #ordinary = new Waiters();
+  readonly #priority = new Waiters();
+  readonly #reserved: number;
   #free: number;
 
-  constructor(permits: number) {
-    this.#free = permits;
+  constructor(permits: number, reserved = 0) {
+    this.#free = permits + reserved;
+    this.#reserved = reserved;
   }
 
   /** Rejects with the signal's reason, or with `timedOut()`, if a limit is reached before the task starts. */
-  async run<T>(limits: Limits, timedOut: () => Error, task: () => Promise<T>): Promise<T> {
-    if (this.#free > 0) {
+  async run<T>(limits: Limits, timedOut: () => Error, task: () => Promise<T>, hasPriority = false):
+      Promise<T> {
+    if (this.#free > (hasPriority ? 0 : this.#reserved)) {
       this.#free--;
-    } else if (!await this.#waiters.wait(limits)) {
+    } else if (!await (hasPriority ? this.#priority : this.#ordinary).wait(limits)) {
       limits.signal.throwIfAborted();
       throw timedOut();
     }
     try {
       return await task();
     } finally {
-      if (!this.#waiters.wakeOne()) this.#free++;
+      const isPassed = this.#priority.wakeOne() || (this.#free >= this.#reserved && this.#ordinary.wakeOne());
+      if (!isPassed) this.#free++;
     }
   }
 }

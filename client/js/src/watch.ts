@@ -1,9 +1,10 @@
 // Watches as async iterators. Ref: docs/internals/client-protocol.md, "Watching keys".
 import type { Core } from "./core.js";
 import { type Entry, toEntry } from "./keys.js";
+import type { Source } from "./stream.js";
 import { Subscription } from "./subscription.js";
 import { keepAlive } from "./time.js";
-import { ignore, type Limits, onAbort, Scope } from "./waiting.js";
+import { type Limits, Scope, Waiters } from "./waiting.js";
 import type * as wire from "./wire.js";
 
 export interface Change {
@@ -19,8 +20,8 @@ export interface Revision {
 }
 
 /**
- * A stream of values for `for await`. Leaving the loop closes the watch. The watch reads from the member
- * only as fast as the loop runs, and keeps the process alive only while the loop waits.
+ * A stream of values for `for await`. Leaving the loop closes the watch. The watch pauses if the loop falls
+ * far behind, and keeps the process alive only while the loop waits.
  */
 export interface Watch<T> extends AsyncIterableIterator<T>, AsyncDisposable {
   /** Ends the iteration without an error. */
@@ -34,12 +35,17 @@ export interface Position {
   clusterId?: bigint;
 }
 
+/** @internal Passes values to the consumer of a watch. The first call shows that the watch is open. */
+export type Deliver<T> = (values: T[], bytes: number) => void;
+
 /** Progress events keep the position of an idle watch ahead of compaction. */
 const PROGRESS_MS = 5000;
+const MAX_BUFFER_BYTES = 4 * 1024 * 1024;
+/** An estimate of the memory of a buffered object, without its keys and values. */
+const OBJECT_BYTES = 256;
 
-/** @internal Yields an empty list when a stream opens, and then lists of complete revisions. */
-export async function* keyChanges(subscription: Subscription, range: object, position: Position):
-    AsyncGenerator<Change[], void> {
+/** @internal Reports an empty list when a stream opens, and then lists of complete revisions. */
+export function keyChanges(range: object, position: Position, report: (changes: Change[]) => void): Source {
   const describe = (): object => {
     const { startRevision, epoch, clusterId } = position;
     const hasHistory = startRevision !== undefined && epoch !== undefined;
@@ -47,54 +53,96 @@ export async function* keyChanges(subscription: Subscription, range: object, pos
     return { keys: { range, startRevision, seen, options: { progressMs: PROGRESS_MS } } };
   };
   let parts: wire.Change[][] = [];
-  for await (const { name, data } of subscription.events(describe)) {
+  const receive = ({ name, data }: wire.StreamEvent): void => {
     if (name === "watching") {
       parts = [];
       position.startRevision ??= BigInt(data.startRevision);
       position.epoch ??= BigInt(data.seen?.epoch ?? 0);
       position.clusterId = BigInt(data.seen?.clusterId ?? 0);
-      yield [];
+      report([]);
     } else if (name === "keys") {
       parts.push(data.changes);
-      if (data.more) continue;
+      if (data.more) return;
       position.startRevision = BigInt(data.nextRevision);
       position.epoch = BigInt(data.epoch);
-      yield parts.splice(0).flat().map(({ entry, deleted }) => ({ entry: toEntry(entry), deleted }));
+      report(parts.splice(0).flat().map(({ entry, deleted }) => ({ entry: toEntry(entry), deleted })));
     }
-  }
+  };
+  return { describe, receive };
 }
 
 /** @internal Splits the lists of keyChanges() into revisions. */
-export async function* revisions(subscription: Subscription, range: object, from: bigint | undefined):
-    AsyncGenerator<Revision[], void> {
-  for await (const changes of keyChanges(subscription, range, { startRevision: from })) {
+export function revisions(range: object, from: bigint | undefined, deliver: Deliver<Revision>): Source {
+  return keyChanges(range, { startRevision: from }, (changes) => {
     const list: Revision[] = [];
+    let bytes = 0;
     for (const change of changes) {
       const last = list.at(-1);
       if (last?.revision === change.entry.modRevision) last.changes.push(change);
       else list.push({ revision: change.entry.modRevision, changes: [change] });
+      bytes += OBJECT_BYTES + change.entry.key.length + change.entry.value.length;
     }
-    yield list;
+    deliver(list, bytes);
+  });
+}
+
+/** The buffer between the shared stream and one consumer. A full buffer takes the watch off the stream. */
+class Feed<T> {
+  readonly #subscription: Subscription;
+  readonly #source: Source;
+  readonly #signal: AbortSignal;
+  readonly #changed = new Waiters();
+  readonly #lists: T[][] = [];
+  #bytes = 0;
+  #running: Scope | undefined;
+  #end: { error: unknown } | undefined;
+
+  constructor(core: Core, signal: AbortSignal, createSource: (deliver: Deliver<T>) => Source) {
+    this.#subscription = new Subscription(core.streams);
+    this.#signal = signal;
+    this.#source = createSource((values, bytes) => {
+      if (values.length > 0 || this.#lists.length === 0) this.#lists.push(values);
+      this.#bytes += bytes + OBJECT_BYTES * values.length;
+      const isAwaited = this.#changed.wakeOne();
+      if (!isAwaited && this.#bytes > MAX_BUFFER_BYTES) this.#running?.abort();
+    });
+  }
+
+  /** Waits for a delivery, and empties the buffer. An error follows the values that preceded it. */
+  async take(): Promise<T[]> {
+    while (this.#lists.length === 0) {
+      this.#signal.throwIfAborted();
+      if (this.#end) throw this.#end.error;
+      if (!this.#running || this.#running.signal.aborted) this.#resume();
+      await this.#changed.wait({ signal: this.#signal });
+    }
+    this.#bytes = 0;
+    return this.#lists.splice(0).flat();
+  }
+
+  #resume(): void {
+    this.#running = new Scope(this.#signal);
+    this.#subscription.run(this.#source, this.#running.signal).catch((error: unknown) => {
+      this.#end = { error };
+      this.#changed.wakeOne();
+    });
   }
 }
 
-/** @internal Returns a watch of the values in the source's lists, once the first list has arrived. */
+/** @internal Returns a watch of the source's values, once the source has made its first delivery. */
 export async function openWatch<T>(core: Core, signal: AbortSignal | undefined, limits: Limits,
-  source: (subscription: Subscription) => AsyncGenerator<T[], void>): Promise<Watch<T>> {
+  createSource: (deliver: Deliver<T>) => Source): Promise<Watch<T>> {
   const scope = new Scope(signal, core.lifetime.closing);
-  const lists = source(new Subscription(core.rpc, scope.signal));
-  // A generator that is suspended at a yield releases its connection only through return().
-  onAbort(scope.signal, () => void lists.return().catch(ignore));
+  const feed = new Feed(core, scope.signal, createSource);
 
-  async function* flatten(first: IteratorResult<T[], void>): AsyncGenerator<T, void> {
+  async function* flatten(values: T[]): AsyncGenerator<T, void> {
     try {
-      for (let list = first; !list.done; list = await lists.next()) {
-        for (const value of list.value) {
+      for (; ; values = await feed.take()) {
+        for (const value of values) {
           scope.signal.throwIfAborted();
           yield value;
         }
       }
-      scope.signal.throwIfAborted();
     } catch (error) {
       if (!scope.signal.aborted || (signal?.aborted && scope.signal.reason === signal.reason)) throw error;
     } finally {
@@ -103,7 +151,7 @@ export async function openWatch<T>(core: Core, signal: AbortSignal | undefined, 
   }
 
   try {
-    return toWatch(flatten(await core.rpc.within(lists.next(), limits)), () => { scope.abort(); });
+    return toWatch(flatten(await core.rpc.within(feed.take(), limits)), () => { scope.abort(); });
   } catch (error) {
     scope.abort();
     throw error;

@@ -1,4 +1,5 @@
 // The JSON of the /v1/ API, limited to the fields that the SDK reads.
+import type { Failure } from "./failure.js";
 import type { Data } from "./types.js";
 
 /** A number below 2^53, and a decimal string otherwise. BigInt() accepts both. */
@@ -26,6 +27,9 @@ export interface Transacted {
 export type Holders = { token: Int64; owner: string; value: string; askedToResign: boolean }[];
 export interface LockState { holders: Holders }
 
+/** A claim without a token and without an error is waiting. */
+export interface Claim { lock: string; lease: Int64; attempt: Int64; token: Int64; error?: ErrorBody }
+
 export interface Instance {
   id: string;
   address: string;
@@ -52,7 +56,9 @@ export interface Responses {
   "leases/grant": { lease: Int64; ttlMs: Int64 };
   "leases/keepAlive": { ttlMs: Int64[]; instances?: number[] };
   "leases/revoke": object;
+  "locks/acquire": { token: Int64 };
   "locks/cancel": object;
+  "locks/enqueue": { token: Int64; revision: Int64 };
   "locks/proclaim": object;
   "locks/release": object;
   "locks/show": { locks: LockState[] };
@@ -64,12 +70,19 @@ export interface Responses {
 export type Method = keyof Responses;
 
 /** An event of streams/watch or streams/acquire. Readers ignore the names that are missing here. */
-export type StreamEvent =
+export type StreamEvent = NamedEvent & {
+  data: { id?: string; heartbeatMs?: number };
+  /** The client adds this field to an `ended` event. */
+  failure?: Failure;
+};
+
+type NamedEvent =
   | { name: "started"; data: { clusterId: Int64 } }
   | { name: "watching"; data: { startRevision: Int64; seen?: { clusterId: Int64; epoch: Int64 } } }
   | { name: "keys"; data: { changes: Change[]; nextRevision: Int64; epoch: Int64; more: boolean } }
   | { name: "service"; data: { changes: InstanceChange[]; complete: boolean; lost: string[] } }
   | { name: "locks"; data: { locks: LockState[] } }
+  | { name: "claims"; data: { claims: Claim[]; revision: Int64; snapshot: boolean; more: boolean } }
   | { name: "cluster"; data: { endpoints: string[] } }
   | { name: "granted"; data: { token: Int64 } }
   | { name: "ended"; data: { error: ErrorBody } }

@@ -45,7 +45,7 @@ describeWithMember("AbortSignal", (member) => {
       const reply = await fetch(`http://${member.endpoint}${request.url}`,
         { ...options, body: await text(request) });
       const body = await reply.text();
-      if (request.url.endsWith("streams/acquire")) controller.abort(REASON);
+      if (request.url.endsWith("locks/enqueue")) controller.abort(REASON);
       else response.writeHead(reply.status, options.headers).end(body);
     });
     await assert.rejects(connect(test, proxy).lock("report", { once: "monday", signal: controller.signal }),

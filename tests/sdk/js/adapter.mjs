@@ -19,6 +19,7 @@ const cancellations = new Map();
 const bytes = (text) => Buffer.from(text, "hex");
 const hex = (value) => Buffer.from(value).toString("hex");
 const bigint = (number) => (number === undefined ? undefined : BigInt(number));
+const concurrently = (length, task) => Promise.all(Array.from({ length }, (_, index) => task(index)));
 
 function emit(message) {
   // JSON.stringify rejects a bigint, so each one is written as a marked string and then unquoted.
@@ -162,6 +163,29 @@ const operations = {
     const leadership = await client.campaign(request.name, request.value, lockOptions(request));
     emitOnAbort(leadership.askedToResign, { handle: request.id, event: "asked_to_resign" });
     return hold(request.id, leadership);
+  },
+
+  async contend({ tasks, locks, ttl_ms }) {
+    const result = { succeeded: 0, overlaps: 0, error: "" };
+    const inside = new Set();
+    async function work({ name }) {
+      if (inside.has(name)) result.overlaps++;
+      inside.add(name);
+      await sleep(1);
+      inside.delete(name);
+    }
+    await concurrently(tasks, (task) => client.withLock(`contend/${task % locks}`, work, { ttlMs: ttl_ms })
+      .then(() => result.succeeded++, (error) => (result.error ||= error.message)));
+    return result;
+  },
+
+  async cycles({ workers, count, prefix }) {
+    const start = performance.now();
+    let next = 0;
+    await concurrently(workers, async () => {
+      while (next < count) await (await client.lock(prefix + next++)).release();
+    });
+    return { seconds: (performance.now() - start) / 1000 };
   },
 
   cancel: ({ handle }) => cancellations.get(handle)?.abort(CANCELLED),

@@ -22,6 +22,16 @@ describeWithMember("lifetime", (member) => {
     assert.equal(output, "finished\n");
   });
 
+  it("a lingering claims watch does not keep the process alive", async () => {
+    const output = await runChild(async ({ Client, sleep }) => {
+      const client = new Client();
+      await Promise.all([1, 2].map(() => client.withLock("lingering", () => sleep(200))));
+      // The timer fires only if something else keeps the event loop running.
+      globalThis.setTimeout(() => console.log("still running"), 20_000).unref();
+    });
+    assert.equal(output, "");
+  });
+
   it("a waiting lock request and a waiting watch keep the process alive", async (test) => {
     const client = member.connect(test);
     const lock = await client.lock("awaited");

@@ -88,6 +88,14 @@ describeWithMember("safety", (member) => {
     assert.equal(await client.withLock("work", () => 42, { waitMs: 0 }), 42);
   });
 
+  it("an idle lease that has been revoked is replaced", async (test) => {
+    const client = member.connect(test);
+    const leaseOf = async ({ name }) => (await member.lockState(name)).holders[0].lease;
+    const lease = await client.withLock("first", leaseOf);
+    await member.call("leases/revoke", { lease }).catch(() => {}); // The client may have been faster.
+    assert.notEqual(await client.withLock("second", leaseOf), lease);
+  });
+
   it("tokens and revisions above 2^53 are exact in both directions", async (test) => {
     const direct = member.connect(test);
     const client = connect(test, await serveLargeIntegers(test, member.endpoint));

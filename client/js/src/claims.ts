@@ -1,0 +1,141 @@
+// Ref: docs/internals/client-protocol.md, "Locks".
+import { randomInt } from "node:crypto";
+
+import type { Lease } from "./leases.js";
+import type { Multiplexer } from "./multiplexer.js";
+import type { Source } from "./stream.js";
+import { Subscription } from "./subscription.js";
+import { Alarm, now } from "./time.js";
+import { type Limits, onAbort, Scope, Waiters } from "./waiting.js";
+import type * as wire from "./wire.js";
+
+/** How long the watch stays open after its last waiter. */
+const LINGER_MS = 30_000;
+const FALLBACK_MS = 30_000;
+
+export interface ClaimId {
+  readonly lock: string;
+  readonly lease: bigint;
+  readonly attempt: bigint;
+}
+
+/** A lock request of this client, with the newest report about its claim. */
+export class Waiter {
+  readonly changed = new Waiters();
+  /** `state` is undefined if a snapshot lacked the claim. */
+  report: { revision: bigint; state: wire.Claim | undefined } | undefined;
+
+  update(revision: bigint, state: wire.Claim | undefined): void {
+    if (this.report && this.report.revision > revision) return;
+    this.report = { revision, state };
+    if (!state || hasLeftQueue(state)) this.changed.wakeAll();
+  }
+}
+
+/** The client's queued lock requests, whose outcomes arrive through one watch of its claim group. */
+export class Claims {
+  readonly #streams: Multiplexer;
+  readonly #closing: AbortSignal;
+  readonly #group = randomInt(1, 2 ** 31);
+  readonly #waiters = new Map<string, Waiter>();
+  readonly #linger = new Alarm(() => { this.#watch?.abort(); });
+  #watch: Scope | undefined;
+  #queued = 0;
+  #fallbackUntil = 0;
+
+  constructor(streams: Multiplexer, closing: AbortSignal) {
+    this.#streams = streams;
+    this.#closing = closing;
+  }
+
+  /** True while requests must use streams/acquire instead of locks/enqueue. */
+  get usesFallback(): boolean {
+    return now() < this.#fallbackUntil;
+  }
+
+  fallBack(): void {
+    this.#fallbackUntil = now() + FALLBACK_MS;
+  }
+
+  /** Identifies the lease's next acquisition. The high half of the attempt number is the claim group. */
+  nextId(lock: string, lease: Lease): ClaimId {
+    return { lock, lease: lease.id, attempt: (BigInt(this.#group) << 32n) | BigInt(++lease.acquisitions) };
+  }
+
+  /** Must precede the request, because an event can arrive before the response. */
+  add(id: ClaimId): Waiter {
+    const waiter = new Waiter();
+    this.#waiters.set(keyOf(id), waiter);
+    return waiter;
+  }
+
+  remove(id: ClaimId): void {
+    this.#waiters.delete(keyOf(id));
+  }
+
+  /**
+   * Waits for the grant or the failure of a claim that was queued as of the revision `queuedAt`. Returns
+   * undefined if the claim is missing, the watch has failed, the lease has ended, or a limit is reached.
+   */
+  async outcome(waiter: Waiter, queuedAt: bigint, lease: Lease, limits: Limits):
+      Promise<wire.Claim | undefined> {
+    const signals = [this.#ensureWatch(), lease.ended];
+    const links = signals.map((signal) => onAbort(signal, () => { waiter.changed.wakeAll(); }));
+    this.#queued++;
+    this.#linger.cancel();
+    try {
+      do {
+        const { report } = waiter;
+        // A lagging member can report a state from before the request.
+        const isCurrent = report && report.revision >= queuedAt;
+        if (isCurrent && (!report.state || hasLeftQueue(report.state))) return report.state;
+      } while (!signals.some(({ aborted }) => aborted) && await waiter.changed.wait(limits));
+      return undefined;
+    } finally {
+      for (const unlink of links) unlink();
+      if (--this.#queued === 0) this.#linger.set(LINGER_MS);
+    }
+  }
+
+  /** Returns a signal that aborts when the watch has ended. */
+  #ensureWatch(): AbortSignal {
+    if (this.#watch && !this.#watch.signal.aborted) return this.#watch.signal;
+    const watch = this.#watch = new Scope(this.#closing);
+    new Subscription(this.#streams).run(this.#source(), watch.signal).catch(() => {
+      this.fallBack();
+      watch.abort();
+    });
+    return watch.signal;
+  }
+
+  #source(): Source {
+    const snapshot = new Map<string, wire.Claim>();
+    let snapshotRevision = 0n;
+    return {
+      describe: () => ({ claims: { group: this.#group } }),
+      receive: ({ name, data }) => {
+        if (name === "watching") snapshot.clear();
+        if (name !== "claims") return;
+        const revision = BigInt(data.revision);
+        if (!data.snapshot) {
+          for (const claim of data.claims) this.#waiters.get(keyOf(claim))?.update(revision, claim);
+          return;
+        }
+        if (revision !== snapshotRevision) snapshot.clear();
+        snapshotRevision = revision;
+        for (const claim of data.claims) snapshot.set(keyOf(claim), claim);
+        if (data.more) return;
+        for (const [key, waiter] of this.#waiters) waiter.update(revision, snapshot.get(key));
+        snapshot.clear();
+      },
+    };
+  }
+}
+
+function keyOf({ lock, lease, attempt }: ClaimId | wire.Claim): string {
+  return `${String(lease)} ${String(attempt)} ${lock}`;
+}
+
+function hasLeftQueue({ token, error }: wire.Claim): boolean {
+  return BigInt(token) !== 0n || Boolean(error?.code);
+}
