@@ -1,5 +1,6 @@
 @0x985e0b584a756488;
 # Streams of server-sent events. This API exists only over HTTP: see docs/reference/http.md.
+# A comment that starts with "Optional." marks a field that an event can omit.
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("holdfast::schema");
@@ -80,7 +81,7 @@ interface Streams {
     lease @1 :UInt64;                   # The lease of the request.
     attempt @2 :UInt64;                 # The `attempt` of the request.
     token @3 :UInt64;                   # The fencing token if the claim holds the lock. Otherwise 0.
-    error @4 :Api.Error;                # Present if the claim has left the queue without a grant.
+    error @4 :Api.Error;                # Optional. Why the claim has left the queue without a grant.
   }
 
   interface WatchEvents {
@@ -135,7 +136,7 @@ interface Streams {
 
     heartbeat @7 (heartbeatMs :UInt32);
     # The stream had no other event for the heartbeat interval.
-    # - heartbeatMs: If present, the heartbeat interval from now on. It requires the header `Holdfast-Max-Heartbeat-Ms`.
+    # - heartbeatMs: Optional. The heartbeat interval from now on. It requires the header `Holdfast-Max-Heartbeat-Ms`.
 
     leaderLost @8 ();
     # The member has no leader, so the watches may be stale. The stream stays open.

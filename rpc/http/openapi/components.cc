@@ -141,7 +141,7 @@ Document Components::describe_fields(capnp::StructSchema type, const FieldCommen
     object["properties"][name] = property;
     const bool is_always_set =
         direction == Direction::kResponse && (!field_type.isStruct() || is_error(field_type));
-    if (comment.is_required || is_always_set) object["required"].push_back(name);
+    if (comment.is_required || (is_always_set && !comment.is_optional)) object["required"].push_back(name);
   }
   if (object.contains("oneOf") && object["properties"].empty()) return {{"oneOf", object["oneOf"]}};
   return object;

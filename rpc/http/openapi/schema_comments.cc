@@ -44,7 +44,7 @@ FieldComment field_comment(std::string_view comment) {
   constexpr std::string_view kRequired = "Required. ";
   const std::string text = unwrapped(comment);
   const bool is_required = text.starts_with(kRequired);
-  return {text.substr(is_required ? kRequired.size() : 0), is_required};
+  return {text.substr(is_required ? kRequired.size() : 0), is_required, text.starts_with("Optional. ")};
 }
 
 }  // namespace

@@ -11,6 +11,7 @@ namespace holdfast::rpc::http {
 struct FieldComment {
   std::string text;  ///< without the prefix "Required."
   bool is_required = false;
+  bool is_optional = false;  ///< the text starts with "Optional.": a response can omit the field
 };
 
 /// By the name of the field, enumerant or parameter.
