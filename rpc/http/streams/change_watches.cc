@@ -9,7 +9,7 @@ namespace holdfast::rpc::http {
 namespace {
 
 /// The promise adapter of send_changes().
-class ChangeWatch final : private WatchSender {
+class ChangeWatch final : private WatchSender, private kj::TaskSet::ErrorHandler {
  public:
   ChangeWatch(kj::PromiseFulfiller<Error>& ended, ServiceContext& context, std::unique_ptr<WatchFeed> feed,
               EventStream& stream, SendEvent send_event)
@@ -23,14 +23,15 @@ class ChangeWatch final : private WatchSender {
     stream_.when_room(lifetime_.guard([this] { send_next(); }));
   }
   void send(const std::shared_ptr<EncodedEvent>& event) override {
-    written_ = send_(event).then([this] { delivered(); }).eagerlyEvaluate(nullptr);
+    writing_.add(send_(event).then([this] { delivered(); }));
   }
   void end(const Error& error) override { ended_.fulfill(Error(error)); }
+  void taskFailed(kj::Exception&& exception) override { ended_.reject(kj::mv(exception)); }
 
   kj::PromiseFulfiller<Error>& ended_;
   EventStream& stream_;
   SendEvent send_;
-  kj::Promise<void> written_ = nullptr;
+  kj::TaskSet writing_{*this};  // unlike a promise, it frees its memory when the event is written
   node::Lifetime lifetime_;
 };
 

@@ -23,7 +23,7 @@ Result<void> validate_watches(capnp::List<schema::Streams::Watch>::Reader watche
 // Each of the following functions runs sources of the stream for as long as its promise exists. The readers
 // must outlive the promise.
 
-/// One source for each watch.
+/// One source for each watch. The promise never resolves, but an exception rejects it.
 kj::Promise<void> run_watches(const StreamRequest& request,
                               capnp::List<schema::Streams::Watch>::Reader watches);
 /// One source.

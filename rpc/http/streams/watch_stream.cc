@@ -75,6 +75,30 @@ kj::Promise<void> end_watch(EventStream& stream, WatchRequest::Reader watch, con
   return stream.send(event);
 }
 
+/// The promise adapter of run_watches(). kj::joinPromises() would reserve room for an exception per watch.
+class RunningWatches final : private kj::TaskSet::ErrorHandler {
+ public:
+  RunningWatches(kj::PromiseFulfiller<void>& failed, const StreamRequest& request,
+                 capnp::List<WatchRequest>::Reader watches)
+      : failed_(failed) {
+    const auto group = std::make_shared<node::WatchGroup>();
+    for (const auto watch : watches) {
+      auto end = [&stream = request.stream, watch](const Error& error) {
+        return end_watch(stream, watch, error);
+      };
+      tasks_.add(run_watch(request, watch, group)
+                     .catch_([](const kj::Exception& exception) { return error_of(exception); })
+                     .then(kj::mv(end)));
+    }
+  }
+
+ private:
+  void taskFailed(kj::Exception&& exception) override { failed_.reject(kj::mv(exception)); }
+
+  kj::PromiseFulfiller<void>& failed_;
+  kj::TaskSet tasks_{*this};
+};
+
 }  // namespace
 
 Result<void> validate_watches(capnp::List<WatchRequest>::Reader watches) {
@@ -107,16 +131,7 @@ Result<void> validate_watches(capnp::List<WatchRequest>::Reader watches) {
 }
 
 kj::Promise<void> run_watches(const StreamRequest& request, capnp::List<WatchRequest>::Reader watches) {
-  const auto group = std::make_shared<node::WatchGroup>();
-  auto running = kj::heapArrayBuilder<kj::Promise<void>>(watches.size());
-  for (const auto watch : watches) {
-    running.add(run_watch(request, watch, group)
-                    .catch_([](const kj::Exception& exception) { return error_of(exception); })
-                    .then([&stream = request.stream, watch](const Error& error) {
-                      return end_watch(stream, watch, error);
-                    }));
-  }
-  return kj::joinPromises(running.finish());
+  return kj::newAdaptedPromise<void, RunningWatches>(request, watches);
 }
 
 }  // namespace holdfast::rpc::http
