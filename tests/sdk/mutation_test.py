@@ -57,12 +57,13 @@ class Mutations(unittest.TestCase):
                    "watches_test: arrives_whole_and_once", "not the next whole revision")
 
     def test_a_resumed_watch_repeats_a_revision(self):
-        self.check("_keys.py", "_Assembler(self._keys, self._stream.position)",
-                   "_Assembler(self._keys, Position(self._stream.position.revision - 1) if self.is_open else self._stream.position)",
+        self.check("_keys.py", "_Assembler(self._keys, self._assembler.position)",
+                   "_Assembler(self._keys, Position(self._assembler.position.revision - 1) "
+                   "if self.is_open else self._assembler.position)",
                    "watches_test: arrives_whole_and_once", "not the next whole revision")
 
     def test_a_hung_member_is_noticed_late(self):
-        self.check("_subscription.py", "_HEARTBEAT = 0.5", "_HEARTBEAT = 2.5",
+        self.check("_streams.py", "_HEARTBEAT = 0.5", "_HEARTBEAT = 2.5",
                    "faults_test: leaves_a_stopped_member", "the watch missed the limit")
 
     def test_a_member_without_a_leader_is_kept(self):

@@ -25,6 +25,8 @@ _END = h11.EndOfMessage()
 
 def _request(host: str, method: str, length: int, token: str) -> h11.Request:
     headers = [("Host", host), ("Content-Type", "application/json"), ("Content-Length", str(length))]
+    if method == "streams/watch":
+        headers.append(("Holdfast-Max-Heartbeat-Ms", "5000"))
     if token:
         headers.append(("Authorization", "Bearer " + token))
     return h11.Request(method="POST", target="/v1/" + method, headers=headers)
@@ -34,6 +36,7 @@ class Connection:
     def __init__(self, runtime: Runtime, address: Address, target: Target, for_renewal: bool) -> None:
         self.address = address  # for TLS and the Host header
         self._target = target
+        self._response: h11.Response | None = None
         self._for_renewal = for_renewal
         self._runtime = runtime
         self._socket: socket.socket
@@ -111,6 +114,10 @@ class Connection:
         """Sends a request, and returns the status of the response."""
         return await self._exchange(self._request(self._host, method, len(body), token), body, deadline)
 
+    def header(self, name: bytes) -> bytes:
+        """Returns a header of the last response. The name and the value are in lower case."""
+        return dict(self._response.headers).get(name, b"").lower() if self._response else b""
+
     async def read_body(self, deadline: float) -> bytearray:
         body = bytearray()
         while isinstance(part := await self._next(deadline), h11.Data):
@@ -146,6 +153,7 @@ class Connection:
                 rest = rest[await self._retry(lambda: self._socket.send(rest), deadline, writing=True):]
         while not isinstance(response := await self._next(deadline), h11.Response):
             pass  # an informational response
+        self._response = response
         return response.status_code
 
     async def _next(self, deadline: float) -> object:

@@ -16,14 +16,17 @@ from collections.abc import Callable, Coroutine
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 
+from ._claims import Claims
 from ._errors import HoldfastError, UnknownOutcomeError, rejected, unavailable
 from ._leases import Leases
+from ._members import Members
 from ._model import Json
 from ._options import Options
 from ._runtime import FORK_GUARD, AtClose, Runtime, reject_green_threads, require_background_threads
 from ._session import Writer
+from ._streams import Streams, Watcher
 from ._transport import Transport
-from ._waiting import Backoff
+from ._waiting import Signal
 
 T = TypeVar("T")
 _EXIT_TIMEOUT = 2
@@ -71,6 +74,23 @@ class Resource:
         """Called in a child process, on the thread that forked. The resource stays with the parent by default."""
 
 
+class _Discovery(Watcher):
+    is_discovery = True
+
+    def __init__(self, members: Members) -> None:
+        self._members = members
+
+    def request(self) -> Json:
+        return {"cluster": {}}
+
+    def on_event(self, name: str, event: Json, size: int) -> None:
+        if name == "cluster":
+            self._members.discovered(event["endpoints"])
+
+    def recover(self, error: HoldfastError) -> bool:
+        return True
+
+
 class Core:
     def __init__(self, options: Options) -> None:
         reject_green_threads()
@@ -78,12 +98,15 @@ class Core:
         self.runtime = Runtime()
         self.transport = Transport(self.runtime, options)
         self.leases = Leases(self.runtime, self.transport)
+        self.streams = Streams(self.runtime, self.transport)
+        self.claims = Claims(self.runtime, self.transport, self.streams)
         self.writer = Writer(self.transport, self.leases, options.session_ttl)
         self.resources: set[Resource] = set()
         self.held_locks: set[Resource] = set()
         self.calls: set[Call[Any]] = set()
         self.is_closed = False
         self.has_ended = False
+        self._closed = Signal()
         self._awaits_locks = False
         self._successor: Core | None = None
 
@@ -111,7 +134,7 @@ class Core:
     def begin_close(self) -> None:
         """Does not block, and is safe in a finalizer."""
         self.is_closed = True
-        self.runtime.post(self.runtime.changed.notify)
+        self.runtime.post(self._closed.notify)
 
     def is_closing(self, deadline: float) -> bool:
         """True while `close()` must wait. `deadline` limits the wait for callbacks, in monotonic time."""
@@ -128,8 +151,8 @@ class Core:
     async def _main(self) -> None:
         tasks, changed = self.runtime.tasks, self.runtime.changed
         if self.options.discover:
-            self.runtime.spawn(self._discover())
-        await changed.until(lambda: self.is_closed)
+            self.runtime.spawn(self.streams.run(_Discovery(self.transport.members)))
+        await self._closed.until(lambda: self.is_closed)
         for task in tasks[AtClose.CANCEL]:
             task.cancel()
         for resource in list(self.resources):
@@ -158,19 +181,6 @@ class Core:
         for call in list(self.calls):
             call.fail(self.closed_error())
         _running.discard(self)
-
-    async def _discover(self) -> None:
-        async def on_event(name: str, event: Json, _size: int) -> bool:
-            if name == "cluster":
-                self.transport.members.discovered(event["endpoints"])
-            return False
-
-        backoff = Backoff()
-        while True:
-            with contextlib.suppress(HoldfastError):
-                await self.transport.stream("streams/watch", {"watches": [{"id": "0", "cluster": {}}]}, 5,
-                                            on_event, anonymous=True)
-            await backoff.pause()
 
 
 @dataclass

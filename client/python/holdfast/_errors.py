@@ -63,6 +63,10 @@ def code_of(error: BaseException) -> str:
     return error.code if isinstance(error, RejectedError) else ""
 
 
+def reason_of(error: BaseException) -> str:
+    return error.reason if isinstance(error, RejectedError) else ""
+
+
 def is_transient(error: BaseException) -> bool:
     """True if a later attempt can succeed, whether or not this attempt took effect."""
     return isinstance(error, UnknownOutcomeError) or code_of(error) in _TEMPORARY

@@ -112,16 +112,16 @@ class KeyFeed(Feed[Revision]):
         if start_revision is not None and start_revision < 1:
             raise rejected("invalid_argument", f"start_revision must be at least 1, not {start_revision}")
         self._keys = keys
-        self._stream = _Assembler(keys, Position(start_revision - 1) if start_revision else None)
+        self._assembler = _Assembler(keys, Position(start_revision - 1) if start_revision else None)
 
-    async def request(self) -> Json:
-        self._stream = _Assembler(self._keys, self._stream.position)
-        return self._stream.request
+    def request(self) -> Json:
+        self._assembler = _Assembler(self._keys, self._assembler.position)
+        return self._assembler.request
 
-    async def on_event(self, name: str, event: Json, size: int) -> None:
-        if changes := self._stream.add(name, event, size):
+    def on_event(self, name: str, event: Json, size: int) -> None:
+        if changes := self._assembler.add(name, event, size):
             groups = itertools.groupby(changes, lambda change: change.entry.mod_revision)
-            await self.deliver([Revision(number, tuple(group)) for number, group in groups], self._stream.size)
+            self.deliver([Revision(number, tuple(group)) for number, group in groups], self._assembler.size)
         elif name == "watching":
             self.opened()
 
@@ -132,25 +132,27 @@ class KeyView(View[Snapshot]):
         super().__init__(core, f"the copy of {prefix!r}", on_change, loop)
         self._keys = key_range(prefix, prefix=True)
         self._scope = Scope(prefix.decode(errors="surrogateescape") if isinstance(prefix, bytes) else prefix)
-        self._stream = _Assembler(self._keys, None)
+        self._assembler = _Assembler(self._keys, None)
         # Set after the state, so that a child that was forked between the two repeats changes and misses none.
         self._position: Position | None = None
 
-    async def request(self) -> Json:
+    async def prepare(self) -> None:
         if self._position is None:
             listing, position = await _read(self.core, self._keys, self.core.transport.deadline())
-            self.confirmed = now()
+            self._confirmed = now()
             values = {entry.key: StoredValue(entry.text) for entry in listing}
             self.publish(Snapshot(values, listing.revision, self._scope))
             self._position = position
-        self._stream = _Assembler(self._keys, self._position)
-        return self._stream.request
 
-    async def on_event(self, name: str, event: Json, size: int) -> None:
-        if changes := self._stream.add(name, event, size):
+    def request(self) -> Json:
+        self._assembler = _Assembler(self._keys, self._position)
+        return self._assembler.request
+
+    def on_event(self, name: str, event: Json, size: int) -> None:
+        if changes := self._assembler.add(name, event, size):
             self.publish(self.state._with(changes))
-        self._position = self._stream.position
-        self.track_age(name)
+        self._position = self._assembler.position
+        super().on_event(name, event, size)
 
     def recover(self, error: HoldfastError) -> bool:
         if code_of(error) in HISTORY_CODES:

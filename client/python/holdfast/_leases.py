@@ -2,8 +2,10 @@
 from __future__ import annotations
 
 import asyncio
+import collections
 import contextlib
 import math
+import random
 from collections.abc import Callable
 
 from ._clock import now
@@ -12,25 +14,27 @@ from ._model import Json
 from ._runtime import AtClose, Runtime
 from ._transport import Transport
 from ._values import milliseconds
+from ._waiting import Backoff, Timer
 
 _SAFE_FRACTION = 0.9
 _MAX_BATCH = 10_000
 # Timers stop while the machine is suspended, so a timer must not be long if a loss is to be reported soon.
 _MAX_TIMER = 0.25
 _LATE_GRANT_TIME = 2
-_SPARE_TIME = 0.1
-_MAX_SPARES = 1024
+_SPARE_TIME = 1
+_MAX_ACQUISITIONS = 2 ** 32 - 1
 
 
 class Lease:
-    def __init__(self, lease_id: int, ttl: float, sent: float) -> None:
+    def __init__(self, lease_id: int, ttl: float, sent: float, login: str) -> None:
         self.id = lease_id
         self.ttl = ttl
         self.renewed = sent  # when the last acknowledged request was sent
         self.due = sent + ttl / 3
         self.instances: int | None = None  # the number of registered instances, as of `renewed`
-        self.attempt = 0  # numbers the lock requests under this lease
-        self.found_lock_free = False  # whether the last of those requests was granted without a wait
+        self.login = login  # the access token at the time of the grant
+        self.acquisitions = 0  # counts the lock requests under this lease
+        self.failures = 0  # of renewals in a row
         self.has_ended = False
         self.guards_lock = False
         self.on_change: Callable[[], None] = lambda: None  # called after a renewal, a lapse and the end
@@ -43,20 +47,27 @@ class Lease:
             self._has_lapsed = True
         return 0 if self.has_ended or self._has_lapsed else max(0, remaining)
 
+    def retry_pause(self) -> float:
+        """Only a held lock needs a quick renewal. A new leader restarts the TTLs of the other leases."""
+        first = min(max(self.ttl / 20, 0.005), 0.25)
+        return first if self.guards_lock else min(first * (1 << min(self.failures, 20)), self.ttl / 6)
+
 
 class Leases:
     def __init__(self, runtime: Runtime, transport: Transport) -> None:
         self._runtime = runtime
         self._transport = transport
         self._leases: set[Lease] = set()
-        self._spares: dict[tuple[str, float], tuple[Lease, asyncio.TimerHandle]] = {}
-        self._timer: asyncio.TimerHandle | None = None
-        self._wake_time = math.inf
+        # By TTL in milliseconds, with the time at which each lease is revoked, in ascending order.
+        self._spares: dict[int, collections.deque[tuple[float, Lease]]] = collections.defaultdict(collections.deque)
+        self._spare_timer = Timer(lambda: self.revoke_spares(now()))
+        self._timer = Timer(self._tick)
 
-    async def grant(self, ttl: float, deadline: float, give_up: float = math.inf) -> Lease:
+    async def grant(self, ttl: float, deadline: float, give_up: float = math.inf,
+                    backoff: Backoff | None = None) -> Lease:
         """Returns a lease that is being renewed. The caller stops waiting at `give_up`."""
         # Only the response identifies the lease, so the request continues without the caller.
-        task = self._runtime.spawn(self._grant(ttl, min(deadline, give_up + _LATE_GRANT_TIME)), AtClose.FINISH)
+        task = self._runtime.spawn(self._grant(ttl, min(deadline, give_up + _LATE_GRANT_TIME), backoff), AtClose.FINISH)
         try:
             await asyncio.wait([task], timeout=give_up - now() if give_up < deadline else None)
             if not task.done():
@@ -66,10 +77,10 @@ class Leases:
             raise
         return task.result()
 
-    async def _grant(self, ttl: float, deadline: float) -> Lease:
+    async def _grant(self, ttl: float, deadline: float, backoff: Backoff | None) -> Lease:
         sent = now()
-        granted = await self._transport.call("leases/grant", {"ttlMs": milliseconds(ttl)}, deadline)
-        lease = Lease(int(granted["lease"]), int(granted["ttlMs"]) / 1000, sent)
+        granted = await self._transport.call("leases/grant", {"ttlMs": milliseconds(ttl)}, deadline, backoff=backoff)
+        lease = Lease(int(granted["lease"]), int(granted["ttlMs"]) / 1000, sent, self._transport.login.current)
         self._leases.add(lease)
         self._wake_at(lease.due)
         return lease
@@ -113,36 +124,36 @@ class Leases:
         if not lease.has_ended:
             self._runtime.spawn(send(), AtClose.FINISH)
 
-    def keep_spare(self, lock: str, lease: Lease) -> None:
-        """Delays the revocation after a release, so that the next request for the same lock needs no grant."""
-        key = (lock, lease.ttl)
-        if key in self._spares or len(self._spares) >= _MAX_SPARES:
-            return self.revoke(lease)
+    def keep_spare(self, lease: Lease) -> None:
+        """Delays the revocation after a confirmed release, so that the next lock request needs no grant."""
         lease.guards_lock, lease.on_change = False, lambda: None
-        timer = self._runtime.loop.call_later(_SPARE_TIME, lambda: self.revoke(self._spares.pop(key)[0]))
-        self._spares[key] = (lease, timer)
+        self._spares[milliseconds(lease.ttl)].append((end := now() + _SPARE_TIME, lease))
+        self._spare_timer.set_by(end)
 
-    def take_spare(self, lock: str, ttl: float) -> Lease | None:
-        if (lock, ttl) not in self._spares:
-            return None
-        lease, timer = self._spares.pop((lock, ttl))
-        timer.cancel()
-        return lease
-
-    def revoke_spares(self) -> None:
-        for lease in filter(None, [self.take_spare(*key) for key in list(self._spares)]):
+    def take_spare(self, ttl: float) -> Lease | None:
+        """Returns the most recent spare, so that the surplus of a burst is revoked."""
+        spares = self._spares.get(milliseconds(ttl))
+        while spares:
+            _, lease = spares.pop()
+            if (lease.safe_for() > lease.ttl / 2 and lease.login == self._transport.login.current
+                    and lease.acquisitions < _MAX_ACQUISITIONS):
+                return lease
             self.revoke(lease)
+        return None
+
+    def revoke_spares(self, due_by: float = math.inf) -> None:
+        for ttl_ms, spares in list(self._spares.items()):
+            while spares and spares[0][0] <= due_by:
+                self.revoke(spares.popleft()[1])
+            if spares:
+                self._spare_timer.set_by(spares[0][0])
+            else:
+                del self._spares[ttl_ms]
 
     def _wake_at(self, time: float) -> None:
-        time = min(time, now() + _MAX_TIMER)
-        if time < self._wake_time:
-            if self._timer:
-                self._timer.cancel()
-            self._wake_time = time
-            self._timer = self._runtime.loop.call_later(time - now(), self._tick)
+        self._timer.set_by(min(time, now() + _MAX_TIMER))
 
     def _tick(self) -> None:
-        self._wake_time = math.inf
         for lease in [one for one in self._leases if one.guards_lock and not one.safe_for()]:
             self.stop_renewing(lease)
             lease.on_change()
@@ -168,14 +179,16 @@ class Leases:
                 if not int(ttl_ms):
                     self.end(lease)
                 elif lease.safe_for() or not lease.guards_lock:
-                    lease.renewed, lease.instances = sent, count
+                    lease.renewed, lease.instances, lease.failures = sent, count, 0
                     lease.ttl = int(ttl_ms) / 1000
                     lease.due = sent + lease.ttl / 3
                     lease.on_change()
         except HoldfastError:
             pass
         finally:
+            jitter = random.uniform(0.5, 1)
             for lease in batch:
                 if lease.due == math.inf:
-                    lease.due = now() + min(max(lease.ttl / 20, 0.005), 0.25)
+                    lease.due = now() + jitter * lease.retry_pause()
+                    lease.failures += 1
             self._wake_at(min(lease.due for lease in batch))

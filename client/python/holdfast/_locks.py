@@ -10,18 +10,19 @@ from typing import Optional
 
 from ._clock import now
 from ._core import Core, Resource
-from ._errors import (AUTH_CODES, STATE_MACHINE_CODES, HoldfastError, LockLostError, RejectedError, UnknownOutcomeError,
-                      code_of, invalid, is_transient, rejected, unavailable)
+from ._errors import (STATE_MACHINE_CODES, HoldfastError, LockLostError, RejectedError, UnknownOutcomeError, code_of,
+                      invalid, is_transient, rejected, unavailable)
 from ._leases import Lease
 from ._model import Json, Leader, TransactionResult, transaction_result
 from ._runtime import AtClose, Loop, Notifier
 from ._subscription import Feed, Subscription
-from ._transport import MIN_ATTEMPT_TIME, Write
+from ._transport import MIN_ATTEMPT_TIME, UNKNOWN_METHOD, Write
 from ._values import callback, flag, milliseconds, names, seconds
 from ._waiting import Backoff, Signal
 
 _LOST = "was lost: "
 _HEARTBEAT = 1
+_MAX_ENQUEUE_TIME = 5  # A hung member must not delay a wait for half of a long timeout.
 _WAIT_MARGIN = 0.5  # The cluster's clock can lag during an election.
 
 
@@ -75,6 +76,8 @@ class Hold(Resource):
         self._may_have_claim = False
         self._may_have_lost_grant = False  # under an earlier lease
         self._is_queued = False
+        # A wrong address fails quickly, but a candidate or a request that has had a lease outlasts outages.
+        self._outlasts_outages = terms["mode"] == "candidate"
         self._is_lease_reusable = "atLeastMs" not in terms
         self._is_stopped = False
         self._release: asyncio.Task[None] | None = None
@@ -110,25 +113,17 @@ class Hold(Resource):
 
     async def _open(self, deadline: float) -> None:
         end = self._wait_end + _WAIT_MARGIN if self._wait else deadline
-        # A wrong address fails quickly, but a candidate or a queued request outlasts outages.
-        outlasts_outages = self._terms["mode"] == "candidate"
         backoff = Backoff()
         while not self._is_stopped:
             had_claim = self._may_have_claim
             try:
-                if not self.lease:
-                    leases = self.core.leases
-                    self.lease = leases.take_spare(self.name, self._ttl) or await leases.grant(self._ttl, deadline, end)
-                    self.lease.attempt += 1
-                outlasts_outages = True
-                await self._claim(self.lease, end)
-                return await self._begin(self.lease, end)
+                return await self._begin(await self._claim(deadline, end), end)
             except HoldfastError as error:
                 self._is_lease_reusable = False  # A delayed attempt could still arrive.
-                if code_of(error) == "lease_not_found":
+                if code_of(error) == "lease_not_found" or self._has_foreign_lease(error):
                     self._may_have_lost_grant = self._may_have_claim
                     self._withdraw()
-                elif not (outlasts_outages and (is_transient(error) or self._awaits_secret(error))):
+                elif not self._can_retry(error):
                     is_settled = code_of(error) in STATE_MACHINE_CODES
                     if is_settled and had_claim and "once" in self._terms and self.lease:
                         # The retry would have returned an earlier grant, unless an operator has unlocked that grant.
@@ -139,9 +134,17 @@ class Hold(Resource):
                     raise self._outcome(self._timeout(error), is_settled=False) from None
                 deadline = self.core.transport.deadline()
 
-    def _awaits_secret(self, error: HoldfastError) -> bool:
-        return (self._is_queued and code_of(error) in AUTH_CODES - {"permission_denied"}
-                and self.core.transport.login.can_recover)
+    def _has_foreign_lease(self, error: HoldfastError) -> bool:
+        """A rotated token can belong to another user than a reused lease does."""
+        return (code_of(error) == "permission_denied" and self.lease is not None and self.lease.acquisitions > 1
+                and self.lease.login != self.core.transport.login.current)
+
+    def _can_retry(self, error: HoldfastError) -> bool:
+        transport = self.core.transport
+        if not is_transient(error):
+            return self._is_queued and transport.login.awaits_secret(error)
+        # If other calls succeed, this request has only waited too long for a connection.
+        return self._outlasts_outages or now() - transport.outage.last_success < self.core.options.timeout / 2
 
     def _timeout(self, cause: object) -> HoldfastError:
         if self._is_queued:
@@ -154,37 +157,73 @@ class Hold(Resource):
             return UnknownOutcomeError(f"the run {self._terms['once']!r} may have been granted to this client: {error}")
         return error
 
-    async def _claim(self, lease: Lease, deadline: float) -> None:
-        async def on_event(name: str, event: Json, _size: int) -> bool:
+    async def _claim(self, deadline: float, end: float) -> Lease:
+        """Makes one attempt to get the token. `deadline` limits the lease grant, and `end` limits all steps."""
+        claims, had_claim, waiter = self.core.claims, self._may_have_claim, None
+        if not await claims.admission.acquire(end - MIN_ATTEMPT_TIME):
+            raise unavailable(self.core.transport.outage.last_error or "other lock requests are in progress")
+        try:
+            try:
+                lease = self.lease = self.lease or await self._new_lease(deadline, end)
+                self._may_have_claim = self._outlasts_outages = True
+                waiter = claims.add(self.name, lease)
+                response = await self._send_request(lease, end)
+            finally:
+                claims.admission.release()
+            self.token = int(response["token"]) if response else 0
+            if response and not self.token:
+                self._is_queued = True
+                self.token = await claims.wait(waiter, lease, int(response["revision"]), end)
+            if not self.token:
+                await self._wait_on_own_stream(lease, end)
+            return lease
+        except RejectedError:
+            self._may_have_claim = had_claim or self._is_queued
+            raise
+        finally:
+            if waiter:
+                claims.remove(waiter)
+
+    async def _new_lease(self, deadline: float, end: float) -> Lease:
+        leases = self.core.leases
+        if not (lease := leases.take_spare(self._ttl) if self._is_lease_reusable else None):
+            # The wait for admission does not count while the cluster responds.
+            deadline = max(deadline, self.core.transport.outage.last_success + self.core.options.timeout)
+            lease = await leases.grant(self._ttl, deadline, end)
+        lease.acquisitions += 1
+        return lease
+
+    def _request(self, lease: Lease) -> Json:
+        acquire: Json = {**self._terms, "lease": lease.id, "attempt": self.core.claims.attempt(lease)}
+        if self._wait:
+            acquire["queue"] = True
+        if 0 < self._wait < math.inf:
+            acquire["waitMs"] = max(1, milliseconds(self._wait_end - now()))
+        return {"acquire": acquire}
+
+    async def _send_request(self, lease: Lease, end: float) -> Json | None:
+        """Returns when the claim is granted or queued. Returns None if the cluster does not support locks/enqueue."""
+        if self._wait and not self.core.claims.can_enqueue():
+            return None
+        transport, method = self.core.transport, "locks/enqueue" if self._wait else "locks/acquire"
+        try:
+            return await transport.queued_attempt(method, self._request(lease), min(end, transport.deadline()),
+                                                  _MAX_ENQUEUE_TIME if self._wait else math.inf)
+        except RejectedError as error:
+            if not self._wait or (error.code != "not_enabled" and error.reason != UNKNOWN_METHOD):
+                raise
+            self.core.claims.fall_back()
+            return None
+
+    async def _wait_on_own_stream(self, lease: Lease, end: float) -> None:
+        def on_event(name: str, event: Json, _size: int) -> bool:
             if name == "granted":
                 self.token = int(event["token"])
                 return True
             self._is_queued |= name == "queued"
             return False
 
-        acquire: Json = {**self._terms, "lease": lease.id, "attempt": lease.attempt}
-        transport = self.core.transport
-        had_claim, self._may_have_claim = self._may_have_claim, True
-        try:
-            # A plain call costs a third less than a stream, but cannot tell a long queue from a hung member.
-            if self._wait == 0 or lease.found_lock_free:
-                try:
-                    timeout = transport.attempt_timeout(min(deadline, transport.deadline()))
-                    grant = await transport.attempt("locks/acquire", {"acquire": acquire}, now() + timeout)
-                    self.token = int(grant["token"])
-                    return
-                except RejectedError as error:
-                    if error.code != "lock_held" or self._wait == 0:
-                        raise
-                    lease.found_lock_free = False
-            if self._wait < math.inf:
-                acquire["waitMs"] = max(1, milliseconds(self._wait_end - now()))
-            await transport.stream("streams/acquire", {"acquire": {**acquire, "queue": True}}, _HEARTBEAT, on_event,
-                                   deadline=deadline)
-            lease.found_lock_free = not self._is_queued
-        except RejectedError:
-            self._may_have_claim = had_claim or self._is_queued
-            raise
+        await self.core.transport.stream("streams/acquire", self._request(lease), _HEARTBEAT, on_event, deadline=end)
 
     async def _begin(self, lease: Lease, deadline: float) -> None:
         """A grant can arrive long after it was made, so the work starts only under a recently renewed lease."""
@@ -202,7 +241,7 @@ class Hold(Resource):
     def _withdraw(self) -> None:
         lease, self.lease = self.lease, None
         if lease and self._may_have_claim:
-            request = {"lock": self.name, "lease": lease.id, "attempt": lease.attempt}
+            request = {"lock": self.name, "lease": lease.id, "attempt": self.core.claims.attempt(lease)}
             self.core.leases.revoke(lease, ("locks/cancel", request))
         elif lease:
             self.core.leases.revoke(lease)
@@ -214,7 +253,7 @@ class Hold(Resource):
     def _lose(self, reason: str = _LOST + "the cluster rejected its fencing token") -> LockLostError:
         self._loss = self._loss or reason
         self._log_loss()
-        if self.lease:
+        if self.lease and self._is_held:  # After a release, the lease may guard another lock.
             self.core.leases.stop_renewing(self.lease)
         self._may_have_claim = False  # Cancelling the claim would skip the lock delay.
         self._signal()
@@ -331,7 +370,7 @@ class Hold(Resource):
         try:
             await self._finish_downgrade(lease, deadline)
             await self.core.transport.call("locks/release", {**request, "token": self.token}, deadline, write)
-            is_spare = self._is_lease_reusable and not write.is_ambiguous and lease.safe_for() > 0
+            is_spare = self._is_lease_reusable and not write.is_ambiguous and not self._loss
         except HoldfastError as error:
             if code_of(error) not in ("not_holder", "lock_not_found"):
                 retries.append(("locks/release", {**request, "token": self.token}))
@@ -340,7 +379,7 @@ class Hold(Resource):
                 raise self._lose() from None
         finally:
             if is_spare and not self.core.is_closed:
-                self.core.leases.keep_spare(self.name, lease)
+                self.core.leases.keep_spare(lease)
             else:
                 self.core.leases.revoke(lease, *retries)
             self._forget()
@@ -397,10 +436,10 @@ class _ElectionWatch(Subscription):
         self._name = name
         self._on_holder = on_holder
 
-    async def request(self) -> Json:
+    def request(self) -> Json:
         return {"locks": _election(self._name)}
 
-    async def on_event(self, name: str, event: Json, size: int) -> None:
+    def on_event(self, name: str, event: Json, size: int) -> None:
         for holder in _holders(event) if name == "locks" else ():
             self._on_holder(holder)
 
@@ -411,11 +450,11 @@ class LeaderFeed(Feed[Optional[Leader]]):
         self._request = {"locks": _election(name)}
         self._last: Leader | None = None
 
-    async def request(self) -> Json:
+    def request(self) -> Json:
         return self._request
 
-    async def on_event(self, name: str, event: Json, size: int) -> None:
+    def on_event(self, name: str, event: Json, size: int) -> None:
         if name == "locks" and ((current := _leader_from(event)) != self._last or not self.is_open):
             self._last = current
             self.opened()
-            await self.deliver([current], size)
+            self.deliver([current], size)

@@ -6,7 +6,7 @@ import copy
 from collections.abc import Awaitable, Callable
 
 from ._clock import now
-from ._errors import HoldfastError, RejectedError, code_of, unavailable
+from ._errors import AUTH_CODES, HoldfastError, RejectedError, code_of, unavailable
 from ._model import Json
 from ._options import Options, Secret
 from ._runtime import AtClose, Runtime
@@ -26,10 +26,14 @@ class Login:
         self._wrong: tuple[str, float, HoldfastError] | None = None  # a password, until when, and the error
 
     @property
-    def can_recover(self) -> bool:
-        """True if a rejected secret can be replaced while the program runs."""
+    def current(self) -> str:
+        """The token in use. Another token can belong to another user."""
+        return self._options.token.value if self._options.token else self._token
+
+    def awaits_secret(self, error: HoldfastError) -> bool:
+        """True if the error rejects a secret that can be replaced while the program runs."""
         secret = self._options.token or self._options.password
-        return secret is not None and secret.path is not None
+        return code_of(error) in AUTH_CODES - {"permission_denied"} and secret is not None and secret.path is not None
 
     async def token(self, deadline: float) -> str:
         if self._options.token:

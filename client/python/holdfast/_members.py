@@ -1,7 +1,9 @@
 """Chooses the address for the next attempt, connects to that address, and keeps its idle connections."""
 from __future__ import annotations
 
+import collections
 import contextlib
+import enum
 import errno
 import random
 from collections.abc import Container, Iterable
@@ -9,16 +11,24 @@ from dataclasses import dataclass, field
 
 from ._clock import now
 from ._connection import Connection
-from ._errors import RejectedError, unavailable
+from ._errors import RejectedError, rejected, unavailable
 from ._names import Name, Target
 from ._options import Address, Options, parse_address
 from ._outage import Outage
 from ._runtime import Runtime
-from ._waiting import Signal
+from ._waiting import Signal, Timer
 
 _MAX_DISCOVERED = 100
-_MAX_IDLE = 16
+_MAX_IDLE = 72
+_IDLE_TIME = 5
 _CONNECT_TIMEOUT = 1
+_random = random.SystemRandom()  # Processes that seed `random` alike must still choose different members.
+
+
+class Use(enum.IntEnum):
+    CALL = enum.auto()
+    STREAM = enum.auto()
+    RENEWAL = enum.auto()
 
 
 @dataclass(eq=False)
@@ -31,34 +41,45 @@ class Endpoint:
     failures: int = 0
     avoid_until: float = 0
     generation: int = 0  # counts how often the connections were dropped
-    # Renewals have their own connections, under the key True.
-    idle: dict[bool, list[Connection]] = field(default_factory=lambda: {False: [], True: []})
+    rank: float = field(default_factory=_random.random)  # breaks ties
+    overloaded_until: dict[Use, float] = field(default_factory=dict)
+    # With the time at which each connection is closed, in ascending order.
+    idle: collections.deque[tuple[float, Connection]] = field(default_factory=collections.deque)
+    idle_for_renewals: Connection | None = None
 
     def __str__(self) -> str:
         ip = self.target.socket_address[0]
         return str(self.address) if ip == self.address.host else f"{self.address} ({ip})"
 
-    def borrow(self, for_renewal: bool) -> Connection | None:
-        while self.idle[for_renewal]:
-            if (connection := self.idle[for_renewal].pop()).is_alive():
+    def is_overloaded(self, use: Use) -> bool:
+        return use in self.overloaded_until and now() < self.overloaded_until[use]
+
+    def borrow(self, use: Use) -> Connection | None:
+        while connection := self._take(use):
+            if connection.is_alive():
                 return connection
             connection.close()
         return None
 
+    def _take(self, use: Use) -> Connection | None:
+        if use is not Use.RENEWAL:
+            return self.idle.pop()[1] if self.idle else None
+        connection, self.idle_for_renewals = self.idle_for_renewals, None
+        return connection
+
     def disconnect(self) -> None:
         self.generation += 1
-        for connections in self.idle.values():
-            while connections:
-                connections.pop().close()
+        while connection := self._take(Use.CALL) or self._take(Use.RENEWAL):
+            connection.close()
 
 
 class Loan:
     """A connection that one attempt is using."""
 
-    def __init__(self, endpoint: Endpoint, connection: Connection, for_renewal: bool) -> None:
+    def __init__(self, endpoint: Endpoint, connection: Connection, use: Use) -> None:
         self.endpoint = endpoint
         self.connection = connection
-        self.for_renewal = for_renewal
+        self.use = use
         self._generation = endpoint.generation
 
     def is_current(self) -> bool:
@@ -81,6 +102,7 @@ class Members:
         self._last_failed: Endpoint | None = None
         self._failures = 0  # since the last success
         self._changed = Signal()
+        self._idle_timer = Timer(self._close_idle)
 
     async def resolve(self, deadline: float) -> None:
         """Waits until at least one address is known."""
@@ -90,7 +112,8 @@ class Members:
         if self._endpoints:
             return
         if not self._names:
-            self._set_names(self._options.addresses)
+            # The client starts on the name that is resolved first.
+            self._set_names(_random.sample(self._options.addresses, len(self._options.addresses)))
         self._refresh_unresolved()
         await self._changed.until(lambda: self._endpoints or errors(), deadline)
         if not self._endpoints:
@@ -99,24 +122,23 @@ class Members:
             hosts = ", ".join(address.host for address in self._names)
             raise unavailable("; ".join(errors()) or f"the host name {hosts} could not be resolved in time")
 
-    async def borrow(self, for_renewal: bool, deadline: float) -> Loan:
+    async def borrow(self, use: Use, deadline: float) -> Loan:
         """Tries all addresses of a name, and the addresses that have not failed yet, without a pause."""
         errors: dict[Endpoint, str] = {}
         while True:
             await self.resolve(deadline)
-            endpoint = self._current or self._choose(errors)
-            if idle := endpoint.borrow(for_renewal):
-                return Loan(endpoint, idle, for_renewal)
-            connection = Connection(self._runtime, endpoint.address, endpoint.target, for_renewal)
-            loan = Loan(endpoint, connection, for_renewal)
+            endpoint = self._choose(use, errors)
+            if idle := endpoint.borrow(use):
+                return Loan(endpoint, idle, use)
+            connection = Connection(self._runtime, endpoint.address, endpoint.target, use is Use.RENEWAL)
+            loan = Loan(endpoint, connection, use)
             try:
                 await connection.open(self._options, min(deadline, now() + _CONNECT_TIMEOUT))
                 return loan
             except OSError as error:
                 connection.close()
                 if error.errno in (errno.EMFILE, errno.ENFILE):  # The member is not at fault.
-                    raise unavailable(f"{error.strerror}: each watch and each waiting lock needs a connection, "
-                                      "so watch a common prefix or raise the limit (ulimit -n)") from None
+                    raise unavailable(f"{error.strerror}: raise the limit (ulimit -n)") from None
                 self.leave(loan, error)
                 is_repeated = endpoint in errors
                 errors[endpoint] = f"{endpoint}: {error}"
@@ -127,12 +149,37 @@ class Members:
                 connection.close()
                 raise
 
-    def _choose(self, tried: Container[Endpoint]) -> Endpoint:
-        # Counting at most three failures gives a member that was down for long its turn. Among equals,
-        # min() returns the first, and the configured endpoints come first.
-        self._current = min(self._endpoints.values(), key=lambda one: (
-            one in tried, one is self._last_failed, one.avoid_until > now(), min(one.failures, 3), one.avoid_until))
-        return self._current
+    def _choose(self, use: Use, tried: Container[Endpoint]) -> Endpoint:
+        self._current = self._current or self._best(self._endpoints.values(), tried)
+        if not self._current.is_overloaded(use):
+            return self._current
+        # The client keeps its member, because the renewals may not get a connection elsewhere.
+        others = [one for one in self._endpoints.values() if not one.is_overloaded(use) and one not in tried]
+        if not others and use is Use.STREAM:
+            raise rejected("overloaded", f"{self._current} accepts no more streams")
+        return self._best(others, tried) if others else self._current
+
+    def _best(self, endpoints: Iterable[Endpoint], tried: Container[Endpoint]) -> Endpoint:
+        # Counting at most three failures gives a member that was down for long its turn.
+        configured = set(self._options.addresses)
+        return min(endpoints, key=lambda one: (
+            one in tried, one is self._last_failed, one.avoid_until > now(), min(one.failures, 3), one.avoid_until,
+            one.address not in configured, one.rank))
+
+    def spread(self) -> None:
+        """Forgets all failures, and continues on a random configured address."""
+        self._last_failed = None
+        for endpoint in self._endpoints.values():
+            endpoint.failures, endpoint.avoid_until, endpoint.rank = 0, 0, _random.random()
+            self._disconnect(endpoint)
+
+    def overloaded(self, loan: Loan) -> None:
+        """Follows the hints of an `overloaded` response. The other connections to the member stay open."""
+        hint = loan.connection.header(b"retry-after")
+        is_refused = loan.connection.header(b"connection") == b"close" or (hint and loan.use is Use.STREAM)
+        if is_refused and loan.use is not Use.RENEWAL:
+            pause = min(float(hint), 60) if hint.isdigit() else 1
+            loan.endpoint.overloaded_until[loan.use] = now() + pause * random.uniform(1, 2)
 
     def succeeded(self, loan: Loan) -> None:
         self._outage.end()
@@ -158,12 +205,26 @@ class Members:
             self._current = None
 
     def give_back(self, loan: Loan) -> None:
-        idle = loan.endpoint.idle[loan.for_renewal]
-        is_wanted = loan.endpoint is self._current and loan.is_current() and len(idle) < _MAX_IDLE
-        if is_wanted and loan.connection.recycle():
-            idle.append(loan.connection)
+        endpoint, connection = loan.endpoint, loan.connection
+        if loan.use is Use.RENEWAL:
+            is_wanted = endpoint is self._current and not endpoint.idle_for_renewals
         else:
-            loan.connection.close()
+            is_substitute = self._current is not None and self._current.is_overloaded(Use.CALL)
+            is_wanted = (endpoint is self._current or is_substitute) and len(endpoint.idle) < _MAX_IDLE
+        if not (is_wanted and loan.is_current() and connection.recycle()):
+            connection.close()
+        elif loan.use is Use.RENEWAL:
+            endpoint.idle_for_renewals = connection
+        else:
+            endpoint.idle.append((end := now() + _IDLE_TIME, connection))
+            self._idle_timer.set_by(end)
+
+    def _close_idle(self) -> None:
+        for idle in (endpoint.idle for endpoint in self._endpoints.values()):
+            while idle and idle[0][0] <= now():
+                idle.popleft()[1].close()
+            if idle:
+                self._idle_timer.set_by(idle[0][0])
 
     def discovered(self, endpoints: Iterable[str]) -> None:
         addresses = []

@@ -1,9 +1,11 @@
-"""Logs the start and the end of an outage, once each."""
+"""Tracks whether the cluster responds, and logs the start and the end of an outage, once each."""
 from __future__ import annotations
 
+import math
 from collections.abc import Callable
 
 from ._clock import now
+from ._waiting import Pauses
 
 _MIN_DURATION = 2  # An election or a failover is shorter.
 
@@ -11,6 +13,8 @@ _MIN_DURATION = 2  # An election or a failover is shorter.
 class Outage:
     def __init__(self, warn: Callable[[str], None]) -> None:
         self.last_error = ""
+        self.last_success = -math.inf
+        self.pauses = Pauses()
         self._warn = warn
         self._start: float | None = None
         self._is_logged = False
@@ -25,6 +29,10 @@ class Outage:
 
     def end(self) -> None:
         """Call this only for a response that shows that the cluster has a leader."""
-        if self._is_logged and self._start is not None:
+        self.last_success = now()
+        if self._start is None:
+            return
+        self.pauses.shorten()
+        if self._is_logged:
             self._warn(f"the cluster is available again after {now() - self._start:.1f} s")
         self.last_error, self._start, self._is_logged = "", None, False

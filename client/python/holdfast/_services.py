@@ -14,7 +14,7 @@ from ._runtime import AtClose, Loop, Notifier
 from ._subscription import View
 from ._transport import Write
 from ._values import callback, flag, names, seconds
-from ._waiting import Signal
+from ._waiting import BackgroundBackoff, Backoff, Signal
 
 _RETRY_PAUSE = 0.2
 _ABSENT_CODES = {"service_not_found", "instance_not_found", "not_holder", "lease_not_found"}
@@ -52,6 +52,7 @@ class Registrar(Resource):
         self._is_unsettled = False  # The last registration has neither succeeded nor been rejected.
         self.end: RejectedError | None = None  # why the registration has ended
         self._reported_code = ""
+        self._backoff = BackgroundBackoff(core.transport.outage.pauses)
         self._changed = Signal()
         self._task: asyncio.Task[None] | None = None
         self._removal: asyncio.Task[None] | None = None
@@ -66,10 +67,10 @@ class Registrar(Resource):
         self.core.resources.add(self)
         self._task = self.core.runtime.spawn(self._maintain())
 
-    async def _register(self, deadline: float) -> None:
+    async def _register(self, deadline: float, backoff: Backoff | None = None) -> None:
         self._is_unsettled = True
         if self.lease is None or self.lease.has_ended:
-            self.lease = await self.core.leases.grant(self._ttl, deadline)
+            self.lease = await self.core.leases.grant(self._ttl, deadline, backoff=backoff)
             self.lease.on_change = self._changed.notify
         health = self._wanted
         request = {"service": self._names["service"], "instance": {**self._instance, **health, "lease": self.lease.id}}
@@ -78,7 +79,7 @@ class Registrar(Resource):
         if self._revision:
             request["registeredAt"] = self._revision
         self._may_be_registered = True
-        result = await self.core.transport.call("registry/register", request, deadline, Write())
+        result = await self.core.transport.call("registry/register", request, deadline, Write(), backoff=backoff)
         self._revision, self._stored, self._checked = int(result["revision"]), health, now()
         self.is_registered, self._is_unsettled, self._reported_code = True, False, ""
 
@@ -88,7 +89,8 @@ class Registrar(Resource):
             has_ended = self.lease and self.lease.has_ended
             reason = "its lease has ended" if has_ended else "the instance was removed or replaced"
             self.core.runtime.warn(f"lost the registration of {self._label}: {reason}")
-        await self._register(self.core.transport.deadline())
+        await self._register(self.core.transport.deadline(), self._backoff)
+        self._backoff = BackgroundBackoff(self.core.transport.outage.pauses)
 
     def _is_missing(self) -> bool:
         lease = self.lease
@@ -106,7 +108,7 @@ class Registrar(Resource):
                     await self._mark()
             except HoldfastError as error:
                 self._handle(error)
-                await asyncio.sleep(_RETRY_PAUSE)
+                await (self._backoff.pause() if self._is_missing() else asyncio.sleep(_RETRY_PAUSE))
             self._changed.notify()
 
     async def _mark(self) -> None:
@@ -205,7 +207,8 @@ class ServiceView(View[Rotation]):
 
     @property
     def is_stale(self) -> bool:
-        return not (self._is_from_open_stream and self._has_leader) or self.error is not None
+        stream = self.stream  # None while the watch moves to another stream
+        return not self._is_from_open_stream or bool(stream and not stream.has_leader) or self.error is not None
 
     async def _open(self, deadline: float) -> None:
         self.start()
@@ -228,15 +231,15 @@ class ServiceView(View[Rotation]):
             self._listed = fallback._listed
             self.publish(fallback.state)
 
-    async def request(self) -> Json:
+    def request(self) -> Json:
         self._batch, self._is_first_batch = {}, True
         return {"service": {"service": self.service, "routable": True, "clusterId": self._cluster_id,
                             "linearizable": self._linearizable}}
 
-    async def on_event(self, name: str, event: Json, size: int) -> None:
-        self.track_age(name)
-        if name == "started":
-            self._cluster_id = self._cluster_id or int(event["clusterId"])
+    def on_event(self, name: str, event: Json, size: int) -> None:
+        super().on_event(name, event, size)
+        if name == "watching" and self.stream:
+            self._cluster_id = self._cluster_id or self.stream.cluster_id
         elif name == "service":
             self._batch.update((change["instance"]["id"], change) for change in event["changes"])
             if event["complete"]:
@@ -258,6 +261,8 @@ class ServiceView(View[Rotation]):
             del self._departed[next(iter(self._departed))]
         last_known = (one for one in map(self._departed.get, lost) if one and not one.strict_health)
         instances = (one for one in self._listed.values() or last_known if self._tags.issubset(one.tags))
+        if self._linearizable and not self._is_from_open_stream:
+            self._confirmed = now()
         self.publish(Rotation(instances, self.state))
         self._is_from_open_stream = True
 

@@ -27,6 +27,7 @@ H = TypeVar("H", bound="_Closing[Any]")
 L = TypeVar("L", bound="Lock")
 # Python runs a signal handler only between waits if the signal was delivered to another thread.
 _SIGNAL_INTERVAL = 0.05
+_MAX_INTERVAL = 1  # Only the main thread runs signal handlers, and thousands of other threads may be waiting.
 
 
 def _run(operation: Operation[T]) -> T:
@@ -35,7 +36,10 @@ def _run(operation: Operation[T]) -> T:
     call = Call(operation, done.release)
     try:
         call.submit()
-        while not done.acquire(timeout=_SIGNAL_INTERVAL):
+        interval = _SIGNAL_INTERVAL
+        while not done.acquire(timeout=interval):
+            if threading.get_ident() != threading.main_thread().ident:
+                interval = min(4 * interval, _MAX_INTERVAL)
             if operation.core.runtime.is_inherited:  # A signal handler has forked.
                 raise operation.core.closed_error()
     except BaseException:

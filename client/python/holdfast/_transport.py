@@ -14,7 +14,7 @@ from ._connection import Connection
 from ._errors import (STATE_MACHINE_CODES, HoldfastError, RejectedError, UnknownOutcomeError, code_of, invalid,
                       is_transient, rejected, unavailable)
 from ._login import Login
-from ._members import Loan, Members
+from ._members import Loan, Members, Use
 from ._model import Json
 from ._options import Options
 from ._outage import Outage
@@ -23,7 +23,12 @@ from ._values import milliseconds
 from ._waiting import Backoff, Slots
 
 T = TypeVar("T")
-_MAX_CONCURRENT_CALLS = 64
+MAX_CONCURRENT_CALLS = 64
+_RESERVED_CALLS = 8
+_URGENT_METHODS = {"locks/release", "locks/cancel", "leases/revoke", "leases/keepAlive", "registry/deregister"}
+# Reasons that the client derives from the HTTP status.
+BAD_REQUEST = "bad_request"
+UNKNOWN_METHOD = "unknown_method"
 _LEADER_WAIT = 1
 MIN_ATTEMPT_TIME = 0.05  # A shorter attempt would probably turn a certain failure into an unknown outcome.
 _SAME_MEMBER_CODES = {"overloaded", "not_committed", "session_window_full"}
@@ -42,8 +47,12 @@ class Write:
 def _encode(request: Json, timeout: float) -> bytes:
     # The member's limit is slightly lower than the client's, so that the member's error arrives first.
     timeout_ms = max(1, milliseconds(min(timeout - min(timeout / 8, 0.2), 600)))
+    return encode_json({**request, "call": {**request.get("call", {}), "timeoutMs": timeout_ms}})
+
+
+def encode_json(value: Json) -> bytes:
     try:
-        return _to_json({**request, "call": {**request.get("call", {}), "timeoutMs": timeout_ms}}).encode()
+        return _to_json(value).encode()
     except (TypeError, ValueError) as error:
         raise invalid(f"an argument has an unsupported type or value: {error}") from None
 
@@ -55,7 +64,7 @@ def _decode(data: bytes | bytearray) -> Json:
     raise ConnectionError("the response is not a JSON object")
 
 
-def _error_from(body: Json, status: int) -> HoldfastError:
+def error_from(body: Json, status: int) -> HoldfastError:
     error = body.get("error")
     if not isinstance(error, dict) or not isinstance(error.get("code"), str):
         return UnknownOutcomeError(f"status {status}: {error}")
@@ -67,14 +76,27 @@ def _error_from(body: Json, status: int) -> HoldfastError:
     return result
 
 
+def _leaves_member(error: HoldfastError) -> bool:
+    return is_transient(error) and code_of(error) not in _SAME_MEMBER_CODES
+
+
 async def _start(connection: Connection, method: str, body: bytes, token: str, deadline: float) -> None:
     """Returns after the header of a successful response. Redirects are errors."""
     status = await connection.post(method, body, token, deadline)
-    if status != 200:
-        content = await connection.read_body(deadline)
-        if not content.lstrip().startswith(b"{"):
-            raise ConnectionError(f"the response has status {status} and does not come from Holdfast")
-        raise _error_from(_decode(content), status)
+    if status == 200:
+        return
+    content = await connection.read_body(deadline)
+    is_bad_watch = status in (400, 413) and method == "streams/watch"
+    if not content.lstrip().startswith(b"{"):
+        message = f"the response has status {status} and does not come from Holdfast"
+        raise rejected("unavailable", message, reason=BAD_REQUEST) if is_bad_watch else ConnectionError(message)
+    error = error_from(_decode(content), status)
+    if isinstance(error, RejectedError):
+        if is_bad_watch:
+            error.reason = BAD_REQUEST
+        elif status == 404 and error.code == "invalid_argument":
+            error.reason = UNKNOWN_METHOD
+    raise error
 
 
 class Transport:
@@ -83,7 +105,7 @@ class Transport:
         self.members = Members(runtime, options, self.outage)
         self.login = Login(runtime, options, lambda request: self.call("auth/logIn", request))
         self._options = options
-        self._slots = Slots(_MAX_CONCURRENT_CALLS)
+        self._slots = Slots(MAX_CONCURRENT_CALLS, _RESERVED_CALLS)
 
     def deadline(self) -> float:
         return now() + self._options.timeout
@@ -94,15 +116,15 @@ class Transport:
         return min(remaining, max(min(remaining / 2, limit), 0.5))
 
     async def call(self, method: str, request: Json, deadline: float | None = None,
-                   write: Write | None = None, attempt_limit: float = math.inf) -> Json:
+                   write: Write | None = None, attempt_limit: float = math.inf, backoff: Backoff | None = None) -> Json:
         """Repeats the request until it succeeds, is rejected or times out. Only a `write` can be unknown."""
         deadline = deadline or self.deadline()
-        backoff = Backoff()
+        backoff = backoff or Backoff()
         cause: HoldfastError | None = None
         while True:
             try:
-                return await self._queued_attempt(method, request, deadline,
-                                                  attempt_limit if not write or write.is_repeatable else None)
+                return await self.queued_attempt(method, request, deadline,
+                                                 attempt_limit if not write or write.is_repeatable else None)
             except UnknownOutcomeError as error:
                 failure: HoldfastError = error
                 if write:
@@ -126,13 +148,13 @@ class Transport:
             elif now() >= deadline - MIN_ATTEMPT_TIME:
                 raise unavailable(cause)
 
-    async def _queued_attempt(self, method: str, request: Json, deadline: float, limit: float | None) -> Json:
+    async def queued_attempt(self, method: str, request: Json, deadline: float, limit: float | None) -> Json:
         """Without a `limit`, the attempt can use all the remaining time."""
         await self.members.resolve(deadline)
         # A login needs no slot, because the calls that occupy the slots may be waiting for the login.
         needs_slot = method != "auth/logIn"
-        if needs_slot and not await self._slots.acquire(deadline - MIN_ATTEMPT_TIME):
-            raise unavailable(f"{_MAX_CONCURRENT_CALLS} other calls of this client are in progress")
+        if needs_slot and not await self._slots.acquire(deadline - MIN_ATTEMPT_TIME, method in _URGENT_METHODS):
+            raise unavailable(f"{MAX_CONCURRENT_CALLS} other calls of this client are in progress")
         try:
             if limit is not None:
                 deadline = now() + self.attempt_timeout(deadline, limit)
@@ -146,19 +168,26 @@ class Transport:
             await _start(loan.connection, method, _encode(request, deadline - now()), token, deadline)
             return _decode(await loan.connection.read_body(deadline))
 
-        return await self._authenticated(exchange, deadline, method == "auth/logIn", method == "leases/keepAlive")
+        use = Use.RENEWAL if method == "leases/keepAlive" else Use.CALL
+        return await self._authenticated(exchange, deadline, method == "auth/logIn", use)
 
     async def stream(self, method: str, request: Json, heartbeat: float,
-                     on_event: Callable[[str, Json, int], Awaitable[bool]], *,
+                     on_event: Callable[[str, Json, int], bool], *,
+                     on_ended: Callable[[str, HoldfastError, bool], bool] | None = None,
                      deadline: float = math.inf, anonymous: bool = False) -> None:
-        """Makes one attempt. Passes each event's name, data and size to `on_event`, until that returns True."""
+        """Makes one attempt. Passes each event's name, data and size to `on_event`, until that returns True.
+
+        `on_ended` receives the ID and the error of a watch that has ended, and whether a new token can help.
+        It returns True if no watch is left.
+        """
         body = _encode({**request, "heartbeatMs": milliseconds(heartbeat)}, self._options.timeout)
 
         async def exchange(loan: Loan, token: str) -> None:
             connection, leave_at = loan.connection, math.inf  # `leave_at` is finite while the member has no leader
+            interval = heartbeat  # A member with many streams chooses a longer interval.
 
             def silence_limit() -> float:
-                return min(deadline, leave_at, now() + 3 * heartbeat)
+                return min(deadline, leave_at, now() + 3 * interval)
 
             await _start(connection, method, body, token, min(silence_limit(), now() + 1.5))
             started = now()
@@ -171,7 +200,18 @@ class Transport:
                     raise
                 event = _decode(data)
                 if name == "ended":
-                    raise _error_from(event, 200)
+                    error = error_from(event, 200)
+                    if not on_ended or "id" not in event:
+                        raise error
+                    if _leaves_member(error):
+                        self.members.leave(loan, error)
+                    has_new_login = isinstance(error, RejectedError) and self.login.refresh(token, error)
+                    if on_ended(event["id"], error, has_new_login):
+                        # The member now closes the stream, which must not count as a failure.
+                        raise rejected("closed", "all watches have ended")
+                    continue
+                if name in ("started", "heartbeat"):
+                    interval = int(event.get("heartbeatMs", 0)) / 1000 or interval
                 if name == "leaderLost":
                     # An established stream moves immediately. A new stream waits, in case no member has a leader.
                     leave_at = started + _LEADER_WAIT * random.uniform(0.5, 1)
@@ -181,30 +221,30 @@ class Transport:
                     # A busy stream has no heartbeats. Its first events prove nothing, because leaderLost can follow.
                     loan.confirm()
                     self.members.succeeded(loan)
-                if await on_event(name, event, len(data)):
+                if on_event(name, event, len(data)):
                     break
             with contextlib.suppress(OSError):  # The end of the response makes the connection reusable.
                 await connection.read_body(now() + 0.05)
 
-        await self._authenticated(exchange, min(deadline, self.deadline()), anonymous, False)
+        await self._authenticated(exchange, min(deadline, self.deadline()), anonymous, Use.STREAM)
 
     async def _authenticated(self, exchange: Callable[[Loan, str], Awaitable[T]], deadline: float,
-                             anonymous: bool, for_renewal: bool) -> T:
+                             anonymous: bool, use: Use) -> T:
         refreshes = 0
         while True:
             token = "" if anonymous else await self.login.token(deadline)
             try:
-                return await self._on_member(exchange, token, deadline, for_renewal)
+                return await self._on_member(exchange, token, deadline, use)
             except RejectedError as error:
                 refreshes += 1
                 if anonymous or refreshes > 2 or not self.login.refresh(token, error):
                     raise
 
     async def _on_member(self, exchange: Callable[[Loan, str], Awaitable[T]], token: str, deadline: float,
-                         for_renewal: bool) -> T:
+                         use: Use) -> T:
         if now() >= deadline:
             raise unavailable("the call timed out before its request was sent")
-        loan = await self.members.borrow(for_renewal, deadline)
+        loan = await self.members.borrow(use, deadline)
         try:
             result = await exchange(loan, token)
             self.members.succeeded(loan)
@@ -215,7 +255,9 @@ class Transport:
         except HoldfastError as error:
             if code_of(error) in STATE_MACHINE_CODES:
                 self.members.succeeded(loan)
-            elif is_transient(error) and code_of(error) not in _SAME_MEMBER_CODES:
+            elif code_of(error) == "overloaded":
+                self.members.overloaded(loan)
+            elif _leaves_member(error):
                 self.members.leave(loan, error)
             raise
         finally:

@@ -1,5 +1,6 @@
 """The conformance adapter of the Python SDK: `adapter.py sync` or `adapter.py asyncio`. See ../README.md."""
 import asyncio
+import collections
 import contextlib
 import ctypes
 import inspect
@@ -147,6 +148,48 @@ class Adapter:
     async def campaign(self, request):
         return await self.lock(request)
 
+    async def contend(self, request):
+        inside, overlaps, succeeded = collections.defaultdict(set), [], []
+
+        async def work(number):
+            name = f"contend/{number % request['locks']}"
+            lock = await result(self.client.lock(name, **arguments(request, ttl="ttl_ms")))
+            inside[name].add(number)
+            await result(self.sleep(0.001))
+            overlaps.append(len(inside[name]) > 1)
+            inside[name].remove(number)
+            await result(lock.release())
+            succeeded.append(number)
+
+        errors = await self.run_tasks(work, request["tasks"])
+        return {"succeeded": len(succeeded), "overlaps": sum(overlaps), "error": repr(errors[0]) if errors else ""}
+
+    async def cycles(self, request):
+        numbers, start = iter(range(request["count"])), time.monotonic()
+
+        async def work(_):
+            for number in numbers:
+                lock = await result(self.client.lock(f"{request['prefix']}{number}"))
+                await result(lock.release())
+
+        if errors := await self.run_tasks(work, request["workers"]):
+            raise errors[0]
+        return {"seconds": time.monotonic() - start}
+
+    async def run_tasks(self, work, count):
+        """Runs `work` concurrently with each number below `count`, and returns the errors."""
+        errors = []
+
+        async def run(number):
+            try:
+                await work(number)
+            except Exception as error:
+                errors.append(error)
+
+        for task in [self.start(run(number)) for number in range(count)]:
+            await result(task.join() if isinstance(task, threading.Thread) else task)
+        return errors
+
     async def is_safe(self, request):
         return {"safe": self.handles[request["handle"]].is_safe()}
 
@@ -211,6 +254,7 @@ class Interruption:
 
 class SyncAdapter(Adapter):
     client_class = holdfast.Client
+    sleep = staticmethod(time.sleep)
 
     def __init__(self):
         super().__init__()
@@ -227,7 +271,9 @@ class SyncAdapter(Adapter):
             with contextlib.suppress(StopIteration):
                 coroutine.send(None)
 
-        threading.Thread(target=run, daemon=True).start()
+        thread = threading.Thread(target=run, daemon=True)
+        thread.start()
+        return thread
 
     async def iterate(self, watch, consume):
         for item in watch:
@@ -253,6 +299,7 @@ class SyncAdapter(Adapter):
 
 class AsyncAdapter(Adapter):
     client_class = holdfast.aio.Client
+    sleep = staticmethod(asyncio.sleep)
 
     def __init__(self):
         super().__init__()

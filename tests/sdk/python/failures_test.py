@@ -88,7 +88,7 @@ class Deadlines(SdkCase):
             self.assertLess(clock.return_value, deadline)
             return {"entries": [], "revision": 7, "epoch": 1, **pages.pop(0)}
 
-        with mock.patch.object(client._core.transport, "_queued_attempt", read_slowly):
+        with mock.patch.object(client._core.transport, "queued_attempt", read_slowly):
             self.assertEqual((client.list(self.name).revision, pages), (7, []))
 
 

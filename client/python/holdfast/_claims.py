@@ -1,0 +1,134 @@
+"""Reports the outcomes of a client's queued lock requests, which all share one claims watch."""
+from __future__ import annotations
+
+import asyncio
+import secrets
+
+from ._clock import now
+from ._errors import HoldfastError, UnknownOutcomeError, is_transient, rejected
+from ._leases import Lease
+from ._model import Json
+from ._runtime import Runtime
+from ._streams import Streams, Watcher
+from ._transport import MAX_CONCURRENT_CALLS, Transport, error_from
+from ._waiting import Signal, Slots, Timer
+
+_Key = tuple[str, int, int]  # lock, lease and attempt
+_LINGER_TIME = 30
+_FALLBACK_TIME = 30
+
+
+class Waiter:
+    """The newest report about one claim."""
+
+    def __init__(self, key: _Key) -> None:
+        self.key = key
+        self.revision = -1
+        self.claim: Json | None = None  # None if the claim was missing at `revision`
+        self.changed = Signal()
+
+    def report(self, revision: int, claim: Json | None) -> None:
+        if revision >= self.revision:
+            self.revision, self.claim = revision, claim
+            self.changed.notify()
+
+    def token_since(self, revision: int) -> int:
+        """Returns 0 while the claim waits. An earlier report comes from a lagging member, and proves nothing."""
+        if self.revision < revision:
+            return 0
+        if self.claim is None:
+            raise UnknownOutcomeError("the request has left the queue")
+        if self.claim.get("error"):
+            raise error_from(self.claim, 200)
+        return int(self.claim.get("token", 0))
+
+
+class Claims(Watcher):
+    def __init__(self, runtime: Runtime, transport: Transport, streams: Streams) -> None:
+        # Held from the lease grant until the request is queued. A burst of requests waits here instead of in the
+        # connection pool, where the timeout of a call would apply.
+        self.admission = Slots(MAX_CONCURRENT_CALLS)
+        self._runtime = runtime
+        self._transport = transport
+        self._streams = streams
+        self._group = 1 + secrets.randbelow(2 ** 31 - 1)  # The application may have seeded `random`.
+        self._waiters: dict[_Key, Waiter] = {}
+        self._queued = 0
+        self._snapshot: dict[_Key, Json] = {}
+        self._snapshot_revision = 0
+        self._fallback_end = 0.0
+        self._task: asyncio.Task[None] | None = None
+        self._linger_timer = Timer(self._stop_if_idle)
+
+    def attempt(self, lease: Lease) -> int:
+        return self._group << 32 | lease.acquisitions
+
+    def can_enqueue(self) -> bool:
+        return now() >= self._fallback_end
+
+    def fall_back(self) -> None:
+        """Makes the requests use streams/acquire for a while."""
+        self._fallback_end = now() + _FALLBACK_TIME
+
+    def add(self, lock: str, lease: Lease) -> Waiter:
+        """Must precede the request, because an event can arrive before the response."""
+        waiter = Waiter((lock, lease.id, self.attempt(lease)))
+        self._waiters[waiter.key] = waiter
+        return waiter
+
+    def remove(self, waiter: Waiter) -> None:
+        del self._waiters[waiter.key]
+
+    async def wait(self, waiter: Waiter, lease: Lease, revision: int, deadline: float) -> int:
+        """Returns the token of a claim that was queued at `revision`, or 0 if the claims cannot be watched."""
+        task = self._task = self._task or self._runtime.spawn(self._watch())
+        lease.on_change = waiter.changed.notify
+        self._queued += 1
+        try:
+            if not await waiter.changed.until(
+                    lambda: waiter.token_since(revision) or lease.has_ended or self._task is not task, deadline):
+                raise UnknownOutcomeError("no response in time")
+        finally:
+            self._queued -= 1
+            if not self._queued:
+                self._linger_timer.set(_LINGER_TIME)
+        if lease.has_ended:
+            raise rejected("lease_not_found", "the lease ended during the wait")
+        return waiter.token_since(revision)
+
+    async def _watch(self) -> None:
+        await self._streams.run(self)
+        self._task = None
+        self.fall_back()
+        for waiter in self._waiters.values():
+            waiter.changed.notify()
+
+    def _stop_if_idle(self) -> None:
+        if self._task and not self._queued:
+            self._task.cancel()
+            self._task = None
+
+    def request(self) -> Json:
+        self._snapshot = {}
+        return {"claims": {"group": self._group}}
+
+    def on_event(self, name: str, event: Json, size: int) -> None:
+        if name != "claims":
+            return
+        revision = int(event["revision"])
+        claims = {(claim["lock"], int(claim["lease"]), int(claim["attempt"])): claim for claim in event["claims"]}
+        if not event.get("snapshot"):
+            for key, claim in claims.items():
+                if waiter := self._waiters.get(key):
+                    waiter.report(revision, claim)
+            return
+        if revision != self._snapshot_revision:
+            self._snapshot, self._snapshot_revision = {}, revision
+        self._snapshot.update(claims)
+        if not event.get("more"):
+            for key, waiter in self._waiters.items():
+                waiter.report(revision, self._snapshot.get(key))
+            self._snapshot = {}
+
+    def recover(self, error: HoldfastError) -> bool:
+        return is_transient(error) or self._transport.login.awaits_secret(error)
