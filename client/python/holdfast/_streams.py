@@ -185,9 +185,9 @@ class Streams:
 
     def _spread(self) -> None:
         """Without this move, a member that has restarted would stay without clients."""
-        if not all(map(self._can_reopen, self._streams)):
+        if self._transport.outage.last_error or not all(map(self._can_reopen, self._streams)):
             self._spread_later()
-        elif self._streams:
+        else:
             self._transport.members.spread()
             self._open(self._close(self._streams))
 

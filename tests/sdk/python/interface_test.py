@@ -54,8 +54,8 @@ class Interface(SdkCase):
             with client.lock(self.name), client.lock(self.name + "/other"):
                 self.assertEqual([holder["lease"] for holder in self.claims("holders")], [first["lease"]])
                 self.assertEqual(len(self.leases() - before), 2)
-        client.lock(self.name + "/other").release()
-        client.lock(self.name).release()
+        client.close()
+        self.connect().lock(self.name).release()
         self.await_no_leases_except(before)
 
     def test_a_lock_that_was_free_before_is_awaited_when_it_is_busy(self):
@@ -80,8 +80,9 @@ class Interface(SdkCase):
 
     def test_a_slow_consumer_limits_the_queue_and_misses_nothing(self):
         client = self.connect()
-        with client.watch(self.name) as watch:
+        with client.watch(self.name) as watch, client.follow(self.name) as settings:
             revisions = [client.put(self.name, "x" * 500_000) for _ in range(20)]
+            eventually(lambda: settings.revision == revisions[-1], "the other watch continues", PATIENCE)
             self.assertLess(len(watch._resource.items), 15)
             self.assertEqual([watch.next(PATIENCE).revision for _ in revisions], revisions)
             self.assertRaises(TimeoutError, watch.next, 0.01)

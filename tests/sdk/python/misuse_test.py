@@ -154,18 +154,22 @@ class Process(SdkCase):
         """)
         self.assertEqual((output, self.claims("holders")), ("True\n0 True\nTrue\n", []))
 
-    def test_watches_that_exhaust_the_descriptors_do_not_cost_a_lock(self):
+    def test_exhausted_descriptors_do_not_cost_a_lock(self):
         output = self.run_program("""
-            import resource
+            import contextlib, resource
             resource.setrlimit(resource.RLIMIT_NOFILE, (24, 24))
             endpoint = os.environ["HOLDFAST_ENDPOINTS"].replace("127.0.0.1", "localhost")
-            client, watches = holdfast.Client(endpoint, timeout=5, discover=False), []
+            client, kept = holdfast.Client(endpoint, timeout=5, discover=False), []
             with client.lock(NAME, ttl=9) as lock:
+                with contextlib.suppress(OSError):
+                    while True:
+                        kept.append(os.dup(1))
                 try:
                     while True:
-                        watches.append(client.watch(NAME))
+                        kept.append(client.watch(NAME))
                 except holdfast.RejectedError as error:
                     print("ulimit -n" in str(error), lock.wait_lost(6))
-                watches.clear()
+                for descriptor in kept[:4]:
+                    os.close(descriptor)
         """)
         self.assertEqual(output, "True False\n")

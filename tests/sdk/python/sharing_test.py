@@ -1,0 +1,157 @@
+"""The shared stream, the claims watch and the connection pool, against a fake member."""
+import concurrent.futures
+import threading
+import unittest
+from unittest import mock
+
+from cluster import eventually
+from fake_member import QUEUED_AT, FakeMember
+from sdk_case import PATIENCE, holdfast
+
+
+class FakeCase(unittest.TestCase):
+    def setUp(self):
+        self.member = FakeMember(self)
+        self.pool = self.enterContext(concurrent.futures.ThreadPoolExecutor(80))
+        self.client = self.connect(self.member)
+
+    def connect(self, *members):
+        return self.enterContext(holdfast.Client([one.endpoint for one in members], timeout=4 * PATIENCE, discover=False))
+
+
+class Claims(FakeCase):
+    def acquire(self, name="a"):
+        """Returns a future of the token."""
+        def run():
+            with self.client.lock(name, ttl=600) as lock:
+                return lock.token
+
+        return self.pool.submit(run)
+
+    def claim(self, number=0, **fields):
+        request = eventually(lambda: self.member.received("locks/enqueue")[number:], "the request arrives", PATIENCE)[0]
+        return {name: request["acquire"][name] for name in ("lock", "lease", "attempt")} | fields
+
+    def send(self, name, **data):
+        eventually(lambda: self.member.streams[-1:], "the stream opens", PATIENCE)[0].event(name, id="0", **data)
+
+    def report(self, revision, *claims, snapshot=False, more=False):
+        self.send("claims", claims=claims, revision=revision, snapshot=snapshot, more=more)
+
+    def test_an_old_grant_and_the_grant_of_another_claim_are_ignored(self):
+        token, claim = self.acquire(), self.claim(token=1)
+        witness, other = self.acquire("b"), self.claim(1, token=2)
+        self.report(QUEUED_AT - 1, claim, snapshot=True)
+        self.report(QUEUED_AT, claim | {"attempt": claim["attempt"] + 1}, claim | {"lease": 77}, claim | {"lock": "c"}, other)
+        self.assertEqual(witness.result(PATIENCE), 2)
+        self.report(QUEUED_AT + 1, self.claim(token=3))
+        self.assertEqual((token.result(PATIENCE), len(self.member.received("locks/enqueue"))), (3, 2))
+
+    def test_a_grant_can_precede_the_response(self):
+        def enqueue(_):
+            self.report(QUEUED_AT + 1, self.claim(1, token=2), self.claim(token=1))
+            witness.result(PATIENCE)
+            return {"token": 0, "revision": QUEUED_AT}
+
+        witness = self.acquire()
+        self.report(QUEUED_AT, self.claim(token=0), snapshot=True)
+        self.member.methods["locks/enqueue"] = enqueue
+        self.assertEqual(self.acquire("b").result(PATIENCE), 2)
+
+    def test_only_a_claim_that_the_complete_snapshot_omits_is_sent_again(self):
+        listed, claim = self.acquire(), self.claim(token=1)
+        missing, omitted = self.acquire("b"), self.claim(1)
+        self.report(QUEUED_AT, claim, snapshot=True, more=True)
+        self.report(QUEUED_AT, snapshot=True)
+        self.assertEqual((listed.result(PATIENCE), self.claim(2)), (1, omitted))
+        self.report(QUEUED_AT + 1, omitted | {"error": {"code": "wait_timed_out"}})
+        self.assertRaises(holdfast.LockBusyError, missing.result, PATIENCE)
+
+    def test_a_member_without_enqueue_is_asked_once(self):
+        self.member.methods["locks/enqueue"] = lambda exchange: exchange.reject(404, "invalid_argument")
+        self.assertEqual([self.acquire().result(PATIENCE) for _ in range(2)], [99, 99])
+        first, = self.member.received("locks/enqueue")
+        self.assertEqual(self.member.received("streams/acquire")[0]["acquire"], first["acquire"])
+
+    def test_a_waiter_opens_its_own_stream_if_the_claims_watch_is_rejected(self):
+        token = self.acquire()
+        self.send("ended", error={"code": "limit_exceeded"})
+        self.assertEqual(token.result(PATIENCE), 99)
+
+    def test_a_lease_is_reused_for_any_lock_until_a_release_is_ambiguous(self):
+        def fail_once(exchange):
+            del self.member.methods["locks/release"]
+            exchange.reject(504, "unknown")
+
+        self.enterContext(mock.patch("holdfast._leases._SPARE_TIME", 600))
+        self.member.methods["locks/enqueue"] = lambda _: {"token": 1}
+        self.acquire().result(PATIENCE)
+        self.member.methods["locks/release"] = fail_once
+        for name in "bc":
+            self.acquire(name).result(PATIENCE)
+        self.assertEqual([(one["lease"], one["attempt"] % 2 ** 32) for one in map(self.claim, range(3))], [(1, 1), (1, 2), (2, 1)])
+        self.assertEqual(self.member.received("streams/watch"), [])
+
+    def test_a_release_does_not_wait_for_a_full_pool(self):
+        may_respond = threading.Event()
+        self.addCleanup(may_respond.set)
+        self.member.methods["locks/enqueue"] = lambda _: {"token": 1}
+        self.member.methods["locks/inspect"] = lambda _: may_respond.wait() and {"locks": []}
+        lock = self.client.lock("a", ttl=600)
+        for _ in range(70):
+            self.pool.submit(self.client.leader, "a")
+        eventually(lambda: len(self.member.received("locks/inspect")) >= 64, "the pool is full", PATIENCE)
+        self.pool.submit(lock.release).result(PATIENCE)
+        self.assertEqual(len(self.member.received("locks/inspect")), 64)
+
+
+class Streams(FakeCase):
+    def await_streams(self, *sizes):
+        eventually(lambda: sorted(len(one.body["watches"]) for one in self.member.streams) == list(sizes),
+                   f"the streams have {sizes} watches", PATIENCE)
+
+    def test_many_watches_need_few_openings_and_end_up_on_full_streams(self):
+        self.enterContext(mock.patch("holdfast._streams._MAX_WATCHES", 64))
+        watches = [self.client.watch(str(number)) for number in range(100)]
+        self.await_streams(36, 64)
+        self.assertLess(sum(len(request["watches"]) for request in self.member.received("streams/watch")), 1000)
+        for watch in watches[1:]:
+            watch.close()
+        self.await_streams(1)
+        watches[0].close()
+        self.await_streams()
+
+    def test_the_watches_of_a_broken_stream_resume_on_one_stream(self):
+        watches = [self.client.watch(str(number)) for number in range(8)]
+        self.await_streams(len(watches))
+        self.member.requests.clear()
+        self.member.streams[0].event("ended", error={"code": "stopping"})
+        requests = eventually(lambda: self.member.received("streams/watch"), "the watches resume", PATIENCE)
+        self.assertEqual(len(requests[0]["watches"]), len(watches))
+
+    def test_only_the_invalid_watch_of_a_rejected_request_fails(self):
+        self.member.methods["streams/watch"] = lambda exchange: (
+            exchange.reject(400, "invalid_argument") if "culprit" in str(exchange.body) else exchange.serve_watches())
+        with self.client.watch("innocent") as watch:
+            self.assertRaises(holdfast.InvalidArgumentError, self.client.watch, "culprit")
+            self.await_streams(1)
+            self.assertRaises(TimeoutError, watch.next, 0)
+
+    def test_a_member_that_rejects_a_stream_is_avoided_and_keeps_the_calls(self):
+        members = [self.member, FakeMember(self)]
+        for member in members:
+            member.methods["locks/inspect"] = lambda _: {"locks": []}
+        client = self.connect(*members)
+        client.leader("a")
+        first = next(member for member in members if member.requests)
+        first.methods["streams/watch"] = lambda exchange: exchange.reject(503, "overloaded", "Retry-After: 60\r\n")
+        with client.watch("a"), client.watch("b"):
+            client.leader("a")
+        self.assertEqual([method for method, _ in first.requests], ["locks/inspect", "streams/watch", "locks/inspect"])
+
+    def test_a_stream_that_has_failed_over_moves_once_more(self):
+        self.enterContext(mock.patch("holdfast._streams._SPREAD_DELAY", (0.2, 0.2)))
+        with self.client.watch("a"):
+            self.await_streams(1)
+            self.member.streams[0].event("ended", error={"code": "stopping"})
+            eventually(lambda: len(self.member.received("streams/watch")) >= 3, "the stream is reopened twice", PATIENCE)
