@@ -6,6 +6,7 @@ import collections
 import contextlib
 import functools
 import os
+import re
 import socket
 import ssl
 from collections.abc import Callable
@@ -20,16 +21,28 @@ from ._waiting import settle, wait
 
 T = TypeVar("T")
 MAX_MESSAGE_BYTES = 64 << 20
-_END = h11.EndOfMessage()
+# A successful response whose only header for framing or connection handling is its length. h11 parses all other
+# responses. It would take a third of the CPU time of a short call.
+_OTHER_HEADERS = rb"(?:(?!content-length:|transfer-encoding:|connection:)[\w-]+:[^\r\n]*\r\n)*"
+_PLAIN_HEAD = re.compile(rb"HTTP/1\.1 200 [^\r\n]*\r\n%scontent-length: (\d{1,5})\r\n%s\r\n"
+                         % (_OTHER_HEADERS, _OTHER_HEADERS), re.IGNORECASE)
 
 
-def _request(host: str, method: str, length: int, token: str) -> h11.Request:
+def _head(host: str, method: str, length: int, token: str) -> bytes:
     headers = [("Host", host), ("Content-Type", "application/json"), ("Content-Length", str(length))]
     if method == "streams/watch":
         headers.append(("Holdfast-Max-Heartbeat-Ms", "5000"))
     if token:
         headers.append(("Authorization", "Bearer " + token))
-    return h11.Request(method="POST", target="/v1/" + method, headers=headers)
+    return h11.Connection(h11.CLIENT).send(h11.Request(method="POST", target="/v1/" + method, headers=headers)) or b""
+
+
+def _parser(method: str) -> h11.Connection:
+    """Returns a parser for one response. Only the method of the request affects the parsing."""
+    parser = h11.Connection(h11.CLIENT)
+    parser.send(h11.Request(method=method, target="/", headers=[("Host", "")]))
+    parser.send(h11.EndOfMessage())
+    return parser
 
 
 class Connection:
@@ -40,9 +53,10 @@ class Connection:
         self._for_renewal = for_renewal
         self._runtime = runtime
         self._socket: socket.socket
-        self._http = h11.Connection(h11.CLIENT)
+        self._http: h11.Connection | None = None
+        self._plain_body: bytes | None = None  # of a response that needed no parser
         self._host = str(address)
-        self._request = functools.lru_cache(maxsize=16)(_request)  # h11 validates every header that it is given.
+        self._head = functools.lru_cache(maxsize=16)(_head)  # h11 validates every header that it is given.
         self._is_open = False
         self._events: collections.deque[tuple[str, bytes]] = collections.deque()
         self._unparsed = bytearray()
@@ -82,10 +96,10 @@ class Connection:
         if code := self._socket.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
             raise OSError(code, os.strerror(code))
         if proxy:
-            tunnel = h11.Request(method="CONNECT", target=self._host, headers=[("Host", self._host)])
-            if (status := await self._exchange(tunnel, b"", deadline)) != 200:
+            await self._send(f"CONNECT {self._host} HTTP/1.1\r\nHost: {self._host}\r\n\r\n".encode(), deadline)
+            if (status := await self._read_head("CONNECT", await self._receive(deadline), deadline)) != 200:
                 raise OSError(f"the proxy {proxy} responded with status {status}")
-            self._http = h11.Connection(h11.CLIENT)
+            self._http = None
 
     def close(self) -> None:
         if self._is_open:
@@ -96,10 +110,11 @@ class Connection:
 
     def recycle(self) -> bool:
         """Prepares the next request. Returns False unless the response has been read to its last byte."""
-        if self._http.our_state is not h11.DONE or self._http.their_state is not h11.DONE:
-            return False
-        self._http.start_next_cycle()
-        return not (self._http.trailing_data[0] or self._events or self._unparsed)
+        http, body, self._http, self._plain_body, self._response = self._http, self._plain_body, None, None, None
+        if not http:
+            return body is not None
+        is_done = http.our_state is h11.DONE and http.their_state is h11.DONE
+        return is_done and not (http.trailing_data[0] or self._events or self._unparsed)
 
     def is_alive(self) -> bool:
         """Checks an idle connection. A request on a closed connection would have an unknown outcome."""
@@ -112,13 +127,21 @@ class Connection:
 
     async def post(self, method: str, body: bytes, token: str, deadline: float) -> int:
         """Sends a request, and returns the status of the response."""
-        return await self._exchange(self._request(self._host, method, len(body), token), body, deadline)
+        await self._send(self._head(self._host, method, len(body), token) + body, deadline)
+        data = await self._receive(deadline)
+        head = None if method.startswith("streams/") else _PLAIN_HEAD.match(data)
+        if head and len(data) - head.end() == int(head[1]):
+            self._plain_body = data[head.end():]
+            return 200
+        return await self._read_head("POST", data, deadline)
 
     def header(self, name: bytes) -> bytes:
         """Returns a header of the last response. The name and the value are in lower case."""
         return dict(self._response.headers).get(name, b"").lower() if self._response else b""
 
-    async def read_body(self, deadline: float) -> bytearray:
+    async def read_body(self, deadline: float) -> bytes | bytearray:
+        if self._plain_body is not None:
+            return self._plain_body
         body = bytearray()
         while isinstance(part := await self._next(deadline), h11.Data):
             body += part.data
@@ -144,28 +167,34 @@ class Connection:
                 raise OSError(f"an event is larger than {MAX_MESSAGE_BYTES} bytes")
         return self._events.popleft()
 
-    async def _exchange(self, request: h11.Request, body: bytes, deadline: float) -> int:
-        parts = (request, h11.Data(data=body), _END)
-        rest = memoryview(b"".join(self._http.send(part) or b"" for part in parts))
+    async def _send(self, request: bytes, deadline: float) -> None:
+        rest = memoryview(request)
         # A member that rejects a large request responds and closes the connection without reading the rest.
         with contextlib.suppress(ConnectionError):
             while rest:
                 rest = rest[await self._retry(lambda: self._socket.send(rest), deadline, writing=True):]
+
+    async def _receive(self, deadline: float) -> bytes:
+        # Yield even if data has arrived, so that a busy stream cannot delay the renewals.
+        if not (isinstance(self._socket, ssl.SSLSocket) and self._socket.pending()):
+            await self._ready(deadline, writing=False)
+        return await self._retry(lambda: self._socket.recv(65536), deadline)
+
+    async def _read_head(self, method: str, received: bytes, deadline: float) -> int:
+        if not received:
+            raise ConnectionError("the connection was closed without a response")
+        self._http = _parser(method)
+        self._http.receive_data(received)
         while not isinstance(response := await self._next(deadline), h11.Response):
             pass  # an informational response
         self._response = response
         return response.status_code
 
     async def _next(self, deadline: float) -> object:
+        assert self._http
         try:
             while (event := self._http.next_event()) is h11.NEED_DATA:
-                # Yield even if data has arrived, so that a busy stream cannot delay the renewals.
-                if not (isinstance(self._socket, ssl.SSLSocket) and self._socket.pending()):
-                    await self._ready(deadline, writing=False)
-                data = await self._retry(lambda: self._socket.recv(65536), deadline)
-                if not data and self._http.their_state is h11.SEND_RESPONSE:
-                    raise ConnectionError("the connection was closed without a response")
-                self._http.receive_data(data)
+                self._http.receive_data(await self._receive(deadline))
         except h11.RemoteProtocolError:
             # The text of h11's error can quote the response, which may contain a token.
             raise ConnectionError("the response is incomplete or is not HTTP") from None

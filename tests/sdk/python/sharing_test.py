@@ -105,6 +105,23 @@ class Claims(FakeCase):
         self.assertEqual(len(self.member.received("locks/inspect")), 64)
 
 
+class Responses(FakeCase):
+    def test_a_connection_is_reused_only_after_a_complete_response_that_allows_it(self):
+        def respond(exchange):
+            connections.append(exchange)
+            exchange.wfile.write(b"HTTP/1.1 200 OK\r\n" + rest)
+
+        self.member.methods["locks/inspect"] = respond
+        for rest, expected in [(b'Content-Length: 12\r\n\r\n{"locks":[]}', 1),
+                               (b'Content-Length: 70012\r\n\r\n%s{"locks":[]}' % (b" " * 70_000), 1),
+                               (b'Transfer-Encoding: chunked\r\n\r\nc\r\n{"locks":[]}\r\n0\r\n\r\n', 1),
+                               (b'Content-Length: 12\r\nConnection: close\r\n\r\n{"locks":[]}', 2),
+                               (b'Content-Length: 12\r\n\r\n{"locks":[]}surplus', 2)]:
+            with mock.patch("holdfast._members._IDLE_TIME", 600):
+                connections, client = [], self.connect(self.member)
+                self.assertEqual((client.leader("a"), client.leader("a"), len(set(connections))), (None, None, expected), rest[:50])
+
+
 class Streams(FakeCase):
     def await_streams(self, *sizes):
         eventually(lambda: sorted(len(one.body["watches"]) for one in self.member.streams) == list(sizes),
