@@ -171,6 +171,25 @@ void add_discovery(CLI::App& app, Load& load) {
                       "Watch all services instead of only the one that changes");
 }
 
+void add_fleet(CLI::App& app, Load& load) {
+  auto* const fleet =
+      add_operation(app, load, Op::kFleet, "fleet",
+                    "Run typical service instances, and time a changed setting until all have it");
+  const auto add_count = [fleet](const char* name, std::uint64_t& count, const char* description) {
+    return fleet->add_option(name, count, description)->check(CLI::Range(1, 10'000'000));
+  };
+  add_count("--instances", load.instances, "Number of instances, across all shards")->required();
+  add_count("--service-size", load.service_size, "Number of instances per service");
+  add_count("--ramp", load.ramp, "Number of instances to start per second, across all shards");
+  fleet->add_option("--ttl", load.ttl, "TTL of the instances' leases in milliseconds")
+      ->check(CLI::Range(300, 3'600'000));
+  auto* const passive =
+      fleet->add_flag("--passive", load.passive,
+                      "Do not change the setting, and print the status as JSON ten times per second");
+  add_count("--shards", load.shards, "Number of processes that share the instances")->needs(passive);
+  fleet->add_option("--shard", load.shard, "Index of this process, starting at 0");
+}
+
 void add_failover(CLI::App& app, Load& load, Seconds& seconds) {
   auto* const failover = add_operation(app, load, Op::kFailover, "failover",
                                        "Write through all members while one of them fails");
@@ -197,6 +216,7 @@ void set_defaults(const CLI::App& app, Load& load) {
     if (!bounded) load.total = 1000;
   }
   if (load.op == Op::kDiscovery && !bounded) load.total = 100;
+  if (load.op == Op::kFleet && !bounded) load.total = 10;
   if (load.op == Op::kConnect) {
     if (!given("--in-flight")) load.in_flight = 8;
     if (!bounded) load.duration = std::chrono::seconds(10);
@@ -214,6 +234,8 @@ std::string conflict(const Load& load) {
   if (!load.credentials.user.empty() && load.credentials.password.empty() && load.credentials.token.empty())
     return "--user needs --password-file";
   if (load.live && load.duration == Duration(0)) return "churn --live requires --duration instead of --total";
+  if (load.op == Op::kFleet && load.shard >= std::min(load.shards, load.instances))
+    return "--shard must be less than --shards and --instances";
   if (load.library && !is_library_op(load.op))
     return "--library supports only put, get, mixed, lock and contended";
   if (load.library && load.held > 0) return "--held cannot be used with --library";
@@ -242,6 +264,7 @@ std::optional<CommandLine> read_command_line(int argc, char** argv, int& status)
   add_lease_operations(app, line.load);
   add_watch(app, line.load);
   add_discovery(app, line.load);
+  add_fleet(app, line.load);
   add_connect(app, line.load);
   add_failover(app, line.load, seconds);
   app.add_option("-o,--output", output, "Output format: text or json")

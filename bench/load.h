@@ -24,6 +24,7 @@ enum class Op {
   kWatch,
   kChurn,
   kDiscovery,
+  kFleet,
   kConnect,
   kFailover
 };
@@ -72,6 +73,13 @@ struct Load {
 
   // Discovery, which has watchers and instances too.
   bool all_services = false;  ///< each watches all; else the one that changes
+
+  // Fleet, which also uses `instances` and `ttl`.
+  std::uint64_t service_size = 20;
+  std::uint64_t ramp = 250;  ///< instances started per second, across all shards
+  std::uint64_t shards = 1;  ///< processes that share the instances
+  std::uint64_t shard = 0;
+  bool passive = false;  ///< another program changes the setting
 
   // Failover.
   int kill_pid = 0;  ///< 0: none

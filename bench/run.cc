@@ -31,6 +31,8 @@ void run_raw(const Load& load, Recorder& recorder) {
       return run_churn(loop, load, recorder);
     case Op::kDiscovery:
       return run_discovery(loop, load, recorder);
+    case Op::kFleet:
+      return run_fleet(loop, load, recorder);
     case Op::kConnect:
       return run_connect(loop, load, recorder);
     case Op::kFailover:
@@ -46,6 +48,7 @@ void run_raw(const Load& load, Recorder& recorder) {
 }  // namespace
 
 Result<Summary> run(const Load& load, Recorder::OnProgress on_progress) {
+  if (load.passive) on_progress = [](const Progress&) {};  // The run prints its own status.
   Recorder recorder(std::move(on_progress));
   try {
     if (load.library) {

@@ -18,6 +18,8 @@ void run_churn(net::EventLoop& loop, const Load& load, Recorder& recorder);
 void run_watch(net::EventLoop& loop, const Load& load, Recorder& recorder);
 /// An operation is one change of a service, until all watchers received it.
 void run_discovery(net::EventLoop& loop, const Load& load, Recorder& recorder);
+/// An operation is one change of a setting, until all instances have received it.
+void run_fleet(net::EventLoop& loop, const Load& load, Recorder& recorder);
 /// An operation is a connection with one call.
 void run_connect(net::EventLoop& loop, const Load& load, Recorder& recorder);
 /// Writes through all members while one of them is killed or stopped.

@@ -158,6 +158,7 @@ std::unique_ptr<Workload> make_workload(const Load& load) {
     case Op::kMixed:
     case Op::kWatch:
     case Op::kDiscovery:
+    case Op::kFleet:
     case Op::kConnect:
     case Op::kFailover:
       break;

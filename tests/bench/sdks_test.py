@@ -1,4 +1,5 @@
-"""bench/compare/sdks.py: one short run, and the linters of its Go program. The rates are not judged."""
+"""bench/compare/sdks.py: one short run, and the linters of the Go programs. The rates are not judged."""
+import itertools
 import os
 import pathlib
 import subprocess
@@ -22,15 +23,15 @@ class Sdks(unittest.TestCase):
         table = sdks.output_of([sys.executable, "-B", str(COMPARE / "sdks.py"), "--bin", str(BIN),
                                 "--scratch", str(self.directory), "--rounds", "1", "--seconds", "0.3"])
         rows = [row.strip("| ").split(" | ") for row in table.splitlines()[2:]]
-        self.assertEqual([row[:3] for row in rows], [list(map(str, load)) for load in sdks.LOADS])
+        self.assertEqual([row[:3] for row in rows], [list(map(str, load)) for load in sdks.LOADS if load.language in sdks.COMPARED])
         for row in rows:
             self.assertNotIn("0", row[3:5], table)
         self.assertEqual(list(self.directory.iterdir()), [])
 
-    def test_the_go_program_passes_the_linters(self):
+    def test_the_go_programs_pass_the_linters(self):
         environment = {**os.environ, **sdks.go_variables(self.directory)}
-        for linter in (["go", "vet"], ["gofmt", "-d"]):
-            done = subprocess.run([*linter, sdks.SOURCES / "locks.go"], env=environment, capture_output=True, text=True)
+        for linter, source in itertools.product((["go", "vet"], ["gofmt", "-d"]), sdks.SOURCES.glob("*.go")):
+            done = subprocess.run([*linter, source], env=environment, capture_output=True, text=True)
             self.assertEqual((done.returncode, done.stdout + done.stderr), (0, ""))
 
 

@@ -1,6 +1,6 @@
 """Acquires and releases locks through a Python client, and prints the number of cycles per second.
 
-    locks.py holdfast|etcd ENDPOINTS WORKERS LOCKS SECONDS
+    locks.py holdfast|etcd ENDPOINTS WORKERS LOCKS|distinct SECONDS
 """
 import contextlib
 import importlib
@@ -18,21 +18,22 @@ def connect(service: str, endpoints: list[str]) -> Any:
     return importlib.import_module("etcd3").client(host, int(port))
 
 
-def count_cycles(client: Any, name: str, end: float) -> int:
+def count_cycles(client: Any, name: str, distinct: bool, end: float) -> int:
     """Completes at least one cycle."""
     count = 0
     while count == 0 or time.monotonic() < end:
-        with client.lock(name, ttl=10):
+        with client.lock(f"{name}-{count}" if distinct else name, ttl=10):
             count += 1
     return count
 
 
 def main(service: str, endpoints: str, workers: str, locks: str, seconds: str) -> None:
-    names = [f"python-{workers}-{worker % int(locks)}" for worker in range(int(workers))]
+    distinct = locks == "distinct"
+    names = [f"python-{workers}-{worker if distinct else worker % int(locks)}" for worker in range(int(workers))]
     with contextlib.closing(connect(service, endpoints.split(","))) as client, ThreadPoolExecutor(len(names)) as pool:
-        count_cycles(client, names[0], 0)  # opens the connection
+        count_cycles(client, names[0], False, 0)  # opens the connection
         start = time.monotonic()
-        total = sum(pool.map(lambda name: count_cycles(client, name, start + float(seconds)), names))
+        total = sum(pool.map(lambda name: count_cycles(client, name, distinct, start + float(seconds)), names))
         print(total / (time.monotonic() - start))
 
 

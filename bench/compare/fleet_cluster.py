@@ -1,0 +1,153 @@
+"""The cluster of fleet.py: three voters, optional learners, TLS and logins, and the resources that the members use."""
+import http.client
+import json
+import os
+import pathlib
+import re
+import secrets
+import ssl
+import time
+from collections import Counter
+from typing import Callable, Optional
+
+from clusters import START_SECONDS, Failed, Holdfast
+from sdks import output_of
+
+VOTERS = 3
+
+
+def wait_until(condition: Callable[[], object], problem: Callable[[], str], seconds: float = START_SECONDS) -> None:
+    deadline = time.monotonic() + seconds
+    while not condition():
+        if time.monotonic() > deadline:
+            raise Failed(f"after {seconds:.0f} s, {problem()}")
+        time.sleep(0.1)
+
+
+def cpu_seconds_of(pid: int) -> float:
+    ticks = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[11:13]
+    return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
+
+
+def memory_kib_of(pid: int) -> float:
+    return int(pathlib.Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 1024
+
+
+def machine_dials() -> int:
+    """Counts the connection attempts of all processes, because the Go SDK does not report its own."""
+    names, values = (line.split() for line in pathlib.Path("/proc/net/snmp").read_text().splitlines() if line.startswith("Tcp:"))
+    return int(values[names.index("ActiveOpens")])
+
+
+class FleetCluster(Holdfast):
+    def __init__(self, bin_dir: pathlib.Path, scratch: pathlib.Path, learners: int, tls: bool, logins: bool) -> None:
+        super().__init__(bin_dir, scratch, VOTERS + learners)
+        self.certs = self.path / "certs" if tls else None
+        self.logins = logins
+        self.context: Optional[ssl.SSLContext] = None
+        self.headers: dict[str, str] = {}
+        # The environment of the instances.
+        self.variables = {"HOLDFAST_ENDPOINTS": ",".join(self.clients[VOTERS:] or self.clients)}
+        if learners:
+            self.variables["HOLDFAST_NO_DISCOVERY"] = "true"
+
+    def command(self, node: int) -> list[str]:
+        words = super().command(node)
+        voters = ",".join(f"n{voter}={self.peers[voter]}" for voter in range(VOTERS))
+        at = words.index("--cluster")
+        words[at:at + 2] = ["--cluster", voters] if node < VOTERS else ["--join", ",".join(self.clients[:VOTERS])]
+        return [*words, "--certs", str(self.certs / f"n{node}")] if self.certs else words
+
+    def start(self) -> None:
+        if self.certs:
+            self.create_certificates(self.certs)
+        self.servers.extend(self.launch(node) for node in range(VOTERS))
+        self.wait_until_ready()
+        for node in range(VOTERS, self.nodes):
+            self.administer("member", "add", f"n{node}", self.peers[node], "--learner")
+            self.servers.append(self.launch(node))
+            self.wait_until_ready()
+        if self.logins:
+            self.enable_logins()
+
+    def administer(self, *words: str) -> None:
+        output_of([str(self.bin_dir / "holdfast"), "--endpoints", ",".join(self.clients[:VOTERS]), "--timeout", "30s", *words],
+                  **self.variables)
+
+    def create_certificates(self, certs: pathlib.Path) -> None:
+        for node in range(self.nodes):
+            self.administer("cert", "member", f"n{node}", "127.0.0.1", "--dir", str(certs))
+        self.administer("cert", "client", "instance", "--dir", str(certs))
+        own = certs / "instance"
+        self.variables["HOLDFAST_CERTS"] = str(own)
+        self.context = ssl.create_default_context(cafile=own / "ca.pem")
+        self.context.load_cert_chain(own / "cert.pem", own / "key.pem")
+
+    def enable_logins(self) -> None:
+        password = self.path / "password"
+        password.write_text(secrets.token_hex())
+        self.administer("role", "add", "fleet")
+        self.administer("role", "grant", "fleet", "read,write", "keys:/bench/fleet/", "services:fleet-")
+        for user in ("root", "fleet"):
+            self.administer("user", "add", user, "--password-file", str(password))
+            self.administer("user", "grant", user, user)
+        self.administer("auth", "enable")
+        login = self.request(self.leader_node(), "/v1/auth/logIn", {"user": "root", "password": password.read_text()})
+        if login is None:
+            raise Failed("root cannot log in")
+        self.headers["Authorization"] = f"Bearer {json.loads(login)['token']}"
+        self.variables.update(HOLDFAST_USER="fleet", HOLDFAST_PASSWORD_FILE=str(password))
+
+    def request(self, node: int, path: str, body: object = None) -> Optional[str]:
+        """Returns None unless the member responds with status 200."""
+        address = self.clients[node]
+        connection = (http.client.HTTPSConnection(address, timeout=10, context=self.context) if self.context
+                      else http.client.HTTPConnection(address, timeout=10))
+        try:
+            connection.request("GET" if body is None else "POST", path, None if body is None else json.dumps(body), self.headers)
+            response = connection.getresponse()
+            return response.read().decode() if response.status == 200 else None
+        except (OSError, http.client.HTTPException):
+            return None
+        finally:
+            connection.close()
+
+    def running(self) -> list[int]:
+        return [node for node, server in enumerate(self.servers) if server.poll() is None]
+
+    def wait_until_ready(self) -> None:
+        for node in range(len(self.servers)):
+            wait_until(lambda: self.request(node, "/readyz") is not None,
+                       lambda: f"n{node} is not ready:\n{(self.path / f'n{node}.log').read_text(errors='replace')[-1000:]}")
+
+    def launch_stopped(self) -> None:
+        for node in set(range(self.nodes)) - set(self.running()):
+            self.servers[node] = self.launch(node)
+
+    def leader_node(self) -> int:
+        deadline = time.monotonic() + START_SECONDS
+        while time.monotonic() < deadline:
+            for node in self.running():
+                if leader := json.loads(self.request(node, "/v1/cluster/self", {}) or "{}").get("member", {}).get("leader"):
+                    return int(leader.removeprefix("n"))
+            time.sleep(0.1)
+        raise Failed("the cluster has no leader")
+
+    def calls(self) -> Counter[str]:
+        """Returns the client requests of all members, by method."""
+        total: Counter[str] = Counter()
+        for node in self.running():
+            metrics = self.request(node, "/metrics")
+            if metrics is None:
+                raise Failed(f"n{node} does not serve its metrics")
+            for method, count in re.findall(r'^holdfast_calls_total\{.*method="(\w+)".*\} (\S+)$', metrics, re.MULTILINE):
+                total[method] += int(float(count))
+        del total["read_metrics"]
+        return total
+
+    def connections(self) -> list[int]:
+        """Returns the established client connections of each member."""
+        rows = (line.split() for line in pathlib.Path("/proc/net/tcp").read_text().splitlines())
+        established = {(row[1], row[2]) for row in rows if row[3] == "01"}
+        ports = Counter(int(local.split(":")[1], 16) for local, _ in established)
+        return [ports[int(address.split(":")[1])] for address in self.clients]

@@ -1,0 +1,96 @@
+#pragma once
+
+#include <array>
+#include <bitset>
+#include <list>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "bench/fleet/connection.h"
+
+namespace holdfast::bench::fleet {
+
+/// The watches of an instance, in the order in which the instance opens them.
+constexpr std::size_t kClusterWatch = 0, kKeysWatch = 1, kFirstResolver = 2, kWatchCount = 5;
+
+/// The watches of one instance, and the streams that carry them, as in client/go/multiplexer.go.
+/// Ref: docs/internals/client-protocol.md, "Streams"
+class Watches {
+ public:
+  using Services = std::array<std::string, kWatchCount - kFirstResolver>;
+
+  /// Opens the watch of the cluster.
+  Watches(Context& context, Router& router, Services services);
+
+  /// Follows the settings from a response of config/get, and then opens the resolvers one at a time.
+  /// The next stream reuses `idle`, because the SDK has one pool for calls and streams.
+  void follow(std::string_view range, std::unique_ptr<Connection> idle);
+  bool is_following() const { return added_ > kKeysWatch; }
+  /// Shortens a pending pause, because another request has found the cluster available again.
+  void hurry();
+  /// Whether all watches are open and have their state.
+  bool are_current() const { return current_.all(); }
+
+ private:
+  using Set = std::bitset<kWatchCount>;
+
+  struct Stream {
+    std::unique_ptr<Connection> connection;
+    Set watches;  // empty while the stream is closed
+    Instant opened_at;
+    Instant leave_at = kNever;  // set while the member has no leader
+    bool is_healthy = false;
+  };
+
+  /// The backoff of a watch that has received `ended`.
+  struct EndedWatch {
+    explicit EndedWatch(net::EventLoop& loop) : retry(loop) {}
+
+    net::Alarm retry;
+    Duration pause{0};
+  };
+
+  void add(std::size_t watch);
+  void schedule_opening();
+  void open_pending();
+  void open(Set batch);
+  Set close(Stream& stream);
+  void consolidate();
+  bool can_reopen(const Stream& stream) const;
+  bool reopen_all();
+  std::string request_for(std::size_t watch) const;
+
+  void on_event(Stream& stream, std::string_view name, std::string_view data);
+  void on_watch_event(std::string_view name, std::string_view data);
+  void on_watch_ended(Stream& stream, std::string_view data);
+  void on_healthy(Stream& stream);
+  void on_failure(Stream& stream, const Response& response);
+
+  Context& context_;
+  Router& router_;
+  const Services services_;
+  std::list<Stream> streams_;  // the newest last
+  std::size_t added_ = 0;
+  Set pending_;  // need a stream
+  Set current_;
+  std::unique_ptr<Connection> idle_;
+  net::Alarm opening_;
+  net::Alarm consolidation_;
+
+  // The position of the watch of keys.
+  std::uint64_t next_revision_ = 0;
+  std::uint64_t epoch_ = 0;
+  std::uint64_t cluster_id_ = 0;
+
+  // Recovery from failures.
+  Instant failed_at_;
+  Instant retry_at_;
+  Duration pause_{0};
+  std::map<std::size_t, EndedWatch> ended_;
+  bool is_leaderless_ = false;
+  bool has_failed_over_ = false;
+  net::Alarm rebalancing_;
+};
+
+}  // namespace holdfast::bench::fleet

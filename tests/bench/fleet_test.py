@@ -1,0 +1,65 @@
+"""holdfast-bench fleet and bench/compare/fleet.py, with a few instances. Times and costs are not judged."""
+import argparse
+import json
+import pathlib
+import signal
+import sys
+import tempfile
+import unittest
+
+from cluster import BIN
+
+COMPARE = pathlib.Path(__file__).resolve().parents[2] / "bench/compare"
+sys.path.insert(0, str(COMPARE))
+
+from fleet import running_fleet  # noqa: E402
+from fleet_cluster import FleetCluster, wait_until  # noqa: E402
+from sdks import output_of  # noqa: E402
+
+
+class Fleet(unittest.TestCase):
+    def setUp(self):
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def start_cluster(self):
+        return self.enterContext(FleetCluster(BIN, self.directory, learners=0, tls=False, logins=False))
+
+    def table(self, *options):
+        text = output_of([sys.executable, "-B", str(COMPARE / "fleet.py"), "--bin", str(BIN), "--scratch", str(self.directory),
+                          "--instances", "7", "--service-size", "2", "--ttl", "60", "--seconds", "0.1", *options])
+        self.assertEqual(list(self.directory.iterdir()), [])
+        return dict(row.strip("| ").split(" | ") for row in text.splitlines()[2:])
+
+    def test_a_change_reaches_all_instances(self):
+        result = self.start_cluster().load("fleet", "--instances", 5, "--total", 1, "--ttl", 60_000, "--call-timeout", 60_000)
+        self.assertEqual((result["count"], result["expired"]), (1, 0))
+        self.assertGreaterEqual(result["dials"], 10)
+
+    def test_expired_instances_are_counted_and_register_again(self):
+        cluster = self.start_cluster()
+        options = argparse.Namespace(instances=3, service_size=3, ramp=100, ttl=2, processes=1)
+
+        def has_leases(count):
+            response = cluster.request(0, "/v1/leases/list", {})
+            return response and len(json.loads(response)["leases"]) == count
+
+        with running_fleet(cluster, [str(BIN / "holdfast-bench"), "fleet", "--passive"], options) as fleet:
+            fleet.wait_until_ready()
+            fleet.shards[0].process.send_signal(signal.SIGSTOP)
+            wait_until(lambda: has_leases(0), fleet.describe)
+            fleet.shards[0].process.send_signal(signal.SIGCONT)
+            wait_until(lambda: fleet.total("expired") >= 3 and fleet.total("ready") == 3 and has_leases(3), fleet.describe)
+
+    def test_two_processes_recover_from_every_fault(self):
+        table = self.table("--processes", "2")
+        for fault in ("Leader kill", "Rolling restart", "Full restart"):
+            self.assertIn(f"{fault}: recovery", table)
+
+    def test_go_clients_log_in_at_a_learner_with_tls(self):
+        table = self.table("--go", "--tls", "--logins", "--learners", "1", "--faults")
+        self.assertGreaterEqual(float(table["Start: `log_in` per instance"]), 1)
+        self.assertEqual(len(table["Connections by member"].split(" / ")), 4)
+
+
+if __name__ == "__main__":
+    unittest.main()
