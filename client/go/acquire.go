@@ -151,9 +151,11 @@ func (c *Client) claimWithin(ctx, parent context.Context, cl *claim) (*Lock, err
 	defer cancel()
 	for outlastsOutages := cl.fields["mode"] == "candidate"; ; outlastsOutages = cl.queue {
 		var err error
-		lease := c.spares.take(cl.name, cl.ttl)
+		lease := c.spares.take(cl.ttl)
 		isSpare := lease != nil
-		if !isSpare {
+		if !isSpare && cl.queue {
+			lease, err = c.grantInTurn(waiting, cl.ttl)
+		} else if !isSpare {
 			lease, err = c.grant(waiting, cl.ttl)
 		}
 		if err == nil {
@@ -189,39 +191,28 @@ func (cl *claim) timedOut() error {
 
 // claimUnder returns the lock, or removes the claim and the lease. The lock's context derives from parent.
 func (c *Client) claimUnder(waiting, parent context.Context, cl *claim, lease *lease) (*Lock, error) {
-	var token uint64
-	s := &stream{method: "streams/acquire", body: func() object { return cl.body(lease) }}
-	s.handle = func(e *event) error {
-		if e.name != "granted" {
-			return nil
-		}
-		token = uint64(e.Token)
-		return errFinished
-	}
-	err := c.runStream(waiting, s)
+	a := &acquisition{client: c, claim: cl, lease: lease}
+	token, err := a.run(waiting)
 	if err == nil {
 		var lock *Lock
-		if lock, err = c.holdWhenSafe(waiting, parent, cl.name, token, lease); err == nil {
-			lock.isSettled = !s.ambiguous && len(cl.also) == 0
+		if lock, err = c.holdWhenSafe(waiting, parent, cl.name, uint64(token), lease); err == nil {
+			lock.isSettled = !a.ambiguous && len(cl.also) == 0
 			return lock, nil
 		}
 	}
 	lease.end("the request was cancelled")
-	undecided := s.ambiguous || token != 0
+	undecided := a.ambiguous || token != 0
 	if _, isRun := cl.fields["once"]; isRun && undecided && !cl.mayHaveRun {
 		// A grant lasts for as long as its lease can be renewed, and a retry would have returned that grant.
 		cl.mayHaveRun = !hasCode(err, ErrLockHeld, ErrWaitTimedOut) || !c.isRenewable(waiting, lease)
 	}
 	c.cleanUp(c.deadline(), func(ctx context.Context) {
 		if undecided { // Revoking the lease alone would start the lock delay and keep the minimum hold time.
-			body := object{"lock": cl.name, "lease": lease.id, "attempt": lease.attempt}
+			body := object{"lock": cl.name, "lease": lease.id, "attempt": a.id().Attempt}
 			_ = c.retry(ctx, &request{method: "locks/cancel", body: body, timeout: lease.ttl})
 		}
 		c.revoke(ctx, lease)
 	})
-	if !cl.queue && token == 0 && errors.Is(err, context.DeadlineExceeded) {
-		return nil, waitEnded(waiting, s.lastFailure())
-	}
 	return nil, err
 }
 
@@ -234,14 +225,6 @@ func (cl *claim) limit(ctx context.Context, timeout time.Duration) (context.Cont
 		return context.WithTimeout(ctx, timeout)
 	}
 	return ctx, func() {}
-}
-
-func (cl *claim) body(lease *lease) object {
-	f := cl.fields
-	f["lock"], f["lease"], f["attempt"], f["queue"] = cl.name, lease.id, lease.attempt, cl.queue
-	f.setIf(len(cl.also) > 0, "also", cl.also)
-	f.setIf(cl.queue && cl.bounded, "waitMs", milliseconds(time.Until(cl.deadline)))
-	return object{"acquire": f}
 }
 
 // holdWhenSafe waits for a renewal if necessary, because a grant can arrive long after it was made.

@@ -2,13 +2,10 @@ package holdfast
 
 import (
 	"context"
+	"math"
 	"sync/atomic"
 	"time"
 )
-
-// maxCalls limits the concurrent short requests, and thereby their connections. Renewals, logins and streams
-// never wait for a slot.
-const maxCalls = 128
 
 // An effect determines how a request is repeated after an ambiguous attempt.
 type effect int
@@ -21,21 +18,27 @@ const (
 
 // A request is one call, with the state of its retries.
 type request struct {
-	method    string
-	body      object
-	result    any // receives the response, unless nil
-	effect    effect
-	anonymous bool            // sent without a token
-	timeout   time.Duration   // 0 selects the client's timeout
-	deadline  time.Time       // set if the call has spent part of its timeout on earlier steps
-	abandoned <-chan struct{} // closing it prevents further attempts, but does not interrupt an attempt
+	method     string
+	body       object
+	result     any // receives the response, unless nil
+	effect     effect
+	anonymous  bool            // sent without a token
+	timeout    time.Duration   // 0 selects the client's timeout
+	deadline   time.Time       // set if the call has spent part of its timeout on earlier steps
+	limit      time.Duration   // of one attempt; required if the context has no deadline
+	hasSlot    bool            // the caller holds a slot for all attempts
+	background bool            // the caller paces the retries, so the call ends instead of pausing
+	abandoned  <-chan struct{} // closing it prevents further attempts, but does not interrupt an attempt
 
 	sessionless bool                    // the client is closed, so no session is available
 	last        atomic.Pointer[failure] // of the most informative attempt
 	stamp       *stamp
 	refreshes   int  // of the token
+	wasShed     bool // a member had no connection for the last attempt
 	ambiguous   bool // an attempt may have taken effect
 }
+
+var errNoAttempt = fail(temporary, "no attempt was made")
 
 type sendFunc func(context.Context, *request) error
 
@@ -60,7 +63,7 @@ func (c *Client) retry(parent context.Context, r *request) error {
 	ctx, cancel := context.WithDeadline(parent, r.deadline)
 	defer cancel()
 	defer func() { r.stamp.close() }()
-	last := fail(temporary, "no attempt was made")
+	last := errNoAttempt
 	for pace := (backoff{}); ctx.Err() == nil && !isDone(r.abandoned); {
 		f := c.stampedAttempt(ctx, r)
 		if f == nil {
@@ -73,6 +76,9 @@ func (c *Client) retry(parent context.Context, r *request) error {
 		if err := r.verdict(f); err != nil {
 			return err
 		}
+		if r.background && !f.skipsPause {
+			break
+		}
 		// An attempt with almost no time would probably turn a certain failure into an unknown outcome.
 		if (f.skipsPause || pace.wait(ctx)) && !r.ambiguous && timeLeft(ctx) < 50*time.Millisecond {
 			<-ctx.Done()
@@ -83,6 +89,8 @@ func (c *Client) retry(parent context.Context, r *request) error {
 		return &unknownError{r.method + ": " + last.Message, parent.Err()}
 	case parent.Err() != nil:
 		return interrupted(parent, r.method+": "+last.Message)
+	case r.background:
+		return reject(ErrUnavailable, "%s: %s", r.method, last.Message)
 	}
 	return reject(ErrUnavailable, "%s did not succeed within %v: %s", r.method, r.timeout, last.Message)
 }
@@ -148,10 +156,9 @@ func (c *Client) attempt(ctx context.Context, p pool, r *request) (f *failure) {
 }
 
 func (c *Client) exchange(parent context.Context, p pool, r *request, token string) *failure {
-	if p == callPool && !r.anonymous { // A renewal may depend on the anonymous login.
-		if !c.slots.enter(parent) {
-			return fail(temporary, "waiting for one of %d connections to %s: %v",
-				maxCalls, c.members, parent.Err())
+	if p == callPool && !r.anonymous && !r.hasSlot { // A renewal may depend on the anonymous login.
+		if !c.slots.enter(parent, priorityOf(r.method)) {
+			return c.noSlot()
 		}
 		defer c.slots.leave()
 	}
@@ -160,12 +167,18 @@ func (c *Client) exchange(parent context.Context, p pool, r *request, token stri
 		c.record(parent, nil, f)
 		return f
 	}
+	if r.wasShed {
+		used, _ = c.members.avoidOverload(used)
+	}
 	if hasEnded(parent) {
 		return fail(temporary, "the call ended before a request was sent to %s", used)
 	}
 	limit := timeLeft(parent)
 	if p == callPool && (r.effect != exactlyOnce || r.stamp != nil) { // Leaves time for another member.
 		limit = shorter(limit, longer(limit/2, 500*time.Millisecond))
+	}
+	if r.limit != 0 {
+		limit = shorter(limit, r.limit)
 	}
 	ctx, cancel := context.WithTimeout(parent, limit)
 	defer cancel()
@@ -182,6 +195,7 @@ func (c *Client) exchange(parent context.Context, p pool, r *request, token stri
 			f = fail(ambiguous, "incomplete response from %s: %v", used, err)
 		}
 	}
+	r.wasShed = f != nil && f.retryAfter > 0
 	if f != nil || !r.anonymous { // A login does not show that the cluster has a leader.
 		c.record(parent, used, f)
 	}
@@ -195,9 +209,11 @@ func (c *Client) record(ctx context.Context, used *route, f *failure) {
 	case f == nil || f.isFromStateMachine():
 		c.members.succeeded(used)
 		c.outages.end()
+	case f.retryAfter > 0:
+		c.members.overloaded(used, f.retryAfter)
 	case f.blamesMember() && ctx.Err() != context.Canceled:
 		c.members.leave(used)
-		f.skipsPause = f.unsent && c.members.hasUntried()
+		f.skipsPause = f.unsent && !used.isDetour && c.members.hasUntried()
 		c.outages.failed(f)
 	}
 }
@@ -216,6 +232,8 @@ func isOverdue(ctx context.Context) bool {
 func hasEnded(ctx context.Context) bool { return ctx.Err() != nil || isOverdue(ctx) }
 
 func timeLeft(ctx context.Context) time.Duration {
-	deadline, _ := ctx.Deadline()
-	return time.Until(deadline)
+	if deadline, ok := ctx.Deadline(); ok {
+		return time.Until(deadline)
+	}
+	return math.MaxInt64
 }

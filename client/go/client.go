@@ -29,7 +29,9 @@ type Client struct {
 	keeper   *keeper
 	spares   *spares
 	outages  *outageLog
-	slots    gate // of the short requests in callPool
+	watches  *multiplexer
+	claims   *claimTable
+	slots    *slots
 
 	// A client shuts down in three steps. Close first cancels the operations of the application. The tasks
 	// then have one timeout to clean up, until lingering ends. Finally connected ends, but only when the last
@@ -64,8 +66,7 @@ func newClient(o Options, now func() instant, lookup lookupFunc) (*Client, error
 		timeout:    o.Timeout,
 		log:        o.ErrorLog,
 		owner:      fmt.Sprintf("%s:%d", host, os.Getpid()),
-		outages:    &outageLog{log: o.ErrorLog, now: now, messages: make(chan string, 16)},
-		slots:      make(gate, maxCalls),
+		slots:      &slots{},
 		operations: map[*context.CancelFunc]struct{}{},
 		users:      1,
 	}
@@ -73,14 +74,18 @@ func newClient(o Options, now func() instant, lookup lookupFunc) (*Client, error
 		return nil, err
 	}
 	c.sessions = &sessions{client: c, gate: make(gate, 1)}
-	c.spares = &spares{client: c, byKey: map[spareKey][]*spare{}}
-	c.keeper = &keeper{client: c, now: now, wake: make(chan struct{}, 1), leases: map[*lease]struct{}{}}
+	c.spares = &spares{client: c, byTTL: map[time.Duration][]spare{}}
+	c.outages = &outageLog{log: c.log, now: now, messages: make(chan string, 16), recovered: make(chan struct{})}
+	c.watches = &multiplexer{client: c, wake: make(chan struct{}, 1), pending: map[*watch]struct{}{}}
+	c.claims = newClaimTable(c)
+	c.keeper = &keeper{client: c, now: now, wake: make(chan struct{}, 1), leases: map[uint64]*lease{}}
 	c.connected, c.disconnect = context.WithCancel(context.Background())
 	c.lingering, c.stopLingering = context.WithCancel(c.connected)
 	d := &dialer{secure: secure, proxy: o.Proxy, conns: map[*trackedConn]struct{}{}}
 	c.members = newMembers(c.connected, o.Endpoints, d, lookup)
 	c.startDaemon(c.keeper.run)
 	c.startDaemon(c.outages.run)
+	c.startDaemon(c.watches.run)
 	if !o.DisableDiscovery && o.Proxy == nil {
 		c.startDaemon(c.discover)
 	}
@@ -96,6 +101,7 @@ func newClient(o Options, now func() instant, lookup lookupFunc) (*Client, error
 // working with any other context.
 func (c *Client) Close() error {
 	c.closeOnce.Do(func() {
+		c.spares.close()
 		c.mu.Lock()
 		c.closed = true
 		for cancel := range c.operations {
@@ -104,7 +110,6 @@ func (c *Client) Close() error {
 		c.mu.Unlock()
 		deadline := time.AfterFunc(c.timeout, c.stopLingering)
 		defer deadline.Stop()
-		c.spares.flush()
 		c.tasks.Wait()
 		c.sessions.close(c.lingering)
 		c.addUsers(-1)
@@ -193,8 +198,8 @@ func (c *Client) explain(err error) error {
 // deadline returns the deadline of a call that starts now.
 func (c *Client) deadline() time.Time { return time.Now().Add(c.timeout) }
 
-// cleanUp runs the cleanup of a lease in the background. Cleanups cannot pile up, because they wait in the
-// same queue as the grants of new leases. If the client is closed, the caller runs the cleanup instead, until
+// cleanUp runs the cleanup of a lease in the background. Cleanups cannot pile up, because they go
+// before the grants of new leases. If the client is closed, the caller runs the cleanup instead, until
 // the deadline.
 func (c *Client) cleanUp(deadline time.Time, run func(context.Context)) {
 	if c.addTask() {

@@ -24,20 +24,37 @@ func portableNow() instant {
 	return instant{steady: now.Sub(processStart), wall: time.Duration(now.UnixNano())}
 }
 
-// A backoff paces the attempts of a call. The zero value starts with the shortest pause.
+const (
+	maxCallPause       = 500 * time.Millisecond
+	maxBackgroundPause = 5 * time.Second
+)
+
+// A backoff paces attempts. The zero value starts with the shortest pause.
 type backoff struct{ pause time.Duration }
 
-// wait returns false if ctx ends first.
+// wait pauses between the attempts of a call. It returns false if ctx ends first.
 func (b *backoff) wait(ctx context.Context) bool {
-	b.pause = shorter(longer(2*b.pause, 20*time.Millisecond), 500*time.Millisecond)
-	return sleep(ctx, jitter(b.pause))
+	return sleep(ctx, b.next(20*time.Millisecond, maxCallPause))
+}
+
+// nextInBackground returns the pause for work that every client of a fleet repeats throughout an outage.
+func (b *backoff) nextInBackground() time.Duration {
+	return b.next(100*time.Millisecond, maxBackgroundPause)
+}
+
+func (b *backoff) next(least, most time.Duration) time.Duration {
+	b.pause = shorter(longer(2*b.pause, least), most)
+	return jitter(b.pause)
 }
 
 // random returns a number in [0, 1). In Go 1.19, math/rand starts every process with the same seed.
 func random() float64 { return float64(maphash.String(maphash.MakeSeed(), "random")>>11) / (1 << 53) }
 
 // jitter multiplies d by a random factor from 0.5 to 1.
-func jitter(d time.Duration) time.Duration { return d/2 + time.Duration(random()*float64(d/2)) }
+func jitter(d time.Duration) time.Duration { return d/2 + upTo(d/2) }
+
+// upTo returns a random duration below d.
+func upTo(d time.Duration) time.Duration { return time.Duration(random() * float64(d)) }
 
 // sleep returns false if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) bool {

@@ -50,15 +50,15 @@ func (c *Client) Campaign(ctx context.Context, name, value string,
 }
 
 func (l *Leadership) awaitRequestToResign() {
-	s := &stream{established: true}
-	err := l.client.watchLeader(l.work, s, l.name, func(leader Leader, askedToResign bool) error {
+	w := leaderWatch(l.name, func(leader Leader, askedToResign bool) error {
 		if leader.Token != l.Token() || !askedToResign {
 			return nil
 		}
 		close(l.asked)
 		return errFinished
 	})
-	if err != nil && l.work.Err() == nil {
+	w.established = true
+	if err := l.client.runWatch(l.work, w); err != nil && l.work.Err() == nil {
 		l.client.log.Printf("holdfast: the leader of %q will not receive requests to resign: %v", l.name, err)
 	}
 }
@@ -109,18 +109,17 @@ func (c *Client) Observe(ctx context.Context, name string) (*Observer, error) {
 	if err := checkElection(name); err != nil {
 		return nil, err
 	}
-	o, s := &Observer{feed[Leader]{values: make(chan Leader)}}, &stream{}
-	err := o.feed.start(ctx, c, s, func(ctx context.Context) error {
-		var last *Leader
-		return c.watchLeader(ctx, s, name, func(leader Leader, _ bool) error {
-			if o.feed.setReady(); last != nil && *last == leader {
-				return nil
-			}
-			last = &leader
-			return o.feed.send(ctx, leader)
-		})
+	const maxQueued = 64
+	o := &Observer{}
+	var last *Leader
+	w := leaderWatch(name, func(leader Leader, _ bool) error {
+		if o.feed.setReady(); last != nil && *last == leader {
+			return nil
+		}
+		last = &leader
+		return o.feed.push(leader, maxFeedBytes/maxQueued)
 	})
-	if err != nil {
+	if err := o.feed.open(ctx, c, w); err != nil {
 		return nil, err
 	}
 	return o, nil
@@ -133,16 +132,16 @@ func (o *Observer) Next(ctx context.Context) (Leader, error) { return o.feed.nex
 // Close stops the observer.
 func (o *Observer) Close() { o.feed.close() }
 
-func (c *Client) watchLeader(ctx context.Context, s *stream, name string,
-	report func(Leader, bool) error) error {
+func leaderWatch(name string, report func(leader Leader, askedToResign bool) error) *watch {
 	var after number
-	s.watch("locks", func() object { return object{"lock": name, "holdersOnly": true, "after": after} })
-	s.handle = func(e *event) error {
+	w := &watch{kind: "locks"}
+	w.options = func() object { return object{"lock": name, "holdersOnly": true, "after": after} }
+	w.handle = func(e *event) error {
 		if e.name != "locks" {
 			return nil
 		}
 		after = e.ChangedRevision
 		return report(leaderOf(e.Locks))
 	}
-	return c.runStream(ctx, s)
+	return w
 }

@@ -143,8 +143,8 @@ func (c *Client) Follow(ctx context.Context, prefix string) (*Settings, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &stream{age: &f.freshness, established: true}
-	err = f.subscription.start(ctx, c, s, func(ctx context.Context) error {
+	w := &watch{age: &f.freshness, established: true}
+	err = f.subscription.start(ctx, c, w, func(ctx context.Context) error {
 		f.subscription.setReady()
 		name := fmt.Sprintf("the settings under %q", prefix)
 		return c.keepCurrent(ctx, &f.subscription, &f.freshness, name, func() (err error) {
@@ -153,9 +153,9 @@ func (c *Client) Follow(ctx context.Context, prefix string) (*Settings, error) {
 					return err
 				}
 			}
-			from := at
+			w.ofKeys(Prefix(prefix), at, func() {}, f.apply)
 			at = position{}
-			return c.watchKeys(ctx, s, Prefix(prefix), from, func() {}, f.apply)
+			return c.runWatch(ctx, w)
 		})
 	})
 	if err != nil {

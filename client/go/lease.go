@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"math"
 	"sync"
 	"time"
 )
@@ -12,6 +13,8 @@ const (
 	maxLeasesPerRenewal = 10000
 	// Go's timers stop during suspend, so the keeper compares the clock with the leases at least this often.
 	clockCheckInterval = 250 * time.Millisecond
+
+	causeReleased = "the lock was released"
 )
 
 // A lease is renewed by the keeper until end is called.
@@ -19,17 +22,18 @@ type lease struct {
 	keeper  *keeper
 	id      uint64
 	ttl     time.Duration
-	attempt uint64 // counts the lock requests under this ID
+	attempt uint32 // counts the lock requests under this ID
 	ended   chan struct{}
 	renewed chan struct{} // signaled after each acknowledged renewal
 
 	// Guarded by keeper.mu.
-	sent       instant   // the send time of the newest acknowledged request
-	renewing   bool      // a renewal is in progress
-	retryAt    time.Time // the end of the pause after a failed renewal
-	emptySince time.Time // the send time of the newest renewal that found no service instance
-	onLost     func()    // set while the lease holds a lock; such a lease ends as soon as it is unsafe
-	cause      string    // why the lease ended
+	sent       instant       // the send time of the newest acknowledged request
+	renewing   bool          // a renewal is in progress
+	retryAt    time.Time     // the end of the pause after a failed renewal
+	pause      time.Duration // after the last renewal, before jitter; 0 after a success
+	emptySince time.Time     // the send time of the newest renewal that found no service instance
+	onLost     func()        // set while the lease holds a lock; such a lease ends as soon as it is unsafe
+	cause      string        // why the lease ended
 }
 
 // A keeper renews leases in batches. It has its own connections, and never runs application code.
@@ -39,9 +43,9 @@ type keeper struct {
 	wake   chan struct{}
 
 	mu       sync.Mutex
-	leases   map[*lease]struct{}
-	nextScan time.Time // zero while the keeper is idle
-	wasUsed  bool      // since the last scan; keeps short-lived leases from waking an idle keeper every time
+	leases   map[uint64]*lease // by ID
+	nextScan time.Time         // zero while the keeper is idle
+	wasUsed  bool              // since the last scan; keeps short-lived leases from waking an idle keeper every time
 }
 
 func checkTTL(ttl time.Duration) error {
@@ -56,16 +60,29 @@ func checkTTL(ttl time.Duration) error {
 // because only its response identifies the lease that must be revoked. The caller must have entered the
 // client.
 func (c *Client) grant(ctx context.Context, ttl time.Duration) (*lease, error) {
-	if ctx.Err() != nil {
+	return c.sendGrant(ctx, ttl, &request{})
+}
+
+// grantInTurn is like grant, but the wait for a slot counts toward the timeout only while no request succeeds.
+// A burst of lock requests therefore cannot make its own requests fail.
+func (c *Client) grantInTurn(ctx context.Context, ttl time.Duration) (*lease, error) {
+	start := time.Now()
+	if !c.slots.enter(ctx, ordinaryPriority) {
 		return nil, interrupted(ctx, "leases/grant")
 	}
+	stalled := shorter(time.Since(start), c.outages.sinceSuccess())
+	return c.sendGrant(ctx, ttl, &request{hasSlot: true, deadline: c.deadline().Add(-stalled)})
+}
+
+// sendGrant frees the request's slot, if it has one.
+func (c *Client) sendGrant(ctx context.Context, ttl time.Duration, r *request) (*lease, error) {
 	type outcome struct {
 		lease *lease
 		err   error
 	}
 	var result struct{ Lease, TTLMs number }
-	r := &request{method: "leases/grant", body: object{"ttlMs": milliseconds(ttl)}, result: &result,
-		abandoned: ctx.Done()}
+	r.method, r.body = "leases/grant", object{"ttlMs": milliseconds(ttl)}
+	r.result, r.abandoned = &result, ctx.Done()
 	done := make(chan outcome)
 	c.tasks.Add(1)
 	go func() {
@@ -75,6 +92,9 @@ func (c *Client) grant(ctx context.Context, ttl time.Duration) (*lease, error) {
 		if o.err = c.retry(c.lingering, r); o.err == nil {
 			ttl := time.Duration(result.TTLMs) * time.Millisecond
 			o.lease = c.keeper.add(&lease{id: uint64(result.Lease), ttl: ttl, attempt: 1, sent: sent})
+		}
+		if r.hasSlot {
+			c.slots.leave()
 		}
 		select {
 		case done <- o:
@@ -86,7 +106,9 @@ func (c *Client) grant(ctx context.Context, ttl time.Duration) (*lease, error) {
 	}()
 	select {
 	case o := <-done:
-		return o.lease, o.err
+		if o.err == nil || ctx.Err() == nil {
+			return o.lease, o.err
+		}
 	case <-ctx.Done():
 	}
 	if last := r.last.Load(); last != nil {
@@ -120,10 +142,10 @@ func (l *lease) check() string {
 	return l.cause
 }
 
-func (l *lease) isSafe() bool {
+func (l *lease) isSafeFor(d time.Duration) bool {
 	l.keeper.mu.Lock()
 	defer l.keeper.mu.Unlock()
-	return l.cause == "" && l.safeFor(l.keeper.now()) > 0
+	return l.cause == "" && l.safeFor(l.keeper.now()) > d
 }
 
 func (l *lease) expireLocked(now instant) {
@@ -144,7 +166,7 @@ func (l *lease) endLocked(cause string) {
 		return
 	}
 	l.cause = cause
-	delete(l.keeper.leases, l)
+	delete(l.keeper.leases, l.id)
 	if l.onLost != nil {
 		l.onLost()
 	}
@@ -179,29 +201,37 @@ func (l *lease) emptyAfter(t time.Time) bool {
 	return l.emptySince.After(t)
 }
 
-// isFresh reports whether no renewal is due yet.
-func (l *lease) isFresh() bool {
+// handOver ends this object, and continues the renewals in a new object for the next lock request. The previous
+// lock keeps the ended object, so that lock cannot become safe again. The result is nil if the lease has ended
+// or has used all attempt numbers.
+func (l *lease) handOver() *lease {
 	l.keeper.mu.Lock()
 	defer l.keeper.mu.Unlock()
-	return l.keeper.now().since(l.sent) < l.ttl/4
-}
-
-// successor resumes the renewals of an ended lease for the next lock request. The previous lock keeps the
-// ended object, so that lock cannot become safe again.
-func (l *lease) successor() *lease {
-	l.keeper.mu.Lock()
-	next := &lease{id: l.id, ttl: l.ttl, attempt: l.attempt + 1, sent: l.sent}
-	l.keeper.mu.Unlock()
-	return l.keeper.add(next)
+	if l.cause != "" || l.attempt == math.MaxUint32 {
+		return nil
+	}
+	next := *l
+	next.attempt++
+	l.endLocked(causeReleased)
+	l.keeper.insert(&next)
+	return &next
 }
 
 func (k *keeper) add(l *lease) *lease {
-	l.keeper, l.ended, l.renewed = k, make(chan struct{}), make(chan struct{}, 1)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.leases[l], k.wasUsed = struct{}{}, true
+	k.insert(l)
 	k.scanWithin(l.ttl/3 - k.now().since(l.sent))
 	return l
+}
+
+// insert requires k.mu.
+func (k *keeper) insert(l *lease) {
+	if old := k.leases[l.id]; old != nil { // A restored cluster may grant an ID again.
+		old.endLocked("the lease has expired or was revoked")
+	}
+	l.keeper, l.ended, l.renewed = k, make(chan struct{}), make(chan struct{}, 1)
+	k.leases[l.id], k.wasUsed = l, true
 }
 
 // scanWithin wakes the keeper unless it will scan in time anyway. The caller must hold k.mu.
@@ -247,7 +277,7 @@ func (k *keeper) scan() (batches map[time.Duration][]*lease, next time.Duration)
 	k.wasUsed = false
 	now, next := k.now(), clockCheckInterval
 	batches = map[time.Duration][]*lease{}
-	for l := range k.leases {
+	for _, l := range k.leases {
 		if l.expireLocked(now); l.onLost != nil && l.cause == "" {
 			next = shorter(next, l.safeFor(now))
 		}
@@ -260,7 +290,7 @@ func (k *keeper) scan() (batches map[time.Duration][]*lease, next time.Duration)
 			batches[l.ttl] = nil
 		}
 	}
-	for l := range k.leases {
+	for _, l := range k.leases {
 		batch, isDue := batches[l.ttl]
 		if isDue && !l.renewing && now.since(l.sent) >= l.ttl/6 && len(batch) < maxLeasesPerRenewal {
 			l.renewing, batches[l.ttl] = true, append(batch, l)
@@ -288,21 +318,34 @@ func (k *keeper) renew(ctx context.Context, batch []*lease) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	defer signal(k.wake)
-	now := k.now()
-	for i, l := range batch {
+	now, factor := k.now(), 0.5+random()/2 // One factor keeps the batch together.
+	for i, id := range ids {
+		l := k.leases[id] // The lease may have been handed over.
+		if l == nil || !l.renewing {
+			continue
+		}
 		l.renewing = false
 		l.expireLocked(now) // A late response must not revive a lock.
 		switch {
 		case f != nil && f.skipsPause: // The renewal is still due.
 		case f != nil || len(result.TTLMs) != len(batch):
-			l.retryAt = time.Now().Add(shorter(ttl/20, 250*time.Millisecond))
+			l.pause = l.nextPause()
+			l.retryAt = time.Now().Add(time.Duration(factor * float64(l.pause)))
 		case result.TTLMs[i] == 0:
 			l.endLocked("the lease has expired or was revoked")
 		default:
-			if l.sent = sent; i < len(result.Instances) && result.Instances[i] == 0 {
+			if l.sent, l.pause = sent, 0; i < len(result.Instances) && result.Instances[i] == 0 {
 				l.emptySince = sentAt
 			}
 			signal(l.renewed)
 		}
 	}
+}
+
+// nextPause grows unless the lease guards a held lock, which cannot outlast an outage. It requires keeper.mu.
+func (l *lease) nextPause() time.Duration {
+	if l.onLost != nil || l.pause == 0 {
+		return shorter(l.ttl/20, 250*time.Millisecond)
+	}
+	return shorter(2*l.pause, l.ttl/6)
 }

@@ -227,8 +227,8 @@ func (l *Lock) Release(ctx context.Context) error {
 		} else {
 			l.outcome = l.release(l.client.connected, deadline)
 		}
-		l.lease.end("the lock was released")
-		if l.outcome != nil || !l.isSettled || !l.client.spares.offer(l.name, l.lease) {
+		if l.outcome != nil || !l.isSettled || !l.client.spares.offer(l.lease) {
+			l.lease.end(causeReleased)
 			l.client.cleanUp(deadline, l.revoke)
 		}
 		if errors.Is(l.outcome, ErrLockLost) {
@@ -260,11 +260,12 @@ func (l *Lock) release(ctx context.Context, deadline time.Time) error {
 	if err == nil {
 		r.body = object{"lock": l.name, "token": l.Token()}
 		err = l.client.retry(ctx, r)
+		l.isSettled = l.isSettled && !r.ambiguous
 	}
 	switch {
 	case !hasCode(err, ErrNotHolder, ErrLeaseNotFound):
 		return err
-	case r.ambiguous && l.lease.isSafe(): // An earlier attempt has released the lock.
+	case r.ambiguous && l.lease.isSafeFor(0): // An earlier attempt has released the lock.
 		return nil
 	}
 	return l.lose()

@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"time"
 )
@@ -14,8 +15,21 @@ type endpoint struct {
 	address string
 
 	// Guarded by members.mu.
-	penalty    time.Duration // doubles with each consecutive failure
-	avoidUntil time.Time
+	penalty         time.Duration // doubles with each consecutive failure
+	avoidUntil      time.Time
+	overloadedUntil time.Time // new streams avoid the endpoint until then
+}
+
+// rank orders equally healthy endpoints, with a random part that spreads the clients. Discovered addresses may
+// be unreachable, and names such as localhost often have an IPv6 address on which no member listens.
+func (e *endpoint) rank() (rank float64) {
+	if !e.host.configured {
+		rank += 2
+	}
+	if !e.host.isLiteral && strings.HasPrefix(e.address, "[") {
+		rank++
+	}
+	return rank + random()
 }
 
 func (e *endpoint) String() string {
@@ -42,8 +56,10 @@ func newMembers(connected context.Context, names []string, d *dialer, lookup loo
 	m := &members{connected: connected, dialer: d, lookup: lookup, resolved: make(chan struct{})}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, name := range names {
-		if find(m.hosts, name) == nil {
+	// The client starts on the first name that is resolved, so the lookups start at a random name.
+	first := int(random() * float64(len(names)))
+	for i := range names {
+		if name := names[(first+i)%len(names)]; find(m.hosts, name) == nil {
 			m.hosts = append(m.hosts, m.newHost(name, true))
 		}
 	}
@@ -110,10 +126,9 @@ func (m *members) succeeded(used *route) {
 func (m *members) leave(used *route) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if used == nil || used != m.current {
+	if used == nil || used != m.current && !used.isDetour {
 		return
 	}
-	m.failures++
 	used.penalty = shorter(longer(2*used.penalty, 50*time.Millisecond), 2*time.Second)
 	used.avoidUntil = time.Now().Add(jitter(used.penalty))
 	for _, h := range m.hosts {
@@ -121,7 +136,59 @@ func (m *members) leave(used *route) {
 			m.resolve(h)
 		}
 	}
-	m.move()
+	if !used.isDetour {
+		m.failures++
+		m.move()
+	}
+}
+
+// overloaded records a member's hint. The client keeps its other connections to that member.
+func (m *members) overloaded(used *route, hint time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	used.overloadedUntil = time.Now().Add(hint + upTo(hint))
+}
+
+// avoidOverload returns a detour if the usual route is overloaded. If all endpoints are overloaded, it returns
+// the usual route and the time for which to avoid that route.
+func (m *members) avoidOverload(usual *route) (*route, time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := time.Now()
+	if !usual.overloadedUntil.After(now) {
+		return usual, 0
+	}
+	if e := m.best(func(e *endpoint) bool { return !e.overloadedUntil.After(now) }); e != nil {
+		return m.dialer.newDetour(e), 0
+	}
+	return usual, usual.overloadedUntil.Sub(now)
+}
+
+// randomDetour forgets old failures, and returns a route to a random configured endpoint, or nil.
+func (m *members) randomDetour() *route {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, h := range m.hosts {
+		for _, e := range h.endpoints {
+			if time.Since(e.avoidUntil) > 30*time.Second {
+				e.penalty, e.avoidUntil = 0, time.Time{}
+			}
+		}
+	}
+	if e := m.best(func(e *endpoint) bool { return e.host.configured }); e != nil {
+		return m.dialer.newDetour(e)
+	}
+	return nil
+}
+
+// adopt moves all requests to an endpoint on which a detour has succeeded.
+func (m *members) adopt(e *endpoint) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if e != m.current.endpoint {
+		m.moveTo(e)
+		m.reconcile()
+	}
 }
 
 // hasUntried reports whether there are more addresses than failures since the last success.
@@ -135,26 +202,36 @@ func (m *members) hasUntried() bool {
 	return m.failures < addresses
 }
 
-// move opens a route to the endpoint whose penalty ends first, at another address if possible. The caller
-// must hold m.mu.
-func (m *members) move() {
-	old := m.current
-	isOld := func(e *endpoint) bool { return old != nil && e.address == old.address }
-	var best *endpoint
+// best returns the eligible endpoint whose penalty ends first, or nil. The caller must hold m.mu.
+func (m *members) best(isEligible func(*endpoint) bool) (best *endpoint) {
+	var bestRank float64
 	for _, h := range m.hosts {
 		for _, e := range h.endpoints {
-			if best == nil || isOld(best) && !isOld(e) ||
-				isOld(best) == isOld(e) && e.avoidUntil.Before(best.avoidUntil) {
-				best = e
+			if rank := e.rank(); isEligible(e) && (best == nil || e.avoidUntil.Before(best.avoidUntil) ||
+				e.avoidUntil.Equal(best.avoidUntil) && rank < bestRank) {
+				best, bestRank = e, rank
 			}
 		}
 	}
-	if best == nil {
-		return
+	return best
+}
+
+// move opens a route to the best endpoint, at another address if possible. The caller must hold m.mu.
+func (m *members) move() {
+	next := m.best(func(e *endpoint) bool { return m.current == nil || e.address != m.current.address })
+	if next == nil {
+		next = m.best(func(*endpoint) bool { return true })
 	}
-	if m.current = m.dialer.newRoute(best); old != nil {
-		go old.retire() // Closing a TLS connection can block.
+	if next != nil {
+		m.moveTo(next)
 	}
+}
+
+func (m *members) moveTo(e *endpoint) {
+	if m.current != nil {
+		go m.current.retire() // Closing a TLS connection can block.
+	}
+	m.current = m.dialer.newRoute(e)
 }
 
 // reconcile moves to another endpoint unless the current endpoint is listed. The caller must hold m.mu.
@@ -198,9 +275,8 @@ func (m *members) update(names []string) {
 
 // discover follows the cluster's list of members until ctx ends.
 func (c *Client) discover(ctx context.Context) {
-	s := &stream{anonymous: true, heartbeat: 5 * time.Second}
-	s.watch("cluster", func() object { return object{} })
-	s.handle = func(e *event) error {
+	w := &watch{kind: "cluster", options: func() object { return object{} }, anonymous: true, established: true}
+	w.handle = func(e *event) error {
 		if len(e.Endpoints) > 0 {
 			c.members.update(e.Endpoints)
 		}
@@ -208,6 +284,6 @@ func (c *Client) discover(ctx context.Context) {
 	}
 	for ok := true; ok; ok = sleep(ctx, time.Minute) {
 		// A member that rejects the watch is too old. The configured endpoints still work.
-		_ = c.runStream(ctx, s)
+		_ = c.runWatch(ctx, w)
 	}
 }

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"net"
 	"net/netip"
-	"sort"
-	"strings"
 	"time"
 )
 
@@ -65,8 +63,6 @@ func (m *members) resolve(h *host) {
 	}()
 }
 
-// addressesOf returns the IPv4 addresses first, because names such as localhost often have an IPv6 address
-// on which no member listens.
 func (m *members) addressesOf(hostPort string) (addresses []string, err error) {
 	ctx, cancel := context.WithTimeout(m.connected, lookupTimeout)
 	defer cancel()
@@ -78,9 +74,6 @@ func (m *members) addressesOf(hostPort string) (addresses []string, err error) {
 	for _, ip := range ips {
 		addresses = append(addresses, net.JoinHostPort(ip, port))
 	}
-	sort.SliceStable(addresses, func(i, j int) bool {
-		return !strings.HasPrefix(addresses[i], "[") && strings.HasPrefix(addresses[j], "[")
-	})
 	return addresses, err
 }
 

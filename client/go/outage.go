@@ -20,7 +20,9 @@ type outageLog struct {
 
 	mu              sync.Mutex
 	failing, logged bool
-	start           instant // of the consecutive failures
+	start           instant       // of the consecutive failures
+	succeeded       time.Time     // the last call of end
+	recovered       chan struct{} // closed and replaced when the failures end
 }
 
 func (o *outageLog) failed(f *failure) {
@@ -42,7 +44,45 @@ func (o *outageLog) end() {
 		duration := o.now().since(o.start).Round(100 * time.Millisecond)
 		o.enqueue(fmt.Sprintf("holdfast: the cluster is available again after %v", duration))
 	}
-	o.failing, o.logged = false, false
+	if o.failing {
+		close(o.recovered)
+		o.recovered = make(chan struct{})
+	}
+	o.failing, o.logged, o.succeeded = false, false, time.Now()
+}
+
+func (o *outageLog) isFailing() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.failing
+}
+
+func (o *outageLog) sinceSuccess() time.Duration {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return time.Since(o.succeeded)
+}
+
+// recovery returns a channel that is closed by the next success that follows a failure.
+func (o *outageLog) recovery() <-chan struct{} {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.recovered
+}
+
+// afterRecovery shortens the rest of a pause. The random time keeps a fleet from returning all at once.
+func afterRecovery(rest time.Duration) time.Duration { return shorter(rest, upTo(time.Second)) }
+
+// pause is like sleep, but ends early when the cluster recovers.
+func (o *outageLog) pause(ctx context.Context, d time.Duration) bool {
+	pausing, cancel := context.WithTimeout(ctx, d)
+	defer cancel()
+	select {
+	case <-pausing.Done():
+	case <-o.recovery():
+		sleep(pausing, afterRecovery(d))
+	}
+	return ctx.Err() == nil
 }
 
 func (o *outageLog) enqueue(message string) {

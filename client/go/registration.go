@@ -10,8 +10,6 @@ import (
 	"time"
 )
 
-const registrationPause = 200 * time.Millisecond
-
 // RegisterOptions configures a registration.
 type RegisterOptions struct {
 	// TTL is how long the instance stays registered after its process dies. The default is 10 s.
@@ -51,6 +49,7 @@ type Registration struct {
 	revision     uint64        // of the last registration
 	registeredAt time.Time     // zero while the instance must be registered
 	accepted     *healthReport // nil if the health in the cluster is unknown
+	repairing    bool          // the background task holds the gate
 	logged       Code          // of the last problem in the log, until the problem is fixed
 
 	reports atomic.Uint64 // counts the calls of SetHealth
@@ -110,7 +109,7 @@ func (r *Registration) register(ctx context.Context, h *healthReport) error {
 	deadline := r.client.deadline()
 	r.registeredAt = time.Time{}
 	if r.lease == nil || isDone(r.lease.ended) {
-		lease, err := r.client.grant(ctx, r.ttl)
+		lease, err := r.client.sendGrant(ctx, r.ttl, &request{background: r.repairing})
 		if err != nil {
 			return err
 		}
@@ -122,7 +121,7 @@ func (r *Registration) register(ctx context.Context, h *healthReport) error {
 	body.setIf(r.shared, "shared", true)
 	var result struct{ Revision number }
 	err := r.client.retry(ctx, &request{method: "registry/register", body: body, result: &result,
-		effect: idempotent, deadline: deadline, abandoned: h.superseded})
+		effect: idempotent, deadline: deadline, abandoned: h.superseded, background: r.repairing})
 	switch {
 	case err == nil:
 		r.revision, r.registeredAt, r.accepted = uint64(result.Revision), time.Now(), h
@@ -163,7 +162,7 @@ func (r *Registration) run(ctx context.Context) {
 	defer r.client.tasks.Done()
 	defer close(r.done)
 	defer r.stop()
-	for r.gate.enter(ctx) {
+	for pace := (backoff{}); r.gate.enter(ctx); {
 		err := r.repair(ctx)
 		lease := r.lease
 		if ctx.Err() != nil {
@@ -176,9 +175,10 @@ func (r *Registration) run(ctx context.Context) {
 			return
 		}
 		if err != nil && !hasCode(err, ErrNotHolder) {
-			sleep(ctx, registrationPause)
+			r.client.outages.pause(ctx, pace.nextInBackground())
 			continue
 		}
+		pace = backoff{}
 		select {
 		case <-lease.renewed:
 		case <-lease.ended:
@@ -198,6 +198,8 @@ func (r *Registration) run(ctx context.Context) {
 
 // repair makes the registry match the registration.
 func (r *Registration) repair(ctx context.Context) (err error) {
+	r.repairing = true
+	defer func() { r.repairing = false }()
 	r.mu.Lock()
 	h := r.latest
 	r.mu.Unlock()
@@ -258,8 +260,8 @@ func isAbsent(err error) bool {
 // mark registers the instance again if it is absent.
 func (r *Registration) mark(ctx context.Context, h *healthReport) error {
 	body := object{"service": r.service, "id": r.id, "health": h.health, "note": h.note, "lease": r.lease.id}
-	err := r.client.retry(ctx,
-		&request{method: "registry/mark", body: body, effect: idempotent, abandoned: h.superseded})
+	err := r.client.retry(ctx, &request{method: "registry/mark", body: body, effect: idempotent,
+		abandoned: h.superseded, background: r.repairing})
 	if r.accepted = nil; err == nil {
 		r.accepted = h
 	} else if isAbsent(err) {

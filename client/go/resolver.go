@@ -29,13 +29,13 @@ type Resolver struct {
 func (c *Client) Resolver(ctx context.Context, service string, tags ...string) (*Resolver, error) {
 	r := &Resolver{service: service, freshness: freshness{now: c.keeper.now}}
 	w := &serviceWatch{client: c, resolver: r, view: serviceView{tags: append([]string(nil), tags...)}}
-	w.stream = stream{age: &r.freshness, handle: w.handle, broken: func() { r.isCurrent.Store(false) }}
-	w.stream.watch("service", w.request)
+	w.watch = watch{kind: "service", options: w.request, handle: w.handle, age: &r.freshness,
+		broken: func() { r.isCurrent.Store(false) }}
 	limit := c.timeout
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = shorter(limit, time.Until(deadline))
 	}
-	err := r.subscription.start(ctx, c, &w.stream, func(ctx context.Context) error {
+	err := r.subscription.start(ctx, c, &w.watch, func(ctx context.Context) error {
 		name := fmt.Sprintf("the instances of service %q", service)
 		update := func() error { return w.run(ctx, limit/2) }
 		return c.keepCurrent(ctx, &r.subscription, &r.freshness, name, update)

@@ -11,11 +11,12 @@ const (
 	maxDepartures   = 10000
 )
 
-// A serviceWatch updates a resolver. Only the resolver's goroutine uses it.
+// A serviceWatch updates a resolver. It belongs to the multiplexer while its watch is added, and otherwise to
+// the resolver's goroutine.
 type serviceWatch struct {
 	client   *Client
 	resolver *Resolver
-	stream   stream
+	watch    watch
 	view     serviceView
 
 	acceptsStale       bool // the stream needs no quorum, and finishes after one list
@@ -24,27 +25,35 @@ type serviceWatch struct {
 
 // run watches until an error occurs. If the resolver has no list after quorumWait, run reads a stale list.
 func (w *serviceWatch) run(ctx context.Context, quorumWait time.Duration) error {
-	c, s, ready := w.client, &w.stream, w.resolver.subscription.ready
+	c, ready := w.client, w.resolver.subscription.ready
 	first, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer time.AfterFunc(quorumWait, func() {
 		if !isDone(ready) {
-			c.members.leave(s.opening.Load())
+			c.watches.leaveIfOpening(&w.watch)
 			cancel()
 		}
 	}).Stop()
-	if err := c.runStream(first, s); first.Err() == nil {
+	if err := c.runWatch(first, &w.watch); first.Err() == nil {
 		return err
 	}
 	if !isDone(ready) {
-		// The other members may be hung, so the stream returns to the last member that responded.
-		w.acceptsStale, s.leaderless, s.via, s.age = true, true, s.responder, nil
-		err := c.runStream(ctx, s)
-		if w.acceptsStale, s.age = false, &w.resolver.freshness; err != nil {
+		if err := w.readStale(ctx); err != nil {
 			return err
 		}
+		w.watch.established = true
 	}
-	return c.runStream(ctx, s)
+	return c.runWatch(ctx, &w.watch)
+}
+
+// readStale uses its own stream, because the shared stream leaves a member without a leader. The other members
+// may be hung, so the stream returns to the last member that responded.
+func (w *serviceWatch) readStale(ctx context.Context) error {
+	w.acceptsStale = true
+	defer func() { w.acceptsStale = false }()
+	s := &stream{method: "streams/watch", handle: w.handle, leaderless: true, via: w.watch.responder}
+	s.body = func() object { return object{"watches": []object{{"id": "stale", "service": w.request()}}} }
+	return w.client.runStream(ctx, s)
 }
 
 func (w *serviceWatch) request() object {
@@ -72,7 +81,10 @@ func (w *serviceWatch) handle(e *event) error {
 	if isCurrent && complete {
 		r.freshness.confirm()
 	}
-	if r.isCurrent.Store(isCurrent); complete {
+	if w.hasList || !w.hasLeader { // A deliberate reopening does not make the list stale.
+		r.isCurrent.Store(isCurrent)
+	}
+	if complete {
 		if r.subscription.setReady(); w.acceptsStale {
 			return errFinished
 		}

@@ -6,92 +6,93 @@ import (
 )
 
 const (
-	spareTime = 100 * time.Millisecond
-	maxSpares = 1024
+	spareTime     = time.Second
+	sweepInterval = spareTime / 10
 )
 
-// spares delays the revocation of a released lock's lease, so that the next request for the same lock can
-// take the lease over. A busy lock then costs two writes per cycle instead of four. A lease never serves two
-// requests at once, and never serves a different lock. If an operator unlocked the previous hold just before
-// its release, the next hold is lost at its first renewal.
+// spares keeps the leases of released locks for the next requests with the same TTL. A lock cycle then costs
+// two writes instead of four. A lease never serves two requests at once. Nothing else can be attached to the
+// lease, because the API does not expose its ID.
 type spares struct {
 	client *Client
 
-	mu    sync.Mutex
-	byKey map[spareKey][]*spare
-	count int
+	mu     sync.Mutex
+	byTTL  map[time.Duration][]spare // the oldest comes first
+	timer  *time.Timer               // nil unless a sweep is scheduled
+	closed bool
 }
 
-type spareKey struct {
-	lock string
-	ttl  time.Duration
-}
-
-// A spare is a task of the client until it is taken or revoked. Stopping the timer takes the spare.
 type spare struct {
-	lease *lease
-	timer *time.Timer
+	lease   *lease
+	expires time.Time
 }
 
-// offer reports whether the lease was accepted. The lease must have ended locally, and no request that uses
-// it may still be on its way, because a delayed request would create a claim that nothing releases.
-func (all *spares) offer(lock string, l *lease) bool {
+// offer reports whether the lease was accepted. No request that uses the lease may still be on its way,
+// because a delayed request would create a claim that nothing releases.
+func (all *spares) offer(l *lease) bool {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	c := all.client
-	if all.count >= maxSpares || !c.addTask() {
+	if all.closed {
 		return false
 	}
-	key, s := spareKey{lock, l.ttl}, &spare{lease: l}
-	s.timer = time.AfterFunc(spareTime, func() {
-		defer c.tasks.Done()
-		c.revoke(c.lingering, l)
-		all.mu.Lock()
-		defer all.mu.Unlock()
-		all.remove(key, s)
-	})
-	all.byKey[key] = append(all.byKey[key], s)
-	all.count++
+	next := l.handOver()
+	if next == nil {
+		return false
+	}
+	all.byTTL[l.ttl] = append(all.byTTL[l.ttl], spare{next, time.Now().Add(spareTime)})
+	if all.timer == nil {
+		all.timer = time.AfterFunc(spareTime, all.sweep)
+	}
 	return true
 }
 
-// take returns a lease that is being renewed, or nil.
-func (all *spares) take(lock string, ttl time.Duration) *lease {
+// take returns the most recent usable lease, so that surplus leases expire. It returns nil if there is none.
+func (all *spares) take(ttl time.Duration) *lease {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	key := spareKey{lock, ttl}
-	for _, s := range all.byKey[key] {
-		if s.lease.isFresh() && s.timer.Stop() {
-			all.remove(key, s)
-			all.client.tasks.Done()
-			return s.lease.successor()
+	for list := all.byTTL[ttl]; len(list) > 0; {
+		l := list[len(list)-1].lease
+		list = list[:len(list)-1]
+		if all.byTTL[ttl] = list; l.isSafeFor(ttl / 2) {
+			return l
 		}
+		all.revoke(l)
 	}
 	return nil
 }
 
-func (all *spares) remove(key spareKey, s *spare) {
-	list := all.byKey[key]
-	for i := range list {
-		if list[i] == s {
-			all.byKey[key] = append(list[:i], list[i+1:]...)
-			break
+// sweep revokes the leases whose time has passed, or all leases after close.
+func (all *spares) sweep() {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	now := time.Now()
+	for ttl, list := range all.byTTL {
+		for ; len(list) > 0 && (all.closed || !list[0].expires.After(now)); list = list[1:] {
+			all.revoke(list[0].lease)
+		}
+		if all.byTTL[ttl] = list; len(list) == 0 {
+			delete(all.byTTL, ttl)
 		}
 	}
-	if all.count--; len(list) == 1 {
-		delete(all.byKey, key)
+	if all.timer = nil; len(all.byTTL) > 0 {
+		all.timer = time.AfterFunc(sweepInterval, all.sweep)
 	}
 }
 
-// flush starts all revocations. The client must be closed.
-func (all *spares) flush() {
+// revoke requires all.mu, which orders the new task before the wait in Client.Close.
+func (all *spares) revoke(l *lease) {
+	c := all.client
+	c.tasks.Add(1)
+	go func() {
+		defer c.tasks.Done()
+		c.revoke(c.lingering, l)
+	}()
+}
+
+// close starts all revocations.
+func (all *spares) close() {
 	all.mu.Lock()
-	defer all.mu.Unlock()
-	for _, list := range all.byKey {
-		for _, s := range list {
-			if s.timer.Stop() {
-				s.timer.Reset(0)
-			}
-		}
-	}
+	all.closed = true
+	all.mu.Unlock()
+	all.sweep()
 }

@@ -7,13 +7,18 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"sync"
 	"sync/atomic"
 	"time"
 )
 
 // A stream fails after three silent intervals, which leaves time to resume on another member within 3 s.
 const heartbeatInterval = 500 * time.Millisecond
+
+// A member with many streams may choose a longer interval, up to this limit.
+const maxHeartbeatInterval = 5 * time.Second
+
+// A stream that lasts this long resets the backoff.
+const healthyAfter = time.Second
 
 // A read that takes this long has waited for the member, so the client has no backlog of events.
 const blockedRead = 250 * time.Microsecond
@@ -26,14 +31,24 @@ type event struct {
 	name string
 	size int
 
+	ID                                            string
 	Error                                         *failure
 	ClusterID, StartRevision, NextRevision, Epoch number
-	ChangedRevision, Token                        number
+	ChangedRevision, Revision, Token, HeartbeatMs number
 	Seen                                          struct{ ClusterID, Epoch number }
-	More, Complete                                bool
+	More, Complete, Snapshot                      bool
 	Changes                                       []wireChange
 	Lost, Endpoints                               []string
 	Locks                                         []wireLock
+	Claims                                        []wireClaim
+}
+
+// failure returns the error of an ended event.
+func (e *event) failure(from *route) *failure {
+	if e.Error == nil {
+		return fail(ambiguous, "%s ended the stream without an error code", from)
+	}
+	return e.Error.classify(0)
 }
 
 // A wireChange is a change of a key or of a service instance.
@@ -44,64 +59,39 @@ type wireChange struct {
 	Instance            wireInstance
 }
 
-// A stream is a request for server-sent events that is reopened until it finishes or is rejected.
+// A stream is a request for server-sent events.
 type stream struct {
 	method    string
 	body      func() object      // called for each attempt
 	handle    func(*event) error // an error ends the stream
-	heartbeat time.Duration      // 0 selects heartbeatInterval
-	anonymous bool
-	age       *freshness // optional
-	broken    func()     // optional; called after each failed attempt
-	via       *route     // optional; replaces the client's route for one attempt
+	heartbeat time.Duration      // the requested interval
+	isShared  bool               // an ended event ends only one watch
+	confirmed func()             // optional; called when an event shows that the stream is current
+	via       *route             // optional; replaces the client's route for one attempt
 
+	token       string // of the current attempt
 	established bool   // a member has accepted the request, so a rejected secret is probably being rotated
 	ambiguous   bool   // an attempt may have taken effect
 	leaderless  bool   // the stream has left a member without a leader, and has not found a leader since
 	responder   *route // the last route that delivered a response
 
 	opening atomic.Pointer[route] // set while an attempt waits for the start of its response
-
-	mu   sync.Mutex
-	last string // the most recent failure
 }
 
-// watch makes the stream a streams/watch with one watch of the given kind.
-func (s *stream) watch(kind string, options func() object) {
-	s.method = "streams/watch"
-	s.body = func() object { return object{"watches": []object{{"id": kind, kind: options()}}} }
-}
-
-func (s *stream) lastFailure() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.last == "" {
-		return "no response"
-	}
-	return s.last
-}
-
-// runStream returns nil after errFinished, and a *RejectedError otherwise.
+// runStream gives a request its own connection, and reopens the stream until it finishes or is rejected. It
+// returns nil after errFinished, and a *RejectedError otherwise.
 func (c *Client) runStream(ctx context.Context, s *stream) error {
-	if s.heartbeat == 0 {
-		s.heartbeat = heartbeatInterval
-	}
+	s.heartbeat = heartbeatInterval
 	for pace, refreshes := (backoff{}), 0; ctx.Err() == nil; {
-		var token string
 		var f *failure
-		if !s.anonymous {
-			token, f = c.auth.token(ctx)
-		}
+		s.token, f = c.auth.token(ctx)
 		opened := time.Now()
 		if f == nil {
-			if f = c.streamOnce(ctx, s, token); f == nil {
+			if f = c.streamOnce(ctx, s); f == nil {
 				return nil
 			}
 		}
-		if s.broken != nil {
-			s.broken()
-		}
-		if time.Since(opened) >= time.Second {
+		if time.Since(opened) >= healthyAfter {
 			pace, refreshes = backoff{}, 0
 		}
 		s.ambiguous = s.ambiguous || f.class == ambiguous
@@ -110,14 +100,11 @@ func (c *Client) runStream(ctx context.Context, s *stream) error {
 			continue
 		case f.class != refused:
 			refreshes = 0
-		case !s.anonymous && c.auth.refresh(ctx, token, f) && refreshes < 2:
+		case c.auth.refresh(ctx, s.token, f) && refreshes < 2:
 			refreshes++
 		case !s.established || !c.auth.awaitsRotation(f):
 			return f.rejection()
 		}
-		s.mu.Lock()
-		s.last = f.Message
-		s.mu.Unlock()
 		if !f.skipsPause {
 			pace.wait(ctx)
 		}
@@ -125,7 +112,7 @@ func (c *Client) runStream(ctx context.Context, s *stream) error {
 	return waitEnded(ctx, s.method)
 }
 
-func (c *Client) streamOnce(parent context.Context, s *stream, token string) *failure {
+func (c *Client) streamOnce(parent context.Context, s *stream) *failure {
 	used, f := c.members.pick(parent)
 	if f != nil {
 		c.record(parent, nil, f)
@@ -133,6 +120,12 @@ func (c *Client) streamOnce(parent context.Context, s *stream, token string) *fa
 	}
 	if s.via != nil {
 		used, s.via = s.via, nil
+	}
+	used, rest := c.members.avoidOverload(used)
+	if rest > 0 {
+		f = fail(temporary, "%s is overloaded, and accepts no new streams", used)
+		f.retryAfter = rest
+		return f
 	}
 	ctx, cancel := context.WithCancel(parent)
 	defer cancel()
@@ -142,7 +135,7 @@ func (c *Client) streamOnce(parent context.Context, s *stream, token string) *fa
 	request["heartbeatMs"] = milliseconds(s.heartbeat)
 	request["call"] = object{"timeoutMs": memberTimeout(c.timeout)}
 	s.opening.Store(used)
-	body, f := used.post(ctx, callPool, s.method, token, request)
+	body, f := used.post(ctx, callPool, s.method, s.token, request)
 	if s.opening.Store(nil); f == nil {
 		defer body.Close()
 		reader.body, s.responder = body, used
@@ -154,9 +147,10 @@ func (c *Client) streamOnce(parent context.Context, s *stream, token string) *fa
 	}
 	if f != nil && parent.Err() == nil {
 		if f.Code == ErrUnavailable && ctx.Err() != nil && !reader.finished {
-			f = fail(f.class, "%s was silent for %v", used, 3*s.heartbeat)
+			f = fail(f.class, "%s was silent for %v", used, reader.limit)
 		}
 		c.record(parent, used, f)
+		f.skipsPause = f.skipsPause || f.retryAfter > 0 // The next attempt avoids this address.
 	}
 	return f
 }
@@ -175,11 +169,15 @@ func (s *stream) readEvents(reader *silenceReader, from *route, available func()
 			return fail(ambiguous, "the stream from %s broke: %v", from, err)
 		}
 		switch e.name {
-		case "ended":
-			if reader.finished = true; e.Error == nil {
-				return fail(ambiguous, "%s ended the stream without an error code", from)
+		case "started", "heartbeat":
+			if e.HeartbeatMs != 0 {
+				reader.limit = 3 * longer(s.heartbeat, time.Duration(e.HeartbeatMs)*time.Millisecond)
 			}
-			return e.Error.classify(0)
+		case "ended":
+			if !s.isShared {
+				reader.finished = true
+				return e.failure(from)
+			}
 		case "leaderLost":
 			// If the previous member had no leader either, the cluster is probably holding an election.
 			if hasLeader, leaveAt = false, time.Now(); s.leaderless {
@@ -201,7 +199,7 @@ func (s *stream) readEvents(reader *silenceReader, from *route, available func()
 		} else if err != nil {
 			return failureOf(err)
 		}
-		if e.More {
+		if e.More || e.name == "ended" {
 			continue
 		}
 		// An event from a backlog confirms nothing, because it may be old. Neither do the first events of a
@@ -210,8 +208,8 @@ func (s *stream) readEvents(reader *silenceReader, from *route, available func()
 		reader.waited = false
 		if isRecent && watching && hasLeader && time.Since(opened) >= s.heartbeat/2 {
 			s.leaderless = false
-			if available(); s.age != nil {
-				s.age.confirm()
+			if available(); s.confirmed != nil {
+				s.confirmed()
 			}
 		}
 	}
@@ -240,10 +238,10 @@ func nextEvent(lines *bufio.Scanner) (*event, error) {
 
 // hasData lists the events that are decoded. A future event may use a known field name for another type.
 var hasData = map[string]bool{"started": true, "watching": true, "keys": true, "service": true, "locks": true,
-	"cluster": true, "granted": true, "ended": true}
+	"cluster": true, "claims": true, "heartbeat": true, "granted": true, "ended": true}
 
 // A silenceReader cancels the request if one Read takes too long. The time between reads does not count, so a
-// slow application is not mistaken for a silent member.
+// busy client is not mistaken for a silent member.
 type silenceReader struct {
 	body     io.Reader
 	limit    time.Duration

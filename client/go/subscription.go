@@ -17,8 +17,7 @@ type subscription struct {
 }
 
 // start launches run, and waits until run calls setReady. The context limits only this wait.
-func (u *subscription) start(ctx context.Context, c *Client, s *stream,
-	run func(context.Context) error) error {
+func (u *subscription) start(ctx context.Context, c *Client, w *watch, run func(context.Context) error) error {
 	running, leave, err := c.enter(context.Background())
 	if err != nil {
 		return err
@@ -45,10 +44,11 @@ func (u *subscription) start(ctx context.Context, c *Client, s *stream,
 	case <-ctx.Done():
 		err = interrupted(ctx, "opening a watch")
 	case <-timeout.C:
-		err = reject(ErrUnavailable, "no member opened the watch within %v: %s", c.timeout, s.lastFailure())
+		err = reject(ErrUnavailable, "no member opened the watch within %v: %s", c.timeout,
+			c.watches.lastFailure(w))
 	}
-	if ctx.Err() != context.Canceled { // The deadline can be too short for the stream to detect a hung member.
-		c.members.leave(s.opening.Load())
+	if ctx.Err() != context.Canceled {
+		c.watches.leaveIfOpening(w)
 	}
 	u.close()
 	return err
@@ -61,30 +61,98 @@ func (u *subscription) close() {
 	<-u.done
 }
 
-// A feed is a subscription that hands its values to the application one at a time. The feed has no queue, so
-// a slow application slows the stream down.
+// maxFeedBytes limits the values that wait for the application. One batch of events can exceed the limit.
+const maxFeedBytes = 4 << 20
+
+// A feed is a subscription that queues its values for the application. While the queue is full, the watch is
+// removed from its stream, so that a slow application delays no other watch.
 type feed[T any] struct {
 	subscription
-	values chan T
+	filled, drained chan struct{}
+
+	mu    sync.Mutex
+	queue []queued[T]
+	bytes int
 }
 
-func (f *feed[T]) send(ctx context.Context, value T) error {
-	select {
-	case f.values <- value:
-		return nil
-	case <-ctx.Done():
-		return interrupted(ctx, "delivering an event")
+type queued[T any] struct {
+	value T
+	bytes int
+}
+
+// open runs a watch whose handler returns the result of push.
+func (f *feed[T]) open(ctx context.Context, c *Client, w *watch) error {
+	f.filled, f.drained = make(chan struct{}, 1), make(chan struct{}, 1)
+	return f.start(ctx, c, w, func(ctx context.Context) error {
+		for {
+			if err := c.runWatch(ctx, w); err != nil {
+				return err
+			}
+			for !f.isEmpty() && ctx.Err() == nil {
+				select {
+				case <-f.drained:
+				case <-ctx.Done():
+				}
+			}
+		}
+	})
+}
+
+func (f *feed[T]) isEmpty() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return len(f.queue) == 0
+}
+
+// push always queues the value. It returns errFinished if the queue is now full.
+func (f *feed[T]) push(value T, bytes int) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.queue = append(f.queue, queued[T]{value, bytes})
+	signal(f.filled)
+	if f.bytes += bytes; f.bytes >= maxFeedBytes {
+		return errFinished
 	}
+	return nil
 }
 
-func (f *feed[T]) next(ctx context.Context) (value T, err error) {
-	select {
-	case value = <-f.values:
-		return value, nil
-	case <-f.done:
-		return value, f.err
-	case <-ctx.Done():
-		return value, waitEnded(ctx, "waiting for an event")
+func (f *feed[T]) pop() (value T, ok bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.queue) == 0 {
+		return value, false
+	}
+	first := f.queue[0]
+	f.queue[0] = queued[T]{}
+	if f.queue, f.bytes = f.queue[1:], f.bytes-first.bytes; len(f.queue) == 0 {
+		signal(f.drained)
+	} else {
+		signal(f.filled) // for a concurrent call of next
+	}
+	return first.value, true
+}
+
+// next returns the queued values before the error that ended the watch, unless the watch was closed.
+func (f *feed[T]) next(ctx context.Context) (none T, err error) {
+	for {
+		hasEnded := isDone(f.done)
+		if hasEnded && hasCode(f.err, ErrClosed) {
+			return none, f.err
+		}
+		if ctx.Err() != nil {
+			return none, waitEnded(ctx, "waiting for an event")
+		}
+		if value, ok := f.pop(); ok {
+			return value, nil
+		}
+		if hasEnded {
+			return none, f.err
+		}
+		select {
+		case <-f.filled:
+		case <-f.done:
+		case <-ctx.Done():
+		}
 	}
 }
 
@@ -116,7 +184,8 @@ func (f *freshness) age() time.Duration {
 // Only a failure before the first complete copy is returned. Later failures are logged once.
 func (c *Client) keepCurrent(ctx context.Context, u *subscription, f *freshness, name string,
 	update func() error) error {
-	for pause := time.Duration(0); sleep(ctx, pause); {
+	var pace backoff
+	for pause := time.Duration(0); c.outages.pause(ctx, pause); {
 		err := update()
 		if pause = jitter(100 * time.Millisecond); hasCode(err, ErrCompacted, ErrHistoryChanged) {
 			continue
@@ -128,9 +197,11 @@ func (c *Client) keepCurrent(ctx context.Context, u *subscription, f *freshness,
 		isNew := !f.failing
 		f.failing = true
 		f.mu.Unlock()
-		if pause = jitter(time.Second); isNew {
+		if isNew {
+			pace = backoff{}
 			c.log.Printf("holdfast: %s cannot be updated, and may become stale: %v", name, err)
 		}
+		pause = pace.next(time.Second, maxBackgroundPause)
 	}
 	return interrupted(ctx, name)
 }

@@ -10,6 +10,7 @@ import (
 	"net/http/httptrace"
 	"net/netip"
 	"net/url"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -106,15 +107,27 @@ type route struct {
 	scheme  string
 	pools   [poolCount]*http.Transport
 	retired atomic.Bool
+
+	isDetour bool // carries single requests while the client stays on another route
 }
 
 func (d *dialer) newRoute(e *endpoint) *route {
-	return &route{endpoint: e, scheme: d.scheme(),
-		pools: [poolCount]*http.Transport{d.newTransport(e), d.newTransport(e)}}
+	return &route{endpoint: e, scheme: d.scheme(), pools: [poolCount]*http.Transport{
+		callPool:    d.newTransport(e, maxCalls+reservedCalls, 5*time.Second),
+		renewalPool: d.newTransport(e, 2, time.Minute),
+	}}
+}
+
+// newDetour returns a route that keeps no idle connections.
+func (d *dialer) newDetour(e *endpoint) *route {
+	r := d.newRoute(e)
+	r.isDetour = true
+	r.retire()
+	return r
 }
 
 // newTransport connects to the endpoint's address. URLs contain the host's name, for TLS and the Host header.
-func (d *dialer) newTransport(e *endpoint) *http.Transport {
+func (d *dialer) newTransport(e *endpoint, maxIdle int, idleTime time.Duration) *http.Transport {
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		if address == e.host.name { // Any other address is that of a proxy.
 			address = e.address
@@ -125,8 +138,8 @@ func (d *dialer) newTransport(e *endpoint) *http.Transport {
 		Proxy:                  d.proxy,
 		DialContext:            dial,
 		DisableCompression:     true,
-		MaxIdleConnsPerHost:    maxCalls,
-		IdleConnTimeout:        time.Minute,
+		MaxIdleConnsPerHost:    maxIdle,
+		IdleConnTimeout:        idleTime,
 		MaxResponseHeaderBytes: 64 << 10,
 	}
 	if d.secure != nil && d.proxy != nil {
@@ -168,6 +181,9 @@ func (r *route) post(ctx context.Context, p pool, method, token string, body obj
 	if token != "" {
 		request.Header.Set("Authorization", "Bearer "+token)
 	}
+	if method == "streams/watch" {
+		request.Header.Set("Holdfast-Max-Heartbeat-Ms", strconv.FormatInt(maxHeartbeatInterval.Milliseconds(), 10))
+	}
 	response, err := r.pools[p].RoundTrip(request.WithContext(httptrace.WithClientTrace(ctx, trace)))
 	if r.retired.Load() {
 		r.retire() // A new request makes http.Transport keep idle connections again.
@@ -185,7 +201,22 @@ func (r *route) post(ctx context.Context, p pool, method, token string, body obj
 		return response.Body, nil
 	}
 	defer response.Body.Close()
-	return nil, readFailure(r.String(), response)
+	f := readFailure(r.String(), response)
+	if f.status = response.StatusCode; f.Code == "overloaded" {
+		f.retryAfter = retryAfter(response)
+	}
+	return nil, f
+}
+
+// retryAfter returns 0 if the overloaded member keeps the connection and sends no hint.
+func retryAfter(response *http.Response) time.Duration {
+	if seconds, err := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 32); err == nil && seconds > 0 {
+		return shorter(time.Duration(seconds)*time.Second, time.Minute)
+	}
+	if response.Close {
+		return time.Second
+	}
+	return 0
 }
 
 func readFailure(address string, response *http.Response) *failure {

@@ -3,8 +3,9 @@ package holdfast
 import "context"
 
 const (
-	maxBatchBytes = 256 << 20 // of the events that are buffered until their batch is complete
-	progressMs    = 5000      // keeps the position of an idle watch ahead of compaction
+	maxBatchBytes  = 256 << 20 // of the events that are buffered until their batch is complete
+	progressMs     = 5000      // keeps the position of an idle watch ahead of compaction
+	changeOverhead = 128       // the memory of a queued change, without its key and value
 )
 
 // A Change is a put or a deletion of one key.
@@ -33,30 +34,25 @@ type Watch struct{ feed feed[Revision] }
 // Watch watches keys from the given revision on. Revision 0 selects the changes after Watch returns. The
 // context limits only the opening of the watch. Call Close to stop the watch.
 func (c *Client) Watch(ctx context.Context, keys Range, from uint64) (*Watch, error) {
-	w, s := &Watch{feed[Revision]{values: make(chan Revision)}}, &stream{}
-	err := w.feed.start(ctx, c, s, func(ctx context.Context) error {
-		deliver := func(changes []Change, _ uint64) error { return w.deliver(ctx, changes) }
-		return c.watchKeys(ctx, s, keys, position{next: from}, w.feed.setReady, deliver)
-	})
-	if err != nil {
+	w, source := &Watch{}, &watch{}
+	source.ofKeys(keys, position{next: from}, w.feed.setReady, w.deliver)
+	if err := w.feed.open(ctx, c, source); err != nil {
 		return nil, err
 	}
 	return w, nil
 }
 
-// deliver splits changes into revisions.
-func (w *Watch) deliver(ctx context.Context, changes []Change) error {
+// deliver splits changes into revisions. It queues all of them, because the position has already advanced.
+func (w *Watch) deliver(changes []Change, _ uint64) (err error) {
 	for len(changes) > 0 {
-		n, number := 1, changes[0].ModRevision
-		for n < len(changes) && changes[n].ModRevision == number {
-			n++
+		n, bytes, number := 0, 0, changes[0].ModRevision
+		for ; n < len(changes) && changes[n].ModRevision == number; n++ {
+			bytes += len(changes[n].Key) + len(changes[n].Value) + changeOverhead
 		}
-		if err := w.feed.send(ctx, Revision{number, changes[:n:n]}); err != nil {
-			return err
-		}
+		err = w.feed.push(Revision{number, changes[:n:n]}, bytes)
 		changes = changes[n:]
 	}
-	return nil
+	return err
 }
 
 // Next waits for the next revision. If ctx ends first, the watch stays usable and loses nothing. Any other
@@ -67,20 +63,21 @@ func (w *Watch) Next(ctx context.Context) (Revision, error) { return w.feed.next
 // Close stops the watch.
 func (w *Watch) Close() { w.feed.close() }
 
-// watchKeys passes whole revisions to deliver, together with the revision up to which nothing is missing.
-func (c *Client) watchKeys(ctx context.Context, s *stream, keys Range, at position, opened func(),
-	deliver func(changes []Change, revision uint64) error) error {
+// ofKeys makes the watch pass whole revisions to deliver, together with the revision up to which nothing is
+// missing.
+func (w *watch) ofKeys(keys Range, at position, opened func(), deliver func([]Change, uint64) error) {
 	var pending []Change
 	var pendingBytes int
-	s.watch("keys", func() object {
+	w.kind = "keys"
+	w.options = func() object {
 		pending, pendingBytes = nil, 0
-		watch := object{"range": keys.wire(), "options": object{"progressMs": progressMs}}
-		watch.setIf(at.next != 0, "startRevision", at.next)
-		watch.setIf(at.known, "seen",
+		options := object{"range": keys.wire(), "options": object{"progressMs": progressMs}}
+		options.setIf(at.next != 0, "startRevision", at.next)
+		options.setIf(at.known, "seen",
 			object{"clusterId": at.clusterID, "revision": at.next - 1, "epoch": at.epoch})
-		return watch
-	})
-	s.handle = func(e *event) error {
+		return options
+	}
+	w.handle = func(e *event) error {
 		switch e.name {
 		case "watching":
 			if !at.known {
@@ -103,5 +100,4 @@ func (c *Client) watchKeys(ctx context.Context, s *stream, keys Range, at positi
 		}
 		return nil
 	}
-	return c.runStream(ctx, s)
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strconv"
+	"time"
 	"unicode/utf8"
 )
 
@@ -76,8 +77,10 @@ type failure struct {
 	Reason   string
 	Revision number
 
-	class class
-	local bool // the client raised the error, or another request failed with it
+	class      class
+	status     int           // of the HTTP response, or 0
+	retryAfter time.Duration // positive if an overloaded member has rejected the connection
+	local      bool          // the client raised the error, or another request failed with it
 
 	unsent     bool // the connection failed before the request was sent
 	skipsPause bool // the request was not sent, and another address has not failed yet

@@ -43,6 +43,7 @@ type item struct {
 
 type request struct {
 	ID, Port, Weight, Permits          int
+	Tasks, Locks, Workers, Count       int
 	Op, Key, Prefix, Name, Once, Type  string
 	Service, Instance, Address, Health string
 	Certs, CA, User                    string

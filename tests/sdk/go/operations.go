@@ -24,6 +24,7 @@ var operations = map[string]func(*call) (object, error){
 	"watch": watch, "follow": follow, "snapshot": snapshot, "setting": setting,
 
 	"lock": lock, "campaign": campaign, "cancel": cancel, "leader": leader, "observe": observe,
+	"contend": contend, "cycles": cycles,
 	"is_safe": func(c *call) (object, error) { return object{"safe": c.lock().IsSafe()}, nil },
 	"proclaim": func(c *call) (object, error) {
 		return nil, c.opened().(*holdfast.Leadership).Proclaim(c.ctx, string(c.Value))
