@@ -30,3 +30,12 @@ var (
 
 // LeaseID returns the ID of the lock's lease.
 func (l *Lock) LeaseID() uint64 { return l.lease.id }
+
+const MaxFeedBytes = maxFeedBytes
+
+// Rebalance does what the client does some minutes after a failover.
+func (c *Client) Rebalance() {
+	c.watches.mu.Lock()
+	defer c.watches.mu.Unlock()
+	c.watches.rebalance()
+}

@@ -58,8 +58,8 @@ func TestABacklogDoesNotResetTheAge(t *testing.T) {
 	const events = 1000
 	confirmations := 0
 	s := &stream{
-		handle: func(*event) error { return nil },
-		age:    &freshness{now: func() instant { confirmations++; return instant{} }},
+		handle:    func(*event) error { return nil },
+		confirmed: func() { confirmations++ },
 	}
 	backlog := strings.NewReader("event: watching\n\n" + strings.Repeat("event: keys\n\n", events))
 	reader := &silenceReader{body: backlog, limit: time.Hour, timer: time.NewTimer(time.Hour)}

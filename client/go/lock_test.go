@@ -123,7 +123,7 @@ func TestAHeldLockWorksAfterClose(t *testing.T) {
 	wantEqual(t, leaseCount(server.Endpoint), 0)
 }
 
-func TestABusyLockReusesItsLeaseAndItsConnection(t *testing.T) {
+func TestLocksWithDistinctNamesReuseALeaseAndAConnection(t *testing.T) {
 	const cycles = 100
 	server := holdfasttest.Start(t)
 	var connections atomic.Int32
@@ -138,7 +138,7 @@ func TestABusyLockReusesItsLeaseAndItsConnection(t *testing.T) {
 	client := connect(t, at(front.URL))
 	leases, previous := map[uint64]bool{}, (*holdfast.Lock)(nil)
 	for i := 0; i < cycles; i++ {
-		lock := must(client.Lock(background, "a", longTTL))
+		lock := must(client.Lock(background, fmt.Sprint(i), longTTL))
 		if previous != nil && (previous.IsSafe() || previous.Token() >= lock.Token()) {
 			t.Fatal("the previous hold is still safe, or has the same token")
 		}
@@ -148,7 +148,7 @@ func TestABusyLockReusesItsLeaseAndItsConnection(t *testing.T) {
 	if len(leases) > cycles/2 || connections.Load() > cycles/2 {
 		t.Errorf("%d cycles used %d leases and %d connections", cycles, len(leases), connections.Load())
 	}
-	other := must(client.Lock(background, "b", longTTL))
+	other := must(client.Lock(background, "b", holdfast.WithTTL(time.Minute)))
 	wantEqual(t, leases[other.LeaseID()], false)
 	wantError(t, other.Release(background), nil)
 	client.Close()
@@ -168,18 +168,21 @@ func TestARevokedSpareLeaseIsReplaced(t *testing.T) {
 // The first attempt may still arrive, and would then hold the lock for as long as the lease is renewed.
 func TestALeaseIsNotReusedAfterAnAmbiguousAttempt(t *testing.T) {
 	member := forwardTo(holdfasttest.Start(t).Endpoint)
-	var dropped atomic.Bool
-	client := connect(t, at(serve(t, func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/v1/streams/acquire" && !dropped.Swap(true) {
-			panic(http.ErrAbortHandler)
-		}
-		member.ServeHTTP(w, r)
-	}).URL))
-	first := must(client.Lock(background, "a", longTTL))
-	wantError(t, first.Release(background), nil)
-	second := must(client.Lock(background, "a", longTTL))
-	defer second.Release(background)
-	wantEqual(t, first.LeaseID() == second.LeaseID(), false)
+	for _, path := range []string{"/v1/locks/enqueue", "/v1/locks/release"} {
+		path := path
+		var dropped atomic.Bool
+		client := connect(t, at(serve(t, func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == path && !dropped.Swap(true) {
+				panic(http.ErrAbortHandler)
+			}
+			member.ServeHTTP(w, r)
+		}).URL))
+		first := must(client.Lock(background, "a", longTTL))
+		wantError(t, first.Release(background), nil)
+		second := must(client.Lock(background, "a", longTTL))
+		wantError(t, second.Release(background), nil)
+		wantEqual(t, first.LeaseID() == second.LeaseID(), false)
+	}
 }
 
 func TestGoroutinesOfOneClientExcludeEachOther(t *testing.T) {
@@ -206,13 +209,13 @@ func TestGoroutinesOfOneClientExcludeEachOther(t *testing.T) {
 
 func BenchmarkLockAndRelease(b *testing.B) {
 	client := holdfasttest.Start(b).Client(b)
-	var workers atomic.Int32
+	var cycles atomic.Int32
 	b.SetParallelism(32)
 	b.ReportAllocs()
 	b.ResetTimer()
 	b.RunParallel(func(pb *testing.PB) {
-		for name := fmt.Sprint("lock-", workers.Add(1)); pb.Next(); {
-			lock, err := client.Lock(background, name)
+		for pb.Next() {
+			lock, err := client.Lock(background, fmt.Sprint("lock-", cycles.Add(1)))
 			if err == nil {
 				err = lock.Release(background)
 			}

@@ -136,7 +136,7 @@ func (m *members) leave(used *route) {
 			m.resolve(h)
 		}
 	}
-	if !used.isDetour {
+	if used.endpoint == m.current.endpoint {
 		m.failures++
 		m.move()
 	}

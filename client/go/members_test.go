@@ -126,8 +126,13 @@ func TestAFailureRetiresEveryConnection(t *testing.T) {
 }
 
 func TestAWatchWithAShortDeadlineLeavesAHungMember(t *testing.T) {
-	endpoints := []string{serve(t, hang).URL, holdfasttest.Start(t).Endpoint}
-	client := connect(t, holdfast.Options{Endpoints: endpoints})
+	var hung atomic.Value
+	client := twoFronts(t, func(w http.ResponseWriter, r *http.Request) bool {
+		if hung.CompareAndSwap(nil, r.Host); r.Host == hung.Load() {
+			hang(w, r)
+		}
+		return false
+	})
 	eventually(t, "a watch opens", func() bool {
 		_, err := client.Watch(within(t, 300*time.Millisecond), holdfast.Key("k"), 0)
 		return err == nil

@@ -62,7 +62,7 @@ func (u *subscription) close() {
 }
 
 // maxFeedBytes limits the values that wait for the application. One batch of events can exceed the limit.
-const maxFeedBytes = 4 << 20
+const maxFeedBytes = 1 << 20
 
 // A feed is a subscription that queues its values for the application. While the queue is full, the watch is
 // removed from its stream, so that a slow application delays no other watch.

@@ -33,8 +33,8 @@ func TestProxyVariablesApplyOnlyOnRequest(t *testing.T) {
 	wantEqual(t, "http://"+<-proxyTrap, withProxiedName(member.URL))
 }
 
-func TestShortRequestsAreLimitedButRenewalsAndStreamsAreNot(t *testing.T) {
-	const limit, calls = 128, 300
+func TestShortRequestsAreLimitedButRenewalsReleasesAndStreamsAreNot(t *testing.T) {
+	const limit, calls = 64, 150
 	member, resume := forwardTo(holdfasttest.Start(t).Endpoint), make(chan struct{})
 	var reads, renewals atomic.Int32
 	client := connect(t, at(serve(t, func(w http.ResponseWriter, r *http.Request) {
@@ -50,7 +50,7 @@ func TestShortRequestsAreLimitedButRenewalsAndStreamsAreNot(t *testing.T) {
 		member.ServeHTTP(w, r)
 	}).URL))
 	defer must(client.Lock(background, "a", holdfast.WithTTL(12*time.Second))).Release(background)
-	results := make(chan error, calls)
+	held, results := must(client.Lock(background, "b", longTTL)), make(chan error, calls)
 	func() {
 		defer close(resume)
 		for i := 0; i < calls; i++ {
@@ -61,6 +61,7 @@ func TestShortRequestsAreLimitedButRenewalsAndStreamsAreNot(t *testing.T) {
 		}
 		eventually(t, "all slots are in use", func() bool { return reads.Load() >= limit })
 		must(client.Watch(background, holdfast.Key("k"), 0)).Close()
+		wantError(t, held.Release(background), nil)
 		before := renewals.Load()
 		eventually(t, "the lease is renewed", func() bool { return renewals.Load() > before })
 		ctx, cancel := context.WithTimeout(background, 10*time.Millisecond)
@@ -148,12 +149,12 @@ func TestALateTimerCausesNoInvalidTimeout(t *testing.T) {
 func TestUnknownEventsAreIgnoredAndIncompleteEventsAreDiscarded(t *testing.T) {
 	const (
 		watching = `event: watching
-data: {"startRevision": 5, "seen": {"clusterId": "18446744073709551615"}}
+data: {"id": "0", "startRevision": 5, "seen": {"clusterId": "18446744073709551615"}}
 
 `
 		future = ": comment\n\nevent: future\ndata: {\"changes\": 1}\n\n"
 		keys   = `event: keys
-data: {"changes": [{"entry": {"value": "VALUE"}}], "nextRevision": 6}
+data: {"id": "0", "changes": [{"entry": {"value": "VALUE"}}], "nextRevision": 6}
 `
 	)
 	var streams atomic.Int32

@@ -1,0 +1,92 @@
+package holdfast_test
+
+import (
+	"net/http"
+	"sync/atomic"
+	"testing"
+
+	"holdfast"
+	"holdfast/holdfasttest"
+)
+
+func TestOnlyACurrentGrantOfTheSameAttemptIsAccepted(t *testing.T) {
+	m := startFakeMember(t)
+	a, result := m.lock("a")
+	a.respond(0, 10)
+	stream := m.expect("streams/watch")
+	wantEqual(t, stream.Watches[0].Claims.Group<<32|1, a.Acquire.Attempt)
+	other := *a
+	other.Acquire.Attempt++
+	stream.event("claims", a.claim(`"token": 9`)+`, "revision": 9, "snapshot": true`)
+	stream.event("claims", other.claim(`"token": 11`)+`, "revision": 11`)
+
+	// The outcome of a second request shows that the client has processed those events.
+	b, second := m.lock("b")
+	b.respond(0, 12)
+	stream.event("claims", b.claim(`"error": {"code": "wait_timed_out"}`)+`, "revision": 13`)
+	wantError(t, receive(t, second).(error), holdfast.ErrWaitTimedOut)
+	stream.event("claims", a.claim(`"token": 14`)+`, "revision": 14`)
+	wantEqual(t, receive(t, result), 14)
+}
+
+func TestAGrantCanPrecedeTheResponse(t *testing.T) {
+	m := startFakeMember(t)
+	a, first := m.lock("a")
+	a.respond(0, 1)
+	stream := m.expect("streams/watch")
+	b, second := m.lock("b")
+	stream.event("claims", b.claim(`"token": 3`)+`, "revision": 3`)
+	stream.event("claims", a.claim(`"token": 4`)+`, "revision": 4`)
+	wantEqual(t, receive(t, first), 4)
+	b.respond(0, 2)
+	wantEqual(t, receive(t, second), 3)
+}
+
+func TestOnlyAClaimThatACompleteSnapshotOmitsIsRepeated(t *testing.T) {
+	m := startFakeMember(t)
+	a, listed := m.lock("a")
+	b, missing := m.lock("b")
+	a.respond(0, 1)
+	b.respond(0, 2)
+	stream := m.expect("streams/watch")
+	stream.event("claims", a.claim(`"token": 0`)+`, "revision": 2, "snapshot": true, "more": true`)
+	stream.event("claims", `"revision": 2, "snapshot": true`)
+	repeated := m.expect("locks/enqueue")
+	wantEqual(t, repeated.Acquire, b.Acquire)
+	repeated.respond(3, 3)
+	wantEqual(t, receive(t, missing), 3)
+
+	c, _ := m.lock("c")
+	wantEqual(t, c.Acquire.Lock == "c" && c.Acquire.Lease != b.Acquire.Lease, true)
+	stream.event("claims", a.claim(`"token": 4`)+`, "revision": 4`)
+	wantEqual(t, receive(t, listed), 4)
+}
+
+func TestAWaiterUsesItsOwnStreamIfTheClaimsWatchFails(t *testing.T) {
+	m := startFakeMember(t)
+	a, result := m.lock("a")
+	a.respond(0, 1)
+	m.expect("streams/watch").event("ended", `"error": {"code": "invalid_argument"}`)
+	stream := m.expect("streams/acquire")
+	wantEqual(t, stream.Acquire, a.Acquire)
+	stream.event("granted", `"token": 2`)
+	wantEqual(t, receive(t, result), 2)
+}
+
+func TestLocksWorkWithoutEnqueue(t *testing.T) {
+	const cycles = 10
+	member := forwardTo(holdfasttest.Start(t).Endpoint)
+	var enqueues atomic.Int32
+	client := connect(t, at(serve(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v1/locks/enqueue" {
+			member.ServeHTTP(w, r)
+			return
+		}
+		enqueues.Add(1)
+		http.Error(w, `{"error": {"code": "invalid_argument"}}`, http.StatusNotFound)
+	}).URL))
+	for i := 0; i < cycles; i++ {
+		wantError(t, must(client.Lock(background, "a", longTTL)).Release(background), nil)
+	}
+	wantEqual(t, enqueues.Load() < cycles/2, true)
+}
