@@ -155,6 +155,8 @@ def measure_fault(fleet: Fleet, fault: str, observe_seconds: float) -> None:
     fleet.wait_until_ready()
     row(f"{name}: live instances expired", fleet.total("expired") - expired)
     row(f"{name}: dials per instance", f"{(machine_dials() - dials) / fleet.size:.1f}")
+    largest_kib = max(memory_kib_of(fleet.cluster.servers[node].pid) for node in fleet.cluster.running())
+    row(f"{name}: memory of the largest member", f"{largest_kib / 1024:,.0f} MiB")
 
 
 def measure(cluster: FleetCluster, options: argparse.Namespace) -> None:

@@ -5,6 +5,7 @@ import os
 import pathlib
 import re
 import secrets
+import signal
 import ssl
 import time
 from collections import Counter
@@ -112,13 +113,18 @@ class FleetCluster(Holdfast):
         finally:
             connection.close()
 
+    def log_tail(self, node: int) -> str:
+        return (self.path / f"n{node}.log").read_text(errors="replace")[-1000:]
+
     def running(self) -> list[int]:
+        for node, server in enumerate(self.servers):
+            if server.poll() not in (None, 0, -signal.SIGKILL):
+                raise Failed(f"n{node} exited with status {server.returncode}:\n{self.log_tail(node)}")
         return [node for node, server in enumerate(self.servers) if server.poll() is None]
 
     def wait_until_ready(self) -> None:
         for node in range(len(self.servers)):
-            wait_until(lambda: self.request(node, "/readyz") is not None,
-                       lambda: f"n{node} is not ready:\n{(self.path / f'n{node}.log').read_text(errors='replace')[-1000:]}")
+            wait_until(lambda: self.request(node, "/readyz") is not None, lambda: f"n{node} is not ready:\n{self.log_tail(node)}")
 
     def launch_stopped(self) -> None:
         for node in set(range(self.nodes)) - set(self.running()):
