@@ -31,8 +31,6 @@ void Watches::follow(std::string_view range, std::unique_ptr<Connection> idle) {
   next_revision_ = json_number(range, "revision") + 1;
   epoch_ = json_number(range, "epoch");
   idle_ = std::move(idle);
-  // Follow does not wait for its watch, so the first resolver joins the same batch.
-  add(added_++);
   add(added_++);
 }
 
@@ -62,6 +60,7 @@ void Watches::open_pending() {
     batch |= close(*newest);
   }
   open(batch);
+  if (added_ == kFirstResolver) add(added_++);  // Follow returns without waiting for its watch.
 }
 
 void Watches::open(Set batch) {
