@@ -41,6 +41,8 @@ final class Operations {
             case "setting" -> Message.of("value", setting(request));
             case "lock" -> lock(request);
             case "campaign" -> campaign(request);
+            case "contend" -> Loads.contend(client, request);
+            case "cycles" -> Loads.cycles(client, request);
             case "is_safe" -> Message.of("safe", handle(request, Lock.class).isSafe());
             case "leader" -> leader(client.leader(request.text("name")));
             case "is_stale" -> Message.of("stale", handle(request, Resolver.class).isStale());

@@ -1,143 +1,244 @@
 package holdfast;
 
-import java.io.IOException;
 import java.lang.System.Logger.Level;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.Objects;
-import java.util.stream.Stream;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.function.Function;
 
-/** One request for a lock, which either yields a hold or leaves no claim and no lease behind. */
-final class Acquisition {
-    private static final String OWNER = hostName() + ":" + ProcessHandle.current().pid();
-    private static final long HEARTBEAT_MILLIS = 1000;
-    /** The cluster's clock can lag during an election, so a bounded wait also ends locally. */
-    private static final long GRACE_MILLIS = 500;
-    /** Lets even a wait limit of zero acquire a free lock. */
-    private static final long ZERO_WAIT_MILLIS = 1500;
+/**
+ * One request for a lock, which either yields a hold or leaves no claim and no lease behind. It obtains a
+ * lease, makes a {@link Claim}, and starts again if that lease ends.
+ *
+ * @param <T> the type in which the application receives the lock
+ */
+final class Acquisition<T> {
+    /**
+     * How the application receives the outcome.
+     *
+     * @param whenBusy the result of a tryLock for a busy lock
+     */
+    record Delivery<T>(Executor executor, Function<Hold, T> wrap, T whenBusy) {
+    }
 
     private final Core core;
-    private final String name;
-    private final LockOptions options;
-    /** Whether the caller needs to distinguish a busy lock, which is lock_held, from an outage. */
-    private final boolean isTry;
-    private final boolean queues;
-    private final Deadline waitLimit;
-    /** Limits all steps of the request. */
-    private final Deadline deadline;
-    private long token;
+    private final LockRequest request;
+    private final Delivery<T> delivery;
+    private final Monitor monitor;
+    private final CompletableFuture<T> result = new CompletableFuture<>();
+    private final Runnable onEnd;
+    /** The time in which a member must first respond. Null afterward, because a waiter outlasts outages. */
+    private volatile Deadline firstContact;
+
+    // Guarded by the monitor.
+    private final Backoff backoff = Backoff.forCalls();
+    private Future<?> timer;
+    private Call grant;
+    private Claim claim;
+    private boolean mayReuseLease = true;
     /** Whether the cluster may have granted the lock to any lease of this request. */
     private boolean mayBeGranted;
     private boolean wasBusy;
+    private boolean isDone;
 
-    Acquisition(Core core, String name, LockOptions options, boolean waits) {
+    Acquisition(Core core, LockRequest request, Delivery<T> delivery) {
         this.core = core;
-        this.name = Arguments.name("the lock name", name);
-        this.options = Objects.requireNonNull(options, "options");
-        long wait = options.waitMillis();
-        isTry = !waits;
-        queues = waits || options.hasMaxWait() && wait > 0;
-        waitLimit = Deadline.in(wait);
-        deadline = queues ? Deadline.in(wait == 0 ? ZERO_WAIT_MILLIS : wait + GRACE_MILLIS) : core.deadline();
-    }
-
-    Hold run() throws InterruptedException {
+        this.request = request;
+        this.delivery = delivery;
+        monitor = core.claims().monitor();
+        firstContact = request.options().fields().text("mode").equals("candidate") ? null : core.deadline();
         core.callbacks().reserve(1); // onLost must also run when the process cannot start threads.
-        try {
-            return acquire();
-        } catch (RejectedException e) {
-            if (mayBeGranted && options.fields().has("once")) {
-                throw new UnknownOutcomeException("the run may have been used up, although lock \"" + name
-                        + "\" is not held: " + e.getMessage());
-            } else if (isTry && e.is("wait_timed_out")) {
-                throw new RejectedException(wasBusy ? "lock_held" : "unavailable", e.detail());
-            }
-            throw e;
-        }
+        onEnd = core.addRequest(result);
     }
 
-    /** Fails if no member is reachable at the start, but outlasts outages once the request is waiting. */
-    private Hold acquire() throws InterruptedException {
-        boolean outlastsOutages = options.fields().text("mode").equals("candidate");
-        var backoff = new Backoff();
-        while (true) {
+    CompletableFuture<T> start() {
+        if (!core.lanes().acquires().tryExecute(nextLease())) {
+            onEnd.run();
+            throw Threads.exhausted();
+        }
+        if (request.isBounded()) {
+            unlessDone(() -> timer = core.tasks().schedule(request.deadline().remainingMillis(),
+                    () -> unlessDone(this::expire)));
+        }
+        result.whenComplete((value, error) -> unlessDone(() -> {
+            finish();
+            onEnd.run();
+        }));
+        return result;
+    }
+
+    /** Returns the time at which the request fails unless it makes progress. */
+    Deadline deadline() {
+        Deadline contact = firstContact;
+        return contact == null ? request.deadline()
+                : request.deadline().orEarlier(core.connections().extend(contact));
+    }
+
+    void reachedCluster() {
+        firstContact = null;
+    }
+
+    private void unlessDone(Runnable step) {
+        monitor.run(() -> {
+            if (!isDone) {
+                step.run();
+            }
+        });
+    }
+
+    /** Returns the task that obtains a lease and sends its claim. The task's timeout starts now. */
+    private Runnable nextLease() {
+        Deadline timeout = Objects.requireNonNullElseGet(firstContact, core::deadline);
+        return () -> {
             try {
-                return claim(core.leases().inTurn(deadline.halfway(),
-                        () -> core.leases().grant(options.ttlMillis(), stepDeadline())));
-            } catch (RejectedException e) {
-                if (queues && waitLimit.hasPassed() && e.is("lease_not_found", "unavailable")) {
-                    throw new RejectedException("wait_timed_out", "lock \"" + name
-                            + "\" was not acquired within " + options.waitMillis() + " ms: " + e.detail());
-                } else if (!e.is("lease_not_found") && !(outlastsOutages && e.is("unavailable"))) {
-                    throw e;
-                } else if (!queues) {
-                    throw new RejectedException("unavailable",
-                            "the lease ended before lock \"" + name + "\" was granted; use a longer TTL");
-                }
-                Core.LOG.log(e.is("unavailable") ? Level.DEBUG : Level.INFO,
-                        "still waiting for lock \"" + name + "\": " + e.getMessage());
-                outlastsOutages = true;
-                backoff.pause(waitLimit);
+                obtainLease(core.connections().extend(timeout));
+                Optional.ofNullable(monitor.get(() -> claim)).ifPresent(Claim::send);
+            } catch (RuntimeException | Error e) {
+                unlessDone(() -> retryOrFail(e));
             }
+        };
+    }
+
+    private void obtainLease(Deadline timeout) {
+        var kind = new LockLeases.Kind(request.options().ttlMillis(), core.authenticator().generation());
+        unlessDone(() -> {
+            if (mayReuseLease) {
+                core.leases().idle().take(kind).ifPresent(use -> claim = new Claim(core, this, request, use));
+            }
+            grant = claim == null ? core.leases().grantCall(kind.ttlMillis()) : null;
+        });
+        Call call = monitor.get(() -> isDone ? null : grant);
+        if (call != null) {
+            // The grant outlives a cancellation, because only its response contains the ID to revoke.
+            Tasks.join(core.background(Runnable::run, (Tasks.Action) () -> {
+                Lease lease = core.leases().grant(call, timeout);
+                monitor.run(() -> adopt(new LockLeases.Use(lease, kind, 1)));
+            }));
         }
     }
 
-    private Hold claim(Lease lease) throws InterruptedException {
-        var stream = new EventStream(core, HEARTBEAT_MILLIS, true);
-        boolean isHeld = false;
-        try {
-            if (stream.run("streams/acquire", () -> request(lease), this::handle, deadline)) {
-                mayBeGranted = true;
-                var hold = new Hold(core, name, token, lease);
-                isHeld = hold.start(deadline);
-                if (isHeld) {
-                    return hold;
-                }
-            }
-            throw lease.hasEnded() ? new RejectedException("lease_not_found", lease.endCause())
-                    : deadline.unavailable(stream.describeFailure());
-        } catch (RejectedException e) {
-            boolean isDenied = e.is("lock_held", "wait_timed_out");
-            if (stream.isAmbiguous() && !mayBeGranted && options.fields().has("once")) {
-                // A retry would have returned an earlier grant, unless an operator has unlocked that grant.
-                mayBeGranted = !isDenied || !core.leases().isRenewable(lease, stepDeadline());
-            }
-            wasBusy |= isDenied || stream.isEstablished();
-            throw e;
-        } finally {
-            if (!isHeld) {
-                Hold.cancel(core, name, lease);
-            }
+    private void adopt(LockLeases.Use use) {
+        if (isDone) {
+            core.leases().dispose(use.lease());
+        } else {
+            reachedCluster();
+            claim = new Claim(core, this, request, use);
         }
     }
 
-    private Deadline stepDeadline() {
-        return deadline.atMost(core.deadline().totalMillis());
-    }
-
-    private Json request(Lease lease) {
-        Json fields = options.fields();
-        boolean isBounded = queues && options.waitMillis() < Deadline.MAX_MILLIS;
-        return Json.object().put("acquire", fields.put("lock", name).put("lease", lease.id())
-                .put("attempt", Hold.ATTEMPT).put("queue", queues).putIf(!fields.has("owner"), "owner", OWNER)
-                .putIf(isBounded, "waitMs", Math.max(1, waitLimit.remainingMillis())));
-    }
-
-    private boolean handle(String event, Json data) {
-        boolean isGranted = event.equals("granted");
-        if (isGranted) {
-            token = data.number("token");
+    private void expire() {
+        if (claim != null) {
+            claim.check();
+        } else {
+            retryOrFail(grant != null ? grant.unavailable(request.deadline())
+                    : request.deadline().unavailable(core.outage().describe()));
         }
-        return isGranted;
     }
 
-    /** Avoids InetAddress.getLocalHost(), which can wait for a DNS server. */
-    private static String hostName() {
-        try {
-            return Files.readAllLines(Path.of("/proc/sys/kernel/hostname")).get(0);
-        } catch (IOException e) {
-            return Stream.of("HOSTNAME", "COMPUTERNAME").map(System::getenv).filter(Objects::nonNull)
-                    .findFirst().orElse("localhost");
+    void granted(Hold hold) {
+        claim = null;
+        finish();
+        delivery.executor().execute(() -> {
+            if (result.complete(delivery.wrap().apply(hold))) {
+                onEnd.run();
+            } else {
+                core.lanes().completions().execute(() -> {
+                    hold.abandon();
+                    onEnd.run();
+                });
+            }
+        });
+    }
+
+    void claimFailed(Throwable error) {
+        boolean isDenied = hasCode(error, "lock_held", "wait_timed_out");
+        wasBusy |= isDenied || claim.wasQueued();
+        mayBeGranted |= claim.wasGranted() || claim.isAmbiguous() && !isDenied;
+        if (request.runsOnce() && claim.isAmbiguous() && !mayBeGranted) {
+            // A retry would have returned an earlier grant, unless an operator has unlocked that grant.
+            Lease lease = claim.use().lease();
+            Deadline limit = request.deadline().orEarlier(core.deadline());
+            Tasks.submit(core.lanes().calls(), () -> core.leases().isRenewable(lease, limit))
+                    .whenComplete((isRenewable, failure) -> unlessDone(() -> {
+                        mayBeGranted = failure != null || !isRenewable;
+                        fail(error);
+                    }));
+            return;
         }
+        boolean wasReused = claim.use().isRepeated();
+        cancelClaim();
+        // An idle lease may have ended, or belong to the user of a replaced certificate.
+        if (wasReused && hasCode(error, "lease_not_found", "permission_denied") && !deadline().hasPassed()) {
+            mayReuseLease = false;
+            core.lanes().acquires().execute(nextLease());
+        } else {
+            retryOrFail(error);
+        }
+    }
+
+    private void retryOrFail(Throwable error) {
+        String lock = "lock \"" + request.name() + "\"";
+        boolean isOutage = hasCode(error, "unavailable");
+        if (!isOutage && !hasCode(error, "lease_not_found")) {
+            fail(error);
+        } else if (!request.queues()) {
+            fail(isOutage ? error : new RejectedException("unavailable",
+                    "the lease ended before " + lock + " was granted; use a longer TTL"));
+        } else if (request.waitLimit().hasPassed()) {
+            fail(new RejectedException("wait_timed_out", lock + " was not acquired within "
+                    + request.options().waitMillis() + " ms: " + ((RejectedException) error).detail()));
+        } else if (deadline().remainingMillis() <= Call.MIN_REMAINING_MILLIS) {
+            fail(error);
+        } else {
+            core.lanes().log(isOutage ? Level.DEBUG : Level.INFO,
+                    "still waiting for " + lock + ": " + error.getMessage());
+            core.tasks().schedule(Backoff.jitter(backoff.nextMillis()),
+                    () -> core.lanes().acquires().execute(nextLease()));
+        }
+    }
+
+    private void fail(Throwable error) {
+        finish();
+        onEnd.run();
+        Throwable outcome = error instanceof RejectedException rejection ? outcomeOf(rejection) : error;
+        if (request.isTry() && hasCode(outcome, "lock_held")) {
+            delivery.executor().execute(() -> result.complete(delivery.whenBusy()));
+        } else {
+            delivery.executor().execute(() -> result.completeExceptionally(outcome));
+        }
+    }
+
+    private HoldfastException outcomeOf(RejectedException error) {
+        if (mayBeGranted && request.runsOnce()) {
+            return new UnknownOutcomeException("the run may have been used up, although lock \""
+                    + request.name() + "\" is not held: " + error.getMessage());
+        } else if (request.isTry() && error.is("wait_timed_out")) {
+            return new RejectedException(wasBusy ? "lock_held" : "unavailable", error.detail());
+        }
+        return error;
+    }
+
+    private void finish() {
+        isDone = true;
+        if (timer != null) {
+            timer.cancel(false);
+        }
+        if (grant != null) {
+            grant.abandon();
+        }
+        cancelClaim();
+    }
+
+    private void cancelClaim() {
+        if (claim != null) {
+            claim.cancel();
+            claim = null;
+        }
+    }
+
+    private static boolean hasCode(Throwable error, String... codes) {
+        return error instanceof RejectedException rejection && rejection.is(codes);
     }
 }

@@ -3,10 +3,14 @@ package holdfast;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
- * The calls of {@link HoldfastClient} as methods that return futures. Each pending call occupies a thread of
- * the client, never one of the common pool, so dependent stages may block. Concurrent calls have no order.
+ * The calls of {@link HoldfastClient} as methods that return futures. A waiting lock request occupies no
+ * thread. Dependent stages run on threads of the client and may block. Concurrent calls have no order.
  *
  * <p>Cancelling a returned future, or letting it time out, ends the call and leaves no lock, registration or
  * watch behind. A cancelled write may have taken effect. If {@code cancel} returns false, the caller must
@@ -19,14 +23,12 @@ public final class AsyncClient {
         T run(HoldfastClient timed) throws InterruptedException;
     }
 
-    private final HoldfastClient client;
     private final Core core;
-    private final Tasks tasks;
+    private final Executor lockCompletions;
 
-    AsyncClient(HoldfastClient client, Core core) {
-        this.client = client;
+    AsyncClient(Core core, Executor lockCompletions) {
         this.core = core;
-        tasks = core.tasks();
+        this.lockCompletions = lockCompletions;
     }
 
     /** See {@link HoldfastClient#get}. */
@@ -81,17 +83,17 @@ public final class AsyncClient {
 
     /** See {@link HoldfastClient#watch(String)}. */
     public CompletableFuture<Watch<Revision>> watch(String prefix) {
-        return tasks.call(() -> client.watch(prefix), Watch::close);
+        return enqueue(timed -> timed.watch(prefix), Watch::close);
     }
 
     /** See {@link HoldfastClient#watch(String, long)}. */
     public CompletableFuture<Watch<Revision>> watch(String prefix, long fromRevision) {
-        return tasks.call(() -> client.watch(prefix, fromRevision), Watch::close);
+        return enqueue(timed -> timed.watch(prefix, fromRevision), Watch::close);
     }
 
     /** See {@link HoldfastClient#follow}. */
     public CompletableFuture<Settings> follow(String prefix) {
-        return tasks.call(() -> client.follow(prefix), Settings::close);
+        return enqueue(timed -> timed.follow(prefix), Settings::close);
     }
 
     /** See {@link HoldfastClient#lock(String)}. */
@@ -101,8 +103,7 @@ public final class AsyncClient {
 
     /** See {@link HoldfastClient#lock(String, LockOptions)}. */
     public CompletableFuture<Lock> lock(String name, LockOptions options) {
-        return core.cancellable(() -> new Lock(new Acquisition(core, name, options, true).run()),
-                AsyncClient::abandon);
+        return acquire(() -> LockRequest.waiting(name, options), Lock::new, null);
     }
 
     /** See {@link HoldfastClient#tryLock(String)}. */
@@ -112,16 +113,8 @@ public final class AsyncClient {
 
     /** See {@link HoldfastClient#tryLock(String, LockOptions)}. */
     public CompletableFuture<Optional<Lock>> tryLock(String name, LockOptions options) {
-        return core.cancellable(() -> {
-            try {
-                return Optional.of(new Lock(new Acquisition(core, name, options, false).run()));
-            } catch (RejectedException e) {
-                if (e.is("lock_held")) {
-                    return Optional.empty();
-                }
-                throw e;
-            }
-        }, lock -> lock.ifPresent(AsyncClient::abandon));
+        return acquire(() -> LockRequest.trying(name, options, core.deadline()),
+                hold -> Optional.of(new Lock(hold)), Optional.empty());
     }
 
     /** See {@link HoldfastClient#campaign(String, String)}. */
@@ -131,9 +124,7 @@ public final class AsyncClient {
 
     /** See {@link HoldfastClient#campaign(String, String, LockOptions)}. */
     public CompletableFuture<Leadership> campaign(String name, String value, LockOptions options) {
-        return core.cancellable(
-                () -> new Leadership(new Acquisition(core, name, options.candidate(value), true).run()),
-                AsyncClient::abandon);
+        return acquire(() -> LockRequest.waiting(name, options.candidate(value)), Leadership::new, null);
     }
 
     /** See {@link HoldfastClient#leader}. */
@@ -143,7 +134,7 @@ public final class AsyncClient {
 
     /** See {@link HoldfastClient#observe}. */
     public CompletableFuture<Watch<Optional<Leader>>> observe(String name) {
-        return tasks.call(() -> client.observe(name), Watch::close);
+        return enqueue(timed -> timed.observe(name), Watch::close);
     }
 
     /** See {@link HoldfastClient#register(String, Instance)}. */
@@ -154,23 +145,38 @@ public final class AsyncClient {
     /** See {@link HoldfastClient#register(String, Instance, RegisterOptions)}. */
     public CompletableFuture<Registration> register(String service, Instance instance,
             RegisterOptions options) {
-        return core.cancellable(() -> new Registration(core, service, instance, options).open(),
-                Registration::close);
+        var result = new CompletableFuture<Registration>();
+        try {
+            core.tasks().call(result, () -> new Registration(core, service, instance, options).open(),
+                    Registration::close, core.addRequest(result));
+        } catch (ClientClosedException e) {
+            result.completeExceptionally(e);
+        }
+        return result;
     }
 
     /** See {@link HoldfastClient#resolver}. */
     public CompletableFuture<Resolver> resolver(String service) {
-        return tasks.call(() -> client.resolver(service), Resolver::close);
+        return enqueue(timed -> timed.resolver(service), Resolver::close);
+    }
+
+    private <T> CompletableFuture<T> enqueue(QueuedCall<T> call) {
+        return enqueue(call, unused -> { });
     }
 
     /** Starts the timeout before the call waits in the queue. */
-    private <T> CompletableFuture<T> enqueue(QueuedCall<T> call) {
+    private <T> CompletableFuture<T> enqueue(QueuedCall<T> call, Consumer<T> discard) {
         Deadline deadline = core.deadline();
-        return tasks.enqueue(() -> call.run(new HoldfastClient(core, () -> deadline)));
+        return core.lanes().call(() -> call.run(new HoldfastClient(core, () -> deadline)), discard);
     }
 
-    private static void abandon(Lock lock) {
-        lock.hold().abandon();
+    private <T> CompletableFuture<T> acquire(Supplier<LockRequest> request, Function<Hold, T> wrap, T busy) {
+        try {
+            var delivery = new Acquisition.Delivery<>(lockCompletions, wrap, busy);
+            return new Acquisition<>(core, request.get(), delivery).start();
+        } catch (RuntimeException e) {
+            return CompletableFuture.failedFuture(e);
+        }
     }
 
     /** Lets the caller reuse its array as soon as the method has returned. */

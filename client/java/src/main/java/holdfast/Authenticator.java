@@ -19,6 +19,7 @@ final class Authenticator {
 
     // Guarded by the monitor.
     private CompletableFuture<Login> login;
+    private int generation;
 
     Authenticator(Core core, Config config) {
         this.core = core;
@@ -42,6 +43,11 @@ final class Authenticator {
         return outcome.token();
     }
 
+    /** Changes whenever the token may have been replaced with the token of another user. */
+    int generation() {
+        return monitor.get(() -> generation);
+    }
+
     /** Returns whether an attempt that was sent with the token may succeed with fresh credentials. */
     boolean recover(Failure failure, String token) {
         monitor.enter();
@@ -51,6 +57,7 @@ final class Authenticator {
                 return false;
             }
             if (user.isEmpty()) {
+                generation++;
                 return !secret.reload().equals(token);
             }
             if (needsLogin(last -> last.token().equals(token))) {

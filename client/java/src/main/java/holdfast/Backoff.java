@@ -4,15 +4,38 @@ import java.util.concurrent.ThreadLocalRandom;
 
 /** The growing pauses between attempts. */
 final class Backoff {
-    private static final long FIRST_MILLIS = 20;
-    private static final long LONGEST_MILLIS = 500;
+    private final long firstMillis;
+    private final long longestMillis;
+    private long millis;
 
-    private long millis = FIRST_MILLIS;
+    private Backoff(long firstMillis, long longestMillis) {
+        this.firstMillis = firstMillis;
+        this.longestMillis = longestMillis;
+        millis = firstMillis;
+    }
+
+    static Backoff forCalls() {
+        return new Backoff(20, 500);
+    }
+
+    /** For work without a deadline, which every client of a cluster retries during an outage. */
+    static Backoff forBackground() {
+        return new Backoff(100, 5000);
+    }
+
+    static long jitter(long millis) {
+        return ThreadLocalRandom.current().nextLong(millis / 2, millis + 1);
+    }
+
+    /** Returns the next pause without jitter. */
+    long nextMillis() {
+        long pause = millis;
+        millis = Math.min(2 * millis, longestMillis);
+        return pause;
+    }
 
     void pause(Deadline deadline) throws InterruptedException {
-        long pause = ThreadLocalRandom.current().nextLong(millis / 2, millis + 1);
-        millis = Math.min(2 * millis, LONGEST_MILLIS);
-        Thread.sleep(Math.min(pause, deadline.remainingMillis()));
+        Thread.sleep(Math.min(jitter(nextMillis()), deadline.remainingMillis()));
     }
 
     void pauseAfter(Failure failure, Deadline deadline) throws InterruptedException {
@@ -22,6 +45,6 @@ final class Backoff {
     }
 
     void reset() {
-        millis = FIRST_MILLIS;
+        millis = firstMillis;
     }
 }

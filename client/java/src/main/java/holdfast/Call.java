@@ -1,9 +1,11 @@
 package holdfast;
 
+import java.util.concurrent.Semaphore;
+
 /** One call and its retries. Once an attempt of a write was ambiguous, the call never reports a failure. */
 final class Call {
     private static final long MIN_ATTEMPT_MILLIS = 500;
-    private static final long MIN_REMAINING_MILLIS = 50;
+    static final long MIN_REMAINING_MILLIS = 50;
     private static final int MAX_LOGINS = 2;
 
     enum Kind {
@@ -52,8 +54,8 @@ final class Call {
     }
 
     Json run(Deadline deadline) throws InterruptedException {
-        core.prepare();
-        var backoff = new Backoff();
+        core.discovery().start();
+        var backoff = Backoff.forCalls();
         try {
             while (hasTime(deadline) && !isAbandoned) {
                 try {
@@ -72,6 +74,25 @@ final class Call {
         }
     }
 
+    /** Repeats an interrupted attempt, and preserves the thread's interrupt status. */
+    Json runUninterruptibly(Deadline deadline) {
+        boolean wasInterrupted = Thread.interrupted();
+        try {
+            while (true) {
+                try {
+                    return run(deadline);
+                } catch (InterruptedException e) {
+                    wasInterrupted = true;
+                    cause = Failure.ambiguous("the thread was interrupted");
+                }
+            }
+        } finally {
+            if (wasInterrupted) {
+                Thread.currentThread().interrupt();
+            }
+        }
+    }
+
     /** A late attempt would probably turn a certain failure into an unknown outcome. */
     private boolean hasTime(Deadline deadline) {
         long needed = isAmbiguous ? 0 : Math.min(MIN_REMAINING_MILLIS, deadline.totalMillis() / 2);
@@ -84,7 +105,24 @@ final class Call {
             lacksSession = slot == null;
         }
         token = kind == Kind.LOGIN ? "" : core.authenticator().token(deadline);
-        Route route = core.members().current(deadline);
+        return send(cause, token, deadline);
+    }
+
+    /** Makes one attempt as soon as a connection is available. The previous failure can be null. */
+    Json send(Failure previous, String credential, Deadline deadline) throws Failure, InterruptedException {
+        Tasks.checkInterruption();
+        Semaphore permits = core.connections().acquire(method, deadline);
+        try {
+            boolean wasShed = previous != null && previous.is("overloaded");
+            Route route = wasShed ? core.members().withCapacity(deadline) : core.members().current(deadline);
+            return post(route, credential, deadline);
+        } finally {
+            permits.release();
+        }
+    }
+
+    private Json post(Route route, String credential, Deadline deadline)
+            throws Failure, InterruptedException {
         if (!hasTime(deadline)) {
             throw Failure.unreachable("no time was left to send the request");
         }
@@ -92,9 +130,13 @@ final class Call {
         Deadline limit = lacksSession ? deadline
                 : deadline.atMost(Math.max(deadline.remainingMillis() / 2, MIN_ATTEMPT_MILLIS));
         try {
-            Json response = core.transport().post(route, method, request, token, limit);
+            Json response = core.transport().post(route, method, request, credential, limit);
             core.members().succeeded(); // Every call of this SDK needs a leader.
+            core.connections().recordProgress();
             return response;
+        } catch (InterruptedException e) {
+            isAmbiguous = isWrite();
+            throw e;
         } catch (Failure failure) {
             core.members().report(route, failure);
             throw failure;
@@ -106,7 +148,7 @@ final class Call {
         if (failure.kind() == Failure.Kind.REJECTED) {
             recoverFromRejection(failure);
         } else if (failure.kind() == Failure.Kind.AMBIGUOUS) {
-            isAmbiguous = kind == Kind.IDEMPOTENT || kind == Kind.WRITE;
+            isAmbiguous = isWrite();
             if (lacksSession) {
                 throw unknown(failure);
             }
@@ -128,6 +170,10 @@ final class Call {
         } else if (!failure.is("disk_full", "limit_exceeded")) { // Another member may have accepted it.
             throw failure.isFromStateMachine() ? failure.toRejection() : unknown(failure);
         }
+    }
+
+    private boolean isWrite() {
+        return kind == Kind.IDEMPOTENT || kind == Kind.WRITE;
     }
 
     private void closeSlot() {

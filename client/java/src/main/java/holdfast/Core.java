@@ -2,14 +2,12 @@ package holdfast;
 
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
-import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Consumer;
+import java.util.concurrent.Executor;
 
 /**
  * Connects the parts of a client, and orders its shutdown. Closing stops the open resources and waits for the
@@ -17,15 +15,20 @@ import java.util.function.Consumer;
  */
 final class Core {
     static final Logger LOG = System.getLogger("holdfast");
-    private static final long DISCOVERY_HEARTBEAT_MILLIS = 10_000;
     private static final long MIN_CLEANUP_MILLIS = 1000;
 
     private final Config config;
     private final Threads threads = new Threads();
-    private final Tasks tasks = new Tasks(threads.newPool("holdfast-worker"));
+    private final Threads.Pool workers = threads.newPool("holdfast-worker");
+    private final Tasks tasks = new Tasks(workers);
+    private final Lanes lanes = Lanes.on(workers);
+    private final ConnectionLimit connections = new ConnectionLimit();
+    private final Multiplexer multiplexer = new Multiplexer(this, threads.newPool("holdfast-stream"));
+    private final Claims claims = new Claims(this);
     private final Threads.Pool callbacks = threads.newPool("holdfast-callback");
     private final Outage outage = new Outage(tasks);
     private final Members members;
+    private final Discovery discovery;
     private final Transport transport;
     private final Authenticator authenticator;
     private final Leases leases;
@@ -35,9 +38,8 @@ final class Core {
     // Guarded by the monitor.
     private final Set<Runnable> closeActions = new HashSet<>();
     private final Set<CompletableFuture<?>> jobs = new HashSet<>();
-    /** The results of the cancellable calls whose threads are still running. */
+    /** The results of the cancellable calls that have not ended. */
     private final Set<CompletableFuture<?>> requests = new HashSet<>();
-    private CompletableFuture<Void> discovery;
     private int runningCalls;
     /** Counts the held locks, plus one until {@link #close} has waited for the calls. */
     private int users = 1;
@@ -46,6 +48,7 @@ final class Core {
     Core(Config config) {
         this.config = config;
         members = new Members(config, tasks, outage);
+        discovery = new Discovery(this, config);
         transport = new Transport(config.tls(), Route.Pool.CALLS);
         authenticator = new Authenticator(this, config);
         leases = new Leases(this, config, threads.newPool("holdfast-renewal"));
@@ -88,17 +91,24 @@ final class Core {
         return session;
     }
 
-    /** Starts member discovery at the first request. */
-    void prepare() {
-        monitor.update(() -> {
-            if (discovery == null && config.discovers() && !isClosing) {
-                discovery = tasks.start(() -> new EventStream(this, DISCOVERY_HEARTBEAT_MILLIS, false)
-                        .watch("cluster", Json::object, (event, data) -> {
-                            members.discovered(data.texts("endpoints"));
-                            return false;
-                        }));
-            }
-        });
+    Lanes lanes() {
+        return lanes;
+    }
+
+    ConnectionLimit connections() {
+        return connections;
+    }
+
+    Multiplexer multiplexer() {
+        return multiplexer;
+    }
+
+    Discovery discovery() {
+        return discovery;
+    }
+
+    Claims claims() {
+        return claims;
     }
 
     /** Runs a call of the application on its own thread. */
@@ -118,40 +128,35 @@ final class Core {
     }
 
     /**
-     * Runs a call that may wait indefinitely, so closing the client ends it. Closing also waits until a
-     * result that the application never received is discarded.
+     * Registers a call that may wait indefinitely, so closing the client fails its result. Closing also waits
+     * for the returned action, which must run once the call's outcome is delivered or discarded.
      */
-    <T> CompletableFuture<T> cancellable(Tasks.Job<T> job, Consumer<? super T> discard) {
-        monitor.enter();
-        try (monitor) {
-            if (isClosing) {
-                return CompletableFuture.failedFuture(new ClientClosedException("client"));
-            }
-            var result = new CompletableFuture<T>();
-            Runnable cancel = () -> tasks.execute(() -> {
-                result.completeExceptionally(new ClientClosedException("client"));
-                // The call may have succeeded instead, and a dependent stage may block its thread.
-                monitor.update(() -> { });
-            });
+    Runnable addRequest(CompletableFuture<?> result) {
+        Runnable cancel = () -> lanes.completions().execute(() -> {
+            result.completeExceptionally(new ClientClosedException("client"));
+            // The call may have succeeded instead, and a dependent stage may block its thread.
+            monitor.update(() -> { });
+        });
+        monitor.run(() -> {
+            onClose(cancel);
             requests.add(result);
-            closeActions.add(cancel);
-            tasks.call(result, job, discard, () -> {
-                forget(cancel);
-                finished(requests, result);
-            });
-            return result;
-        }
+        });
+        return () -> {
+            forget(cancel);
+            finished(requests, result);
+        };
     }
 
     /** Runs a job of the SDK. The shutdown waits for the job for one timeout, and then cancels it. */
+    <T> CompletableFuture<T> background(Executor executor, Tasks.Job<T> job) {
+        var result = new CompletableFuture<T>();
+        monitor.run(() -> jobs.add(result));
+        result.whenComplete((value, error) -> finished(jobs, result));
+        return Tasks.submit(executor, job, result);
+    }
+
     <T> CompletableFuture<T> background(Tasks.Job<T> job) {
-        monitor.enter();
-        try (monitor) {
-            CompletableFuture<T> result = tasks.submit(job);
-            jobs.add(result);
-            result.whenComplete((value, error) -> finished(jobs, result));
-            return result;
-        }
+        return background(tasks, job);
     }
 
     /** Runs a callback of the application once a signal completes. */
@@ -205,6 +210,7 @@ final class Core {
             actions = List.copyOf(closeActions);
         }
         actions.forEach(Runnable::run);
+        leases.idle().close();
         tasks.finish(() -> {
             Deadline deadline = deadline();
             awaitIdle(deadline);
@@ -223,13 +229,9 @@ final class Core {
         awaitIdle(deadline);
         session.close();
         awaitIdle(Deadline.in(Math.max(deadline.remainingMillis(), MIN_CLEANUP_MILLIS)));
-        List<CompletableFuture<?>> unfinished;
-        monitor.enter();
-        try (monitor) {
-            unfinished = new ArrayList<>(jobs);
-            Optional.ofNullable(discovery).ifPresent(unfinished::add);
-        }
+        List<CompletableFuture<?>> unfinished = monitor.get(() -> List.copyOf(jobs));
         unfinished.forEach(job -> job.completeExceptionally(new ClientClosedException("client")));
+        multiplexer.close();
         leases.close();
         members.close();
         threads.retire();

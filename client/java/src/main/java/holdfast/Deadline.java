@@ -28,6 +28,10 @@ record Deadline(long nanos, long totalMillis) {
         return remainingMillis() <= millis ? this : in(millis);
     }
 
+    Deadline orEarlier(Deadline other) {
+        return nanos - other.nanos <= 0 ? this : other;
+    }
+
     Deadline halfway() {
         return in(remainingMillis() / 2);
     }

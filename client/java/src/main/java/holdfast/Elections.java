@@ -2,14 +2,10 @@ package holdfast;
 
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 
 /** Reads and watches the leader of an election. */
 final class Elections {
-    @FunctionalInterface
-    interface Sink {
-        void accept(List<Json> holders) throws InterruptedException;
-    }
-
     private Elections() {
     }
 
@@ -19,33 +15,42 @@ final class Elections {
         return leaderAmong(holders(new Call(core, Call.Kind.READ, "locks/show", request).run(deadline)));
     }
 
-    static Watch<Optional<Leader>> observe(Core core, String name) throws InterruptedException {
+    static Watch<Optional<Leader>> observe(Core core, String name, Deadline deadline)
+            throws InterruptedException {
         var subscription = new Subscription(core);
         var watch = new Watch<Optional<Leader>>(core, subscription);
-        subscription.open(() -> watchHolders(subscription, name, new Sink() {
+        watchHolders(subscription, name, new Consumer<>() {
             private Optional<Leader> last;
 
             @Override
-            public void accept(List<Json> holders) throws InterruptedException {
+            public void accept(List<Json> holders) {
                 Optional<Leader> leader = leaderAmong(holders);
                 if (!leader.equals(last)) {
                     last = leader;
-                    watch.add(leader);
+                    watch.add(leader, leader.map(current -> current.value().length()).orElse(0));
                 }
             }
-        }));
+        });
+        subscription.awaitReady(deadline);
         return watch;
     }
 
-    static void watchHolders(Subscription subscription, String name, Sink sink) throws InterruptedException {
+    static void watchHolders(Subscription subscription, String name, Consumer<List<Json>> sink) {
         Json request = Json.object().put("lock", name).put("holdersOnly", true);
-        subscription.stream().watch("locks", () -> request, (event, data) -> {
-            if (event.equals("locks")) {
-                request.put("after", data.number("changedRevision"));
-                sink.accept(holders(data));
-                subscription.markReady();
+        subscription.start("locks", new Feed.Listener() {
+            @Override
+            public Json options() {
+                return request.copy();
             }
-            return false;
+
+            @Override
+            public void handle(String event, Json data) {
+                if (event.equals("locks")) {
+                    request.put("after", data.number("changedRevision"));
+                    sink.accept(holders(data));
+                    subscription.markReady();
+                }
+            }
         });
     }
 

@@ -5,143 +5,92 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.IOException;
 import java.lang.System.Logger.Level;
 import java.net.SocketTimeoutException;
-import java.time.Duration;
 import java.util.Arrays;
-import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.function.Supplier;
 
-/** Reads server-sent events, and reopens the stream on a new connection when it breaks or becomes stale. */
+/** Reads the server-sent events of one request, and fails when the member is silent or has no leader. */
 final class EventStream {
-    /** Three silent intervals break a stream, which leaves time to resume on another member within 3 s. */
-    static final long HEARTBEAT_MILLIS = 500;
+    private static final long MAX_HEARTBEAT_MILLIS = 60_000;
     private static final long STABLE_MILLIS = 1000;
     private static final long LEADER_WAIT_MILLIS = 1000;
     private static final long DRAIN_MILLIS = 20;
-    private static final int MAX_LOGINS = 2;
 
     @FunctionalInterface
     interface Handler {
         /** Returns true if the event is the last one. */
-        boolean handle(String event, Json data) throws InterruptedException;
+        boolean handle(String event, Json data) throws Failure, InterruptedException;
     }
 
     private final Core core;
-    private final long heartbeatMillis;
-    private final boolean authenticates;
+    private final String method;
 
-    private volatile Timestamp confirmed = Timestamp.now();
-    private volatile Failure cause;
-    private volatile boolean isLive;
-
-    // Owned by the reading thread.
+    private long heartbeatMillis;
     private Route route;
-    private boolean isEstablished;
-    private boolean isAmbiguous;
-    /** Whether a member has reported leaderLost since the last confirmation. */
+    private Deadline probation;
+    private Deadline stable;
+    private boolean isLive;
     private boolean missesLeader;
-    private String token = "";
 
-    EventStream(Core core, long heartbeatMillis, boolean authenticates) {
+    EventStream(Core core, String method, long heartbeatMillis, boolean missesLeader) {
         this.core = core;
+        this.method = method;
         this.heartbeatMillis = heartbeatMillis;
-        this.authenticates = authenticates;
+        this.missesLeader = missesLeader;
     }
 
-    /** Records that the data is current. */
+    /** The first events confirm nothing, because leaderLost may be about to follow them. */
+    boolean isCurrent() {
+        return isLive && probation.hasPassed();
+    }
+
+    boolean isStable() {
+        return isLive && stable.hasPassed();
+    }
+
+    /** Returns whether this stream or its predecessor has reported leaderLost since the last confirmation. */
+    boolean missesLeader() {
+        return missesLeader;
+    }
+
+    /** Records that the member works and has a leader. */
     void confirm() {
-        confirmed = Timestamp.now();
+        missesLeader = false;
+        core.members().succeeded();
+        // The connection has outlived any earlier failure of its address, so its own failure counts.
+        route = core.members().latest(route);
     }
 
-    Duration age() {
-        return Duration.ofMillis(confirmed.elapsedMillis());
+    void report(Failure failure) {
+        core.members().report(route, failure);
     }
 
-    /** Returns whether the stream is open, and its member has not reported the loss of the leader. */
-    boolean isLive() {
-        return isLive;
-    }
-
-    /** Returns whether a member has opened the watch or queued the lock request. */
-    boolean isEstablished() {
-        return isEstablished;
-    }
-
-    /** Returns whether an attempt may have taken effect without its last event. */
-    boolean isAmbiguous() {
-        return isAmbiguous;
-    }
-
-    String describeFailure() {
-        return cause == null ? core.outage().describe() : cause.getMessage();
-    }
-
-    /** Runs one watch until the handler ends it or a member rejects it. Each attempt calls the supplier. */
-    void watch(String kind, Supplier<Json> options, Handler handler) throws InterruptedException {
-        Supplier<Json> request = () -> Json.object()
-                .put("watches", List.of(Json.object().put("id", kind).put(kind, options.get())));
-        run("streams/watch", request, handler, Deadline.never());
-    }
-
-    /** Returns false if the deadline passes before the last event. */
-    boolean run(String method, Supplier<Json> request, Handler handler, Deadline deadline)
-            throws InterruptedException {
-        core.prepare();
-        var backoff = new Backoff();
-        int logins = 0;
-        while (!deadline.hasPassed()) {
-            Deadline stable = Deadline.in(STABLE_MILLIS);
-            try {
-                token = authenticates ? core.authenticator().token(deadline) : "";
-                attempt(method, request.get().put("heartbeatMs", heartbeatMillis), handler, deadline);
-                return true;
-            } catch (Failure failure) {
-                cause = failure.orMoreSpecific(cause);
-                isAmbiguous |= failure.kind() == Failure.Kind.AMBIGUOUS;
-                if (stable.hasPassed()) {
-                    backoff.reset();
-                    logins = 0;
-                }
-                boolean mayLogIn = authenticates && core.authenticator().recover(failure, token)
-                        && logins++ < MAX_LOGINS;
-                // A stream that has worked outlasts the rotation of a secret.
-                if (failure.kind() == Failure.Kind.REJECTED && !mayLogIn
-                        && !(isEstablished && failure.isAboutCredentials())) {
-                    throw failure.toRejection();
-                }
-                backoff.pauseAfter(failure, deadline);
-            }
-        }
-        return false;
-    }
-
-    private void attempt(String method, Json request, Handler handler, Deadline deadline)
+    /** Returns the data of the last event. The first deadline limits only the opening of the stream. */
+    Json read(Json request, String token, Deadline opening, Deadline deadline, Handler handler)
             throws Failure, InterruptedException {
-        route = core.members().current(deadline);
-        Deadline opening = deadline.atMost(3 * heartbeatMillis);
+        route = core.members().withCapacity(opening);
+        if (route.isOverloaded()) {
+            throw Failure.temporary("all members are overloaded");
+        }
         Failure failure;
-        try (Response response = core.transport().open(route, method, request, token, opening)) {
-            readEvents(response, handler, deadline);
-            if (request.has("acquire")) { // A watch has no end.
-                drain(response);
-            }
-            return;
+        try (Response response = core.transport().open(route, method,
+                request.put("heartbeatMs", heartbeatMillis), token, opening.atMost(3 * heartbeatMillis))) {
+            Json last = readEvents(response, handler, deadline);
+            drain(response);
+            return last;
         } catch (IOException e) {
             failure = Failure.ambiguous(Transport.describe(route, e));
         } catch (Failure e) {
             failure = e;
-        } finally {
-            isLive = false;
         }
-        core.members().report(route, failure);
+        Tasks.checkInterruption(); // An interruption closes the connection, which is not the member's fault.
+        report(failure);
         throw failure;
     }
 
-    private void readEvents(Response response, Handler handler, Deadline deadline)
+    private Json readEvents(Response response, Handler handler, Deadline deadline)
             throws Failure, IOException, InterruptedException {
-        // The first events confirm nothing, because leaderLost may be about to follow them.
-        Deadline probation = Deadline.in(heartbeatMillis / 2);
-        boolean isWatching = false;
+        probation = Deadline.in(heartbeatMillis / 2);
+        stable = Deadline.in(STABLE_MILLIS);
         Deadline limit = deadline;
         isLive = true;
         while (true) {
@@ -152,27 +101,19 @@ final class EventStream {
                 throw isLive ? e : new IOException("the member has no leader");
             }
             switch (event.name()) {
-                case "ended" -> throw Failure.of(event.data().get("error"), 0);
+                case "started", "heartbeat" -> {
+                    long millis = event.data().number("heartbeatMs");
+                    heartbeatMillis = millis > 0 ? Math.min(millis, MAX_HEARTBEAT_MILLIS) : heartbeatMillis;
+                }
                 case "leaderLost" -> limit = deadline.atMost(loseLeader());
                 case "leaderFound" -> {
                     isLive = true;
                     limit = deadline;
                 }
-                case "watching", "queued" -> isWatching = true;
-                case "granted" -> core.members().succeeded();
                 default -> { }
             }
-            isEstablished |= isWatching;
             if (handler.handle(event.name(), event.data())) {
-                return;
-            } else if (isWatching && isLive && probation.hasPassed() && !event.data().flag("more")) {
-                confirm();
-                missesLeader = false;
-                if (!event.name().equals("cluster")) { // A member reports its own view without a leader.
-                    core.members().succeeded();
-                }
-                // The connection has outlived any earlier failure of its address, so its own failure counts.
-                route = core.members().latest(route);
+                return event.data();
             }
         }
     }

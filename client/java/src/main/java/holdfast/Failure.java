@@ -19,6 +19,7 @@ final class Failure extends Exception {
     private final Kind kind;
     private final String code;
     private final String reason;
+    private int status;
     private boolean skipsPause;
 
     private Failure(Kind kind, String code, String message, String reason) {
@@ -59,6 +60,20 @@ final class Failure extends Exception {
     /** Converts the failure of a step that precedes an attempt, such as a login. */
     static Failure of(RejectedException error) {
         return of(Json.object().put("code", error.code()).put("message", error.detail()), 0);
+    }
+
+    Failure withStatus(int httpStatus) {
+        status = httpStatus;
+        return this;
+    }
+
+    /** Returns whether the member lacks the method, or the cluster has not enabled it. */
+    boolean isUnsupported() {
+        return is("not_enabled") || status == 404 && is("invalid_argument");
+    }
+
+    boolean isBadRequest() {
+        return status == 400 || status == 413;
     }
 
     Kind kind() {

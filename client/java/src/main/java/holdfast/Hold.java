@@ -6,36 +6,40 @@ import java.util.concurrent.atomic.AtomicBoolean;
 
 /** A granted lock and its lease, from the grant to the release. */
 final class Hold {
-    /** Each request has a new lease, so the attempt number never needs to change. */
-    static final int ATTEMPT = 1;
-
     private final Core core;
     private final String name;
     private final long token;
+    private final Claims.Key key;
+    private final LockLeases.Use use;
     private final Lease lease;
+    /** False if a delayed request could still create a claim under the lease. */
+    private final boolean isReusable;
     private final CompletableFuture<Void> stopSignal = new CompletableFuture<>();
     private final Runnable signalStop = () -> stopSignal.complete(null);
     private final AtomicBoolean isLossLogged = new AtomicBoolean();
     private final AtomicBoolean isReleasing = new AtomicBoolean();
     private final CompletableFuture<Void> released = new CompletableFuture<>();
 
-    Hold(Core core, String name, long token, Lease lease) {
+    Hold(Core core, Claims.Key key, long token, LockLeases.Use use, boolean isReusable) {
         this.core = core;
-        this.name = name;
+        this.key = key;
         this.token = token;
-        this.lease = lease;
+        this.use = use;
+        this.isReusable = isReusable;
+        name = key.lock();
+        lease = use.lease();
     }
 
     /** Removes a claim. A revocation alone would start the lock delay and keep the minimum hold time. */
-    static void cancel(Core core, String name, Lease lease) {
+    static void cancel(Core core, Claims.Key key, Lease lease) {
         lease.endHold();
-        Json claim = Json.object().put("lock", name).put("lease", lease.id()).put("attempt", ATTEMPT);
+        Json claim = key.addTo(Json.object());
         core.leases().dispose(lease, new Call(core, Call.Kind.IDEMPOTENT, "locks/cancel", claim));
     }
 
-    /** Returns false if the lease does not become safe, because a grant can arrive long after it was made. */
-    boolean start(Deadline deadline) throws InterruptedException {
-        if (!lease.hold(this::signalLoss, deadline)) {
+    /** Returns false if the lease is not safe enough, because a grant can arrive long after it was made. */
+    boolean tryStart() {
+        if (!lease.tryHold(this::signalLoss)) {
             return false;
         }
         core.addLock(signalStop);
@@ -45,7 +49,7 @@ final class Hold {
     /** Logs on another thread, because a blocked log handler must not delay renewals. */
     private void signalLoss() {
         signalStop.run();
-        core.tasks().execute(this::logLoss);
+        core.lanes().completions().execute(this::logLoss);
     }
 
     private void logLoss() {
@@ -101,7 +105,7 @@ final class Hold {
 
     /** Undoes a grant that the application never received. */
     void abandon() {
-        cancel(core, name, lease);
+        cancel(core, key, lease);
         core.removeLock(signalStop);
     }
 
@@ -110,7 +114,7 @@ final class Hold {
         if (isReleasing.getAndSet(true)) {
             released.join();
         } else {
-            core.tasks().finish(endWork());
+            endWork().run();
         }
     }
 
@@ -120,23 +124,24 @@ final class Hold {
             return released.isDone() ? released.copy() : released.thenRunAsync(() -> { }, core.tasks());
         }
         var result = new CompletableFuture<Void>();
-        core.tasks().start(endWork()).whenCompleteAsync((none, error) -> {
+        Tasks.Action release = endWork()::run;
+        Tasks.submit(core.lanes().releases(), release).whenCompleteAsync((none, error) -> {
             if (error == null) {
                 result.complete(null);
             } else {
                 result.completeExceptionally(error);
             }
-        }, core.tasks());
+        }, core.lanes().completions());
         return result;
     }
 
     /** Returns the job that releases the lock. */
-    private Tasks.Action endWork() {
+    private Runnable endWork() {
         boolean wasSafe = lease.endHold();
         Deadline deadline = core.deadline();
         return () -> {
             try {
-                sendRelease(wasSafe, deadline);
+                sendRelease(wasSafe, core.connections().extend(deadline));
             } catch (LockLostException e) {
                 logLoss();
                 throw e;
@@ -147,14 +152,16 @@ final class Hold {
         };
     }
 
-    private void sendRelease(boolean wasSafe, Deadline deadline) throws InterruptedException {
+    private void sendRelease(boolean wasSafe, Deadline deadline) {
         var call = new Call(core, Call.Kind.IDEMPOTENT, "locks/release", identity());
         boolean isSettled = !wasSafe;
+        boolean isConfirmed = false;
         try {
             if (!wasSafe) {
                 throw lose();
             }
-            core.leases().inTurn(deadline.halfway(), () -> call.run(deadline));
+            call.runUninterruptibly(deadline);
+            isConfirmed = !call.isAmbiguous();
             isSettled = true;
         } catch (RejectedException e) {
             isSettled = e.is("not_holder", "lease_not_found");
@@ -164,7 +171,9 @@ final class Hold {
                 throw lose();
             }
         } finally {
-            if (isSettled) {
+            if (isConfirmed && isReusable) {
+                core.leases().idle().put(use);
+            } else if (isSettled) {
                 core.leases().dispose(lease);
             } else {
                 core.leases().dispose(lease, call);

@@ -24,6 +24,8 @@ public final class HoldfastClient implements AutoCloseable {
     private final Core core;
     private final Supplier<Deadline> deadlines;
     private final AsyncClient async;
+    /** The futures of blocking calls have no dependent stages, so any thread can complete them. */
+    private final AsyncClient direct;
 
     HoldfastClient(Core core) {
         this(core, core::deadline);
@@ -33,7 +35,8 @@ public final class HoldfastClient implements AutoCloseable {
     HoldfastClient(Core core, Supplier<Deadline> deadlines) {
         this.core = core;
         this.deadlines = deadlines;
-        async = new AsyncClient(this, core);
+        async = new AsyncClient(core, core.lanes().completions());
+        direct = new AsyncClient(core, Runnable::run);
     }
 
     /**
@@ -115,17 +118,18 @@ public final class HoldfastClient implements AutoCloseable {
 
     /** Watches the keys under a prefix. The watch delivers every change after this call has returned. */
     public Watch<Revision> watch(String prefix) throws InterruptedException {
-        return KeyFeed.watch(core, Keys.prefix(prefix), 0);
+        return KeyFeed.watch(core, Keys.prefix(prefix), 0, deadlines.get());
     }
 
     /** Watches the keys under a prefix, starting with the changes of a past or future revision. */
     public Watch<Revision> watch(String prefix, long fromRevision) throws InterruptedException {
-        return KeyFeed.watch(core, Keys.prefix(prefix), Arguments.atLeast("the revision", fromRevision, 1));
+        long first = Arguments.atLeast("the revision", fromRevision, 1);
+        return KeyFeed.watch(core, Keys.prefix(prefix), first, deadlines.get());
     }
 
     /** Reads the keys under a prefix, and keeps the copy current until it is closed. */
     public Settings follow(String prefix) throws InterruptedException {
-        return Settings.open(core, prefix);
+        return Settings.open(core, prefix, deadlines.get());
     }
 
     /** Waits for an exclusive lock with the default options. */
@@ -141,7 +145,7 @@ public final class HoldfastClient implements AutoCloseable {
      *     at the start
      */
     public Lock lock(String name, LockOptions options) throws InterruptedException {
-        return await(() -> async.lock(name, options));
+        return await(() -> direct.lock(name, options));
     }
 
     /** Acquires an exclusive lock with the default options if the lock is free. */
@@ -156,7 +160,7 @@ public final class HoldfastClient implements AutoCloseable {
      * @throws RejectedException with {@code unavailable} if no member responds in time
      */
     public Optional<Lock> tryLock(String name, LockOptions options) throws InterruptedException {
-        return await(() -> async.tryLock(name, options));
+        return await(() -> direct.tryLock(name, options));
     }
 
     /** Campaigns with the default options. */
@@ -170,7 +174,7 @@ public final class HoldfastClient implements AutoCloseable {
      * @param value what observers see, such as the leader's address
      */
     public Leadership campaign(String name, String value, LockOptions options) throws InterruptedException {
-        return await(() -> async.campaign(name, value, options));
+        return await(() -> direct.campaign(name, value, options));
     }
 
     /** Returns the current leader of an election. */
@@ -181,7 +185,7 @@ public final class HoldfastClient implements AutoCloseable {
 
     /** Watches an election. The first event is the current leader, and brief states may be skipped. */
     public Watch<Optional<Leader>> observe(String name) throws InterruptedException {
-        return Elections.observe(core, Arguments.name("the election name", name));
+        return Elections.observe(core, Arguments.name("the election name", name), deadlines.get());
     }
 
     /** Registers an instance with the default options. */
@@ -192,12 +196,12 @@ public final class HoldfastClient implements AutoCloseable {
     /** Registers an instance until the registration is closed, and replaces an instance with the same ID. */
     public Registration register(String service, Instance instance, RegisterOptions options)
             throws InterruptedException {
-        return await(() -> async.register(service, instance, options));
+        return await(() -> direct.register(service, instance, options));
     }
 
     /** Reads the instances of a service, and keeps the list current until the resolver is closed. */
     public Resolver resolver(String service) throws InterruptedException {
-        return Resolver.open(core, service);
+        return Resolver.open(core, service, deadlines.get());
     }
 
     /**

@@ -3,20 +3,18 @@ package holdfast;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /** Watches a range of keys, and keeps the position from which any member can resume the watch. */
-final class KeyFeed {
+final class KeyFeed implements Feed.Listener {
     /** Keeps the position of an idle watch ahead of compaction. */
     private static final long PROGRESS_MILLIS = 5000;
 
-    @FunctionalInterface
-    interface Sink {
-        /** Receives complete revisions in order. */
-        void accept(List<Revision> revisions) throws InterruptedException;
-    }
-
+    private final Subscription subscription;
+    /** Receives complete revisions in order. */
+    private final Consumer<List<Revision>> sink;
     private final Json range;
     private final List<Change> incomplete = new ArrayList<>();
     private long nextRevision;
@@ -25,42 +23,47 @@ final class KeyFeed {
     private long clusterId;
 
     /** Starts at a revision, or with the next change if the revision is 0. */
-    KeyFeed(Json range, long firstRevision) {
+    KeyFeed(Subscription subscription, Json range, long firstRevision, Consumer<List<Revision>> sink) {
+        this.subscription = subscription;
+        this.sink = sink;
         this.range = range;
         nextRevision = firstRevision;
     }
 
     /** Continues after a read. */
-    KeyFeed(Json range, Keys.Listing listing) {
-        this(range, listing.revision() + 1);
+    KeyFeed(Subscription subscription, Json range, Keys.Listing listing, Consumer<List<Revision>> sink) {
+        this(subscription, range, listing.revision() + 1, sink);
         epoch = listing.epoch();
         knowsHistory = true;
     }
 
-    static Watch<Revision> watch(Core core, Json range, long firstRevision) throws InterruptedException {
+    static Watch<Revision> watch(Core core, Json range, long firstRevision, Deadline deadline)
+            throws InterruptedException {
         var subscription = new Subscription(core);
         var watch = new Watch<Revision>(core, subscription);
-        subscription.open(() -> new KeyFeed(range, firstRevision).run(subscription, revisions -> {
-            for (Revision revision : revisions) {
-                watch.add(revision);
-            }
-        }));
+        subscription.start("keys", new KeyFeed(subscription, range, firstRevision,
+                revisions -> revisions.forEach(revision -> watch.add(revision, bytesOf(revision)))));
+        subscription.awaitReady(deadline);
         return watch;
     }
 
-    void run(Subscription subscription, Sink sink) throws InterruptedException {
-        subscription.stream().watch("keys", this::request, (event, data) -> {
-            if (event.equals("watching")) {
-                opened(data);
-                subscription.markReady();
-            } else if (event.equals("keys")) {
-                changed(data, sink);
-            }
-            return false;
-        });
+    private static long bytesOf(Revision revision) {
+        return revision.changes().stream().map(Change::entry)
+                .mapToLong(entry -> entry.key().length() + entry.value().length).sum();
     }
 
-    private Json request() {
+    @Override
+    public void handle(String event, Json data) {
+        if (event.equals("watching")) {
+            opened(data);
+            subscription.markReady();
+        } else if (event.equals("keys")) {
+            changed(data);
+        }
+    }
+
+    @Override
+    public Json options() {
         incomplete.clear();
         Json seen = Json.object().put("clusterId", clusterId).put("revision", nextRevision - 1)
                 .put("epoch", epoch);
@@ -78,7 +81,7 @@ final class KeyFeed {
         }
     }
 
-    private void changed(Json data, Sink sink) throws InterruptedException {
+    private void changed(Json data) {
         for (Json change : data.list("changes")) {
             incomplete.add(new Change(Entry.from(change.get("entry")), change.flag("deleted")));
         }

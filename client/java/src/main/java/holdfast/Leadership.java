@@ -44,15 +44,16 @@ public final class Leadership extends Lock {
             return;
         }
         var subscription = new Subscription(core);
-        subscription.start(() -> Elections.watchHolders(subscription, name(), holders -> {
+        Elections.watchHolders(subscription, name(), holders -> {
             if (holders.stream().filter(holder -> holder.number("token") == token())
                     .anyMatch(holder -> holder.flag("askedToResign"))) {
                 askedToResign.complete(null);
             }
-        }));
+        });
         subscription.ended().thenAccept(error -> {
             if (!(error instanceof ClientClosedException)) {
-                Core.LOG.log(Level.WARNING, "cannot watch election " + name() + " for requests: " + error);
+                core.lanes().log(Level.WARNING,
+                        "cannot watch election " + name() + " for requests: " + error);
             }
         });
         hold().released().thenRun(() -> subscription.close("watch"));

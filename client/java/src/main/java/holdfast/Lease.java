@@ -17,6 +17,8 @@ final class Lease {
     private String endCause;
     /** Non-null while the lease holds a lock. It must not block, because it runs under the monitor. */
     private Runnable onLoss;
+    private Runnable observer = () -> { };
+    private long retryMillis;
 
     Lease(long id, long ttlMillis, Timestamp sent) {
         this.id = id;
@@ -64,6 +66,8 @@ final class Lease {
         monitor.update(() -> {
             if (!hasEnded()) {
                 last = renewal;
+                retryMillis = 0;
+                observer.run();
             }
         });
     }
@@ -73,11 +77,27 @@ final class Lease {
         monitor.update(() -> {
             if (endCause == null) {
                 endCause = cause;
+                observer.run();
                 if (onLoss != null) {
                     onLoss.run();
                 }
             }
         });
+    }
+
+    /** Sets the action that runs after each renewal and at the end. It runs under the monitor. */
+    void observe(Runnable action) {
+        monitor.run(() -> observer = action);
+    }
+
+    /** Returns the pause after a failed renewal, which grows unless a held lock depends on the renewal. */
+    long nextRetryMillis() {
+        monitor.enter();
+        try (monitor) {
+            long shortest = Math.max(5, Math.min(ttlMillis / 20, 250));
+            retryMillis = Math.max(shortest, onLoss != null ? 0 : Math.min(2 * retryMillis, ttlMillis / 6));
+            return retryMillis;
+        }
     }
 
     Renewal lastRenewal() {
@@ -99,19 +119,13 @@ final class Lease {
         monitor.update(() -> { });
     }
 
-    /** Waits until enough safe time remains to start work. Returns false if the lease or the time ends. */
-    boolean hold(Runnable lossAction, Deadline deadline) throws InterruptedException {
+    /** Marks the start of the work, unless too little safe time remains. */
+    boolean tryHold(Runnable lossAction) {
         monitor.enter();
         try (monitor) {
-            while (endCause == null) {
-                if (safeMillis() > ttlMillis / 3) {
-                    onLoss = lossAction;
-                    return true;
-                } else if (!monitor.await(deadline)) {
-                    break;
-                }
-            }
-            return false;
+            boolean canStart = endCause == null && safeMillis() > ttlMillis / 3;
+            onLoss = canStart ? lossAction : null;
+            return canStart;
         }
     }
 

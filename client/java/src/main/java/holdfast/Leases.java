@@ -7,8 +7,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 
 /**
  * Grants, renews and revokes leases. Renewals have their own threads and connections, on which application
@@ -21,7 +19,6 @@ final class Leases {
     /** Timers stop during a suspend, so the scheduler reads the clocks at least this often. */
     private static final long MAX_SLEEP_MILLIS = 500;
     private static final long MIN_ATTEMPT_MILLIS = 100;
-    private static final int MAX_CONCURRENT_CALLS = 32;
     /** The scheduler and one request keep running when the process cannot start threads. */
     private static final int RESERVED_THREADS = 2;
 
@@ -29,12 +26,13 @@ final class Leases {
     private final Threads.Pool pool;
     private final Tasks tasks;
     private final Transport transport;
-    private final Semaphore turns = new Semaphore(MAX_CONCURRENT_CALLS, true);
+    private final LockLeases idle;
     private final Monitor monitor = new Monitor();
 
     // Guarded by the monitor.
     /** The earliest time of each lease's next attempt, which is never while an attempt is running. */
     private final Map<Lease, Deadline> schedule = new HashMap<>();
+    private Deadline nextScan = Deadline.in(0);
     private boolean isScheduling;
     private boolean isClosed;
 
@@ -43,6 +41,11 @@ final class Leases {
         this.pool = pool;
         tasks = new Tasks(pool);
         transport = new Transport(config.tls(), Route.Pool.RENEWALS);
+        idle = new LockLeases(core);
+    }
+
+    LockLeases idle() {
+        return idle;
     }
 
     /**
@@ -56,7 +59,7 @@ final class Leases {
         }
         var result = new CompletableFuture<Lease>();
         core.background((Tasks.Action) () -> {
-            Lease lease = grant(call);
+            Lease lease = grant(call, core.deadline());
             if (!result.complete(lease)) {
                 dispose(lease);
             }
@@ -74,17 +77,17 @@ final class Leases {
 
     /** Grants a lease for which several callers can wait. */
     CompletableFuture<Lease> grantAsync(long ttlMillis) {
-        return core.background(() -> grant(grantCall(ttlMillis)));
+        return core.background(() -> grant(grantCall(ttlMillis), core.deadline()));
     }
 
-    private Call grantCall(long ttlMillis) {
+    Call grantCall(long ttlMillis) {
         return new Call(core, Call.Kind.READ, "leases/grant", Json.object().put("ttlMs", ttlMillis));
     }
 
-    private Lease grant(Call call) throws InterruptedException {
+    Lease grant(Call call, Deadline deadline) throws InterruptedException {
         pool.reserve(RESERVED_THREADS);
         Timestamp sent = Timestamp.now();
-        Json granted = call.run(core.deadline());
+        Json granted = call.run(deadline);
         var lease = new Lease(granted.number("lease"), granted.number("ttlMs"), sent);
         add(lease);
         return lease;
@@ -101,29 +104,14 @@ final class Leases {
         }
     }
 
-    /**
-     * Paces a burst of grants, releases and revocations, which would otherwise delay each other past their
-     * timeouts. A call that reaches its wait limit runs without a turn.
-     */
-    <T> T inTurn(Deadline waitLimit, Tasks.Job<T> call) throws InterruptedException {
-        boolean hasTurn = turns.tryAcquire(waitLimit.remainingMillis(), TimeUnit.MILLISECONDS);
-        try {
-            return call.run();
-        } finally {
-            if (hasTurn) {
-                turns.release();
-            }
-        }
-    }
-
     /** Stops the renewals, and revokes the lease in the background after the given requests. */
     void dispose(Lease lease, Call... before) {
         lease.end("it was released");
         List<Call> calls = new ArrayList<>(List.of(before));
         Json request = Json.object().put("lease", lease.id());
         calls.add(new Call(core, Call.Kind.IDEMPOTENT, "leases/revoke", request));
-        core.background(() -> {
-            Deadline expiry = Deadline.in(lease.ttlMillis());
+        Deadline expiry = Deadline.in(Math.max(lease.ttlMillis(), cleanupMillis()));
+        core.background(core.lanes().cleanups(), () -> {
             for (Call call : calls) {
                 runUntil(expiry, call);
             }
@@ -132,10 +120,10 @@ final class Leases {
     }
 
     private void runUntil(Deadline expiry, Call call) throws InterruptedException {
-        var backoff = new Backoff();
-        do {
+        var backoff = Backoff.forCalls();
+        while (!expiry.hasPassed()) {
             try {
-                inTurn(expiry, () -> call.run(Deadline.in(Math.max(core.deadline().totalMillis(), 1000))));
+                call.run(Deadline.in(cleanupMillis()));
                 return;
             } catch (RejectedException | UnknownOutcomeException e) {
                 Core.LOG.log(Level.DEBUG, "cleanup of a lease: " + e.getMessage());
@@ -144,12 +132,19 @@ final class Leases {
                 }
                 backoff.pause(expiry);
             }
-        } while (!expiry.hasPassed());
+        }
+    }
+
+    private long cleanupMillis() {
+        return Math.max(core.deadline().totalMillis(), 1000);
     }
 
     private void add(Lease lease) {
-        monitor.update(() -> {
+        monitor.run(() -> {
             schedule.put(lease, Deadline.in(0));
+            if (lease.millisUntilRenewal() < nextScan.remainingMillis()) { // A scan visits every lease.
+                monitor.signalAll();
+            }
             if (!isScheduling) {
                 isScheduling = true;
                 tasks.start(this::scheduleRenewals);
@@ -175,7 +170,8 @@ final class Leases {
                     long safe = lease.safeMillis();
                     sleep = Math.min(sleep, Math.min(millisUntilAttempt(lease), safe > 0 ? safe : sleep));
                 }
-                monitor.await(Deadline.in(Math.max(sleep, 1)));
+                nextScan = Deadline.in(Math.max(sleep, 1));
+                monitor.await(nextScan);
             }
             isScheduling = false;
         }
@@ -187,19 +183,20 @@ final class Leases {
 
     private void renew(List<Lease> batch) throws InterruptedException {
         long ttl = batch.stream().mapToLong(Lease::ttlMillis).min().orElse(MIN_TTL_MILLIS);
-        long pause = Math.max(5, Math.min(ttl / 20, 250));
+        boolean pauses = true;
         String token = "";
         try {
             Deadline deadline = Deadline.in(Math.max(ttl / 6, MIN_ATTEMPT_MILLIS));
             token = core.authenticator().token(deadline);
             keepAlive(batch, token, deadline);
-            pause = 0;
+            pauses = false;
         } catch (Failure failure) {
             Core.LOG.log(Level.DEBUG, "cannot renew leases: " + failure.getMessage());
             core.authenticator().recover(failure, token);
-            pause = failure.skipsPause() ? 0 : pause;
+            pauses = !failure.skipsPause();
         } finally {
-            reschedule(batch, Deadline.in(pause));
+            long pause = pauses ? batch.stream().mapToLong(Lease::nextRetryMillis).min().orElse(0) : 0;
+            reschedule(batch, Deadline.in(Backoff.jitter(pause)));
         }
     }
 

@@ -67,7 +67,7 @@ public class Lock implements AutoCloseable {
     /** The asynchronous variant of {@link #transact}. */
     public final CompletableFuture<Transaction.Result> transactAsync(Transaction transaction) {
         Deadline deadline = hold.core().deadline();
-        return hold.core().tasks().enqueue(() -> transact(transaction, deadline));
+        return hold.core().lanes().call(() -> transact(transaction, deadline), unused -> { });
     }
 
     /**

@@ -2,25 +2,28 @@ package holdfast;
 
 import java.net.UnknownHostException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Predicate;
 
 /**
  * The addresses of all known endpoints. The client uses one address until it fails, and then the address that
- * failed longest ago.
+ * failed longest ago. Ties are broken at random, so that clients spread over the members.
  */
 final class Members {
     private static final long LOOKUP_INTERVAL_MILLIS = 1000;
+    private static final long SWEEP_MILLIS = 500;
 
     private final Config config;
     private final Tasks tasks;
     private final Outage outage;
     private final Monitor monitor = new Monitor();
 
-    // Guarded by the monitor. The configured endpoints come first and win ties.
+    // Guarded by the monitor.
     private final Map<String, Host> hosts = new LinkedHashMap<>();
     /** Null if the next attempt must choose a route. */
     private Route current;
@@ -29,13 +32,16 @@ final class Members {
     private volatile boolean hasSucceeded;
     private long failuresSinceSuccess;
     private String lookupError = "";
+    private boolean isSweeping;
     private boolean isClosed;
 
     Members(Config config, Tasks tasks, Outage outage) {
         this.config = config;
         this.tasks = tasks;
         this.outage = outage;
-        config.endpoints().forEach(endpoint -> hosts.put(endpoint.toString(), new Host(endpoint, true)));
+        List<Endpoint> endpoints = new ArrayList<>(config.endpoints());
+        Collections.shuffle(endpoints); // The client starts on the name whose lookup finishes first.
+        endpoints.forEach(endpoint -> hosts.put(endpoint.toString(), new Host(endpoint, true)));
     }
 
     /** Returns the route for the next attempt. Waits for a lookup only if no address is known. */
@@ -52,8 +58,27 @@ final class Members {
                     throw failure;
                 }
             }
+            if (!isSweeping) {
+                isSweeping = true;
+                closeIdleConnections();
+            }
             return current;
         }
+    }
+
+    /** Like {@link #current}, but returns an overloaded route only if all routes are overloaded. */
+    Route withCapacity(Deadline deadline) throws Failure, InterruptedException {
+        Route route = current(deadline);
+        return route.isOverloaded() ? monitor.get(() -> best(other -> !other.isOverloaded())).orElse(route)
+                : route;
+    }
+
+    /** Starts again on a random configured address, with new connections. */
+    void forgetFailures() {
+        monitor.run(() -> hosts.values().forEach(host -> host.routes.replaceAll(route -> {
+            retire(route);
+            return new Route(route.address(), 0);
+        })));
     }
 
     /** Returns the route that has replaced the given route, or else the same route. */
@@ -124,10 +149,24 @@ final class Members {
         if (isClosed) {
             throw new ClientClosedException("client");
         } else if (current == null) {
-            current = hosts.values().stream().flatMap(host -> host.routes.stream())
-                    .min(Comparator.comparingLong(Route::lastFailure)).orElse(null);
+            current = best(route -> true).orElse(null);
         }
         return current != null;
+    }
+
+    private Optional<Route> best(Predicate<Route> isEligible) {
+        List<Route> routes = new ArrayList<>();
+        hosts.values().forEach(host -> routes.addAll(host.routes));
+        Collections.shuffle(routes);
+        return routes.stream().filter(isEligible).min(Comparator.comparingLong(Route::lastFailure)
+                .thenComparing(route -> !config.endpoints().contains(route.address().endpoint())));
+    }
+
+    private void closeIdleConnections() {
+        if (!isClosed) {
+            hosts.values().forEach(host -> host.routes.forEach(Route::closeExpired));
+            tasks.schedule(SWEEP_MILLIS, () -> monitor.run(this::closeIdleConnections));
+        }
     }
 
     private void retire(Route route) {

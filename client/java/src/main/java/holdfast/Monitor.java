@@ -31,6 +31,15 @@ final class Monitor implements AutoCloseable {
         }
     }
 
+    void run(Runnable section) {
+        enter();
+        try {
+            section.run();
+        } finally {
+            close();
+        }
+    }
+
     /** Runs a critical section, and wakes all waiting threads. */
     void update(Runnable section) {
         enter();
@@ -40,6 +49,10 @@ final class Monitor implements AutoCloseable {
         } finally {
             close();
         }
+    }
+
+    void signal() {
+        changed.signal();
     }
 
     void signalAll() {

@@ -1,11 +1,15 @@
 package holdfast;
 
 import java.lang.System.Logger.Level;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ThreadLocalRandom;
 
 /** Tracks the results of all attempts of a client, and logs the start and the end of each outage once. */
 final class Outage {
     private static final long MIN_MILLIS = 2000;
+    private static final long RECOVERY_MILLIS = 1000;
 
     private final Tasks tasks;
     private final Monitor monitor = new Monitor();
@@ -13,6 +17,7 @@ final class Outage {
     // Written under the monitor.
     /** Null after a success. */
     private volatile Failure cause;
+    private final Set<CompletableFuture<Void>> pauses = new HashSet<>();
     private Timestamp start;
     private boolean isLogged;
     private CompletableFuture<Void> logging = CompletableFuture.completedFuture(null);
@@ -43,8 +48,31 @@ final class Outage {
                 }
                 isLogged = false;
                 cause = null;
+                long millis = ThreadLocalRandom.current().nextLong(RECOVERY_MILLIS);
+                pauses.forEach(pause -> endAfter(millis, pause));
+                pauses.clear();
             });
         }
+    }
+
+    /** Returns whether the last attempt has failed. */
+    boolean isSuspected() {
+        return cause != null;
+    }
+
+    /** Completes on the timer thread after the given time, or soon after the end of an outage. */
+    CompletableFuture<Void> pause(long millis) {
+        var pause = new CompletableFuture<Void>();
+        monitor.run(() -> pauses.add(pause));
+        endAfter(millis, pause);
+        return pause;
+    }
+
+    private void endAfter(long millis, CompletableFuture<Void> pause) {
+        tasks.schedule(millis, () -> {
+            monitor.run(() -> pauses.remove(pause));
+            pause.complete(null);
+        });
     }
 
     /** Explains why a background request, such as a login, has not succeeded yet. */

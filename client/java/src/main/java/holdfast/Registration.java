@@ -15,7 +15,6 @@ import java.util.concurrent.locks.ReentrantLock;
  * operator has deregistered it.
  */
 public final class Registration implements AutoCloseable {
-    private static final long RETRY_MILLIS = 200;
     /** A server socket that listens on all interfaces reports one of these addresses. */
     private static final Set<String> WILDCARDS = Set.of("0.0.0.0", "::", "[::]", "0:0:0:0:0:0:0:0");
 
@@ -218,12 +217,15 @@ public final class Registration implements AutoCloseable {
     }
 
     private void maintain() throws InterruptedException {
+        var backoff = Backoff.forBackground();
         while (!deregistered.isDone()) {
             lease.awaitRenewal(() -> needsRepair);
             needsRepair = false;
             exclusively(Deadline.never(), this::repair);
             if (needsRepair || lease.hasEnded()) {
-                Thread.sleep(RETRY_MILLIS);
+                Tasks.await(core.outage().pause(Backoff.jitter(backoff.nextMillis())));
+            } else {
+                backoff.reset();
             }
         }
         Core.LOG.log(Level.WARNING, this + " was deregistered by an operator, and will not register again");

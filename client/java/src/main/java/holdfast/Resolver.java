@@ -23,7 +23,7 @@ public final class Resolver implements AutoCloseable {
     /** Whether the current watch has delivered a linearizable list. */
     private volatile boolean isConfirmed;
 
-    // Owned by the subscription's thread. The maps are indexed by instance ID.
+    // Owned by the listener. The maps are indexed by instance ID.
     private final List<Json> incomplete = new ArrayList<>();
     private final Map<String, Json> listed = new TreeMap<>();
     private final Map<String, Json> usable = new TreeMap<>();
@@ -36,11 +36,13 @@ public final class Resolver implements AutoCloseable {
     }
 
     /** Takes any member's list first, so that the resolver can start without a quorum. */
-    static Resolver open(Core core, String service) throws InterruptedException {
-        Deadline limit = core.deadline().halfway();
+    static Resolver open(Core core, String service, Deadline deadline) throws InterruptedException {
+        Deadline limit = deadline.halfway();
         var resolver = new Resolver(core, service);
         Subscription subscription = resolver.subscription;
-        subscription.openPersistently("the instances of " + service, resolver::follow);
+        subscription.restartWith("the instances of " + service, resolver::restart);
+        subscription.start("service", resolver.new Listener());
+        subscription.awaitReady(deadline);
         try {
             Tasks.completes(CompletableFuture.anyOf(resolver.firstConfirmation, subscription.ended()), limit);
         } catch (InterruptedException e) {
@@ -87,12 +89,12 @@ public final class Resolver implements AutoCloseable {
 
     /** Returns whether the list may be out of date, because no member with a leader is updating it. */
     public boolean isStale() {
-        return !subscription.stream().isLive() || !isConfirmed || subscription.ended().isDone();
+        return !subscription.feed().hasLeader() || !isConfirmed || subscription.ended().isDone();
     }
 
     /** Returns the time since a member last confirmed that the list is current. It grows in an outage. */
     public Duration age() {
-        return subscription.stream().age();
+        return subscription.feed().age();
     }
 
     /** Stops the updates. The last instances remain readable. */
@@ -101,29 +103,34 @@ public final class Resolver implements AutoCloseable {
         subscription.close("watch");
     }
 
-    private void follow() throws InterruptedException {
+    private void restart() {
         clusterId = 0; // After history_changed, the resolver adopts the new cluster.
-        subscription.stream().watch("service", this::request, (event, data) -> {
-            if (event.equals("started") && clusterId == 0) {
+        subscription.resume();
+    }
+
+    private final class Listener implements Feed.Listener {
+        /** Every new watch starts with all instances, and reports no removals from before its start. */
+        @Override
+        public Json options() {
+            incomplete.clear();
+            listed.clear();
+            return Json.object().put("service", service).put("routable", true).put("clusterId", clusterId)
+                    .put("linearizable", hasOpened);
+        }
+
+        @Override
+        public void handle(String event, Json data) {
+            if (event.equals(Feed.BROKEN)) {
+                isConfirmed = false;
+            } else if (event.equals("started") && clusterId == 0) {
                 clusterId = data.number("clusterId");
             } else if (event.equals("service")) {
                 incomplete.addAll(data.list("changes"));
                 if (data.flag("complete")) {
                     apply(data.texts("lost"));
-                    return !isConfirmed; // The next watch is linearizable.
                 }
             }
-            return false;
-        });
-    }
-
-    /** Every new watch starts with all instances, and reports no removals from before its start. */
-    private Json request() {
-        isConfirmed = false;
-        incomplete.clear();
-        listed.clear();
-        return Json.object().put("service", service).put("routable", true).put("clusterId", clusterId)
-                .put("linearizable", hasOpened);
+        }
     }
 
     private void apply(List<String> lost) {
@@ -146,8 +153,10 @@ public final class Resolver implements AutoCloseable {
         if (hasOpened) {
             isConfirmed = true;
             firstConfirmation.complete(null);
+        } else {
+            hasOpened = true;
+            subscription.resume(); // The next watch is linearizable.
+            subscription.markReady();
         }
-        hasOpened = true;
-        subscription.markReady();
     }
 }

@@ -13,6 +13,7 @@ import java.util.regex.Pattern;
 final class Response implements AutoCloseable {
     private static final int MAX_MESSAGE_BYTES = 64 << 20;
     private static final int MAX_HEADER_LINES = 1000;
+    private static final long MAX_RETRY_AFTER_SECONDS = 60;
     private static final Pattern STATUS = Pattern.compile("(?s)HTTP/1\\.([01]) (\\d{3})(?: .*)?");
 
     private enum Framing { LENGTH, CHUNKS, UNTIL_CLOSE }
@@ -23,6 +24,7 @@ final class Response implements AutoCloseable {
     private Framing framing = Framing.UNTIL_CLOSE;
     /** The unread bytes of the body or of the current chunk. */
     private long remaining = Long.MAX_VALUE;
+    private long retryAfterSeconds;
     private int headerLines;
     private boolean isAfterChunk;
     private boolean keepsAlive;
@@ -64,7 +66,14 @@ final class Response implements AutoCloseable {
             remaining = parseLength(value, 10);
         } else if (line.startsWith("connection:") && value.contains("close")) {
             keepsAlive = false;
+        } else if (line.startsWith("retry-after:") && value.matches("\\s*\\d{1,9}")) {
+            retryAfterSeconds = Long.parseLong(value.strip());
         }
+    }
+
+    /** Returns how long to avoid a member that reports overload, or 0 if it accepts further requests. */
+    long retryAfterMillis() {
+        return 1000 * Math.min(Math.max(retryAfterSeconds, keepsAlive ? 0 : 1), MAX_RETRY_AFTER_SECONDS);
     }
 
     private String headerLine(Deadline deadline) throws IOException, InterruptedException {

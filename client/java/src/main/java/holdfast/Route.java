@@ -11,11 +11,20 @@ import javax.net.ssl.SSLContext;
  * route, because a load balancer leaves existing connections on the failed member.
  */
 final class Route {
-    /** Cloud load balancers silently drop a connection that has been idle for four minutes or more. */
-    private static final long MAX_IDLE_MILLIS = 180_000;
+    /** Renewals keep their own connection, so that they work when no further connection can be opened. */
+    enum Pool {
+        CALLS(Integer.MAX_VALUE, 5000),
+        /** Cloud load balancers silently drop a connection that has been idle for four minutes or more. */
+        RENEWALS(1, 180_000);
 
-    /** Renewals keep their own connections, so that they work when no further connection can be opened. */
-    enum Pool { CALLS, RENEWALS }
+        private final int maxIdle;
+        private final long idleMillis;
+
+        Pool(int maxIdle, long idleMillis) {
+            this.maxIdle = maxIdle;
+            this.idleMillis = idleMillis;
+        }
+    }
 
     private record Idle(Connection connection, Deadline expiry) {
     }
@@ -23,6 +32,7 @@ final class Route {
     private final Endpoint.Address address;
     private final long lastFailure;
     private final Monitor monitor = new Monitor();
+    private volatile Deadline overload = Deadline.in(0);
 
     // Guarded by the monitor. Each pool starts with its most recently used connection.
     private final Map<Pool, Deque<Idle>> pools =
@@ -43,6 +53,15 @@ final class Route {
         return lastFailure;
     }
 
+    /** Keeps new streams away from the address. Its open connections remain in use. */
+    void markOverloaded(long millis) {
+        overload = Deadline.in(millis);
+    }
+
+    boolean isOverloaded() {
+        return !overload.hasPassed();
+    }
+
     Optional<Connection> take(Pool pool, SSLContext context) {
         while (true) {
             Idle idle = monitor.get(pools.get(pool)::poll);
@@ -57,8 +76,8 @@ final class Route {
 
     void put(Pool pool, Connection connection) {
         monitor.update(() -> {
-            pools.get(pool).push(new Idle(connection, Deadline.in(MAX_IDLE_MILLIS)));
-            prune(pools.get(pool));
+            pools.get(pool).push(new Idle(connection, Deadline.in(pool.idleMillis)));
+            prune(pool);
         });
     }
 
@@ -66,13 +85,19 @@ final class Route {
     void close() {
         monitor.update(() -> {
             isClosed = true;
-            pools.values().forEach(this::prune);
+            closeExpired();
         });
     }
 
-    private void prune(Deque<Idle> pool) {
-        while (!pool.isEmpty() && (isClosed || pool.getLast().expiry().hasPassed())) {
-            pool.removeLast().connection().close();
+    void closeExpired() {
+        monitor.run(() -> pools.keySet().forEach(this::prune));
+    }
+
+    private void prune(Pool pool) {
+        Deque<Idle> idle = pools.get(pool);
+        int limit = isClosed ? 0 : pool.maxIdle;
+        while (idle.size() > limit || !idle.isEmpty() && idle.getLast().expiry().hasPassed()) {
+            idle.removeLast().connection().close();
         }
     }
 

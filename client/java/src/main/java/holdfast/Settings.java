@@ -29,10 +29,17 @@ public final class Settings extends Values implements AutoCloseable {
         subscription = new Subscription(core);
     }
 
-    static Settings open(Core core, String prefix) throws InterruptedException {
+    static Settings open(Core core, String prefix, Deadline deadline) throws InterruptedException {
         Json range = Keys.prefix(prefix);
         var settings = new Settings(core, prefix);
-        settings.subscription.openPersistently("the settings under " + prefix, () -> settings.follow(range));
+        settings.subscription.restartWith("the settings under " + prefix,
+                () -> settings.follow(range, core.deadline()));
+        try {
+            settings.follow(range, deadline);
+        } catch (InterruptedException | RuntimeException e) {
+            settings.close();
+            throw e;
+        }
         return settings;
     }
 
@@ -43,7 +50,7 @@ public final class Settings extends Values implements AutoCloseable {
 
     /** Returns the time since a member last confirmed that the copy is current. It grows in an outage. */
     public Duration age() {
-        return subscription.stream().age();
+        return subscription.feed().age();
     }
 
     /**
@@ -67,14 +74,13 @@ public final class Settings extends Values implements AutoCloseable {
         return snapshot;
     }
 
-    private void follow(Json range) throws InterruptedException {
-        Keys.Listing listing = new Keys(core, core.deadline()).read(range);
+    private void follow(Json range, Deadline deadline) throws InterruptedException {
+        Keys.Listing listing = new Keys(core, deadline).read(range);
         SortedMap<String, Entry> entries = new TreeMap<>();
         listing.entries().forEach(entry -> entries.put(entry.key(), entry));
         publish(listing.revision(), entries);
-        subscription.stream().confirm();
         subscription.markReady();
-        new KeyFeed(range, listing).run(subscription, this::apply);
+        subscription.start("keys", new KeyFeed(subscription, range, listing, this::apply));
     }
 
     private void apply(List<Revision> revisions) {
@@ -108,7 +114,7 @@ public final class Settings extends Values implements AutoCloseable {
                 if (!isRunning && newest != delivered && !subscription.ended().isDone()) {
                     isRunning = true;
                     delivered = newest;
-                    core.tasks().execute(() -> {
+                    core.lanes().completions().execute(() -> {
                         Core.runCallback(() -> callback.accept(newest));
                         finish();
                     });

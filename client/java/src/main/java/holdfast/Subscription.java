@@ -1,83 +1,118 @@
 package holdfast;
 
 import java.lang.System.Logger.Level;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 
-/** The background task that feeds a watch, live settings or a resolver. */
+/** The lifetime of the feed behind a watch, live settings or a resolver. */
 final class Subscription {
-    private static final long RESTART_MILLIS = 1000;
+    /** A confirmation this long after an error shows that the feed has outlasted its restart. */
+    private static final long RECOVERED_MILLIS = 6000;
 
     private final Core core;
-    private final EventStream stream;
     private final CompletableFuture<Void> ready = new CompletableFuture<>();
     private final CompletableFuture<Throwable> ended = new CompletableFuture<>();
+    private volatile Feed feed;
+    private volatile Consumer<RuntimeException> onError = ended::complete;
 
+    // Used by one restart at a time.
+    private final Backoff backoff = Backoff.forBackground();
+    private Timestamp lastError = Timestamp.now();
+    private String loggedCode = "";
+
+    /** Fails if the client is closed. */
     Subscription(Core core) {
         this.core = core;
-        stream = new EventStream(core, EventStream.HEARTBEAT_MILLIS, true);
+        Runnable stop = () -> close("client");
+        core.onClose(stop);
+        ended.thenAccept(error -> {
+            core.forget(stop);
+            Optional.ofNullable(feed).ifPresent(core.multiplexer()::close);
+            ready.completeExceptionally(error);
+        });
     }
 
-    EventStream stream() {
-        return stream;
+    Feed feed() {
+        return feed;
     }
 
-    /** Completes with the reason why no more data will arrive. */
+    /** Completes with the reason why no more data will arrive. Dependent stages must not block. */
     CompletableFuture<Throwable> ended() {
         return ended;
     }
 
-    /** Lets {@link #open} return. */
+    /** Starts the first feed, or replaces a feed that has ended. */
+    void start(String kind, Feed.Listener listener) {
+        feed = new Feed(kind, listener, error -> onError.accept(error));
+        core.discovery().start();
+        resume();
+        if (ended.isDone()) {
+            core.multiplexer().close(feed);
+        }
+    }
+
+    void suspend() {
+        core.multiplexer().remove(feed);
+    }
+
+    void resume() {
+        core.multiplexer().add(feed);
+    }
+
     void markReady() {
         ready.complete(null);
     }
 
-    void start(Tasks.Action feed) {
-        Runnable stop = () -> close("client");
-        core.onClose(stop);
-        CompletableFuture<Void> task = core.tasks().start(feed);
-        task.whenComplete((none, error) -> ended.complete(error));
-        ended.thenAccept(error -> {
-            core.forget(stop);
-            task.cancel(true);
-            ready.completeExceptionally(error == null ? new ClientClosedException("watch") : error);
-        });
-    }
-
-    /** Starts the feed, and waits for one timeout until the feed is ready. */
-    void open(Tasks.Action feed) throws InterruptedException {
-        Deadline deadline = core.deadline();
-        start(feed);
+    /** Ends the subscription unless it becomes ready in time. */
+    void awaitReady(Deadline deadline) throws InterruptedException {
         try {
             if (!Tasks.completes(ready, deadline)) {
-                ended.complete(deadline.unavailable(stream.describeFailure()));
+                String cause = feed.lastFailure().map(Failure::getMessage).orElse(core.outage().describe());
+                ready.completeExceptionally(deadline.unavailable(cause));
             }
-        } catch (InterruptedException e) {
+            Tasks.join(ready);
+        } catch (InterruptedException | RuntimeException e) {
             close("watch");
             throw e;
         }
-        Tasks.join(ready);
     }
 
-    /** Like {@link #open}, but restarts a feed that returns, or that fails after it was ready. */
-    void openPersistently(String subject, Tasks.Action feed) throws InterruptedException {
-        open(() -> {
-            String reported = "";
-            while (true) {
-                try {
-                    feed.perform();
-                } catch (RejectedException e) {
-                    if (!ready.isDone()) {
-                        throw e;
-                    }
-                    boolean isGap = e.is("compacted", "history_changed");
-                    if (!isGap && !e.code().equals(reported)) {
-                        Core.LOG.log(Level.WARNING, "cannot update " + subject + ": " + e.getMessage());
-                    }
-                    reported = e.code();
-                    Thread.sleep(isGap ? RESTART_MILLIS / 20 : RESTART_MILLIS);
-                }
+    /** Once the subscription is ready, a rejection runs the action instead of ending the subscription. */
+    void restartWith(String subject, Tasks.Action restart) {
+        onError = error -> {
+            if (ready.isDone() && error instanceof RejectedException rejection) {
+                log(subject, rejection);
+                restartLater(restart);
+            } else {
+                ended.complete(error);
             }
-        });
+        };
+    }
+
+    private void log(String subject, RejectedException error) {
+        if (!error.is("compacted", "history_changed", loggedCode)) {
+            core.lanes().log(Level.WARNING, "cannot update " + subject + ": " + error.getMessage());
+        }
+        loggedCode = error.code();
+    }
+
+    private void restartLater(Tasks.Action restart) {
+        if (lastError.elapsedMillis() - feed.age().toMillis() > RECOVERED_MILLIS) {
+            backoff.reset();
+        }
+        lastError = Timestamp.now();
+        core.outage().pause(Backoff.jitter(backoff.nextMillis())).thenRunAsync(() -> {
+            try {
+                if (!ended.isDone()) {
+                    restart.perform();
+                }
+            } catch (InterruptedException e) {
+                ended.complete(e);
+            } catch (RuntimeException e) {
+                onError.accept(e);
+            }
+        }, core.lanes().calls());
     }
 
     void close(String subject) {

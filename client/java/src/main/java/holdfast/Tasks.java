@@ -1,12 +1,11 @@
 package holdfast;
 
-import java.util.ArrayDeque;
-import java.util.Deque;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
@@ -34,14 +33,7 @@ final class Tasks implements Executor {
         }
     }
 
-    private static final int MAX_QUEUED_THREADS = 128;
-
     private final Threads.Pool pool;
-    private final Monitor monitor = new Monitor();
-
-    // Guarded by the monitor.
-    private final Deque<Runnable> queue = new ArrayDeque<>();
-    private int queueThreads;
 
     Tasks(Threads.Pool pool) {
         this.pool = pool;
@@ -50,6 +42,15 @@ final class Tasks implements Executor {
     @Override
     public void execute(Runnable task) {
         pool.execute(task);
+    }
+
+    boolean tryExecute(Runnable task) {
+        return pool.tryExecute(task);
+    }
+
+    /** See {@link Threads.Pool#schedule}. */
+    Future<?> schedule(long millis, Runnable step) {
+        return pool.schedule(millis, step);
     }
 
     CompletableFuture<Void> start(Action action) {
@@ -61,8 +62,15 @@ final class Tasks implements Executor {
      * the job. The job always starts, so its cleanup always runs.
      */
     <T> CompletableFuture<T> submit(Job<T> job) {
-        var result = new CompletableFuture<T>();
-        pool.execute(task(result, job, unused -> { }, () -> { }));
+        return submit(pool, job);
+    }
+
+    static <T> CompletableFuture<T> submit(Executor executor, Job<T> job) {
+        return submit(executor, job, new CompletableFuture<>());
+    }
+
+    static <T> CompletableFuture<T> submit(Executor executor, Job<T> job, CompletableFuture<T> result) {
+        executor.execute(task(result, job, unused -> { }, () -> { }));
         return result;
     }
 
@@ -121,49 +129,6 @@ final class Tasks implements Executor {
         };
     }
 
-    /**
-     * Like {@link #call}, but limits the number of running jobs, so that a burst of calls cannot use
-     * up the threads and descriptors that renewals need. The future's dependents run outside the limit.
-     * The calls have equal timeouts and start in order, so each call starts by its deadline.
-     */
-    <T> CompletableFuture<T> enqueue(Job<T> job) {
-        var result = new CompletableFuture<T>();
-        var worker = new Worker();
-        result.whenComplete((value, error) -> worker.interrupt());
-        Runnable task = () -> {
-            try {
-                T value = worker.run(job);
-                pool.execute(() -> result.complete(value));
-            } catch (InterruptedException | RuntimeException | Error e) {
-                pool.execute(() -> result.completeExceptionally(e));
-            }
-        };
-        monitor.enter();
-        try (monitor) {
-            if (queueThreads < MAX_QUEUED_THREADS && pool.tryExecute(() -> drainQueue(task))) {
-                queueThreads++;
-            } else if (queueThreads > 0) {
-                queue.add(task);
-            } else {
-                result.completeExceptionally(Threads.exhausted());
-            }
-        }
-        return result;
-    }
-
-    private void drainQueue(Runnable first) {
-        for (Runnable task = first; task != null; task = monitor.get(this::nextInQueue)) {
-            task.run();
-        }
-    }
-
-    private Runnable nextInQueue() {
-        if (queue.isEmpty()) {
-            queueThreads--;
-        }
-        return queue.poll();
-    }
-
     static void checkInterruption() throws InterruptedException {
         if (Thread.interrupted()) {
             throw new InterruptedException();
@@ -205,7 +170,7 @@ final class Tasks implements Executor {
     }
 
     /** Confines an interruption to one job, so it reaches neither the future's dependents nor a later job. */
-    private static final class Worker {
+    static final class Worker {
         private final Monitor monitor = new Monitor();
         private Thread thread;
         private boolean isInterrupted;

@@ -2,7 +2,11 @@ package holdfast;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Delayed;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -11,24 +15,26 @@ import java.util.function.BooleanSupplier;
 
 /**
  * The daemon threads of a client. At the thread limit of a process, starting a thread throws an
- * OutOfMemoryError. The task then waits in a backlog, which a supervisor retries until a thread is available.
+ * OutOfMemoryError. The task then waits in a backlog, which the timer retries until a thread is available.
  */
 final class Threads {
     private static final long RETRY_MILLIS = 10;
     /** The JVM prints a warning for each thread that it cannot start. */
-    private static final long START_INTERVAL_MILLIS = 250;
+    static final long START_INTERVAL_MILLIS = 250;
 
+    private final ScheduledThreadPoolExecutor timer =
+            new ScheduledThreadPoolExecutor(1, task -> daemon("holdfast-timer", task));
     private final Monitor monitor = new Monitor();
 
     // Guarded by the monitor.
     private final List<Pool> pools = new ArrayList<>();
     private final List<BooleanSupplier> backlog = new ArrayList<>();
     private Deadline nextStart = Deadline.in(0);
-    private boolean isSupervised = true;
     private boolean isRetired;
 
     Threads() {
-        daemon("holdfast-supervisor", this::supervise).start();
+        timer.setRemoveOnCancelPolicy(true);
+        timer.prestartCoreThread();
     }
 
     static RejectedException exhausted() {
@@ -38,14 +44,17 @@ final class Threads {
 
     Pool newPool(String name) {
         var pool = new Pool(name);
-        monitor.update(() -> pools.add(pool));
+        monitor.run(() -> pools.add(pool));
         return pool;
     }
 
     /** Lets each thread exit as soon as it is idle. Late tasks, such as callbacks, still run. */
     void retire() {
-        monitor.update(() -> {
+        monitor.run(() -> {
             isRetired = true;
+            timer.getQueue().removeIf(task -> isDropped(((Delayed) task).getDelay(TimeUnit.MILLISECONDS)));
+            timer.setKeepAliveTime(RETRY_MILLIS, TimeUnit.MILLISECONDS);
+            timer.allowCoreThreadTimeOut(true);
             for (Pool pool : pools) {
                 pool.executor.setKeepAliveTime(1, TimeUnit.NANOSECONDS);
                 pool.executor.allowCoreThreadTimeOut(true);
@@ -59,19 +68,18 @@ final class Threads {
         return thread;
     }
 
-    private void supervise() {
-        monitor.enter();
-        try (monitor) {
-            while (!isRetired || !backlog.isEmpty()) {
-                try {
-                    monitor.await(backlog.isEmpty() ? Deadline.never() : Deadline.in(RETRY_MILLIS));
-                } catch (InterruptedException e) {
-                    // Only closing the client ends the supervisor.
-                }
-                backlog.removeIf(BooleanSupplier::getAsBoolean);
+    /** A closed client keeps only the short delays, which start threads for its last callbacks. */
+    private boolean isDropped(long delayMillis) {
+        return isRetired && delayMillis > START_INTERVAL_MILLIS;
+    }
+
+    private void retryBacklogLater() {
+        timer.schedule(() -> monitor.run(() -> {
+            backlog.removeIf(BooleanSupplier::getAsBoolean);
+            if (!backlog.isEmpty()) {
+                retryBacklogLater();
             }
-            isSupervised = false;
-        }
+        }), RETRY_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     /** Runs each task on an idle or a new thread, so a blocked task does not delay other tasks. */
@@ -98,6 +106,12 @@ final class Threads {
             }
         }
 
+        /** Runs a step on the client's only timer thread, so the step must not block. */
+        Future<?> schedule(long millis, Runnable step) {
+            return monitor.get(() -> isDropped(millis) ? new CompletableFuture<Void>()
+                    : timer.schedule(() -> Core.runCallback(step), millis, TimeUnit.MILLISECONDS));
+        }
+
         /** Returns false if no thread is available. */
         boolean tryExecute(Runnable task) {
             try {
@@ -111,9 +125,9 @@ final class Threads {
         @Override
         public void execute(Runnable task) {
             if (!tryExecute(task)) {
-                monitor.update(() -> {
-                    if (!isSupervised) {
-                        throw exhausted();
+                monitor.run(() -> {
+                    if (backlog.isEmpty()) {
+                        retryBacklogLater();
                     }
                     backlog.add(() -> retry(task));
                 });

@@ -57,7 +57,11 @@ final class Transport {
             }
             int status = response.readHead(deadline);
             if (status != 200) {
-                throw failure(route, status, response.readAll(deadline));
+                Failure failure = failure(route, status, response.readAll(deadline)).withStatus(status);
+                if (failure.is("overloaded") && response.retryAfterMillis() > 0) {
+                    route.markOverloaded(Backoff.jitter(2 * response.retryAfterMillis()));
+                }
+                throw failure;
             }
             isOpen = true;
             return response;
@@ -77,6 +81,7 @@ final class Transport {
         String origin = route.address().isProxied() && !connection.isEncrypted() ? "http://" + endpoint : "";
         return "POST " + origin + "/v1/" + method + " HTTP/1.1\r\nHost: " + endpoint
                 + (token.isEmpty() ? "" : "\r\nAuthorization: Bearer " + token)
+                + (method.equals("streams/watch") ? "\r\nHoldfast-Max-Heartbeat-Ms: 5000" : "")
                 + "\r\nUser-Agent: holdfast-java\r\nContent-Type: application/json\r\nContent-Length: "
                 + length + "\r\n\r\n";
     }

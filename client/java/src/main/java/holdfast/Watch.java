@@ -3,12 +3,14 @@ package holdfast;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.LinkedHashSet;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
 /**
  * A sequence of events that continues on another member after a failure, without gaps or duplicates. A slow
- * consumer pauses the stream, so the watch uses a bounded amount of memory.
+ * consumer pauses only its own watch, which therefore uses a bounded amount of memory.
  *
  * <p>After the last event, every read throws the reason for the end. That is a {@link ClientClosedException},
  * or a {@link RejectedException} such as {@code compacted} or {@code history_changed}.
@@ -16,22 +18,31 @@ import java.util.concurrent.CompletableFuture;
  * @param <T> the type of the events
  */
 public final class Watch<T> implements AutoCloseable {
-    private static final int CAPACITY = 16;
+    private static final long CAPACITY_BYTES = 8 << 20;
+    /** Limits the buffer to about 1,000 small events. */
+    private static final long MIN_EVENT_BYTES = 8 << 10;
+    private static final long RECHECK_MILLIS = 20;
 
-    private final Tasks tasks;
+    private record Buffered<T>(T event, long bytes) {
+    }
+
+    private final Core core;
     private final Subscription subscription;
     private final Monitor monitor = new Monitor();
 
     // Guarded by the monitor.
-    private final Deque<T> events = new ArrayDeque<>();
+    private final Deque<Buffered<T>> events = new ArrayDeque<>();
     /** The incomplete results of {@link #takeAsync}, in the order of the calls. */
-    private final Deque<CompletableFuture<T>> takers = new ArrayDeque<>();
+    private final Set<CompletableFuture<T>> takers = new LinkedHashSet<>();
     /** The future to which the first event was offered. Only a future that accepts it consumes it. */
     private CompletableFuture<T> recipient;
-    private Throwable end;
+    private long bufferedBytes;
+    private boolean isSuspended;
+    private boolean isRecheckScheduled;
+    private RuntimeException end;
 
     Watch(Core core, Subscription subscription) {
-        tasks = core.tasks();
+        this.core = core;
         this.subscription = subscription;
         subscription.ended().thenAccept(this::end);
     }
@@ -52,22 +63,11 @@ public final class Watch<T> implements AutoCloseable {
      */
     public CompletableFuture<T> takeAsync() {
         var result = new CompletableFuture<T>();
-        monitor.enter();
-        try (monitor) {
+        result.whenComplete((event, error) -> monitor.run(() -> takers.remove(result)));
+        monitor.run(() -> {
             takers.add(result);
-        }
-        CompletableFuture<T> offer = tasks.submit(() -> offerTo(result));
-        result.whenComplete((event, error) -> offer.cancel(true));
-        // An event that is already queued must not complete the result on the caller's thread.
-        offer.whenCompleteAsync((event, error) -> {
-            // The newest stage runs first, so a blocked stage of the caller cannot delay the next taker.
-            result.whenComplete((taken, failure) -> remove(result));
-            if (error == null) {
-                result.complete(event);
-            } else {
-                result.completeExceptionally(error);
-            }
-        }, tasks);
+            advance();
+        });
         return result;
     }
 
@@ -77,65 +77,88 @@ public final class Watch<T> implements AutoCloseable {
         subscription.close("watch");
     }
 
-    void add(T event) throws InterruptedException {
-        monitor.enter();
-        try (monitor) {
-            while (events.size() >= CAPACITY) {
-                monitor.await();
+    /** Never blocks the shared stream. A full watch leaves the stream until its buffer has drained. */
+    void add(T event, long bytes) {
+        monitor.update(() -> {
+            events.add(new Buffered<>(event, Math.max(bytes, MIN_EVENT_BYTES)));
+            bufferedBytes += events.getLast().bytes();
+            if (bufferedBytes >= CAPACITY_BYTES) {
+                isSuspended = true;
+                subscription.suspend(); // The caller already holds the monitor of the multiplexer.
             }
-            events.add(event);
-            monitor.signalAll();
-        }
+            advance();
+        });
     }
 
     private Optional<T> next(Deadline deadline) throws InterruptedException {
-        monitor.enter();
-        try (monitor) {
-            if (!awaitEvent(deadline)) {
-                return Optional.empty();
-            }
-            monitor.signalAll();
-            return Optional.of(events.remove());
-        }
-    }
-
-    private T offerTo(CompletableFuture<T> result) throws InterruptedException {
-        monitor.enter();
-        try (monitor) {
-            while (takers.stream().takeWhile(taker -> taker != result)
-                    .anyMatch(taker -> !taker.isDone())) {
-                monitor.await();
-            }
-            awaitEvent(Deadline.never());
-            recipient = result;
-            return events.element();
-        }
-    }
-
-    private boolean awaitEvent(Deadline deadline) throws InterruptedException {
         Tasks.checkInterruption();
-        do {
-            if (recipient != null && recipient.isDone()) {
-                if (!recipient.isCompletedExceptionally() && recipient.join() == events.element()) {
-                    events.remove();
+        monitor.enter();
+        try (monitor) {
+            do {
+                advance();
+                if (hasEnded()) {
+                    throw end;
+                } else if (recipient == null && !events.isEmpty()) {
+                    return Optional.of(consume());
                 }
-                recipient = null;
-                monitor.signalAll();
+            } while (monitor.await(deadline));
+            return Optional.empty();
+        }
+    }
+
+    private T consume() {
+        Buffered<T> first = events.remove();
+        bufferedBytes -= first.bytes();
+        if (isSuspended && events.isEmpty()) {
+            isSuspended = false;
+            core.tasks().schedule(0, subscription::resume);
+        }
+        return first.event();
+    }
+
+    /** Concludes the last offer, and serves the next pending future. */
+    private void advance() {
+        if (recipient != null && recipient.isDone()) {
+            if (!recipient.isCompletedExceptionally() && recipient.join() == events.element().event()) {
+                consume();
             }
-            if (end instanceof ClientClosedException || end != null && events.isEmpty()) {
-                throw end instanceof RuntimeException error ? error : new IllegalStateException(end);
-            } else if (recipient == null && !events.isEmpty()) {
-                return true;
-            }
-        } while (monitor.await(deadline));
-        return false;
+            recipient = null;
+            monitor.signalAll();
+        }
+        if (hasEnded()) {
+            Lane completions = core.lanes().completions();
+            takers.forEach(taker -> completions.execute(() -> taker.completeExceptionally(end)));
+            takers.clear();
+        } else if (recipient == null && !events.isEmpty() && !takers.isEmpty()) {
+            offer(takers.iterator().next(), events.element().event());
+        }
+        if (recipient != null && !isRecheckScheduled) { // A late stage can overtake the stage of the offer.
+            isRecheckScheduled = true;
+            core.tasks().schedule(RECHECK_MILLIS, () -> monitor.run(() -> {
+                isRecheckScheduled = false;
+                advance();
+            }));
+        }
+    }
+
+    private void offer(CompletableFuture<T> taker, T event) {
+        takers.remove(taker);
+        recipient = taker;
+        core.lanes().completions().execute(() -> {
+            // The newest stage runs first, so a blocked stage of the caller does not delay the next taker.
+            taker.whenComplete((taken, error) -> monitor.run(this::advance));
+            taker.complete(event);
+        });
+    }
+
+    private boolean hasEnded() {
+        return end instanceof ClientClosedException || end != null && events.isEmpty();
     }
 
     private void end(Throwable cause) {
-        monitor.update(() -> end = cause);
-    }
-
-    private void remove(CompletableFuture<T> taker) {
-        monitor.update(() -> takers.remove(taker));
+        monitor.update(() -> {
+            end = cause instanceof RuntimeException error ? error : new IllegalStateException(cause);
+            advance();
+        });
     }
 }

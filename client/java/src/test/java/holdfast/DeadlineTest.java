@@ -23,7 +23,7 @@ class DeadlineTest extends ServerTestBase {
                 var stuck = builder("127.0.0.1:" + member.address().getPort())
                         .timeout(Duration.ofSeconds(2)).build()) {
             Deadline bound = limit(); // 50 consecutive timeouts would take 100 s.
-            IntStream.range(0, 50 * 128).mapToObj(i -> stuck.async().put(name, "v")).toList().forEach(
+            IntStream.range(0, 50 * 64).mapToObj(i -> stuck.async().put(name, "v")).toList().forEach(
                     put -> assertEquals("unavailable", assertFails(RejectedException.class, put).code()));
             assertFalse(bound.hasPassed());
         }
@@ -54,12 +54,12 @@ class DeadlineTest extends ServerTestBase {
         var member = new RawServer(socket -> { });
         Core core = coreFor(member, SHORT);
         var gate = new CompletableFuture<Void>();
-        var turns = new CountDownLatch(32);
-        for (int i = 0; i < 32; i++) {
-            core.tasks().start(() -> core.leases().inTurn(Deadline.never(), () -> {
+        var turns = new CountDownLatch(16);
+        for (int i = 0; i < 16; i++) {
+            core.lanes().acquires().execute(() -> {
                 turns.countDown();
-                return gate.join();
-            }));
+                gate.join();
+            });
         }
         turns.await();
         try (var stuck = new HoldfastClient(core); member) {

@@ -76,9 +76,9 @@ class FuturesTest extends ServerTestBase {
         }); var busy = builder(member.endpoint()).build()) {
             var reads = IntStream.range(0, 200).mapToObj(i -> busy.async().get(name)).toList();
             try {
-                eventually("the limit is reached", () -> member.requests() >= 128);
+                eventually("the limit is reached", () -> member.requests() >= 64);
                 Thread.sleep(300);
-                assertEquals(128, member.requests());
+                assertEquals(64, member.requests());
             } finally {
                 gate.release(Short.MAX_VALUE);
             }
@@ -95,9 +95,9 @@ class FuturesTest extends ServerTestBase {
         }); var busy = builder(member.endpoint()).build()) {
             var requests = IntStream.range(0, 50).mapToObj(i -> busy.async().lock(name + i)).toList();
             try {
-                eventually("the limit is reached", () -> member.requests() >= 32);
+                eventually("the limit is reached", () -> member.requests() >= 16);
                 Thread.sleep(300);
-                assertEquals(32, member.requests());
+                assertEquals(16, member.requests());
             } finally {
                 gate.release(Short.MAX_VALUE);
             }

@@ -23,21 +23,13 @@ class ShutdownTest extends ServerTestBase {
             core = lock.hold().core();
         }
         closing.put(name, "opens the session");
-        var granted = new CompletableFuture<Void>();
-        var cancelled = new CompletableFuture<Void>();
+        var granted = new CompletableFuture<Runnable>();
         var closed = new CompletableFuture<Void>();
-        var request = core.cancellable(() -> {
-            Hold hold = new Acquisition(core, name, LONG_TTL, true).run();
-            granted.complete(null);
-            cancelled.join();
-            return hold;
-        }, hold -> {
-            closed.copy().completeOnTimeout(null, 1, TimeUnit.SECONDS).join(); // Lets an early close return.
-            hold.abandon();
-        });
-        await(granted);
+        var delivery = new Acquisition.Delivery<Lock>(granted::complete, Lock::new, null);
+        var request = new Acquisition<>(core, LockRequest.waiting(name, LONG_TTL), delivery).start();
+        Runnable deliver = await(granted);
         assertTrue(request.cancel(true));
-        cancelled.complete(null);
+        closed.completeOnTimeout(null, 1, TimeUnit.SECONDS).thenRun(deliver); // Lets an early close return.
         try {
             await(CompletableFuture.runAsync(closing::close));
             assertTrue(before.containsAll(leases()), "a lease remains");

@@ -1,0 +1,235 @@
+package holdfast;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.concurrent.ThreadLocalRandom;
+
+/**
+ * Carries all watches of a client on as few streams as possible.
+ *
+ * <p>A stream cannot change, so new watches open a new stream. That stream absorbs the newest streams that
+ * are not larger, like the carry of a binary counter. Adding n watches therefore opens each watch O(log n)
+ * times, on O(log n) connections. The streams are consolidated when the set of watches stops changing.
+ */
+final class Multiplexer {
+    private static final int MAX_WATCHES = 1000;
+    private static final int MAX_REQUEST_BYTES = 512 << 10;
+    /** Streams that are still opening cannot be absorbed, so further watches wait and form a larger batch. */
+    private static final int MAX_OPENING_STREAMS = 4;
+    private static final long BATCH_MILLIS = 10;
+    private static final long QUIET_MILLIS = 1000;
+    private static final long QUIET_MILLIS_PER_WATCH = 10;
+    private static final long MIN_REBALANCE_MILLIS = 60_000;
+
+    /** Failed feeds share a pause, so that they return on one connection. */
+    private record Retry(Deadline due, List<Feed> feeds) {
+    }
+
+    private final Core core;
+    private final Executor readers;
+    private final Monitor monitor = new Monitor();
+
+    // Guarded by the monitor.
+    /** Ordered from the oldest stream to the newest. */
+    private final List<WatchStream> streams = new ArrayList<>();
+    private final Map<Feed, WatchStream> streamOf = new HashMap<>();
+    private final Set<Feed> batch = new LinkedHashSet<>();
+    private Retry retry;
+    private Future<?> consolidation = CompletableFuture.completedFuture(null);
+    private Future<?> rebalancing = CompletableFuture.completedFuture(null);
+    private boolean needsRebalancing;
+    private boolean isBatchScheduled;
+    private boolean isClosed;
+
+    Multiplexer(Core core, Executor readers) {
+        this.core = core;
+        this.readers = readers;
+    }
+
+    /** Opens a watch at its position. A watch that is already open starts again. */
+    void add(Feed feed) {
+        monitor.run(() -> {
+            remove(feed);
+            if (!isClosed && !feed.isClosed()) {
+                batch.add(feed);
+                scheduleBatch(0);
+            }
+        });
+    }
+
+    /** Ignores the events of an open watch until it is added again. */
+    void remove(Feed feed) {
+        monitor.run(() -> {
+            batch.remove(feed);
+            if (streamOf.containsKey(feed)) {
+                detach(feed);
+                postponeConsolidation();
+            }
+        });
+    }
+
+    void close(Feed feed) {
+        monitor.run(() -> {
+            feed.close();
+            remove(feed);
+        });
+    }
+
+    void close() {
+        monitor.run(() -> {
+            isClosed = true;
+            batch.clear();
+            List.copyOf(streams).forEach(this::dissolve);
+        });
+    }
+
+    // Streams call the next three methods under the monitor.
+
+    void end(Feed feed, RuntimeException error) {
+        remove(feed);
+        feed.end(error);
+    }
+
+    void failed(Feed feed, Failure failure, boolean hasNewCredentials) {
+        if (!feed.survives(failure, hasNewCredentials)) {
+            end(feed, failure.toRejection());
+            return;
+        }
+        if (failure.skipsPause()) {
+            add(feed);
+        } else {
+            remove(feed);
+            retryWithin(feed.backoff().nextMillis()).feeds().add(feed);
+        }
+        if (failure.kind() != Failure.Kind.REJECTED) {
+            postponeRebalancing();
+        }
+    }
+
+    /** Bisects a rejected request, so that only the invalid watch fails. */
+    void split(WatchStream stream) {
+        List<Feed> feeds = dissolve(stream);
+        open(feeds.subList(0, feeds.size() / 2));
+        open(feeds.subList(feeds.size() / 2, feeds.size()));
+    }
+
+    private Retry retryWithin(long millis) {
+        if (retry == null || retry.due().remainingMillis() > millis) {
+            var next = new Retry(Deadline.in(Backoff.jitter(millis)), new ArrayList<>());
+            retry = next;
+            core.outage().pause(next.due().totalMillis()).thenRun(() -> schedule(0, () -> {
+                retry = retry == next ? null : retry;
+                next.feeds().forEach(this::add);
+            }));
+        }
+        return retry;
+    }
+
+    private void scheduleBatch(long millis) {
+        if (!isBatchScheduled) {
+            isBatchScheduled = true;
+            schedule(millis, this::openBatch);
+        }
+    }
+
+    private void openBatch() {
+        isBatchScheduled = false;
+        if (streams.stream().filter(stream -> !stream.canReopen()).count() >= MAX_OPENING_STREAMS) {
+            scheduleBatch(BATCH_MILLIS);
+            return;
+        }
+        List<Feed> feeds = new ArrayList<>(batch);
+        batch.clear();
+        for (int i = streams.size() - 1; i >= 0; i--) {
+            WatchStream stream = streams.get(i);
+            if (stream.size() <= Math.min(feeds.size(), MAX_WATCHES - feeds.size()) && stream.canReopen()) {
+                feeds.addAll(dissolve(stream));
+            }
+        }
+        open(feeds);
+    }
+
+    private void open(List<Feed> feeds) {
+        for (List<Feed> part : pack(feeds)) {
+            var stream = new WatchStream(core, monitor, part);
+            streams.add(stream);
+            part.forEach(feed -> streamOf.put(feed, stream));
+            readers.execute(stream::run);
+        }
+        postponeConsolidation();
+    }
+
+    private static List<List<Feed>> pack(List<Feed> feeds) {
+        Deque<List<Feed>> parts = new ArrayDeque<>();
+        long bytes = 0;
+        for (Feed feed : feeds) {
+            bytes += feed.requestBytes();
+            if (parts.isEmpty() || parts.getLast().size() == MAX_WATCHES || bytes > MAX_REQUEST_BYTES) {
+                parts.add(new ArrayList<>());
+                bytes = feed.requestBytes();
+            }
+            parts.getLast().add(feed);
+        }
+        return List.copyOf(parts);
+    }
+
+    private List<Feed> dissolve(WatchStream stream) {
+        List<Feed> feeds = stream.feeds();
+        feeds.forEach(this::detach);
+        return feeds;
+    }
+
+    private void detach(Feed feed) {
+        WatchStream stream = streamOf.remove(feed);
+        stream.remove(feed);
+        if (stream.size() == 0) {
+            streams.remove(stream);
+        }
+    }
+
+    private void postponeConsolidation() {
+        consolidation.cancel(false);
+        consolidation = schedule(QUIET_MILLIS + QUIET_MILLIS_PER_WATCH * streamOf.size(), this::consolidate);
+    }
+
+    /** After a failover, clients would otherwise stay on the members that happened to be available. */
+    private void postponeRebalancing() {
+        needsRebalancing = false;
+        rebalancing.cancel(false);
+        long millis = ThreadLocalRandom.current().nextLong(MIN_REBALANCE_MILLIS, 5 * MIN_REBALANCE_MILLIS);
+        rebalancing = schedule(millis, () -> {
+            needsRebalancing = true;
+            consolidate();
+        });
+    }
+
+    private void consolidate() {
+        List<Feed> feeds = streams.stream().flatMap(stream -> stream.feeds().stream()).toList();
+        if (!needsRebalancing && streams.size() <= pack(feeds).size()
+                && streams.stream().noneMatch(WatchStream::hasRemovedFeeds)) {
+            return;
+        } else if (core.outage().isSuspected() || !streams.stream().allMatch(WatchStream::canReopen)) {
+            postponeConsolidation();
+            return;
+        }
+        if (needsRebalancing) {
+            needsRebalancing = false;
+            core.members().forgetFailures();
+        }
+        feeds.forEach(this::detach);
+        open(feeds);
+    }
+
+    private Future<?> schedule(long millis, Runnable step) {
+        return core.tasks().schedule(millis, () -> monitor.run(step));
+    }
+}

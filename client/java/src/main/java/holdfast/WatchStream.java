@@ -1,0 +1,140 @@
+package holdfast;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+
+/**
+ * One request to streams/watch and its reader. Feeds can leave a stream but cannot join it, and the stream
+ * closes when its last feed has left. The monitor of the multiplexer guards the state.
+ */
+final class WatchStream {
+    /** Three silent intervals break a stream, which leaves time to resume on another member within 3 s. */
+    private static final long HEARTBEAT_MILLIS = 500;
+    private static final long DISCOVERY_HEARTBEAT_MILLIS = 10_000;
+    /** Every event confirms all feeds. The interval keeps a busy stream from visiting them each time. */
+    private static final long CONFIRMATION_MILLIS = 100;
+
+    private final Core core;
+    private final Multiplexer multiplexer;
+    private final Monitor monitor;
+    private final boolean onlyDiscovers;
+    private final EventStream events;
+    private final Tasks.Worker reader = new Tasks.Worker();
+    private final List<Json> watches = new ArrayList<>();
+    private final Map<String, Feed> byId = new HashMap<>();
+    private final Map<Feed, String> ids = new LinkedHashMap<>();
+
+    // Owned by the reader.
+    private Deadline nextConfirmation = Deadline.in(0);
+    private String token = "";
+
+    WatchStream(Core core, Monitor monitor, List<Feed> feeds) {
+        this.core = core;
+        this.monitor = monitor;
+        multiplexer = core.multiplexer();
+        onlyDiscovers = feeds.stream().allMatch(Feed::isDiscovery);
+        long heartbeat = onlyDiscovers ? DISCOVERY_HEARTBEAT_MILLIS : HEARTBEAT_MILLIS;
+        boolean missesLeader = feeds.stream().anyMatch(Feed::missesLeader);
+        events = new EventStream(core, "streams/watch", heartbeat, missesLeader);
+        for (Feed feed : feeds) {
+            String id = Integer.toString(watches.size());
+            watches.add(feed.open(id));
+            byId.put(id, feed);
+            ids.put(feed, id);
+        }
+    }
+
+    List<Feed> feeds() {
+        return List.copyOf(ids.keySet());
+    }
+
+    int size() {
+        return ids.size();
+    }
+
+    boolean hasRemovedFeeds() {
+        return size() < watches.size();
+    }
+
+    /** Returns whether reopening would neither discard partial data nor add load during an outage. */
+    boolean canReopen() {
+        return ids.keySet().stream().allMatch(feed -> feed.isSettled() && feed.hasLeader());
+    }
+
+    void remove(Feed feed) {
+        byId.remove(ids.remove(feed));
+        if (ids.isEmpty()) {
+            reader.interrupt();
+        }
+    }
+
+    void run() {
+        try {
+            reader.run((Tasks.Action) this::read);
+        } catch (InterruptedException e) { // Feeds remain only if the application has interrupted the thread.
+            monitor.run(() -> feeds().forEach(multiplexer::add));
+        } catch (RuntimeException | Error e) {
+            RuntimeException error = e instanceof RuntimeException same ? same : new IllegalStateException(e);
+            monitor.run(() -> feeds().forEach(feed -> multiplexer.end(feed, error)));
+        }
+    }
+
+    private void read() throws InterruptedException {
+        try {
+            Deadline never = Deadline.never();
+            token = onlyDiscovers ? "" : core.authenticator().token(never);
+            events.read(Json.object().put("watches", watches), token, never, never, this::handle);
+        } catch (Failure failure) {
+            if (failure.isBadRequest() && watches.size() > 1) {
+                monitor.run(() -> multiplexer.split(this));
+            } else {
+                fail(this::feeds, failure);
+            }
+        }
+    }
+
+    private void fail(Supplier<List<Feed>> feeds, Failure failure) {
+        boolean hasNewCredentials = !onlyDiscovers && core.authenticator().recover(failure, token);
+        monitor.run(() -> feeds.get().forEach(feed -> multiplexer.failed(feed, failure, hasNewCredentials)));
+    }
+
+    private boolean handle(String event, Json data) throws InterruptedException {
+        String id = data.text("id");
+        if (!event.equals("ended")) {
+            monitor.run(() -> dispatch(id, event, data));
+        } else if (!monitor.get(() -> recipients(id)).isEmpty()) {
+            Failure failure = Failure.of(data.get("error"), 0);
+            events.report(failure);
+            fail(() -> recipients(id), failure);
+        }
+        Tasks.checkInterruption(); // The end of a stream without feeds is no failure of the member.
+        return false;
+    }
+
+    private List<Feed> recipients(String id) {
+        return id.isEmpty() ? feeds() : byId.containsKey(id) ? List.of(byId.get(id)) : List.of();
+    }
+
+    private void dispatch(String id, String event, Json data) {
+        for (Feed feed : recipients(id)) {
+            try {
+                feed.handle(event, data);
+            } catch (RuntimeException e) {
+                multiplexer.end(feed, e);
+            }
+        }
+        // A member reports its view of the cluster without a leader.
+        if (events.isCurrent() && nextConfirmation.hasPassed() && !event.equals("cluster")) {
+            nextConfirmation = Deadline.in(CONFIRMATION_MILLIS);
+            boolean isStable = events.isStable();
+            ids.keySet().forEach(feed -> feed.confirm(isStable));
+            if (ids.keySet().stream().anyMatch(Feed::isSettled)) {
+                events.confirm();
+            }
+        }
+    }
+}
