@@ -1,5 +1,8 @@
 #include "net/listener.h"
 
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
 #include <chrono>
@@ -23,6 +26,14 @@ std::string remote_of(const asio::ip::tcp::socket& socket) {
   asio::error_code error;
   const auto remote = socket.remote_endpoint(error);
   return error ? "" : Endpoint{remote.address().to_string(), remote.port()}.to_string();
+}
+
+/// The time since the first request of a new connection has arrived, or else since its handshake.
+milliseconds time_in_accept_queue(asio::ip::tcp::socket& socket) {
+  tcp_info info{};
+  socklen_t size = sizeof(info);
+  const bool is_known = ::getsockopt(socket.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size) == 0;
+  return milliseconds(is_known ? info.tcpi_last_data_recv : 0);
 }
 
 }  // namespace
@@ -101,6 +112,7 @@ void Listener::State::on_accept(asio::error_code error, asio::ip::tcp::socket so
   }
   // async_accept() reports the error again if one ends the batch.
   for (int accepted = 1; !error; ++accepted) {
+    if (accepted == kAcceptsPerTurn) options_.count->record_accept_delay(time_in_accept_queue(socket));
     admit(std::move(socket));
     if (stopped_ || accepted == kAcceptsPerTurn) break;
     socket = acceptor_.accept(error);

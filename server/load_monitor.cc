@@ -18,7 +18,8 @@ void LoadMonitor::sample() {
       clients_.refused() + asio::use_service<net::Handshakes>(loop_.io()).late_steps();
   if (std::exchange(dropped_, dropped) != dropped) overload_.record_dropped_connection(now);
   const Instant next = now + kLoadSampleInterval;
-  overload_.record_sample(now, next);
+  // A renewal on a new connection also waits in the accept queue, so that delay adds to the next lag.
+  overload_.record_sample(now, next - clients_.take_accept_delay());
   // Like a request, the sample waits behind the sockets that are ready, and then behind KJ's events.
   alarm_.set(next, [this] { sampling_ = kj::evalLater([this] { sample(); }).eagerlyEvaluate(nullptr); });
 }

@@ -15,7 +15,7 @@ namespace holdfast::server {
 class LoadMonitor {
  public:
   /// The arguments must outlive this object.
-  LoadMonitor(net::EventLoop& loop, const net::ConnectionCount& clients, rpc::Overload& overload)
+  LoadMonitor(net::EventLoop& loop, net::ConnectionCount& clients, rpc::Overload& overload)
       : loop_(loop), clients_(clients), overload_(overload) {}
 
   void start() { sample(); }
@@ -24,7 +24,7 @@ class LoadMonitor {
   void sample();
 
   net::EventLoop& loop_;
-  const net::ConnectionCount& clients_;
+  net::ConnectionCount& clients_;
   rpc::Overload& overload_;
   std::uint64_t dropped_ = 0;  // as of the last sample
   net::Alarm alarm_{loop_};
