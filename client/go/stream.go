@@ -135,7 +135,7 @@ func (c *Client) streamOnce(parent context.Context, s *stream) *failure {
 	request["heartbeatMs"] = milliseconds(s.heartbeat)
 	request["call"] = object{"timeoutMs": memberTimeout(c.timeout)}
 	s.opening.Store(used)
-	body, f := used.post(ctx, callPool, s.method, s.token, request)
+	body, f := used.post(ctx, streamPool, s.method, s.token, request)
 	if s.opening.Store(nil); f == nil {
 		defer body.Close()
 		reader.body, s.responder = body, used

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -97,25 +98,43 @@ type pool int
 const (
 	callPool pool = iota
 	renewalPool
+	streamPool
 	poolCount
 )
 
-// A route is the set of HTTP/1.1 connections to one endpoint, until the client leaves that endpoint. It calls
-// http.Transport directly, because http.Client would follow redirects.
+var poolLimits = [poolCount]struct {
+	maxIdle  int
+	idleTime time.Duration
+}{
+	callPool:    {maxCalls + reservedCalls, 5 * time.Second},
+	renewalPool: {2, time.Minute},
+	streamPool:  {maxCalls, time.Second}, // Only streams/acquire leaves its connection reusable.
+}
+
+// A route is the set of HTTP/1.1 connections to one endpoint, until the client leaves that endpoint.
 type route struct {
 	*endpoint
-	scheme  string
-	pools   [poolCount]*http.Transport
-	retired atomic.Bool
-
+	scheme   string
 	isDetour bool // carries single requests while the client stays on another route
+	retired  atomic.Bool
+
+	// Each pool is in one of the two arrays. Streams and proxies need http.Transport, which the route calls
+	// directly, because http.Client would follow redirects.
+	direct     [poolCount]*connPool
+	transports [poolCount]*http.Transport
 }
 
 func (d *dialer) newRoute(e *endpoint) *route {
-	return &route{endpoint: e, scheme: d.scheme(), pools: [poolCount]*http.Transport{
-		callPool:    d.newTransport(e, maxCalls+reservedCalls, 5*time.Second),
-		renewalPool: d.newTransport(e, 2, time.Minute),
-	}}
+	r := &route{endpoint: e, scheme: d.scheme()}
+	dial := func(ctx context.Context) (net.Conn, error) { return d.connect(ctx, e) }
+	for p, limits := range poolLimits {
+		if pool(p) == streamPool || d.proxy != nil {
+			r.transports[p] = d.newTransport(e, limits.maxIdle, limits.idleTime)
+		} else {
+			r.direct[p] = &connPool{dial: dial, maxIdle: limits.maxIdle, idleTime: limits.idleTime}
+		}
+	}
+	return r
 }
 
 // newDetour returns a route that keeps no idle connections.
@@ -126,17 +145,30 @@ func (d *dialer) newDetour(e *endpoint) *route {
 	return r
 }
 
-// newTransport connects to the endpoint's address. URLs contain the host's name, for TLS and the Host header.
-func (d *dialer) newTransport(e *endpoint, maxIdle int, idleTime time.Duration) *http.Transport {
-	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+// dialTo connects to the endpoint's address. URLs contain the host's name, for TLS and the Host header.
+func (d *dialer) dialTo(e *endpoint) dialFunc {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		if address == e.host.name { // Any other address is that of a proxy.
 			address = e.address
 		}
 		return d.dial(ctx, network, address)
 	}
+}
+
+// connect opens a connection without a proxy.
+func (d *dialer) connect(ctx context.Context, e *endpoint) (net.Conn, error) {
+	if d.secure == nil {
+		return d.dial(ctx, "tcp", e.address)
+	}
+	ctx, cancel := context.WithTimeout(ctx, 3*connectTimeout)
+	defer cancel()
+	return d.secure.dial(ctx, d.dialTo(e), e.host.name)
+}
+
+func (d *dialer) newTransport(e *endpoint, maxIdle int, idleTime time.Duration) *http.Transport {
 	t := &http.Transport{
 		Proxy:                  d.proxy,
-		DialContext:            dial,
+		DialContext:            d.dialTo(e),
 		DisableCompression:     true,
 		MaxIdleConnsPerHost:    maxIdle,
 		IdleConnTimeout:        idleTime,
@@ -145,11 +177,7 @@ func (d *dialer) newTransport(e *endpoint, maxIdle int, idleTime time.Duration) 
 	if d.secure != nil && d.proxy != nil {
 		t.TLSClientConfig = d.secure.config.Load().Clone()
 	} else if d.secure != nil {
-		t.DialTLSContext = func(ctx context.Context, _, name string) (net.Conn, error) {
-			ctx, cancel := context.WithTimeout(ctx, 3*connectTimeout)
-			defer cancel()
-			return d.secure.dial(ctx, dial, name)
-		}
+		t.DialTLSContext = func(ctx context.Context, _, _ string) (net.Conn, error) { return d.connect(ctx, e) }
 	}
 	return t
 }
@@ -157,8 +185,12 @@ func (d *dialer) newTransport(e *endpoint, maxIdle int, idleTime time.Duration) 
 // retire closes the idle connections, and each other connection when its request has finished.
 func (r *route) retire() {
 	r.retired.Store(true)
-	for _, transport := range r.pools {
-		transport.CloseIdleConnections()
+	for p, transport := range r.transports {
+		if transport != nil {
+			transport.CloseIdleConnections()
+		} else {
+			r.direct[p].retire()
+		}
 	}
 }
 
@@ -168,6 +200,47 @@ func (r *route) post(ctx context.Context, p pool, method, token string, body obj
 	if err != nil {
 		return nil, &failure{Code: ErrInvalidArgument, Message: err.Error()}
 	}
+	if token != "" && (!isToken(token) || token != trim(token)) {
+		return nil, &failure{Code: ErrInvalidToken, Message: "the token is not one word", local: true}
+	}
+	send := r.sendDirectly
+	if r.direct[p] == nil {
+		send = r.sendByTransport
+	}
+	response, connected, err := send(ctx, p, method, token, text)
+	if err != nil {
+		// TLS 1.3 reports a rejected client certificate after the handshake, but the member reads no request.
+		if !connected || isCertificateError(err) {
+			f := fail(temporary, "cannot connect to %s: %v", r, err)
+			f.unsent = true
+			return nil, f
+		}
+		return nil, fail(ambiguous, "no response from %s: %v", r, err)
+	}
+	if response.StatusCode == http.StatusOK {
+		return response.Body, nil
+	}
+	defer response.Body.Close()
+	f := readFailure(r.String(), response)
+	if f.status = response.StatusCode; f.Code == "overloaded" {
+		f.retryAfter = retryAfter(response)
+	}
+	return nil, f
+}
+
+func (r *route) sendDirectly(ctx context.Context, p pool, method, token string,
+	text []byte) (*http.Response, bool, error) {
+	request := fmt.Appendf(make([]byte, 0, 256+len(text)), "POST /v1/%s HTTP/1.1\r\nHost: %s\r\n"+
+		"User-Agent: holdfast-go\r\nContent-Type: application/json\r\nContent-Length: %d\r\n",
+		method, r.host.name, len(text))
+	if token != "" {
+		request = fmt.Appendf(request, "Authorization: Bearer %s\r\n", token)
+	}
+	return r.direct[p].roundTrip(ctx, append(append(request, "\r\n"...), text...))
+}
+
+func (r *route) sendByTransport(ctx context.Context, p pool, method, token string,
+	text []byte) (*http.Response, bool, error) {
 	var connected atomic.Bool
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
 	// Without GetBody, the transport cannot send the request a second time.
@@ -184,28 +257,11 @@ func (r *route) post(ctx context.Context, p pool, method, token string, body obj
 	if method == "streams/watch" {
 		request.Header.Set("Holdfast-Max-Heartbeat-Ms", strconv.FormatInt(maxHeartbeatInterval.Milliseconds(), 10))
 	}
-	response, err := r.pools[p].RoundTrip(request.WithContext(httptrace.WithClientTrace(ctx, trace)))
+	response, err := r.transports[p].RoundTrip(request.WithContext(httptrace.WithClientTrace(ctx, trace)))
 	if r.retired.Load() {
 		r.retire() // A new request makes http.Transport keep idle connections again.
 	}
-	if err != nil {
-		// TLS 1.3 reports a rejected client certificate after the handshake, but the member reads no request.
-		if !connected.Load() || isCertificateError(err) {
-			f := fail(temporary, "cannot connect to %s: %v", r, err)
-			f.unsent = true
-			return nil, f
-		}
-		return nil, fail(ambiguous, "no response from %s: %v", r, err)
-	}
-	if response.StatusCode == http.StatusOK {
-		return response.Body, nil
-	}
-	defer response.Body.Close()
-	f := readFailure(r.String(), response)
-	if f.status = response.StatusCode; f.Code == "overloaded" {
-		f.retryAfter = retryAfter(response)
-	}
-	return nil, f
+	return response, connected.Load(), err
 }
 
 // retryAfter returns 0 if the overloaded member keeps the connection and sends no hint.
@@ -236,6 +292,9 @@ func readFailure(address string, response *http.Response) *failure {
 
 // readJSON reads to the end of the body, so that the connection can be reused.
 func readJSON(body io.Reader, result any) error {
+	if complete, ok := body.(memoryBody); ok {
+		return json.Unmarshal(complete.Bytes(), result)
+	}
 	text, err := io.ReadAll(io.LimitReader(body, maxMessageBytes))
 	if err != nil {
 		return err

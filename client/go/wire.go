@@ -52,13 +52,57 @@ func (b *blob) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-// encode does not escape HTML, which could make a value six times as large.
-func encode(value any) ([]byte, error) {
-	var text bytes.Buffer
-	encoder := json.NewEncoder(&text)
+func encode(value any) ([]byte, error) { return appendJSON(make([]byte, 0, 256), value) }
+
+// appendJSON encodes the common types without reflection, which would dominate the cost of a small request.
+func appendJSON(text []byte, value any) ([]byte, error) {
+	switch v := value.(type) {
+	case object:
+		return v.appendTo(text)
+	case bool:
+		return strconv.AppendBool(text, v), nil
+	case int64:
+		return strconv.AppendInt(text, v, 10), nil
+	case uint64:
+		return strconv.AppendUint(text, v, 10), nil
+	case number:
+		return strconv.AppendUint(text, uint64(v), 10), nil
+	case string:
+		return appendString(text, v)
+	}
+	return appendReflected(text, value)
+}
+
+func (o object) appendTo(text []byte) (_ []byte, err error) {
+	text = append(text, '{')
+	for name, value := range o {
+		if text, err = appendString(text, name); err == nil {
+			text, err = appendJSON(append(text, ':'), value)
+		}
+		if err != nil {
+			return nil, err
+		}
+		text = append(text, ',')
+	}
+	return append(bytes.TrimSuffix(text, []byte(",")), '}'), nil
+}
+
+func appendString(text []byte, s string) ([]byte, error) {
+	for _, c := range []byte(s) {
+		if c < ' ' || c > '~' || c == '"' || c == '\\' {
+			return appendReflected(text, s)
+		}
+	}
+	return append(append(append(text, '"'), s...), '"'), nil
+}
+
+// appendReflected does not escape HTML, which could make a value six times as large.
+func appendReflected(text []byte, value any) ([]byte, error) {
+	buffer := bytes.NewBuffer(text)
+	encoder := json.NewEncoder(buffer)
 	encoder.SetEscapeHTML(false)
 	err := encoder.Encode(value)
-	return text.Bytes(), err
+	return bytes.TrimSuffix(buffer.Bytes(), []byte("\n")), err
 }
 
 // A class determines how the client continues after a failed attempt.

@@ -1,0 +1,177 @@
+package holdfast
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// A request of this size fits in the send buffer of an idle socket, so writing it cannot block.
+const smallRequest = 2 << 10
+
+var errUnsolicited = errors.New("the member sent data without a request")
+
+// A connPool sends short HTTP/1.1 requests to one address, and never repeats a request. It needs much less CPU
+// time than http.Transport, because the caller writes the request and receives the complete response in one
+// step.
+type connPool struct {
+	dial     func(context.Context) (net.Conn, error)
+	idleTime time.Duration
+
+	mu      sync.Mutex
+	idle    []*pooledConn // the most recently used comes last, so that surplus connections expire
+	maxIdle int
+}
+
+type pooledConn struct {
+	net.Conn
+	replies  chan reply
+	expected atomic.Bool // a request waits for its reply
+	expiry   *time.Timer // closes the connection if it is idle
+	broken   bool        // guarded by connPool.mu
+}
+
+type reply struct {
+	response *http.Response // with its body in memory
+	err      error
+}
+
+// roundTrip sends an encoded request. The request has had no effect unless connected is true.
+func (p *connPool) roundTrip(ctx context.Context, request []byte) (_ *http.Response, connected bool, _ error) {
+	c, err := p.get(ctx)
+	if err != nil {
+		return nil, false, err
+	}
+	// The reader reports a broken connection, and may first receive a response or a TLS alert that explains it.
+	written := make(chan struct{})
+	write := func() {
+		if _, err := c.Write(request); err == nil {
+			close(written)
+		}
+	}
+	if len(request) <= smallRequest {
+		write()
+	} else {
+		go write()
+	}
+	var r reply
+	select {
+	case r = <-c.replies:
+	case <-ctx.Done():
+		r.err = ctx.Err()
+	}
+	if r.err != nil || !isDone(written) || !p.put(c) {
+		go c.Close() // Closing a TLS connection can block.
+	}
+	return r.response, true, r.err
+}
+
+func (p *connPool) get(ctx context.Context) (*pooledConn, error) {
+	if c := p.takeIdle(); c != nil {
+		return c, nil
+	}
+	conn, err := p.dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c := &pooledConn{Conn: conn, replies: make(chan reply, 1)}
+	c.expected.Store(true)
+	c.expiry = time.AfterFunc(p.idleTime, func() {
+		if p.remove(c, false) {
+			c.Close()
+		}
+	})
+	go p.read(c)
+	return c, nil
+}
+
+func (p *connPool) takeIdle() (c *pooledConn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if last := len(p.idle) - 1; last >= 0 {
+		c, p.idle = p.idle[last], p.idle[:last]
+		c.expected.Store(true)
+	}
+	return c
+}
+
+// put reports whether the pool has kept the connection.
+func (p *connPool) put(c *pooledConn) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if c.broken || len(p.idle) >= p.maxIdle {
+		return false
+	}
+	p.idle = append(p.idle, c)
+	c.expiry.Reset(p.idleTime)
+	return true
+}
+
+// remove reports whether the connection was idle.
+func (p *connPool) remove(c *pooledConn, isBroken bool) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c.broken = c.broken || isBroken
+	for i := range p.idle {
+		if p.idle[i] == c {
+			p.idle = append(p.idle[:i], p.idle[i+1:]...)
+			return true
+		}
+	}
+	return false
+}
+
+// retire closes the idle connections, and each other connection when its request has finished.
+func (p *connPool) retire() {
+	p.mu.Lock()
+	idle := p.idle
+	p.idle, p.maxIdle = nil, 0
+	p.mu.Unlock()
+	for _, c := range idle {
+		c.Close()
+	}
+}
+
+// read also runs while the connection is idle, so that the pool notices when the member closes it.
+func (p *connPool) read(c *pooledConn) {
+	defer c.Close()
+	defer c.expiry.Stop()
+	limited := &io.LimitedReader{R: c}
+	for input, isLast := bufio.NewReader(limited), false; !isLast; {
+		limited.N = maxMessageBytes
+		var r reply
+		if _, r.err = input.Peek(1); r.err == nil && !c.expected.Load() {
+			r.err = errUnsolicited
+		} else if r.err == nil {
+			r.response, r.err = readResponse(input)
+		}
+		isLast = r.err != nil || r.response.Close || r.response.StatusCode < http.StatusOK || input.Buffered() > 0
+		if isLast {
+			p.remove(c, true)
+		}
+		if c.expected.Swap(false) {
+			c.replies <- r
+		}
+	}
+}
+
+func readResponse(input *bufio.Reader) (*http.Response, error) {
+	response, err := http.ReadResponse(input, nil)
+	if err != nil {
+		return nil, err
+	}
+	text, err := io.ReadAll(response.Body)
+	response.Body = memoryBody{bytes.NewBuffer(text)}
+	return response, err
+}
+
+type memoryBody struct{ *bytes.Buffer }
+
+func (memoryBody) Close() error { return nil }
