@@ -62,7 +62,8 @@ def connections(pid, ports):
         with contextlib.suppress(FileNotFoundError):  # The process may close a descriptor at any time.
             sockets.add(str(path.readlink()))
     found = {}
-    for line in pathlib.Path("/proc/net/tcp").read_text(encoding="ascii").splitlines()[1:]:
+    tables = filter(pathlib.Path.exists, map(pathlib.Path, ("/proc/net/tcp", "/proc/net/tcp6")))  # The JVM uses IPv6 sockets.
+    for line in (line for table in tables for line in table.read_text(encoding="ascii").splitlines()[1:]):
         words = line.split()
         remote, state, inode = int(words[2].split(":")[1], 16), words[3], words[9]
         if state == "01" and f"socket:[{inode}]" in sockets:
