@@ -89,6 +89,16 @@ Result<void> check_can_enqueue(const node::Node& node) {
   return fail(Errc::kUnavailable, "the new leader is catching up with its log; try again");
 }
 
+/// A client that releases an unlocked lock before its next renewal cannot know about the unlock, and may
+/// reuse the lease. The lease cannot be renewed, so the next lock would be lost too.
+bool is_new_claim_of_unlocked_lease(const state::Machine& machine, const lock::Acquire& acquire) {
+  const lease::Lease* const lease = machine.leases().find(acquire.lease);
+  if (lease == nullptr || !lease->is_unlocked) return false;
+  const auto* const claims = machine.locks().attached_to(acquire.lease);
+  if (claims != nullptr && claims->find(acquire.lock) != claims->end()) return false;
+  return machine.locks().runs().find(acquire.lock, acquire.terms.once, machine.time()) == nullptr;
+}
+
 }  // namespace
 
 Result<void> AcquireLock::validate() const {
@@ -101,6 +111,10 @@ void AcquireLock::start(ServiceContext& context, const CallOptions& options, Dur
                         Pending pending) const {
   if (returns_when_queued) {
     if (auto able = check_can_enqueue(context.node); !able) return pending.end(fail(std::move(able).error()));
+  }
+  if (is_new_claim_of_unlocked_lease(context.node.machine(), acquire)) {
+    return pending.end(fail(Errc::kLeaseNotFound,
+                            "an operator has unlocked this lease, so it cannot be renewed; use a new lease"));
   }
   lock::Acquire proposed = acquire;
   // They serve only to show cycles: a lock is not refused for them.

@@ -177,6 +177,18 @@ class Safety(Scenario):
         client.event(follower, "changed")
         self.assertTrue(client.is_safe(lock))
 
+    def test_the_lease_of_an_unlocked_lock_is_not_reused(self):
+        client = self.connect()
+        leases = []
+        for _ in range(2):
+            self.rename()
+            lock = self.lock(client, ttl_ms=120_000)
+            client.token(lock)
+            leases.append(self.cluster.call("locks/show", lock=self.name)["locks"][0]["holders"][0]["lease"])
+            self.cluster.call("locks/unlock", lock=self.name)
+            client.call("release", handle=lock)
+        self.assertNotEqual(*leases)
+
     def test_a_waiter_whose_grant_is_lost_receives_the_same_token(self):
         client = self.connect()
         lock, holder = self.lose_queued_grant(client)
