@@ -4,14 +4,16 @@ import re
 import resource
 import time
 
-from cluster import connections, free_ports
+from cluster import eventually, free_ports
 from driver import Driver
+from members import LIMIT
 from scenario import LONG_TTL_MS, SHORT_TTL_MS, Scenario, until
 from with_users import request
 
 TASKS = int(os.environ.get("SDK_TASKS", "400"))
 LOCKS = [f"contend/{number}" for number in range(20)]
 DESCRIPTORS = 256
+TASKS_LIMIT = LIMIT + TASKS / 10  # Seconds.
 
 
 def thread_count(client: Driver) -> int:
@@ -58,11 +60,11 @@ class Locks(Measured):
         def has_finished() -> bool:
             self.assertLessEqual(thread_count(client), thread_limit, "too many threads")
             return not client.is_pending(contend)
-        until(lambda: has_finished() or self.metric("holdfast_lock_waiters") >= TASKS, "all tasks join the queues")
+        eventually(lambda: has_finished() or self.metric("holdfast_lock_waiters") >= TASKS, "all tasks join the queues", TASKS_LIMIT)
         queued = {lease for lock in LOCKS for lease in self.cluster.waiters(lock)}
         for lock, token in tokens.items():
             self.cluster.call("locks/release", lock=lock, token=token)
-        until(has_finished, "all tasks finish")
+        eventually(has_finished, "all tasks finish", TASKS_LIMIT)
         result = client.result(contend)
         self.assertEqual((result["succeeded"], result["overlaps"], result["error"]), (TASKS, 0, ""))
         self.assertEqual(len(queued), TASKS, "each task needs its own lease and place")
@@ -136,13 +138,12 @@ class ThreeMembers(Measured):
 
     def test_an_idle_instance_has_at_most_three_connections(self) -> None:
         client, _ = self.start_instance(SHORT_TTL_MS)
-        ports = {name: proxy.port for name, proxy in self.cluster.proxies.items()}
         for read in [client.send("get", key=self.key) for _ in range(10)]:  # Fills the connection pool.
             client.result(read)
 
         def is_light() -> bool:
             time.sleep(0.5)
-            return 1 <= len(connections(client.running.pid, ports)) <= 3
+            return 1 <= sum(len(proxy.connections) for proxy in self.cluster.proxies.values()) <= 3
         until(lambda: all(is_light() for _ in range(5)), "the instance has at most three connections for a whole renewal interval")
 
     def test_waiters_keep_their_order_when_their_member_dies(self) -> None:
