@@ -45,6 +45,7 @@ class Lock::Impl {
   const sdk::HeldLock& held() const { return held_; }
   /// Other guards of a reentrant lock may keep its lease after this one's release.
   Duration safe_for() const { return released_ ? Duration(0) : held_.lease->safe_for(); }
+  LeaseId expose_lease();
   Result<void> release(sdk::ReleaseOptions options = {});
   Result<void> proclaim(std::string value);
   /// The guard counts as released from this call on, so the result must be started. Errors: kNotHolder.
@@ -58,6 +59,7 @@ class Lock::Impl {
   const sdk::HeldLock held_;
   const OnDestruction on_destruction_;
   std::atomic<bool> released_ = false;
+  std::atomic<bool> is_lease_exposed_ = false;  // before the release
 };
 
 class Registration::Impl {

@@ -6,6 +6,7 @@
 #include <exception>
 #include <utility>
 
+#include <limits>
 #include "base/text.h"
 #include "client/calls/lock_requests.h"
 #include "client/calls/transaction_requests.h"
@@ -204,6 +205,14 @@ Result<Lock::Impl::Start<TransactionResult>> Lock::Impl::prepare_transact(
   };
 }
 
+LeaseId Lock::Impl::expose_lease() {
+  held_.lease->expose();
+  if (!released_) is_lease_exposed_ = true;
+  // After the release, another lock may be using the lease. The substitute is not zero, because a put under
+  // an ended lease must fail.
+  return {is_lease_exposed_ ? held_.lease->lease().value() : std::numeric_limits<std::uint64_t>::max()};
+}
+
 Result<void> Lock::Impl::proclaim(std::string value) {
   const auto start = [name = held_.name, token = held_.token(), value = std::move(value)](
                          sdk::Engine& engine) { return sdk::proclaim(engine, name, token, value); };
@@ -212,10 +221,7 @@ Result<void> Lock::Impl::proclaim(std::string value) {
 
 const std::string& Lock::name() const { return impl_->held().name; }
 std::uint64_t Lock::token() const { return impl_->held().token().value(); }
-LeaseId Lock::lease() const {
-  impl_->held().lease->expose();
-  return {impl_->held().lease->lease().value()};
-}
+LeaseId Lock::lease() const { return impl_->expose_lease(); }
 bool Lock::is_nested() const { return impl_->held().is_nested; }
 bool Lock::is_safe() const { return impl_->safe_for() > Duration(0); }
 milliseconds Lock::safe_for() const { return in_ms(impl_->safe_for()); }

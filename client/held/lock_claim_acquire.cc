@@ -86,7 +86,11 @@ kj::Promise<Result<HeldLock>> LockClaim::with_idle_lease() {
   lease_ = lease_state_->lease();
   engine_.keeper().transfer(lease_state_, [this](Error why) { lease_lost(std::move(why)); });
   return request_lock().then([this](Held held) -> kj::Promise<Held> {
-    if (held || held.error().code != Errc::kLeaseNotFound) return held;
+    if (held) return held;
+    // The lease may have ended or been unlocked, or it may belong to the client's previous user.
+    const bool is_denied = held.error().code == Errc::kPermissionDenied && !was_repeated_;
+    if (!is_denied && held.error().code != Errc::kLeaseNotFound) return held;
+    if (is_denied) release_remote_claim(false);
     forget_lease();
     return with_new_lease();
   });

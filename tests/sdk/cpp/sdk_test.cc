@@ -312,6 +312,7 @@ TEST_CASE_METHOD(Member, "a released lease serves the next lock, unless other co
     return lease_of("second") == lease;
   };
   CHECK(eventually([&] { return is_reused_after([] {}); }));
+  CHECK(first->lease().value != lease_of("second"));
   CHECK(!is_reused_after([&] { static_cast<void>(first->lease()); }));
   CHECK(!is_reused_after([&] { REQUIRE(client.lock("nested")); }));
   second.reset();
