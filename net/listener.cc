@@ -9,6 +9,7 @@
 #include <map>
 #include <utility>
 
+#include <algorithm>
 #include "net/resolve.h"
 
 namespace holdfast::net {
@@ -20,7 +21,10 @@ constexpr std::chrono::seconds kBetweenWarnings{10};
 constexpr int kBacklog = 4096;
 // Few enough that a flood of new connections does not delay the existing ones, and enough that a new client
 // does not wait one turn of a busy loop for each connection ahead of it.
-constexpr int kAcceptsPerTurn = 8;
+constexpr std::size_t kMinAcceptsPerTurn = 8;
+// A turn gets longer with the number of connections, so the batch grows too. Otherwise, the renewals of a
+// restarted member's clients would time out in the accept queues of the other members.
+constexpr std::size_t kConnectionsPerAccept = 32;
 
 std::string remote_of(const asio::ip::tcp::socket& socket) {
   asio::error_code error;
@@ -110,11 +114,12 @@ void Listener::State::on_accept(asio::error_code error, asio::ip::tcp::socket so
     warn("accept_failed", error.message());
     return rest_then_accept();
   }
+  const std::size_t batch = std::max(kMinAcceptsPerTurn, connections() / kConnectionsPerAccept);
   // async_accept() reports the error again if one ends the batch.
-  for (int accepted = 1; !error; ++accepted) {
-    if (accepted == kAcceptsPerTurn) options_.count->record_accept_delay(time_in_accept_queue(socket));
+  for (std::size_t accepted = 1; !error; ++accepted) {
+    if (accepted == kMinAcceptsPerTurn) options_.count->record_accept_delay(time_in_accept_queue(socket));
     admit(std::move(socket));
-    if (stopped_ || accepted == kAcceptsPerTurn) break;
+    if (stopped_ || accepted == batch) break;
     socket = acceptor_.accept(error);
   }
   if (stopped_) return;

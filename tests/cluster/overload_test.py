@@ -53,9 +53,13 @@ class Overload(unittest.TestCase):
             self.assertEqual((response.status, response.headers["Retry-After"], response.will_close), (503, "2", True), method)
             self.assertEqual(json.load(response)["error"]["code"], "overloaded")
         self.assertEqual(self.send("/v3/watch", {"create_request": {"key": "YQ=="}}).status, 503)
+        self.assertEqual(self.send("/v1/cluster/endpoints", {"known": []}).status, 200)
+        claims = self.send("/v1/streams/watch", {"watches": [{"id": "a", "claims": {"group": 1}}]})
+        self.assertEqual(next_event(claims, "claims")["claims"], [])
         for _ in range(40):
             self.assertEqual(json.load(self.send("/v1/leases/keepAlive", {"leases": [lease]}))["ended"], [])
         self.assertIn(b'holdfast_overload_rejections_total{reason="connections"} 6\n', self.send("/metrics").read())
+        self.assertEqual(self.send("/v1/locks/enqueue", acquire).status, 503)
 
     def test_a_lease_survives_a_stall_of_the_leader(self):
         self.start()

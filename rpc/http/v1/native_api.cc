@@ -43,17 +43,27 @@ std::uint32_t read_max_heartbeat_ms(const kj::HttpHeaders& headers) {
   return std::from_chars(text.data(), end, interval).ptr == end ? interval : 0;
 }
 
+/// A rejection must be cheap, so it precedes the login and the parsing of the body.
+Result<void> admit_request(Client& client, const NativeMethod& method, std::string_view path,
+                           std::string_view body) {
+  if (method.answer == NativeMethod::Answer::kStream || method.answer == NativeMethod::Answer::kEvents) {
+    // A queued claim is granted even if its client has no stream, and would then block the lock.
+    if (body.find(R"("claims":)") != std::string_view::npos) return {};
+    return client.admit_stream(/*has_watches=*/path.ends_with("/watch"));
+  }
+  // Rejecting new claims keeps their streams from filling the reserved connections.
+  if (path.ends_with("/enqueue") && !client.context.overload.allows_idle_connections())
+    return client.admit_stream(/*has_watches=*/false);
+  return {};
+}
+
 /// `body` outlives the promise.
 kj::Promise<void> serve_with_body(Client& client, const HttpRequest& request, std::string_view body,
                                   Response& response) {
   const NativeMethod& method = *find_native_method(request.path);
-  if (method.answer == NativeMethod::Answer::kStream || method.answer == NativeMethod::Answer::kEvents) {
-    // A rejection must be cheap, so it precedes the login and the parsing of the body.
-    const bool has_watches = request.path.ends_with("/watch");
-    if (const auto admitted = client.admit_stream(has_watches); !admitted)
-      return send_error(response, client.headers, admitted.error());
-    client.max_heartbeat_ms = has_watches ? read_max_heartbeat_ms(request.headers) : 0;
-  }
+  if (const auto admitted = admit_request(client, method, request.path, body); !admitted)
+    return send_error(response, client.headers, admitted.error());
+  client.max_heartbeat_ms = request.path.ends_with("/watch") ? read_max_heartbeat_ms(request.headers) : 0;
   if (const auto token = token_without_login(client, request.credentials)) {
     return serve_with_token(client, method, body, *token, response);
   }

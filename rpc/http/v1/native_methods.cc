@@ -139,7 +139,8 @@ bool NativeMethod::is_long_poll(capnp::AnyStruct::Reader params) const {
   if (params_type == capnp::Schema::from<schema::Locks::InspectParams>()) {
     return params.as<schema::Locks::InspectParams>().getWaitMs() != 0;
   }
-  return params_type == capnp::Schema::from<schema::Cluster::EndpointsParams>();
+  return params_type == capnp::Schema::from<schema::Cluster::EndpointsParams>() &&
+         params.as<schema::Cluster::EndpointsParams>().getKnown().size() > 0;
 }
 
 bool NativeMethod::may_queue_for_lock(capnp::AnyStruct::Reader params) const {
