@@ -149,9 +149,13 @@ func (c *Client) acquire(parent context.Context, cl *claim, options []LockOption
 func (c *Client) claimWithin(ctx, parent context.Context, cl *claim) (*Lock, error) {
 	waiting, cancel := cl.limit(ctx, c.timeout)
 	defer cancel()
+	mayReuse := true
 	for outlastsOutages := cl.fields["mode"] == "candidate"; ; outlastsOutages = cl.queue {
 		var err error
-		lease := c.spares.take(cl.ttl)
+		var lease *lease
+		if mayReuse {
+			lease = c.spares.take(cl.ttl)
+		}
 		isSpare := lease != nil
 		if !isSpare && cl.queue {
 			lease, err = c.grantInTurn(waiting, cl.ttl)
@@ -174,6 +178,8 @@ func (c *Client) claimWithin(ctx, parent context.Context, cl *claim) (*Lock, err
 			return nil, reject(ErrUnavailable, "lock %q was not granted in time: %s", cl.name,
 				failureOf(err).Message)
 		case isSpare && hasCode(err, ErrLeaseNotFound):
+		case isSpare && hasCode(err, ErrPermissionDenied): // A rotated token can belong to another user.
+			mayReuse = false
 		case !hasCode(err, ErrLeaseNotFound) && !(outlastsOutages && hasCode(err, ErrUnavailable)):
 			return nil, err
 		case !cl.queue:

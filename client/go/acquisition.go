@@ -20,7 +20,10 @@ type acquisition struct {
 	ambiguous bool // a request may still arrive, or the client may have missed a grant
 }
 
-type claimResult struct{ Token, Revision number }
+type claimResult struct {
+	Token, Revision number
+	accessToken     string // of the request
+}
 
 func (a *acquisition) id() claimID {
 	return claimID{a.claim.name, number(a.lease.id), number(a.client.claims.group<<32 | uint64(a.lease.attempt))}
@@ -55,7 +58,7 @@ func (a *acquisition) run(ctx context.Context) (token number, err error) {
 			return result.Token, a.explain(ctx, f)
 		}
 		a.queued = true
-		if token, f = table.await(ctx, w, a.lease, result.Revision); f == nil || f.class == refused {
+		if token, f = table.await(ctx, w, a.lease, result); f == nil || f.class == refused {
 			return token, a.explain(ctx, f)
 		}
 		switch a.ambiguous = true; {
@@ -98,6 +101,7 @@ func (a *acquisition) send(ctx context.Context, method string) (claimResult, *fa
 			f = fail(ambiguous, "the response to %s has no token", method)
 		}
 		if f == nil || f.class == refused && !(a.queued && c.auth.awaitsRotation(f)) {
+			result.accessToken = r.token
 			return result, f
 		}
 		if a.ambiguous = a.ambiguous || f.class == ambiguous; last == nil || !hasEnded(ctx) {

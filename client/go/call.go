@@ -33,9 +33,10 @@ type request struct {
 	sessionless bool                    // the client is closed, so no session is available
 	last        atomic.Pointer[failure] // of the most informative attempt
 	stamp       *stamp
-	refreshes   int  // of the token
-	wasShed     bool // a member had no connection for the last attempt
-	ambiguous   bool // an attempt may have taken effect
+	token       string // of the last attempt
+	refreshes   int    // of the token
+	wasShed     bool   // a member had no connection for the last attempt
+	ambiguous   bool   // an attempt may have taken effect
 }
 
 var errNoAttempt = fail(temporary, "no attempt was made")
@@ -141,21 +142,20 @@ func (c *Client) stampedAttempt(ctx context.Context, r *request) *failure {
 // attempt sends the request to the current member, and again if a new token may fix a rejection.
 func (c *Client) attempt(ctx context.Context, p pool, r *request) (f *failure) {
 	for {
-		var token string
 		if !r.anonymous {
-			if token, f = c.auth.token(ctx); f != nil {
+			if r.token, f = c.auth.token(ctx); f != nil {
 				return f
 			}
 		}
-		f = c.exchange(ctx, p, r, token)
-		if f == nil || r.anonymous || r.refreshes == 2 || !c.auth.refresh(ctx, token, f) {
+		f = c.exchange(ctx, p, r)
+		if f == nil || r.anonymous || r.refreshes == 2 || !c.auth.refresh(ctx, r.token, f) {
 			return f
 		}
 		r.refreshes++
 	}
 }
 
-func (c *Client) exchange(parent context.Context, p pool, r *request, token string) *failure {
+func (c *Client) exchange(parent context.Context, p pool, r *request) *failure {
 	if p == callPool && !r.anonymous && !r.hasSlot { // A renewal may depend on the anonymous login.
 		if !c.slots.enter(parent, priorityOf(r.method)) {
 			return c.noSlot()
@@ -166,6 +166,9 @@ func (c *Client) exchange(parent context.Context, p pool, r *request, token stri
 	if f != nil {
 		c.record(parent, nil, f)
 		return f
+	}
+	if p == renewalPool {
+		used = c.members.renewalRoute()
 	}
 	if r.wasShed {
 		used, _ = c.members.avoidOverload(used)
@@ -185,7 +188,7 @@ func (c *Client) exchange(parent context.Context, p pool, r *request, token stri
 	call := object{"timeoutMs": memberTimeout(limit)}
 	r.stamp.addTo(call)
 	r.body["call"] = call
-	body, f := used.post(ctx, p, r.method, token, r.body)
+	body, f := used.post(ctx, p, r.method, r.token, r.body)
 	if f == nil {
 		defer body.Close()
 		if r.result == nil {
@@ -198,6 +201,9 @@ func (c *Client) exchange(parent context.Context, p pool, r *request, token stri
 	r.wasShed = f != nil && f.retryAfter > 0
 	if f != nil || !r.anonymous { // A login does not show that the cluster has a leader.
 		c.record(parent, used, f)
+	}
+	if p == renewalPool && f != nil && (f.unsent || r.wasShed) {
+		c.members.renewalRefused(used)
 	}
 	return f
 }
@@ -212,7 +218,7 @@ func (c *Client) record(ctx context.Context, used *route, f *failure) {
 	case f.retryAfter > 0:
 		c.members.overloaded(used, f.retryAfter)
 	case f.blamesMember() && ctx.Err() != context.Canceled:
-		c.members.leave(used)
+		c.members.leave(used, f.unsent)
 		f.skipsPause = f.unsent && !used.isDetour && c.members.hasUntried()
 		c.outages.failed(f)
 	}

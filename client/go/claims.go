@@ -52,6 +52,10 @@ type claimsWatch struct {
 	linger *time.Timer // stops the watch unless a claim is queued
 	stop   context.CancelFunc
 	failed chan struct{} // closed after a permanent error
+
+	// Guarded by claimTable.mu.
+	accessToken string
+	reopen      context.CancelFunc
 }
 
 // errClaimUnknown makes the request repeat locks/enqueue, and errNoClaimsWatch makes it use streams/acquire.
@@ -89,13 +93,13 @@ func (t *claimTable) fallBack() {
 	t.fallbackUntil = time.Now().Add(fallbackTime)
 }
 
-// await waits for the outcome of a claim that was in the queue at the given revision. The failure is ambiguous
+// await waits for the outcome of a claim that locks/enqueue has put in the queue. The failure is ambiguous
 // unless the cluster has reported it. The caller must have entered the client.
-func (t *claimTable) await(ctx context.Context, w *waiter, l *lease, revision number) (number, *failure) {
-	watch := t.retainWatch()
+func (t *claimTable) await(ctx context.Context, w *waiter, l *lease, queued claimResult) (number, *failure) {
+	watch := t.retainWatch(queued.accessToken)
 	defer t.releaseWatch()
 	for {
-		if r, ok := t.takeOutcome(w, revision); ok {
+		if r, ok := t.takeOutcome(w, queued.Revision); ok {
 			return r.token, r.failure
 		}
 		select {
@@ -119,15 +123,20 @@ func (t *claimTable) takeOutcome(w *waiter, revision number) (claimReport, bool)
 	return r, r.revision >= revision && (r.token != 0 || r.failure != nil)
 }
 
-func (t *claimTable) retainWatch() *claimsWatch {
+// retainWatch reopens the watch for a new token, because a watch reports only what its own user may see.
+func (t *claimTable) retainWatch(accessToken string) *claimsWatch {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.queued++; t.watch == nil {
 		ctx, stop := t.client.untilClose(context.Background())
-		t.watch = &claimsWatch{time.AfterFunc(claimsLinger, t.stopIdleWatch), stop, make(chan struct{})}
+		t.watch = &claimsWatch{linger: time.AfterFunc(claimsLinger, t.stopIdleWatch), stop: stop,
+			failed: make(chan struct{}), reopen: func() {}}
 		t.client.tasks.Add(1)
 		go t.run(ctx, t.watch)
+	} else if t.watch.accessToken != accessToken {
+		t.watch.reopen()
 	}
+	t.watch.accessToken = accessToken
 	return t.watch
 }
 
@@ -148,9 +157,7 @@ func (t *claimTable) stopIdleWatch() {
 	}
 }
 
-func (t *claimTable) run(ctx context.Context, running *claimsWatch) {
-	defer t.client.tasks.Done()
-	defer running.stop()
+func (t *claimTable) newWatch() *watch {
 	var snapshot []wireClaim // incomplete
 	var revision number      // of the snapshot
 	w := &watch{kind: "claims", established: true}
@@ -172,7 +179,22 @@ func (t *claimTable) run(ctx context.Context, running *claimsWatch) {
 		}
 		return nil
 	}
-	_ = t.client.runWatch(ctx, w) // streams/acquire reports the error if it also applies to a request.
+	return w
+}
+
+func (t *claimTable) run(ctx context.Context, running *claimsWatch) {
+	defer t.client.tasks.Done()
+	defer running.stop()
+	for hasFailed := false; !hasFailed && ctx.Err() == nil; {
+		opening, cancel := context.WithCancel(ctx)
+		t.mu.Lock()
+		running.reopen = cancel
+		t.mu.Unlock()
+		// streams/acquire reports the error if it also applies to a request.
+		_ = t.client.runWatch(opening, t.newWatch())
+		hasFailed = opening.Err() == nil
+		cancel()
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if running.linger.Stop(); t.watch == running {

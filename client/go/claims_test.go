@@ -2,6 +2,7 @@ package holdfast_test
 
 import (
 	"net/http"
+	"os"
 	"sync/atomic"
 	"testing"
 
@@ -89,4 +90,34 @@ func TestLocksWorkWithoutEnqueue(t *testing.T) {
 		wantError(t, must(client.Lock(background, "a", longTTL)).Release(background), nil)
 	}
 	wantEqual(t, enqueues.Load() < cycles/2, true)
+}
+
+func TestAReusedLeaseOfAnotherUserIsReplaced(t *testing.T) {
+	m := startFakeMember(t)
+	eventually(t, "a lease is reused", func() bool {
+		a, result := m.lock("a")
+		isReused := uint32(a.Acquire.Attempt) > 1
+		if isReused {
+			a.reject(holdfast.ErrPermissionDenied)
+			a = m.expect("locks/enqueue")
+		}
+		wantEqual(t, uint32(a.Acquire.Attempt), 1)
+		a.respond(7, 7)
+		wantEqual(t, receive(t, result), 7)
+		return isReused
+	})
+}
+
+func TestANewTokenReopensTheClaimsWatch(t *testing.T) {
+	file := writeFile(t, "old")
+	m := startFakeMemberWith(t, holdfast.Options{TokenFile: file})
+	a, result := m.lock("a")
+	a.respond(0, 1)
+	m.expect("streams/watch")
+	must(0, os.WriteFile(file, []byte("new"), 0o600))
+	b, _ := m.lock("b")
+	b.reject(holdfast.ErrInvalidToken)
+	m.expect("locks/enqueue").respond(0, 2)
+	m.expect("streams/watch").event("claims", a.claim(`"token": 3`)+`, "revision": 3`)
+	wantEqual(t, receive(t, result), 3)
 }

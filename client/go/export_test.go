@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"context"
 	"net"
 	"sync/atomic"
 	"time"
@@ -38,4 +39,9 @@ func (c *Client) Rebalance() {
 	c.watches.mu.Lock()
 	defer c.watches.mu.Unlock()
 	c.watches.rebalance()
+}
+
+// Renew reports whether one attempt on the renewal connection succeeds.
+func (c *Client) Renew(ctx context.Context) bool {
+	return c.attempt(ctx, renewalPool, &request{method: "leases/keepAlive", body: object{}}) == nil
 }

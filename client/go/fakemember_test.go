@@ -34,10 +34,12 @@ type fakeRequest struct {
 	output chan string
 }
 
-func startFakeMember(t *testing.T) *fakeMember {
+func startFakeMember(t *testing.T) *fakeMember { return startFakeMemberWith(t, holdfast.Options{}) }
+
+func startFakeMemberWith(t *testing.T, options holdfast.Options) *fakeMember {
 	m := &fakeMember{t: t, requests: make(chan *fakeRequest, 100)}
 	var leases atomic.Int32
-	m.client = connect(t, at(serve(t, func(w http.ResponseWriter, r *http.Request) {
+	member := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		request := &fakeRequest{path: r.URL.Path, output: make(chan string, 100)}
 		must(0, json.Unmarshal(must(io.ReadAll(r.Body)), request))
 		if request.Acquire.Lock == "" && request.Watches == nil {
@@ -47,6 +49,9 @@ func startFakeMember(t *testing.T) *fakeMember {
 		for m.requests <- request; ; w.(http.Flusher).Flush() {
 			select {
 			case text := <-request.output:
+				if strings.HasPrefix(text, `{"error"`) {
+					w.WriteHeader(http.StatusForbidden)
+				}
 				if io.WriteString(w, text); !strings.HasPrefix(text, "event:") {
 					return
 				}
@@ -54,7 +59,9 @@ func startFakeMember(t *testing.T) *fakeMember {
 				return
 			}
 		}
-	}).URL))
+	})
+	options.Endpoints = []string{member.URL}
+	m.client = connect(t, options)
 	return m
 }
 
@@ -93,6 +100,10 @@ func (m *fakeMember) lock(name string) (enqueue *fakeRequest, result chan any) {
 
 func (r *fakeRequest) respond(token, revision int) {
 	r.output <- fmt.Sprintf(`{"token": %d, "revision": %d}`, token, revision)
+}
+
+func (r *fakeRequest) reject(code holdfast.Code) {
+	r.output <- fmt.Sprintf(`{"error": {"code": %q}}`, string(code))
 }
 
 func (r *fakeRequest) event(name, fields string) {

@@ -48,6 +48,7 @@ type members struct {
 	mu       sync.Mutex
 	hosts    []*host       // the configured hosts come first
 	current  *route        // nil until a host has an address
+	renewing *route        // the route of the renewals, which can outlast current; nil before the next renewal
 	resolved chan struct{} // closed and replaced after each lookup
 	failures int           // of routes, since the last success
 }
@@ -113,6 +114,33 @@ func (m *members) pick(ctx context.Context) (*route, *failure) {
 	return nil, fail(temporary, "the lookup of %s has not completed", m.hosts[0].name)
 }
 
+// renewalRoute requires a successful pick.
+func (m *members) renewalRoute() *route {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.renewing == nil {
+		m.renewing = m.current
+	}
+	return m.renewing
+}
+
+// renewalRefused records that the renewals have no connection on the route.
+func (m *members) renewalRefused(used *route) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if used == m.renewing {
+		m.moveRenewals()
+	}
+}
+
+// moveRenewals makes the next renewal use the current route. The caller must hold m.mu.
+func (m *members) moveRenewals() {
+	if m.renewing != nil && m.renewing != m.current {
+		go m.renewing.retire(renewalPool)
+	}
+	m.renewing = nil
+}
+
 func (m *members) succeeded(used *route) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -123,10 +151,17 @@ func (m *members) succeeded(used *route) {
 
 // leave replaces the route, even if the client has only one endpoint. Only the first failure of a route
 // counts, so that a burst of failures does not close the new connections. The route can be nil.
-func (m *members) leave(used *route) {
+//
+// A member that accepts no new connection may still serve its established connections, so the caller sets
+// keepsRenewals after a failure to connect.
+func (m *members) leave(used *route, keepsRenewals bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if used == nil || used != m.current && !used.isDetour {
+	counts := used != nil && (used == m.current || used.isDetour)
+	if r := m.renewing; r != nil && !keepsRenewals && (used == r || counts && used.endpoint == r.endpoint) {
+		m.moveRenewals()
+	}
+	if !counts {
 		return
 	}
 	used.penalty = shorter(longer(2*used.penalty, 50*time.Millisecond), 2*time.Second)
@@ -185,6 +220,7 @@ func (m *members) randomDetour() *route {
 func (m *members) adopt(e *endpoint) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.moveRenewals()
 	if e != m.current.endpoint {
 		m.moveTo(e)
 		m.reconcile()
@@ -229,21 +265,25 @@ func (m *members) move() {
 
 func (m *members) moveTo(e *endpoint) {
 	if m.current != nil {
-		go m.current.retire() // Closing a TLS connection can block.
+		go m.current.retire(callPool, streamPool) // Closing a TLS connection can block.
+		if m.current != m.renewing {
+			go m.current.retire(renewalPool)
+		}
 	}
 	m.current = m.dialer.newRoute(e)
 }
 
-// reconcile moves to another endpoint unless the current endpoint is listed. The caller must hold m.mu.
+// reconcile moves away from endpoints that are not listed. The caller must hold m.mu.
 func (m *members) reconcile() {
-	for _, h := range m.hosts {
-		for _, e := range h.endpoints {
-			if m.current != nil && e == m.current.endpoint {
-				return
-			}
-		}
+	isListed := func(r *route) bool {
+		return r != nil && m.best(func(e *endpoint) bool { return e == r.endpoint }) != nil
 	}
-	m.move()
+	if !isListed(m.renewing) {
+		m.moveRenewals()
+	}
+	if !isListed(m.current) {
+		m.move()
+	}
 }
 
 // update replaces the discovered hosts.

@@ -138,3 +138,13 @@ func TestAWatchWithAShortDeadlineLeavesAHungMember(t *testing.T) {
 		return err == nil
 	})
 }
+
+func TestAFailureToConnectKeepsTheRenewalConnection(t *testing.T) {
+	member := serve(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") })
+	client := connect(t, at(member.URL))
+	wantEqual(t, client.Renew(within(t, patience)), true)
+	member.Listener.Close()
+	_, err := client.Get(within(t, 200*time.Millisecond), "k")
+	wantError(t, err, holdfast.ErrUnavailable)
+	wantEqual(t, client.Renew(within(t, patience)), true)
+}

@@ -111,7 +111,7 @@ func (m *multiplexer) leaveIfOpening(w *watch) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if w.stream != nil {
-		m.client.members.leave(w.stream.opening.Load())
+		m.client.members.leave(w.stream.opening.Load(), true)
 	}
 }
 

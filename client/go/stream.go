@@ -147,7 +147,9 @@ func (c *Client) streamOnce(parent context.Context, s *stream) *failure {
 	}
 	if f != nil && parent.Err() == nil {
 		if f.Code == ErrUnavailable && ctx.Err() != nil && !reader.finished {
+			unsent := f.unsent
 			f = fail(f.class, "%s was silent for %v", used, reader.limit)
+			f.unsent = unsent
 		}
 		c.record(parent, used, f)
 		f.skipsPause = f.skipsPause || f.retryAfter > 0 // The next attempt avoids this address.

@@ -116,7 +116,7 @@ type route struct {
 	*endpoint
 	scheme   string
 	isDetour bool // carries single requests while the client stays on another route
-	retired  atomic.Bool
+	retired  [poolCount]atomic.Bool
 
 	// Each pool is in one of the two arrays. Streams and proxies need http.Transport, which the route calls
 	// directly, because http.Client would follow redirects.
@@ -141,7 +141,7 @@ func (d *dialer) newRoute(e *endpoint) *route {
 func (d *dialer) newDetour(e *endpoint) *route {
 	r := d.newRoute(e)
 	r.isDetour = true
-	r.retire()
+	r.retire(callPool, renewalPool, streamPool)
 	return r
 }
 
@@ -183,10 +183,10 @@ func (d *dialer) newTransport(e *endpoint, maxIdle int, idleTime time.Duration) 
 }
 
 // retire closes the idle connections, and each other connection when its request has finished.
-func (r *route) retire() {
-	r.retired.Store(true)
-	for p, transport := range r.transports {
-		if transport != nil {
+func (r *route) retire(pools ...pool) {
+	for _, p := range pools {
+		r.retired[p].Store(true)
+		if transport := r.transports[p]; transport != nil {
 			transport.CloseIdleConnections()
 		} else {
 			r.direct[p].retire()
@@ -258,8 +258,8 @@ func (r *route) sendByTransport(ctx context.Context, p pool, method, token strin
 		request.Header.Set("Holdfast-Max-Heartbeat-Ms", strconv.FormatInt(maxHeartbeatInterval.Milliseconds(), 10))
 	}
 	response, err := r.transports[p].RoundTrip(request.WithContext(httptrace.WithClientTrace(ctx, trace)))
-	if r.retired.Load() {
-		r.retire() // A new request makes http.Transport keep idle connections again.
+	if r.retired[p].Load() {
+		r.retire(p) // A new request makes http.Transport keep idle connections again.
 	}
 	return response, connected.Load(), err
 }

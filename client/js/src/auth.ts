@@ -24,6 +24,11 @@ export class Auth {
     this.#send = send;
   }
 
+  /** The token in use. Another token can belong to another user. */
+  get current(): string | undefined {
+    return this.#loginToken ?? this.#credentials.token?.reveal();
+  }
+
   /** Throws Failure if a login is needed and does not succeed within the limits. */
   async token(limits: Limits): Promise<string | undefined> {
     const { password, token } = this.#credentials;

@@ -59,6 +59,7 @@ export class Claim {
     try {
       const { token, revision } = await rpc.call("locks/enqueue", this.#body, this.#call);
       if (BigInt(token) !== 0n) return BigInt(token);
+      claims.watchAs(rpc.accessToken);
       const outcome = await claims.outcome(waiter, BigInt(revision), this.#lease, this.#call);
       if (outcome && BigInt(outcome.token) !== 0n) return BigInt(outcome.token);
       const failure = outcome?.error && Failure.fromError(outcome.error);

@@ -40,6 +40,9 @@ export class Claims {
   readonly #waiters = new Map<string, Waiter>();
   readonly #linger = new Alarm(() => { this.#watch?.abort(); });
   #watch: Scope | undefined;
+  /** The part of the watch that uses one access token. */
+  #opening: Scope | undefined;
+  #accessToken: string | undefined;
   #queued = 0;
   #fallbackUntil = 0;
 
@@ -73,6 +76,12 @@ export class Claims {
     this.#waiters.delete(keyOf(id));
   }
 
+  /** Reopens the watch for a new token, because a watch reports only what its own user may see. */
+  watchAs(accessToken: string | undefined): void {
+    if (accessToken !== this.#accessToken && this.#watch?.signal.aborted === false) this.#open(this.#watch);
+    this.#accessToken = accessToken;
+  }
+
   /**
    * Waits for the grant or the failure of a claim that was queued as of the revision `queuedAt`. Returns
    * undefined if the claim is missing, the watch has failed, the lease has ended, or a limit is reached.
@@ -100,12 +109,17 @@ export class Claims {
   /** Returns a signal that aborts when the watch has ended. */
   #ensureWatch(): AbortSignal {
     if (this.#watch && !this.#watch.signal.aborted) return this.#watch.signal;
-    const watch = this.#watch = new Scope(this.#closing);
-    new Subscription(this.#streams).run(this.#source(), watch.signal).catch(() => {
+    this.#open(this.#watch = new Scope(this.#closing));
+    return this.#watch.signal;
+  }
+
+  #open(watch: Scope): void {
+    this.#opening?.abort();
+    this.#opening = new Scope(watch.signal);
+    new Subscription(this.#streams).run(this.#source(), this.#opening.signal).catch(() => {
       this.fallBack();
       watch.abort();
     });
-    return watch.signal;
   }
 
   #source(): Source {

@@ -17,6 +17,8 @@ export class Members {
   #endpoints: Endpoint[];
   #members: Member[] = [];
   #current: Member | undefined;
+  /** Only renewals use this object. Its pool can be older than the member's pool. */
+  #renewing: Route | undefined;
   #isUsed = false;
   #failures = 0;
 
@@ -49,6 +51,11 @@ export class Members {
     return this.#current && { member: this.#current, pool: this.#current.pool };
   }
 
+  /** Renewals stay on their route when another request fails to connect. */
+  renewalRoute(current: Route): Route {
+    return this.#renewing ??= current;
+  }
+
   /** Like route(), but avoids the members that have rejected a stream. */
   streamRoute(): Route | undefined {
     const route = this.route();
@@ -71,11 +78,15 @@ export class Members {
   }
 
   /** The next attempt uses a new connection, which a load balancer can send to another member. */
-  leave({ member, pool }: Route): void {
+  leave(route: Route, isUnsent: boolean): void {
+    const { member, pool } = route;
+    const isShared = pool === this.#renewing?.pool || pool === this.#renewing?.member.pool;
+    // A member that accepts no new connection may still serve its established connections.
+    if (route === this.#renewing || (isShared && !isUnsent)) this.#moveRenewals();
     // Concurrent requests that fail together count as one failure.
     if (pool !== member.pool) return;
     this.#failures++;
-    pool.drain();
+    pool.drain(pool === this.#renewing?.pool);
     member.pool = new Pool();
     member.avoidUntil = now() + backoffMs(++member.consecutiveFailures, 50, 2000);
     this.avoid({ member, pool });
@@ -83,7 +94,9 @@ export class Members {
   }
 
   /** Sends further calls to another address if possible, but leaves the member's connections open. */
-  avoid({ member }: Route): void {
+  avoid(route: Route): void {
+    const { member } = route;
+    if (route === this.#renewing) this.#moveRenewals();
     if (member === this.#current) this.#current = this.#bestAlternative() ?? member;
   }
 
@@ -93,6 +106,7 @@ export class Members {
 
   /** Forgets all failures, and continues with new connections to a random configured address. */
   startOver(): void {
+    this.#moveRenewals();
     for (const member of this.#members) {
       member.consecutiveFailures = member.avoidUntil = 0;
       member.pool.drain();
@@ -114,7 +128,14 @@ export class Members {
   }
 
   close(): void {
+    this.#moveRenewals();
     for (const { pool } of this.#members) pool.drain();
+  }
+
+  /** Makes the next renewal use the current route. */
+  #moveRenewals(): void {
+    if (this.#renewing && this.#renewing.pool !== this.#renewing.member.pool) this.#renewing.pool.drain();
+    this.#renewing = undefined;
   }
 
   /** Looks up the failed endpoint and all names without an address, in the background. */
@@ -128,6 +149,7 @@ export class Members {
     const previous = this.#members;
     this.#members = this.#endpoints.flatMap(({ members }) => members);
     for (const member of previous) if (!this.#members.includes(member)) member.pool.drain();
+    if (this.#renewing && !this.#members.includes(this.#renewing.member)) this.#moveRenewals();
     if (!this.#current || !this.#members.includes(this.#current)) this.#current = this.#bestAlternative();
     this.#lookups.wakeAll();
   }

@@ -20,8 +20,8 @@ export class Pool {
   }
 
   /** Closes the idle connections now, and each other connection when its request has finished. */
-  drain(): void {
-    for (const agent of [this.#plain, this.#secure].flat()) {
+  drain(keepsUrgent = false): void {
+    for (const agent of [this.#plain, this.#secure].flatMap((all) => keepsUrgent ? all.slice(0, 1) : all)) {
       agent.maxFreeSockets = 0;
       for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();
     }

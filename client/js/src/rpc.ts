@@ -86,6 +86,10 @@ export class Rpc {
     return this.#outage.isFailing;
   }
 
+  get accessToken(): string | undefined {
+    return this.#auth.current;
+  }
+
   call<M extends Method>(method: M, request: Body, call: Call): Promise<Responses[M]> {
     const run = (admitted = call): Promise<Responses[M]> =>
       this.retry(admitted, () => this.#post(method, request, admitted)) as Promise<Responses[M]>;
@@ -194,6 +198,7 @@ export class Rpc {
     const token = method === "auth/logIn" ? undefined : await this.#auth.token(call);
     let route;
     while (!(route = this.members.route())) await this.#resolve(call);
+    if (call.isUrgent && method === "leases/keepAlive") route = this.members.renewalRoute(route);
     const leftMs = call.deadline - now();
     // Half of the time is kept for another member, in case this member hangs. A renewal is short already.
     const isShared = call.write !== "single" && method !== "leases/keepAlive";
@@ -241,7 +246,7 @@ export class Rpc {
     if (!(error instanceof Failure)) return;
     if (error.kind !== "rejected") this.#lastProblem = error.message;
     if (error.suggestsAnotherMember) {
-      this.members.leave(route);
+      this.members.leave(route, error.isUnsent);
       error.skipsPause = error.isUnsent && this.members.hasUntried;
       this.#outage.failed(error.message);
     } else if (error.isFromStateMachine && error.code !== "compacted") {

@@ -57,6 +57,7 @@ class Claims(Watcher):
         self._snapshot: dict[_Key, Json] = {}
         self._snapshot_revision = 0
         self._fallback_end = 0.0
+        self._login = ""  # the token with which the watch was started
         self._task: asyncio.Task[None] | None = None
         self._linger_timer = Timer(self._stop_if_idle)
 
@@ -81,6 +82,9 @@ class Claims(Watcher):
 
     async def wait(self, waiter: Waiter, lease: Lease, revision: int, deadline: float) -> int:
         """Returns the token of a claim that was queued at `revision`, or 0 if the claims cannot be watched."""
+        if self._login != self._transport.login.current:  # A watch reports only what its own user may see.
+            self._login = self._transport.login.current
+            self._streams.suspend(self)
         task = self._task = self._task or self._runtime.spawn(self._watch())
         lease.on_change = waiter.changed.notify
         self._queued += 1

@@ -40,7 +40,8 @@ class Endpoint:
     target: Target
     failures: int = 0
     avoid_until: float = 0
-    generation: int = 0  # counts how often the connections were dropped
+    # How often the connections were dropped.
+    generations: collections.Counter[Use] = field(default_factory=collections.Counter)
     rank: float = field(default_factory=_random.random)  # breaks ties
     overloaded_until: dict[Use, float] = field(default_factory=dict)
     # With the time at which each connection is closed, in ascending order.
@@ -67,9 +68,9 @@ class Endpoint:
         connection, self.idle_for_renewals = self.idle_for_renewals, None
         return connection
 
-    def disconnect(self) -> None:
-        self.generation += 1
-        while connection := self._take(Use.CALL) or self._take(Use.RENEWAL):
+    def disconnect(self, use: Use) -> None:
+        self.generations[use] += 1
+        while connection := self._take(use):
             connection.close()
 
 
@@ -80,15 +81,15 @@ class Loan:
         self.endpoint = endpoint
         self.connection = connection
         self.use = use
-        self._generation = endpoint.generation
+        self._generation = endpoint.generations[use]
 
     def is_current(self) -> bool:
         """False if another attempt has left the endpoint since this connection last worked."""
-        return self._generation == self.endpoint.generation
+        return self._generation == self.endpoint.generations[self.use]
 
     def confirm(self) -> None:
         """Records that a stream still works, so that its next failure counts as a new failure."""
-        self._generation = self.endpoint.generation
+        self._generation = self.endpoint.generations[self.use]
 
 
 class Members:
@@ -99,6 +100,7 @@ class Members:
         self._names: dict[Address, Name] = {}
         self._endpoints: dict[tuple[Address, Target], Endpoint] = {}
         self._current: Endpoint | None = None
+        self._renewing: Endpoint | None = None  # differs from `_current` after a call has failed to connect
         self._last_failed: Endpoint | None = None
         self._failures = 0  # since the last success
         self._changed = Signal()
@@ -139,7 +141,8 @@ class Members:
                 connection.close()
                 if error.errno in (errno.EMFILE, errno.ENFILE):  # The member is not at fault.
                     raise unavailable(f"{error.strerror}: raise the limit (ulimit -n)") from None
-                self.leave(loan, error)
+                # A member that accepts no new connection may still serve its established connections.
+                self.leave(loan, error, keeps_renewals=use is not Use.RENEWAL)
                 is_repeated = endpoint in errors
                 errors[endpoint] = f"{endpoint}: {error}"
                 has_untried = len(errors) < len(endpoint.name.targets) or self._failures < len(self._endpoints)
@@ -151,6 +154,9 @@ class Members:
 
     def _choose(self, use: Use, tried: Container[Endpoint]) -> Endpoint:
         self._current = self._current or self._best(self._endpoints.values(), tried)
+        if use is Use.RENEWAL:
+            self._renewing = self._renewing or self._current
+            return self._renewing
         if not self._current.is_overloaded(use):
             return self._current
         # The client keeps its member, because the renewals may not get a connection elsewhere.
@@ -177,16 +183,18 @@ class Members:
         """Follows the hints of an `overloaded` response. The other connections to the member stay open."""
         hint = loan.connection.header(b"retry-after")
         is_refused = loan.connection.header(b"connection") == b"close" or (hint and loan.use is Use.STREAM)
-        if is_refused and loan.use is not Use.RENEWAL:
+        if is_refused and loan.use is Use.RENEWAL:
+            self._move_renewals(loan.endpoint)
+        elif is_refused:
             pause = min(float(hint), 60) if hint.isdigit() else 1
             loan.endpoint.overloaded_until[loan.use] = now() + pause * random.uniform(1, 2)
 
     def succeeded(self, loan: Loan) -> None:
         self._outage.end()
-        if loan.is_current():
+        if loan.is_current() and (loan.use is not Use.RENEWAL or loan.endpoint is self._current):
             loan.endpoint.failures, loan.endpoint.avoid_until, self._failures = 0, 0, 0
 
-    def leave(self, loan: Loan, error: Exception) -> None:
+    def leave(self, loan: Loan, error: Exception, keeps_renewals: bool = False) -> None:
         """Makes the next attempt use a new connection. A burst of failures counts once."""
         if not loan.is_current():
             return
@@ -194,20 +202,28 @@ class Members:
         self._last_failed = endpoint = loan.endpoint
         endpoint.avoid_until = now() + min(0.05 * 2 ** endpoint.failures, 2) * random.uniform(0.5, 1)
         endpoint.failures = min(endpoint.failures + 1, 6)
-        self._disconnect(endpoint)
+        self._disconnect(endpoint, keeps_renewals)
         self._outage.record_failure(f"{endpoint}: {error}")
         endpoint.name.refresh()
         self._refresh_unresolved()
 
-    def _disconnect(self, endpoint: Endpoint) -> None:
-        endpoint.disconnect()
+    def _disconnect(self, endpoint: Endpoint, keeps_renewals: bool = False) -> None:
+        endpoint.disconnect(Use.CALL)
+        endpoint.disconnect(Use.STREAM)
+        if not keeps_renewals:
+            self._move_renewals(endpoint)
         if endpoint is self._current:
             self._current = None
+
+    def _move_renewals(self, endpoint: Endpoint) -> None:
+        endpoint.disconnect(Use.RENEWAL)
+        if endpoint is self._renewing:
+            self._renewing = None
 
     def give_back(self, loan: Loan) -> None:
         endpoint, connection = loan.endpoint, loan.connection
         if loan.use is Use.RENEWAL:
-            is_wanted = endpoint is self._current and not endpoint.idle_for_renewals
+            is_wanted = endpoint is self._renewing and not endpoint.idle_for_renewals
         else:
             is_substitute = self._current is not None and self._current.is_overloaded(Use.CALL)
             is_wanted = (endpoint is self._current or is_substitute) and len(endpoint.idle) < _MAX_IDLE

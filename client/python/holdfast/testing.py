@@ -100,12 +100,15 @@ def lose_lock(lock: BaseLock) -> None:
     """Ends the lease of a lock or a leadership, as an expiry would. Accepts the locks of both front ends.
 
     When this function returns, `is_safe()` is false and another client can acquire the lock.
+    The function has no effect on a released lock.
     """
     hold = lock._resource
 
     async def revoke(deadline: float) -> None:
-        if hold.lease and not hold.lease.has_ended:
-            await hold.core.transport.call("leases/revoke", {"lease": hold.lease.id}, deadline)
-            hold.core.leases.end(hold.lease)
+        if (lease := hold.lease) and not lease.has_ended and not hold.is_released:
+            hold._is_lease_reusable = False  # A concurrent release must not pass the lease to another lock.
+            await hold.core.transport.call("leases/revoke", {"lease": lease.id}, deadline)
+            hold.core.leases.end(lease)
 
-    _run(lock._write(revoke))
+    if not hold.is_released:
+        _run(lock._write(revoke))

@@ -1,10 +1,11 @@
 // Lock waits through the claims watch, the priority of releases, and the reuse of leases.
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { loseLock } from "holdfast/testing";
 import { connectToFake, reject } from "./fake_member.mjs";
-import { LIMIT_MS, LONG_TTL_MS, until } from "./fixtures.mjs";
+import { LIMIT_MS, LONG_TTL_MS, temporaryDirectory, until } from "./fixtures.mjs";
 
 const QUEUED = { token: 0, revision: 10 };
 const OPTIONS = { ttlMs: LONG_TTL_MS };
@@ -35,6 +36,22 @@ describe("claims", { timeout: 4 * LIMIT_MS }, () => {
     assert.equal(await Promise.race([waiting, sleep(100)]), undefined);
     report(12, [{ ...claim, token: 3 }]);
     assert.equal((await waiting).token, 3n);
+  });
+
+  it("reopens the watch for a new token", async (test) => {
+    const tokenFile = `${temporaryDirectory(test)}/token`;
+    let token;
+    const isValid = ({ req }) => req.headers.authorization === `Bearer ${token}`;
+    const enqueue = (_, response) => (isValid(response) ? QUEUED : reject(response, 401, "invalid_token"));
+    writeFileSync(tokenFile, token = "old");
+    const { client, member } = await connectToFake(test, { "locks/enqueue": enqueue }, { tokenFile });
+    const first = client.lock("a", OPTIONS);
+    await member.watch(({ claims }) => claims);
+    writeFileSync(tokenFile, token = "new");
+    const second = client.lock("b", OPTIONS);
+    const watch = await member.watch(({ claims, response }) => claims && isValid(response));
+    watch.send("claims", { revision: 11, claims: claimsOf(member).map((claim) => ({ ...claim, token: 3 })) });
+    assert.deepEqual([(await first).token, (await second).token], [3n, 3n]);
   });
 
   it("accepts a grant that arrives before the response", async (test) => {

@@ -6,7 +6,7 @@ import { connect, LONG_TTL_MS, serve, until } from "./fixtures.mjs";
  * Returns a client and its member. `handlers` maps a method to a function of the request and the HTTP
  * response. The function returns the body, or undefined to get the default behavior.
  */
-export async function connectToFake(test, handlers = {}) {
+export async function connectToFake(test, handlers = {}, options = {}) {
   const requests = [];
   const watches = new Set();
   let leases = 0;
@@ -39,7 +39,7 @@ export async function connectToFake(test, handlers = {}) {
     if (response.writableEnded) return;
     if (method === "streams/watch" && !body) openStream(request, response);
     else response.end(JSON.stringify(body ?? {}));
-  }));
+  }), options);
 
   const member = {
     watches,

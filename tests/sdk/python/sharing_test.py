@@ -1,5 +1,7 @@
 """The shared stream, the claims watch and the connection pool, against a fake member."""
 import concurrent.futures
+import pathlib
+import tempfile
 import threading
 import unittest
 from unittest import mock
@@ -91,6 +93,32 @@ class Claims(FakeCase):
             self.acquire(name).result(PATIENCE)
         self.assertEqual([(one["lease"], one["attempt"] % 2 ** 32) for one in map(self.claim, range(3))], [(1, 1), (1, 2), (2, 1)])
         self.assertEqual(self.member.received("streams/watch"), [])
+
+    def test_losing_a_released_lock_spares_the_next_lock(self):
+        self.enterContext(mock.patch("holdfast._leases._SPARE_TIME", 600))
+        self.member.methods["locks/enqueue"] = lambda _: {"token": 1}
+        released = self.client.lock("a", ttl=600)
+        released.release()
+        with self.client.lock("b", ttl=600) as lock:
+            holdfast.testing.lose_lock(released)
+            self.assertTrue(lock.is_safe())
+
+    def test_a_new_token_reopens_the_claims_watch(self):
+        def is_new(exchange):
+            return exchange.headers["Authorization"] == "Bearer new"
+
+        file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "token")
+        file.write_text("old")
+        self.client = self.enterContext(holdfast.Client([self.member.endpoint], token_file=file, discover=False))
+        token = self.acquire()
+        self.report(QUEUED_AT, self.claim(token=0), snapshot=True)
+        file.write_text("new")
+        enqueue = self.member.methods["locks/enqueue"]
+        self.member.methods["locks/enqueue"] = lambda one: enqueue(one) if is_new(one) else one.reject(401, "invalid_token")
+        self.acquire("b")
+        eventually(lambda: any(map(is_new, self.member.streams)), "the watch is reopened", PATIENCE)
+        self.report(QUEUED_AT + 1, self.claim(token=3))
+        self.assertEqual(token.result(PATIENCE), 3)
 
     def test_a_release_does_not_wait_for_a_full_pool(self):
         may_respond = threading.Event()

@@ -30,6 +30,7 @@ final class Claim {
 
     // Owned by the sending thread.
     private final Backoff backoff = Backoff.forCalls();
+    private String credential = "";
     private int logins;
     private boolean missesLeader;
 
@@ -113,13 +114,13 @@ final class Claim {
 
     /** The result is empty if another attempt must follow. The pause also paces the rest of the lane. */
     private Optional<Json> attempt(boolean streams) throws InterruptedException {
-        String credential = "";
+        credential = "";
         try {
             Deadline limit = owner.deadline().atMost(CALL_MILLIS);
             credential = core.authenticator().token(limit);
             String method = request.queues() ? "locks/enqueue" : "locks/acquire";
             var call = new Call(core, Call.Kind.READ, method, request.json(key));
-            return Optional.of(streams ? awaitGrant(credential, limit) : call.send(cause, credential, limit));
+            return Optional.of(streams ? awaitGrant(limit) : call.send(cause, credential, limit));
         } catch (Failure failure) {
             if (request.queues() && !streams && failure.isUnsupported()) {
                 claims.fallBack();
@@ -138,7 +139,7 @@ final class Claim {
         }
     }
 
-    private Json awaitGrant(String credential, Deadline limit) throws Failure, InterruptedException {
+    private Json awaitGrant(Deadline limit) throws Failure, InterruptedException {
         var stream = new EventStream(core, "streams/acquire", HEARTBEAT_MILLIS, missesLeader);
         try {
             return stream.read(request.json(key), credential, limit, request.deadline(), (event, data) -> {
@@ -170,7 +171,7 @@ final class Claim {
         if (state == State.QUEUED) {
             wasQueued = true;
             queuedRevision = response.number("revision");
-            claims.watch(this);
+            claims.watch(this, credential);
             applyReport();
         }
     }

@@ -42,6 +42,7 @@ final class Claims {
     private Deadline linger = Deadline.in(0);
     /** Null without a watch. */
     private Feed feed;
+    private String feedCredential;
 
     Claims(Core core) {
         this.core = core;
@@ -77,9 +78,15 @@ final class Claims {
     }
 
     /** Keeps the watch open for a claim that has joined a queue. */
-    void watch(Claim claim) {
+    void watch(Claim claim, String credential) {
         waiters.add(claim);
+        if (feed != null && !credential.equals(feedCredential)) { // A watch reports what its user may see.
+            Feed outdated = feed;
+            feed = null;
+            core.tasks().schedule(0, () -> core.multiplexer().close(outdated));
+        }
         if (feed == null) {
+            feedCredential = credential;
             Feed added = new Listener().source;
             feed = added;
             core.tasks().schedule(0, () -> {

@@ -95,7 +95,12 @@ final class Failure extends Exception {
 
     /** Records that another address has not failed yet. */
     void noteUntriedAddress() {
-        skipsPause = reason.equals(UNREACHABLE) || reason.equals(HANDSHAKE);
+        skipsPause = isUnsent();
+    }
+
+    /** Returns whether no connection could be established. */
+    boolean isUnsent() {
+        return reason.equals(UNREACHABLE) || reason.equals(HANDSHAKE);
     }
 
     /** Returns whether the request was not sent, and another address has not failed yet. */

@@ -6,6 +6,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 
 /** A granted lock and its lease, from the grant to the release. */
 final class Hold {
+    private static final String NOT_HOLDER = "the token does not hold the lock";
+
     private final Core core;
     private final String name;
     private final long token;
@@ -91,15 +93,24 @@ final class Hold {
     <T> T use(Tasks.Job<T> job) throws InterruptedException {
         return core.callUnderLock(() -> {
             if (!isSafe()) {
-                throw new LockLostException(name, isReleasing.get() ? "it was released" : lease.endCause());
+                throw loss();
             }
             return job.run();
         });
     }
 
-    /** Records that the cluster has rejected the token. */
+    /** Records that the cluster has rejected the token. After a release, the lease may guard another lock. */
     LockLostException lose() {
-        lease.end("the token does not hold the lock");
+        lease.endUnless(isReleasing::get, NOT_HOLDER);
+        return loss();
+    }
+
+    private LockLostException loss() {
+        return new LockLostException(name, isReleasing.get() ? "it was released" : lease.endCause());
+    }
+
+    private LockLostException failRelease() {
+        lease.end(NOT_HOLDER);
         return new LockLostException(name, lease.endCause());
     }
 
@@ -158,7 +169,7 @@ final class Hold {
         boolean isConfirmed = false;
         try {
             if (!wasSafe) {
-                throw lose();
+                throw failRelease();
             }
             call.runUninterruptibly(deadline);
             isConfirmed = !call.isAmbiguous();
@@ -168,7 +179,7 @@ final class Hold {
             if (!isSettled) {
                 throw e;
             } else if (!call.isAmbiguous() || !lease.isSafe()) { // else an earlier attempt succeeded
-                throw lose();
+                throw failRelease();
             }
         } finally {
             if (isConfirmed && isReusable) {

@@ -85,6 +85,15 @@ final class Lease {
         });
     }
 
+    /** Checks the condition and ends the lease in one step, which {@link #endHold} cannot interrupt. */
+    void endUnless(BooleanSupplier condition, String cause) {
+        monitor.run(() -> {
+            if (!condition.getAsBoolean()) {
+                end(cause);
+            }
+        });
+    }
+
     /** Sets the action that runs after each renewal and at the end. It runs under the monitor. */
     void observe(Runnable action) {
         monitor.run(() -> observer = action);

@@ -203,7 +203,7 @@ final class Leases {
     private void keepAlive(List<Lease> batch, String token, Deadline deadline)
             throws Failure, InterruptedException {
         Json request = Json.object().put("leases", batch.stream().map(Lease::id).toList());
-        Route route = core.members().current(deadline);
+        Route route = core.members().forRenewal(deadline);
         Timestamp sent = Timestamp.now();
         Json response;
         try {
@@ -212,7 +212,7 @@ final class Leases {
                 throw Failure.ambiguous(route + " returned a malformed response");
             }
         } catch (Failure failure) {
-            core.members().report(route, failure);
+            core.members().reportRenewal(route, failure);
             throw failure;
         }
         core.members().succeeded();

@@ -27,6 +27,8 @@ final class Members {
     private final Map<String, Host> hosts = new LinkedHashMap<>();
     /** Null if the next attempt must choose a route. */
     private Route current;
+    /** The route of the renewals, which can outlast the current route. Null before the next renewal. */
+    private Route renewing;
     private long failures;
     /** Volatile, so that a success needs no lock. */
     private volatile boolean hasSucceeded;
@@ -73,10 +75,22 @@ final class Members {
                 : route;
     }
 
+    /** Like {@link #current}, but stays on its route when another request fails to connect. */
+    Route forRenewal(Deadline deadline) throws Failure, InterruptedException {
+        monitor.enter();
+        try (monitor) {
+            if (renewing == null) {
+                Route route = current(deadline); // Another renewal can choose a route during a lookup.
+                renewing = renewing == null ? route : renewing;
+            }
+            return renewing;
+        }
+    }
+
     /** Starts again on a random configured address, with new connections. */
     void forgetFailures() {
         monitor.run(() -> hosts.values().forEach(host -> host.routes.replaceAll(route -> {
-            retire(route);
+            forget(route);
             return new Route(route.address(), 0);
         })));
     }
@@ -100,7 +114,11 @@ final class Members {
         } else if (failure.needsAnotherMember()) {
             outage.failed(failure);
             monitor.update(() -> {
-                if (hostOf(route) != null && hostOf(route).routes.contains(route)) {
+                // A member that accepts no new connection may still serve its established connections.
+                if (!failure.isUnsent() && (route == renewing || isListed(route))) {
+                    moveRenewals(route);
+                }
+                if (isListed(route)) {
                     failures++;
                     failuresSinceSuccess = hasSucceeded ? 1 : failuresSinceSuccess + 1;
                     hasSucceeded = false;
@@ -112,6 +130,15 @@ final class Members {
                 }
             });
         }
+    }
+
+    void reportRenewal(Route route, Failure failure) {
+        report(route, failure);
+        monitor.run(() -> {
+            if (route == renewing && (failure.isUnsent() || route.isOverloaded())) {
+                moveRenewals(route);
+            }
+        });
     }
 
     void discovered(List<String> endpoints) {
@@ -165,12 +192,36 @@ final class Members {
     private void closeIdleConnections() {
         if (!isClosed) {
             hosts.values().forEach(host -> host.routes.forEach(Route::closeExpired));
+            Optional.ofNullable(renewing).ifPresent(Route::closeExpired);
             tasks.schedule(SWEEP_MILLIS, () -> monitor.run(this::closeIdleConnections));
         }
     }
 
+    private boolean isListed(Route route) {
+        return hostOf(route) != null && hostOf(route).routes.contains(route);
+    }
+
+    /** Makes the next renewal use the current route, if the renewals use the address of the given route. */
+    private void moveRenewals(Route from) {
+        if (renewing != null && renewing.address().hasSameTarget(from.address())) {
+            if (renewing != current) {
+                renewing.close();
+            }
+            renewing = null;
+        }
+    }
+
+    private void forget(Route route) {
+        moveRenewals(route);
+        retire(route);
+    }
+
     private void retire(Route route) {
-        route.close();
+        if (route == renewing) {
+            route.close(Route.Pool.CALLS);
+        } else {
+            route.close();
+        }
         if (current == route) {
             current = null;
         }
@@ -232,7 +283,7 @@ final class Members {
         void setAddresses(List<Endpoint.Address> addresses) {
             List<Route> next = addresses.stream()
                     .map(address -> find(address).orElseGet(() -> new Route(address, 0))).toList();
-            routes.stream().filter(route -> !next.contains(route)).forEach(Members.this::retire);
+            routes.stream().filter(route -> !next.contains(route)).forEach(Members.this::forget);
             routes.clear();
             routes.addAll(next);
         }

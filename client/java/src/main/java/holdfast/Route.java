@@ -2,8 +2,10 @@ package holdfast;
 
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.EnumSet;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import javax.net.ssl.SSLContext;
 
 /**
@@ -37,7 +39,7 @@ final class Route {
     // Guarded by the monitor. Each pool starts with its most recently used connection.
     private final Map<Pool, Deque<Idle>> pools =
             Map.of(Pool.CALLS, new ArrayDeque<>(), Pool.RENEWALS, new ArrayDeque<>());
-    private boolean isClosed;
+    private final Set<Pool> closed = EnumSet.noneOf(Pool.class);
 
     Route(Endpoint.Address address, long lastFailure) {
         this.address = address;
@@ -83,9 +85,13 @@ final class Route {
 
     /** Requests in progress continue, but their connections are not reused. */
     void close() {
+        pools.keySet().forEach(this::close);
+    }
+
+    void close(Pool pool) {
         monitor.update(() -> {
-            isClosed = true;
-            closeExpired();
+            closed.add(pool);
+            prune(pool);
         });
     }
 
@@ -95,7 +101,7 @@ final class Route {
 
     private void prune(Pool pool) {
         Deque<Idle> idle = pools.get(pool);
-        int limit = isClosed ? 0 : pool.maxIdle;
+        int limit = closed.contains(pool) ? 0 : pool.maxIdle;
         while (idle.size() > limit || !idle.isEmpty() && idle.getLast().expiry().hasPassed()) {
             idle.removeLast().connection().close();
         }

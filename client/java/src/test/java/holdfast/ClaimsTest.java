@@ -2,6 +2,7 @@ package holdfast;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import holdfast.ScriptedMember.Request;
 import java.io.IOException;
@@ -88,6 +89,24 @@ class ClaimsTest extends ServerTestBase {
                 }
                 assertEquals(1, (int) accept(acquire, 7).number("attempt"));
                 assertToken(7, request.thenApply(Optional::orElseThrow));
+                return isReused;
+            });
+        }
+    }
+
+    @Test
+    void aRejectionAfterTheReleaseSparesTheNextLockOfTheLease() throws Exception {
+        try (var member = new ScriptedMember(); var busy = member.client()) {
+            eventually("a lease is reused", () -> {
+                var first = busy.async().lock(name, LONG_TTL);
+                long lease = accept(member.next(ENQUEUE), 7).number("lease");
+                assertToken(7, first);
+                var second = busy.async().lock(name, LONG_TTL);
+                boolean isReused = accept(member.next(ENQUEUE), 8).number("lease") == lease;
+                try (var lock = await(second)) {
+                    await(first).hold().lose();
+                    assertTrue(lock.isSafe());
+                }
                 return isReused;
             });
         }
