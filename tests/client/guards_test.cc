@@ -62,6 +62,7 @@ TEST_CASE("a lock is held until its guard is gone, under a lease that is kept al
   }
   CHECK(claims(service, "deploy") == 0);
   CHECK(client.lock("deploy", {.queue = false}));
+  clock.advance(1s);  // released leases are kept for reuse until then
   CHECK(eventually([&] { return leases(service) == 0; }));
 }
 
