@@ -191,6 +191,11 @@ void ByteStream::State::lost(const char* doing, const asio::error_code& error) {
   is_over_ = true;
   if (std::exchange(is_lost_, true)) return;
   socket_.close();
+  // Only the buffer of a pending write is charged to the budget, so any other buffer is freed immediately.
+  if (!is_writing_) {
+    std::string().swap(outgoing_);
+    sent_ = 0;
+  }
   const std::string why = std::string("the connection was lost while ") + doing + ": " + error.message();
   // Not inside a call to the stream.
   asio::post(socket_.get_executor(), [self = shared_from_this(), why] {

@@ -150,6 +150,20 @@ class ResponseMemory(unittest.TestCase):
                     wait_until_stalled(cluster)
                     self.assertGreater(metric(cluster, "evictions_total", "responses"), evictions)
 
+    def test_many_large_reads_whose_clients_disconnect(self):
+        with small_member() as cluster:
+            store_logs(cluster, 12)
+            with contextlib.ExitStack() as stack:
+                links = [open_stalled(cluster, stack, lambda link: None) for _ in range(400)]
+                for link in links:
+                    link.sendall(GET_LOGS)
+                select.select(links[:10], [], [], PATIENCE)
+            with stalled(cluster, lambda link: link.sendall(GET_LOGS), 1) as last:
+                last[0].settimeout(4 * PATIENCE)
+                with contextlib.suppress(ConnectionError):  # this connection may be evicted too
+                    last[0].recv(1)
+            cluster.ok("put", "k", "v")
+
     def test_many_watchers_that_do_not_read(self):
         for protocol, watch in WATCHES.items():
             with self.subTest(protocol), small_member() as cluster, contextlib.ExitStack() as stack:
