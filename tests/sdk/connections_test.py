@@ -105,13 +105,12 @@ class RefusingAddresses(Scenario):
         self.assertTrue(client.is_safe(lock))
 
     def switch_to_spare(self):
-        self.spare.heal()
-        self.proxy.refuse()
+        """Stops the address that the client has chosen. The other working address becomes the spare."""
+        chosen, self.spare = (self.spare, self.proxy) if self.spare.greetings() else (self.proxy, self.spare)
+        chosen.refuse()
 
     def connect_with_spare(self):
-        """The spare address refuses connections at first, so that the client cannot start there."""
         self.spare = FaultProxy(self.cluster.client_ports["n1"])
-        self.spare.refuse()
         self.addCleanup(self.spare.refuse)
         return self.connect(endpoints=[self.proxy.address, *self.refusing, self.spare.address], discovery=False)
 
