@@ -141,6 +141,7 @@ function receive(event: StreamEvent): void {
       return setState("noLeader");
     case "leaderFound":
       return setState("live");
+    case "claims":
     case "heartbeat":
       return;
     default: {
