@@ -26,7 +26,7 @@ TEST_CASE("the row index agrees with the ordered map while the index grows and s
         index.erasing(row);
         rows.erase(row);
       } else {
-        index.inserted(rows.emplace(key, Row{KeyValue::put(key, "", {}), {}}).first);
+        index.inserted(rows.emplace(key, config::Row{KeyValue::put(key, "", {}), {}}).first);
       }
     }
     CHECK(wrong_lookups == 0);
