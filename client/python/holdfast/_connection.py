@@ -4,12 +4,11 @@ from __future__ import annotations
 import asyncio
 import collections
 import contextlib
-import functools
 import os
 import re
 import socket
 import ssl
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
 import h11
@@ -17,7 +16,6 @@ import h11
 from ._names import Target
 from ._options import Address, Options
 from ._runtime import FORK_GUARD, Runtime
-from ._waiting import settle, wait
 
 T = TypeVar("T")
 MAX_MESSAGE_BYTES = 64 << 20
@@ -29,12 +27,14 @@ _PLAIN_HEAD = re.compile(rb"HTTP/1\.1 200 [^\r\n]*\r\n%scontent-length: (\d{1,5}
 
 
 def _head(host: str, method: str, length: int, token: str) -> bytes:
-    headers = [("Host", host), ("Content-Type", "application/json"), ("Content-Length", str(length))]
+    headers = f"Host: {host}\r\nContent-Type: application/json\r\nContent-Length: {length}\r\n"
     if method == "streams/watch":
-        headers.append(("Holdfast-Max-Heartbeat-Ms", "5000"))
+        headers += "Holdfast-Max-Heartbeat-Ms: 5000\r\n"
     if token:
-        headers.append(("Authorization", "Bearer " + token))
-    return h11.Connection(h11.CLIENT).send(h11.Request(method="POST", target="/v1/" + method, headers=headers)) or b""
+        if not (token.isascii() and token.isprintable()):
+            raise OSError("the login returned a malformed access token")
+        headers += f"Authorization: Bearer {token}\r\n"
+    return f"POST /v1/{method} HTTP/1.1\r\n{headers}\r\n".encode()
 
 
 def _parser(method: str) -> h11.Connection:
@@ -56,7 +56,6 @@ class Connection:
         self._http: h11.Connection | None = None
         self._plain_body: bytes | None = None  # of a response that needed no parser
         self._host = str(address)
-        self._head = functools.lru_cache(maxsize=16)(_head)  # h11 validates every header that it is given.
         self._is_open = False
         self._events: collections.deque[tuple[str, bytes]] = collections.deque()
         self._unparsed = bytearray()
@@ -127,7 +126,7 @@ class Connection:
 
     async def post(self, method: str, body: bytes, token: str, deadline: float) -> int:
         """Sends a request, and returns the status of the response."""
-        await self._send(self._head(self._host, method, len(body), token) + body, deadline)
+        await self._send(_head(self._host, method, len(body), token) + body, deadline)
         data = await self._receive(deadline)
         head = None if method.startswith("streams/") else _PLAIN_HEAD.match(data)
         if head and len(data) - head.end() == int(head[1]):
@@ -168,6 +167,8 @@ class Connection:
         return self._events.popleft()
 
     async def _send(self, request: bytes, deadline: float) -> None:
+        # The tasks that are ready now prepare their requests first. The member commits such a burst together.
+        await asyncio.sleep(0)
         rest = memoryview(request)
         # A member that rejects a large request responds and closes the connection without reading the rest.
         with contextlib.suppress(ConnectionError):
@@ -211,12 +212,5 @@ class Connection:
                 needs_write = isinstance(error, ssl.SSLWantWriteError)
             await self._ready(deadline, needs_write)
 
-    async def _ready(self, deadline: float, writing: bool) -> None:
-        loop, descriptor = self._runtime.loop, self._socket.fileno()
-        ready: asyncio.Future[bool] = loop.create_future()
-        (loop.add_writer if writing else loop.add_reader)(descriptor, settle, ready)
-        try:
-            if not await wait(ready, deadline):
-                raise TimeoutError("no response in time")
-        finally:
-            (loop.remove_writer if writing else loop.remove_reader)(descriptor)
+    def _ready(self, deadline: float, writing: bool) -> Awaitable[None]:
+        return self._runtime.poller.wait(self._socket.fileno(), writing, deadline)

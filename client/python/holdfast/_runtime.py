@@ -7,7 +7,6 @@ import contextvars
 import enum
 import logging
 import os
-import selectors
 import socket
 import sys
 import threading
@@ -15,6 +14,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any, Generic, TypeVar
 
 from ._errors import HoldfastError, invalid
+from ._poller import Poller
 from ._waiting import Signal
 
 T = TypeVar("T")
@@ -104,6 +104,7 @@ class Runtime:
         self.sockets: set[socket.socket] = set()
         self.changed = Signal()  # notified when a task has ended
         self.tasks: dict[AtClose, set[asyncio.Task[Any]]] = {policy: set() for policy in AtClose}
+        self.poller: Poller
         self.loop: Loop
         self._thread: threading.Thread | None = None
         self._reserve: socket.socket | None = None
@@ -122,8 +123,8 @@ class Runtime:
             return
         with FORK_GUARD:
             if not self.pid:
-                # A forked child would share an epoll instance with its parent. poll() has no such state.
-                self.loop = asyncio.SelectorEventLoop(selectors.PollSelector())
+                self.poller = Poller()
+                self.loop = asyncio.SelectorEventLoop(self.poller)
                 self.loop.set_exception_handler(lambda _, context: self.warn(context["message"]))
                 self.pid = os.getpid()
             if not self._has_thread.locked():

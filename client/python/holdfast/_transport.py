@@ -58,9 +58,11 @@ def encode_json(value: Json) -> bytes:
 
 
 def _decode(data: bytes | bytearray) -> Json:
-    with contextlib.suppress(ValueError, RecursionError):
-        if isinstance(result := json.loads(data), dict):
+    try:
+        if isinstance(result := json.loads(data.decode()), dict):
             return result
+    except (ValueError, RecursionError):
+        pass
     raise ConnectionError("the response is not a JSON object")
 
 

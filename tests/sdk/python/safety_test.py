@@ -120,6 +120,13 @@ class Requests(SdkCase):
             eventually(is_redirected, "a request arrives", PATIENCE)
         self.assertEqual(target.requests, [])
 
+    def test_a_malformed_token_from_a_login_is_not_sent(self) -> None:
+        body = r'{"token": "a\r\nX: y"}'
+        member = Stranger(self, f"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+        with holdfast.Client([member.endpoint], user="ana", password=SECRET, timeout=2, discover=False) as client:
+            self.assertRaisesRegex(holdfast.RejectedError, "malformed access token", client.get, self.name)
+        self.assertEqual(len(member.requests), 1)
+
     def test_secrets_appear_in_no_repr_error_or_log(self):
         echo = Stranger(self, f"{SECRET}\r\n\r\n".encode())
         texts = []
