@@ -9,6 +9,7 @@ import asyncio
 import atexit
 import contextlib
 import os
+import socket
 import sys
 import time
 import weakref
@@ -57,6 +58,7 @@ class Resource:
         raise NotImplementedError
 
     async def close(self, deadline: float) -> None:
+        """Waits for the cleanup. An interrupted caller does not cancel this method."""
         self.stop()
 
     def abandon(self) -> None:
@@ -95,6 +97,7 @@ class Core:
     def __init__(self, options: Options) -> None:
         reject_green_threads()
         self.options = options
+        self.owner = f"{socket.gethostname()}:{os.getpid()}"  # the default for locks
         self.runtime = Runtime()
         self.transport = Transport(self.runtime, options)
         self.leases = Leases(self.runtime, self.transport)
@@ -191,6 +194,7 @@ class Operation(Generic[T]):
     work: Callable[[float], Coroutine[Any, Any, T]]  # receives the deadline of the call
     is_write: bool = False
     after_close: bool = False  # A held lock stays usable until its block exits.
+    is_cancellable: bool = True  # Otherwise work that has started continues without the caller.
 
 
 class Call(Generic[T]):
@@ -253,19 +257,20 @@ class Call(Generic[T]):
     async def _run(self) -> None:
         try:
             self._value = await self._operation.work(self._deadline)
-            self._finish()
         except Exception as error:
             # The frames of the I/O thread mean nothing to the caller, unless the error is a bug.
-            self.fail(error.with_traceback(None) if isinstance(error, HoldfastError) else error)
+            self._error = error.with_traceback(None) if isinstance(error, HoldfastError) else error
 
     def _on_task_done(self, task: asyncio.Task[None]) -> None:
         self._task = None
         if task.cancelled():
             self.fail(UnknownOutcomeError("the client was closed during the write") if self._operation.is_write
                       else self._core.closed_error())
+        else:
+            self._finish()
 
     def _cancel(self) -> None:
-        if self._task:
+        if self._task and self._operation.is_cancellable:
             self._task.cancel()
         else:
             self._finish()

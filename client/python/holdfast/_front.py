@@ -117,7 +117,7 @@ class Handle(Generic[R]):
 
     def _closing(self) -> Operation[None]:
         self._is_used.acquire(blocking=False)
-        return Operation(self._resource.core, self._resource.close, after_close=True)
+        return Operation(self._resource.core, self._resource.close, after_close=True, is_cancellable=False)
 
     def _closing_failed(self, error: HoldfastError, in_block: bool) -> None:
         """The work of a block has succeeded even if the cluster is unreachable, so a block only logs the error."""

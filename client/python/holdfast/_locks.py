@@ -3,8 +3,6 @@ from __future__ import annotations
 
 import asyncio
 import math
-import os
-import socket
 from collections.abc import Callable, Iterable
 from typing import Optional
 
@@ -62,7 +60,7 @@ class Hold(Resource):
         self.lease: Lease | None = None
         self.is_released = False  # set by the application's thread, before the release is sent
         self.on_signal: Callable[[], object] | None = None  # a front end's hook, called on the I/O thread
-        self._terms: Json = {**terms, "lock": name, "owner": owner or f"{socket.gethostname()}:{os.getpid()}"}
+        self._terms: Json = {**terms, "lock": name, "owner": owner or core.owner}
         self._ttl = seconds("ttl", ttl, minimum=0.1)
         self._wait = math.inf if wait is None else seconds("wait", wait)
         self._wait_end = now() + self._wait
@@ -350,19 +348,26 @@ class Hold(Resource):
         if not self.is_released:
             self._signal()
 
-    def stop(self, deadline: float | None = None) -> None:
-        self._log_loss()  # The application's thread may have noticed the loss first.
-        if self._is_stopped or not (self._is_held and self.lease):
-            return self.abandon()
-        self._is_stopped = self.is_released = True
-        self._changed.notify()
-        release = self._send_release(self.lease, deadline or self.core.transport.deadline())
-        self._release = self.core.runtime.spawn(release, AtClose.FINISH)
+    def stop(self) -> None:
+        if lease := self._stop_holding():
+            release = self._send_release(lease, self.core.transport.deadline())
+            self._release = self.core.runtime.spawn(release, AtClose.FINISH)
 
     async def close(self, deadline: float) -> None:
-        self.stop(deadline)
-        if self._release:
+        if lease := self._stop_holding():
+            await self._send_release(lease, deadline)
+        elif self._release:
             await asyncio.shield(self._release)
+
+    def _stop_holding(self) -> Lease | None:
+        """Returns the lease if the caller must send the release."""
+        self._log_loss()  # The application's thread may have noticed the loss first.
+        if self._is_stopped or not (self._is_held and self.lease):
+            self.abandon()
+            return None
+        self._is_stopped = self.is_released = True
+        self._changed.notify()
+        return self.lease
 
     async def _send_release(self, lease: Lease, deadline: float) -> None:
         request: Json = {"lock": self.name, "successor": self._successor}

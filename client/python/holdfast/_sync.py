@@ -27,7 +27,7 @@ H = TypeVar("H", bound="_Closing[Any]")
 L = TypeVar("L", bound="Lock")
 # Python runs a signal handler only between waits if the signal was delivered to another thread.
 _SIGNAL_INTERVAL = 0.05
-_MAX_INTERVAL = 1  # Only the main thread runs signal handlers, and thousands of other threads may be waiting.
+_OTHER_INTERVAL = 1  # Only the main thread runs signal handlers, and thousands of other threads may be waiting.
 
 
 def _run(operation: Operation[T]) -> T:
@@ -36,10 +36,8 @@ def _run(operation: Operation[T]) -> T:
     call = Call(operation, done.release)
     try:
         call.submit()
-        interval = _SIGNAL_INTERVAL
+        interval = _SIGNAL_INTERVAL if threading.get_ident() == threading.main_thread().ident else _OTHER_INTERVAL
         while not done.acquire(timeout=interval):
-            if threading.get_ident() != threading.main_thread().ident:
-                interval = min(4 * interval, _MAX_INTERVAL)
             if operation.core.runtime.is_inherited:  # A signal handler has forked.
                 raise operation.core.closed_error()
     except BaseException:
