@@ -22,6 +22,7 @@ void Node::peer_greeted(raft::PeerInfo info) { impl_->peer_greeted(std::move(inf
 
 void Node::peer_lost(MemberId member) { impl_->peer_lost(member); }
 void Node::space_changed(Space space) { impl_->space_changed(space); }
+void Node::report_overload(milliseconds busy) { impl_->report_overload(busy); }
 
 void Node::propose(state::Operation operation, state::Stamp stamp, Duration timeout,
                    Callback<void(state::Reply)> done, std::optional<state::Author> author) {

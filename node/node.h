@@ -71,6 +71,9 @@ class Node {
   /// What the watcher of the disk says. With less than enough this member hands leadership over to one that
   /// has more, if there is one, and refuses what would store much; see raft::DiskSpace.
   void space_changed(Space space);
+  /// Reports to the leader that this member may have unread renewals for the given time. Does nothing on the
+  /// leader, which uses Options::busy_until.
+  void report_overload(milliseconds busy);
 
   // --- Calls of the door (rpc/) ---
 

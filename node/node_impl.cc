@@ -175,6 +175,8 @@ void Node::Impl::on_alarm() {
 void Node::Impl::receive(raft::Message message) {
   if (const auto* reading = std::get_if<raft::ClockReading>(&message.body))
     return wall_clock_.receive(message.from, *reading, now());
+  if (const auto* report = std::get_if<raft::OverloadReport>(&message.body))
+    return duties_.member_overloaded(now(), milliseconds(report->busy_ms));
   if (message.from == contact_.leader()) {
     contact_.heard(now());
     if (const auto* append = std::get_if<raft::AppendEntries>(&message.body)) {
@@ -196,6 +198,12 @@ void Node::Impl::receive(raft::Message message) {
   // An acknowledgement may be what a checkpoint was sent for.
   if (sender_.busy()) look_at_followers();
   settle();
+}
+
+void Node::Impl::report_overload(milliseconds busy) {
+  const MemberId leader = contact_.leader();
+  if (!leader || is_leader() || machine_->feature_level() < state::level::kOverloadReports) return;
+  driver_.send(leader, raft::OverloadReport{static_cast<std::uint32_t>(busy.count())});
 }
 
 void Node::Impl::peer_connected(MemberId member, std::string client_endpoint, raft::PeerInfo info,

@@ -36,6 +36,7 @@ class Node::Impl final : public DriverListener {
   void peer_greeted(raft::PeerInfo info);
   void peer_lost(MemberId member);
   void space_changed(Space space);
+  void report_overload(milliseconds busy);
   void propose(state::Command&& command, Duration timeout, Proposals::Done done);
   void linearizable_read(Duration timeout, Reads::Ready ready);
   void keep_alive(std::vector<LeaseId> leases, Duration timeout, KeepAlives::Done done);

@@ -81,6 +81,7 @@ std::size_t body_words(const raft::Body& body) {
                    return words_of<schema::SurveyReply>() + reply.voters.size();
                  },
                  [](const raft::ClockReading&) { return words_of<schema::ClockReading>(); },
+                 [](const raft::OverloadReport&) { return words_of<schema::OverloadReport>(); },
                  [](const raft::StateDigest&) { return words_of<schema::StateDigest>(); }},
       body);
 }
@@ -166,6 +167,10 @@ void fill(schema::RaftMessage::Builder out, const raft::ClockReading& reading) {
   auto body = out.initClockReading();
   body.setAskedAt(reading.asked_at);
   body.setWallMs(reading.wall_ms);
+}
+
+void fill(schema::RaftMessage::Builder out, const raft::OverloadReport& report) {
+  out.initOverloadReport().setBusyMs(report.busy_ms);
 }
 
 void fill(schema::RaftMessage::Builder out, const raft::TimeoutNow&) { out.setTimeoutNow(); }
@@ -348,6 +353,9 @@ Result<Decoded> read_message(schema::RaftMessage::Reader in) {
       break;
     case schema::RaftMessage::CLOCK_READING:
       message.body = raft::ClockReading{in.getClockReading().getAskedAt(), in.getClockReading().getWallMs()};
+      break;
+    case schema::RaftMessage::OVERLOAD_REPORT:
+      message.body = raft::OverloadReport{in.getOverloadReport().getBusyMs()};
       break;
     default:
       return bad("unknown message type");

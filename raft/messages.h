@@ -134,9 +134,16 @@ struct ClockReading {
   friend bool operator==(const ClockReading&, const ClockReading&) = default;
 };
 
+/// A follower or learner may have unread lease renewals. The node sends and receives this message, and the
+/// core ignores it.
+struct OverloadReport {
+  std::uint32_t busy_ms = 0;  ///< how long the sender expects to need for those renewals
+  friend bool operator==(const OverloadReport&, const OverloadReport&) = default;
+};
+
 using Body = std::variant<RequestVote, VoteReply, AppendEntries, AppendReply, TimeoutNow, InstallSnapshot,
                           InstallReply, ReadIndexRequest, ReadIndexReply, StateDigest, SurveyRequest,
-                          SurveyReply, ClockReading>;
+                          SurveyReply, ClockReading, OverloadReport>;
 
 struct Message {
   MemberId from;

@@ -87,6 +87,7 @@ void receive(Replica& replica, const Message& message) {
                  [&](const ReadIndexReply& body) { receive_read_index_reply(replica, from, body); },
                  [](const StateDigest&) {},  // the node's
                  [](const ClockReading&) {},
+                 [](const OverloadReport&) {},
                  [](const SurveyRequest&) {},  // handled above
                  [](const SurveyReply&) {},
              },

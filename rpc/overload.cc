@@ -12,8 +12,14 @@ namespace {
 constexpr Duration kOverloadLag = milliseconds(250);
 // With fewer connections, lag has another cause than new streams, so rejecting them would not help.
 constexpr std::size_t kStormConnections = 2'000;
+// The budget for new streams halves at this lag, well before clients reach their timeouts.
+constexpr Duration kThrottleLag = milliseconds(150);
 // A member that lags permanently must still accept its clients eventually.
-constexpr std::size_t kStreamsPerLateSample = 64;
+constexpr std::size_t kMinStreamsPerSample = 48;
+constexpr std::size_t kInitialStreamsPerSample = 256;
+constexpr Duration kBacklogPerStream = milliseconds(2);
+constexpr std::chrono::seconds kMinRetryAfter{2};
+constexpr std::chrono::seconds kMaxRetryAfter{5};
 
 // A client whose renewal has failed needs this long to back off and reconnect.
 constexpr Duration kRenewalRetryTime = milliseconds(2'000);
@@ -28,17 +34,26 @@ constexpr std::size_t kStreamsPerHeartbeatStep = 1'000;
 void Overload::set_connections(std::function<std::size_t()> count, std::size_t limit) {
   count_connections_ = std::move(count);
   connection_limit_ = limit;
+  streams_per_sample_ = kInitialStreamsPerSample;
 }
 
 void Overload::record_sample(Instant now, Instant next_due) {
   busy_until_ = busy_until(now);
-  sampled_lag_ = lag(now);
+  if (connections() >= kStormConnections) crowded_until_ = busy_until_;
+  const bool is_exhausted = std::exchange(streams_since_sample_, 0) > streams_per_sample_;
+  if (lag(now) >= kThrottleLag) {
+    streams_per_sample_ = std::max(streams_per_sample_ / 2, kMinStreamsPerSample);
+  } else if (is_exhausted && connections() >= kStormConnections) {
+    streams_per_sample_ += streams_per_sample_ / 2;
+  } else {
+    streams_per_sample_ = std::min(streams_per_sample_ + streams_per_sample_ / 2, kInitialStreamsPerSample);
+  }
   sample_due_ = next_due;
-  admitted_since_sample_ = 0;
 }
 
 void Overload::record_dropped_connection(Instant now) {
   busy_until_ = std::max(busy_until_, now + kRenewalRetryTime);
+  crowded_until_ = busy_until_;
 }
 
 Result<void> Overload::admit_waiting_request() {
@@ -50,12 +65,16 @@ Result<void> Overload::admit_waiting_request() {
 }
 
 Result<void> Overload::admit_watches(Instant now) {
-  const bool is_storm =
-      std::max(sampled_lag_, lag(now)) >= kOverloadLag && connections() >= kStormConnections;
-  if (++admitted_since_sample_ <= kStreamsPerLateSample || !is_storm) return {};
+  if (++streams_since_sample_ <= streams_per_sample_ || connections() < kStormConnections) return {};
+  backlog_end_ = std::min<Instant>(std::max(backlog_end_, now) + kBacklogPerStream, now + kMaxRetryAfter);
   rejected_for_lag_.add();
   return fail(Errc::kOverloaded,
               "this member is too busy to open a new stream; use another member, or try again later");
+}
+
+std::chrono::seconds Overload::retry_after(Instant now) const {
+  if (backlog_end_ <= now) return kMinRetryAfter;
+  return std::max(std::chrono::ceil<std::chrono::seconds>(backlog_end_ - now), kMinRetryAfter);
 }
 
 bool Overload::allows_idle_connections() const {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <functional>
 
@@ -36,9 +37,15 @@ class Overload {
   Result<void> admit_waiting_request();
   /// For a new stream of watches, whose first state is expensive. Errors: kOverloaded.
   Result<void> admit_watches(Instant now);
+  /// When a client whose stream was just rejected should try again. Grows with the number of rejected
+  /// streams, so that retries do not arrive faster than this member can open them.
+  std::chrono::seconds retry_after(Instant now) const;
   bool allows_idle_connections() const;
   /// Renewals that were sent in time may be unread until the returned instant.
   Instant busy_until(Instant now) const;
+  /// Like busy_until(), but only if clients are the likely cause. Clients leave a follower that has stalled
+  /// for another reason, and such a follower should not delay the expiry of all leases.
+  Instant crowded_until() const { return crowded_until_; }
   /// The interval for a stream whose client asks for `requested` and accepts up to `longest`.
   milliseconds heartbeat_interval(milliseconds requested, milliseconds longest) const;
 
@@ -57,9 +64,11 @@ class Overload {
   std::size_t streams_ = 0;
 
   Instant sample_due_ = kNever;
-  Duration sampled_lag_{0};
-  std::size_t admitted_since_sample_ = 0;
+  std::size_t streams_per_sample_ = 0;    // the current budget for new streams of watches
+  std::size_t streams_since_sample_ = 0;  // including rejected streams
+  Instant backlog_end_ = Instant::min();  // when the rejected streams could all be open
   Instant busy_until_ = Instant::min();
+  Instant crowded_until_ = Instant::min();
 
   Counter rejected_for_connections_;
   Counter rejected_for_lag_;

@@ -90,6 +90,7 @@ struct RaftMessage {
     stateDigest @12 :StateDigest;  # only where the cluster's feature level is 5 or more
     surveyReply @13 :SurveyReply;
     clockReading @14 :ClockReading;  # only to members that announce feature level 11 or more
+    overloadReport @15 :OverloadReport;  # only where the cluster's feature level is 11 or more
   }
 }
 struct RequestVote {
@@ -152,6 +153,7 @@ struct ReadIndexReply { question @0 :UInt64; readIndex @1 :UInt64; }
 struct StateDigest { index @0 :UInt64; digest @1 :UInt64; answer @2 :Bool; }
 struct SurveyReply { nonce @0 :UInt64; term @1 :UInt64; lastTerm @2 :UInt64; lastIndex @3 :UInt64; voters @4 :List(UInt64); }
 struct ClockReading { askedAt @0 :UInt64; wallMs @1 :UInt64; }  # wallMs is 0 in a request
+struct OverloadReport { busyMs @0 :UInt32; }
 
 # A Membership as the log and its database keep it. Durable: fields are only ever added.
 struct Membership {

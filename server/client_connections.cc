@@ -3,12 +3,16 @@
 #include <utility>
 
 #include "net/graceful_close.h"
+#include "net/kj_time.h"
 
 namespace holdfast::server {
 namespace {
 
 // How long one that is refused may take to fetch the reason.
 constexpr milliseconds kGoodbye{500};
+// Long enough for a login and a renewal. A connection that still awaits a response gets a few such periods.
+constexpr milliseconds kTimeInReserve{1000};
+constexpr int kMaxPeriodsInReserve = 3;
 
 }  // namespace
 
@@ -53,7 +57,11 @@ void ClientConnections::spoken(Number number, asio::error_code error, const std:
   socket.set_accounts(visit.accounts);
   const net::Protocol protocol = net::protocol_of(first);
   // The bytes are the start of a request, which has its own time limits. The timer takes 1 KiB.
-  if (protocol == net::Protocol::kHttp1) visit.deadline = nullptr;
+  if (protocol == net::Protocol::kHttp1) {
+    visit.deadline = nullptr;
+  } else if (is_reserve_in_use_()) {
+    visit.reserve_deadline = leave_reserve(number, kMaxPeriodsInReserve).eagerlyEvaluate(nullptr);
+  }
   visit.connection = serve(protocol, std::move(socket), [this, number] { close_later(number); });
 }
 
@@ -99,6 +107,18 @@ void ClientConnections::close_if_silent(Number number) {
   if (visit.connection && visit.connection->received() > 0) return;
   logging_.write(LogLevel::kDebug, "connection_silent", {{"address", visit.address}});
   close_later(number);
+}
+
+kj::Promise<void> ClientConnections::leave_reserve(Number number, int periods) {
+  return loop_.timer()
+      .afterDelay(net::to_kj(kTimeInReserve))
+      .then([this, number, periods]() -> kj::Promise<void> {
+        if (!is_reserve_in_use_()) return kj::READY_NOW;
+        if (periods > 1 && visits_.at(number).connection->owes_answers())
+          return leave_reserve(number, periods - 1);
+        close_later(number);
+        return kj::READY_NOW;
+      });
 }
 
 void ClientConnections::close_later(Number number) {

@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "base/logging.h"
 #include "base/time.h"
@@ -35,6 +36,11 @@ class ClientConnections final : private kj::TaskSet::ErrorHandler {
       : loop_(loop), patience_(first_message_within), logging_(logging), budgets_(budgets), tasks_(*this) {}
 
   void take(net::Socket socket, Serve serve);
+  /// A connection that is accepted while `is_reserve_in_use()` may stay only briefly. HTTP/1.1 closes its own
+  /// connections, so this applies to the protocols that multiplex requests.
+  void protect_reserve(std::function<bool()> is_reserve_in_use) {
+    is_reserve_in_use_ = std::move(is_reserve_in_use);
+  }
   /// The member is stopping: see net::ServedConnection.
   void stop();
   /// Closes them all; what they called is cancelled, and lets go of what it holds in the loop's next turn.
@@ -54,6 +60,7 @@ class ClientConnections final : private kj::TaskSet::ErrorHandler {
     net::BufferAccounts accounts;
     std::unique_ptr<net::ServedConnection> connection;
     kj::Promise<void> deadline = nullptr;
+    kj::Promise<void> reserve_deadline = nullptr;
   };
   using Number = std::uint64_t;
 
@@ -62,6 +69,7 @@ class ClientConnections final : private kj::TaskSet::ErrorHandler {
   net::BufferAccounts open_accounts(Number number, const std::string& address);
   void refuse(Number number);
   void close_if_silent(Number number);
+  kj::Promise<void> leave_reserve(Number number, int periods);
   /// Later, and not inside a promise of the connection's own.
   void close_later(Number number);
   void taskFailed(kj::Exception&& exception) override;
@@ -70,6 +78,7 @@ class ClientConnections final : private kj::TaskSet::ErrorHandler {
   const milliseconds patience_;
   LogSink& logging_;
   BufferBudgets* const budgets_;
+  std::function<bool()> is_reserve_in_use_ = [] { return false; };
   Number last_ = 0;
   std::map<Number, Visit> visits_;
   std::uint64_t messages_seen_ = 0;  // when their quiet was last looked for

@@ -1,5 +1,6 @@
 #include "server/load_monitor.h"
 
+#include <chrono>
 #include <utility>
 
 #include "net/handshakes.h"
@@ -20,6 +21,8 @@ void LoadMonitor::sample() {
   const Instant next = now + kLoadSampleInterval;
   // A renewal on a new connection also waits in the accept queue, so that delay adds to the next lag.
   overload_.record_sample(now, next - clients_.take_accept_delay());
+  if (const Instant until = overload_.crowded_until(); until > now)
+    node_.report_overload(std::chrono::ceil<milliseconds>(until - now));
   // Like a request, the sample waits behind the sockets that are ready, and then behind KJ's events.
   alarm_.set(next, [this] { sampling_ = kj::evalLater([this] { sample(); }).eagerlyEvaluate(nullptr); });
 }

@@ -7,6 +7,7 @@
 #include "net/alarm.h"
 #include "net/event_loop.h"
 #include "net/listener.h"
+#include "node/node.h"
 #include "rpc/overload.h"
 
 namespace holdfast::server {
@@ -15,8 +16,8 @@ namespace holdfast::server {
 class LoadMonitor {
  public:
   /// The arguments must outlive this object.
-  LoadMonitor(net::EventLoop& loop, net::ConnectionCount& clients, rpc::Overload& overload)
-      : loop_(loop), clients_(clients), overload_(overload) {}
+  LoadMonitor(net::EventLoop& loop, net::ConnectionCount& clients, rpc::Overload& overload, node::Node& node)
+      : loop_(loop), clients_(clients), overload_(overload), node_(node) {}
 
   void start() { sample(); }
 
@@ -26,6 +27,7 @@ class LoadMonitor {
   net::EventLoop& loop_;
   net::ConnectionCount& clients_;
   rpc::Overload& overload_;
+  node::Node& node_;
   std::uint64_t dropped_ = 0;  // as of the last sample
   net::Alarm alarm_{loop_};
   kj::Promise<void> sampling_ = nullptr;

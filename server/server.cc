@@ -292,7 +292,8 @@ void Server::start_probes() {
 void Server::start_load_monitor() {
   rpc::Overload& overload = api_server_->context().overload;
   overload.set_connections([this] { return to_clients_.count->value(); }, to_clients_.max_connections);
-  load_monitor_ = std::make_unique<LoadMonitor>(loop_, *to_clients_.count, overload);
+  load_monitor_ = std::make_unique<LoadMonitor>(loop_, *to_clients_.count, overload, *node_);
+  connections_.protect_reserve([&overload] { return !overload.allows_idle_connections(); });
   load_monitor_->start();
 }
 

@@ -34,6 +34,7 @@ constexpr std::uint16_t kCatalog = kRouting;    ///< the catalog, sessions, and 
 constexpr std::uint16_t kClocks = 11;  ///< members compare their clocks, and the wall time can be corrected
 constexpr std::uint16_t kSharedInstances = kClocks;  ///< several workers can register one instance
 constexpr std::uint16_t kClaimGroups = kClocks;  ///< all members serve locks/enqueue and watches of claims
+constexpr std::uint16_t kOverloadReports = kClocks;  ///< members understand raft::OverloadReport
 }  // namespace level
 
 /// The highest level that this version understands.

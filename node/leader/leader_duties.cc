@@ -25,6 +25,8 @@ constexpr std::size_t kWaitersPerCommand = 256;
 constexpr milliseconds kWallClockCheck{10'000};
 // Deadlines that lie close together share a command.
 constexpr milliseconds kBetweenCheckExpiries{10};
+// A member repeats its report while it is overloaded, so a single faulty report has no lasting effect.
+constexpr milliseconds kMaxReportedOverload{5'000};
 
 }  // namespace
 
@@ -73,6 +75,10 @@ void LeaderDuties::member_lost(MemberId member) {
   if (machine_.feature_level() > state::level::kFirst) reached_.erase(reached);
 }
 
+void LeaderDuties::member_overloaded(Instant now, milliseconds busy) {
+  others_busy_until_ = std::max<Instant>(others_busy_until_, now + std::min(busy, kMaxReportedOverload));
+}
+
 LeaderDuties::FirstRise LeaderDuties::first_rise() const {
   if (machine_.feature_level() > state::level::kFirst || machine_.revision()) return FirstRise::kOver;
   FirstRise rise = FirstRise::kSoon;
@@ -117,8 +123,8 @@ Instant LeaderDuties::due() const {
 
 void LeaderDuties::end_leases(Instant now) {
   while (ends_under_way_ < kMaxEndsUnderWay && leases_.next_deadline() <= now) {
-    std::vector<LeaseId> overdue =
-        leases_.to_end(now, limits::kExpiryBatch, busy_until_ ? busy_until_(now) : now);
+    const Instant grace_until = std::max(others_busy_until_, busy_until_ ? busy_until_(now) : now);
+    std::vector<LeaseId> overdue = leases_.to_end(now, limits::kExpiryBatch, grace_until);
     if (overdue.empty()) return;
     ++ends_under_way_;
     propose(state::EndLeases{std::move(overdue)}, [this] { --ends_under_way_; });

@@ -79,6 +79,8 @@ class LeaderDuties {
   /// changed.
   void membership_changed() { announcements_due_ = level_due_ = true; }
   void member_lost(MemberId member);
+  /// Another member may have unread renewals for the given time, so leases get a grace period.
+  void member_overloaded(Instant now, milliseconds busy);
   /// Of the feature level of a cluster to which nothing was written yet: what clients write waits for it, so
   /// that every new cluster begins with the same revision.
   enum class FirstRise {
@@ -131,6 +133,7 @@ class LeaderDuties {
   std::uint64_t leadership_ = 0;        // counts: what an earlier office proposed settles nothing here
   Instant resume_at_ = Instant::min();  // of anything, after a refusal
   Instant long_work_since_ = kNever;
+  Instant others_busy_until_ = Instant::min();
   int ends_under_way_ = 0;
   bool time_out_under_way_ = false;
   Instant not_before_;              // of the next look at overdue waiters
