@@ -2,14 +2,15 @@
 
 #include <netinet/tcp.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
+#include <algorithm>
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
 #include <chrono>
 #include <map>
 #include <utility>
 
-#include <algorithm>
 #include "net/resolve.h"
 
 namespace holdfast::net {
@@ -22,9 +23,16 @@ constexpr int kBacklog = 4096;
 // Few enough that a flood of new connections does not delay the existing ones, and enough that a new client
 // does not wait one turn of a busy loop for each connection ahead of it.
 constexpr std::size_t kMinAcceptsPerTurn = 8;
-// A turn gets longer with the number of connections, so the batch grows too. Otherwise, the renewals of a
-// restarted member's clients would time out in the accept queues of the other members.
-constexpr std::size_t kConnectionsPerAccept = 32;
+constexpr std::size_t kMaxAcceptsPerTurn = 256;
+// The batch grows while the loop returns to the listener within this time. A forwarded renewal waits for
+// about six such turns, so a backlog must stay in the kernel's queue instead of making the turns longer.
+constexpr milliseconds kTargetTurn{40};
+// Once clients give up while they are in the queue, older connections are closed for a while. Serving them
+// would take all capacity and help no client, so the overload would never end.
+constexpr milliseconds kMaxTimeInQueue{700};
+constexpr milliseconds kShedPeriod{5'000};
+// With fewer connections, a long wait has another cause than the clients, such as a paused process.
+constexpr std::size_t kMinConnectionsToShed = 1'000;
 
 std::string remote_of(const asio::ip::tcp::socket& socket) {
   asio::error_code error;
@@ -32,12 +40,16 @@ std::string remote_of(const asio::ip::tcp::socket& socket) {
   return error ? "" : Endpoint{remote.address().to_string(), remote.port()}.to_string();
 }
 
-/// The time since the first request of a new connection has arrived, or else since its handshake.
-milliseconds time_in_accept_queue(asio::ip::tcp::socket& socket) {
+struct QueuedConnection {
+  milliseconds waited{0};  ///< since its first request has arrived, or else since its handshake
+  bool is_abandoned = false;
+};
+
+QueuedConnection inspect_queued(int descriptor) {
   tcp_info info{};
   socklen_t size = sizeof(info);
-  const bool is_known = ::getsockopt(socket.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size) == 0;
-  return milliseconds(is_known ? info.tcpi_last_data_recv : 0);
+  if (::getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return {};
+  return {milliseconds(info.tcpi_last_data_recv), info.tcpi_state != TCP_ESTABLISHED};
 }
 
 }  // namespace
@@ -61,6 +73,9 @@ class Listener::State : public std::enable_shared_from_this<State> {
 
  private:
   void on_accept(asio::error_code error, asio::ip::tcp::socket socket);
+  void resize_batch();
+  void end_full_batch(const QueuedConnection& last);
+  void shed_stale_connections();
   void admit(asio::ip::tcp::socket socket);
   void rest_then_accept();
   void warn(std::string_view event, const std::string& reason, const std::string& from = {});
@@ -71,6 +86,9 @@ class Listener::State : public std::enable_shared_from_this<State> {
   const Options options_;
   Callback<void(Socket)> accepted_;
   bool stopped_ = false;
+  std::size_t batch_ = kMinAcceptsPerTurn;
+  Instant last_full_batch_ = kNever;  // kNever: the previous batch emptied the queue
+  Instant shed_until_ = Instant::min();
   std::map<std::string_view, Instant> next_warnings_;  // by event
 };
 
@@ -114,18 +132,50 @@ void Listener::State::on_accept(asio::error_code error, asio::ip::tcp::socket so
     warn("accept_failed", error.message());
     return rest_then_accept();
   }
-  const std::size_t batch = std::max(kMinAcceptsPerTurn, connections() / kConnectionsPerAccept);
+  resize_batch();
   // async_accept() reports the error again if one ends the batch.
   for (std::size_t accepted = 1; !error; ++accepted) {
-    if (accepted == kMinAcceptsPerTurn) options_.count->record_accept_delay(time_in_accept_queue(socket));
+    const bool is_last = accepted == batch_;
+    const QueuedConnection queued = is_last ? inspect_queued(socket.native_handle()) : QueuedConnection();
     admit(std::move(socket));
-    if (stopped_ || accepted == batch) break;
+    if (stopped_) return;
+    if (is_last) {
+      end_full_batch(queued);
+      break;
+    }
     socket = acceptor_.accept(error);
   }
-  if (stopped_) return;
   loop_.at_end_of_turn([self = shared_from_this()] {
     if (!self->stopped_) self->accept();
   });
+}
+
+void Listener::State::resize_batch() {
+  const Instant previous = std::exchange(last_full_batch_, kNever);
+  if (previous == kNever) return;
+  const bool is_slow = loop_.now() - previous > kTargetTurn;
+  batch_ = std::clamp(is_slow ? batch_ / 2 : batch_ + batch_ / 4, kMinAcceptsPerTurn, kMaxAcceptsPerTurn);
+}
+
+void Listener::State::end_full_batch(const QueuedConnection& last) {
+  last_full_batch_ = loop_.now();
+  options_.count->record_accept_delay(last.waited);
+  if (last.waited <= kMaxTimeInQueue || connections() < kMinConnectionsToShed) return;
+  if (last.is_abandoned) shed_until_ = last_full_batch_ + kShedPeriod;
+  if (last_full_batch_ < shed_until_) shed_stale_connections();
+}
+
+/// Closes the oldest connections of the queue, up to and including the first that has not waited too long.
+void Listener::State::shed_stale_connections() {
+  for (std::size_t shed = 0; shed < kMaxAcceptsPerTurn; ++shed) {
+    const int descriptor = ::accept4(acceptor_.native_handle(), nullptr, nullptr, SOCK_CLOEXEC);
+    if (descriptor < 0) break;
+    const bool is_stale = inspect_queued(descriptor).waited > kMaxTimeInQueue;
+    ::close(descriptor);
+    options_.count->add_refused();
+    if (!is_stale) break;
+  }
+  warn("connection_refused", "new connections arrive faster than this member can serve them");
 }
 
 void Listener::State::admit(asio::ip::tcp::socket socket) {

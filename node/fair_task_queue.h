@@ -43,6 +43,10 @@ class FairTaskQueue {
   void charge(std::size_t cost) { charged_ += cost; }
   void resume();
   bool empty() const { return turns_.empty(); }
+  bool has_tasks(Owner owner) const {
+    const auto share = shares_.find(owner);
+    return share != shares_.end() && !share->second.tasks.empty();
+  }
   /// That have tasks, or had their share lately.
   std::size_t owners() const { return shares_.size(); }
 

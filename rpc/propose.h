@@ -17,6 +17,13 @@ namespace holdfast::rpc {
 /// Estimates the size of the operation's log entry, in bytes.
 std::size_t size_in_log(const state::Operation& operation);
 
+/// Whether the operation gives up a lock or a lease, for which other clients may be waiting.
+inline bool is_release(const state::Operation& operation) {
+  return std::holds_alternative<state::ReleaseLock>(operation) ||
+         std::holds_alternative<state::CancelAcquire>(operation) ||
+         std::holds_alternative<state::RevokeLease>(operation);
+}
+
 /// The error for a stamp whose recorded reply belongs to another kind of command.
 Error reused_sequence();
 
@@ -27,6 +34,7 @@ template <typename Expected, typename Then>
 void propose(ServiceContext& context, state::Operation&& operation, const CallOptions& options,
              Duration within, Pending pending, Then then) {
   const std::size_t bytes = size_in_log(operation);
+  const bool has_priority = is_release(operation);
   auto write = [&context, bytes, deadline = context.loop.now() + within, stamp = options.stamp,
                 operation = std::move(operation), pending = std::move(pending), then]() mutable {
     if (!pending.is_wanted()) return context.writes.done(bytes);
@@ -44,7 +52,7 @@ void propose(ServiceContext& context, state::Operation&& operation, const CallOp
     const Duration left = std::max<Duration>(deadline - context.loop.now(), Duration(0));
     context.node.propose(std::move(operation), stamp, left, std::move(applied), std::move(author));
   };
-  context.writes.admit(options.connection(), bytes, std::move(write));
+  context.writes.admit(options.connection(), bytes, std::move(write), has_priority);
 }
 
 }  // namespace holdfast::rpc

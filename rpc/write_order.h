@@ -21,14 +21,17 @@ class WriteAdmission {
       : waiting_(executor, 1, [this] { return bytes_ < kMaxBytes; }) {}
 
   /// Runs `write` now or when its turn comes. done() must follow once it has ended.
+  /// A write with `is_release` passes the waiting writes of other owners.
   template <typename Write>
-  void admit(node::FairTaskQueue::Owner owner, std::size_t bytes, Write&& write) {
-    if (waiting_.empty() && bytes_ < kMaxBytes) {
+  void admit(node::FairTaskQueue::Owner owner, std::size_t bytes, Write&& write, bool is_release = false) {
+    if ((waiting_.empty() && bytes_ < kMaxBytes) ||
+        (is_release && !waiting_.has_tasks(owner) && ++passed_ <= kMaxPassingReleases)) {
       bytes_ += bytes;
       return write();
     }
     waiting_.add(owner, bytes, [this, bytes, write = std::forward<Write>(write)]() mutable {
       bytes_ += bytes;
+      passed_ = 0;
       write();
     });
   }
@@ -39,8 +42,11 @@ class WriteAdmission {
 
  private:
   static constexpr std::size_t kMaxBytes = 4 << 20;
+  // Limited, so that a flood of releases cannot starve the other writes.
+  static constexpr std::size_t kMaxPassingReleases = 1024;
 
-  std::size_t bytes_ = 0;  // on their way
+  std::size_t bytes_ = 0;   // on their way
+  std::size_t passed_ = 0;  // releases since a waiting write was last admitted
   node::FairTaskQueue waiting_;
 };
 

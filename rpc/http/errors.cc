@@ -9,7 +9,7 @@
 namespace holdfast::rpc::http {
 namespace {
 
-constexpr const char* kRetryAfterSeconds = "2";
+constexpr std::chrono::seconds kDefaultRetryAfter{2};
 
 Errc code_of_rejection(unsigned status) {
   switch (status) {
@@ -121,12 +121,17 @@ unsigned status_of(Errc code) {
 kj::Promise<void> send_error(Response& response, const kj::HttpHeaderTable& table, const Error& error,
                              unsigned status) {
   if (status == 0) status = status_of(error.code);
-  if (error.code != Errc::kOverloaded)
-    return send_answer(response, table, status, "application/json", coded_body(error));
+  if (error.code == Errc::kOverloaded && status == status_of(error.code))
+    return send_overloaded(response, table, error, kDefaultRetryAfter);
+  return send_answer(response, table, status, "application/json", coded_body(error));
+}
+
+kj::Promise<void> send_overloaded(Response& response, const kj::HttpHeaderTable& table, const Error& error,
+                                  std::chrono::seconds retry_after) {
   kj::HttpHeaders headers(table);
   headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
-  headers.add("Retry-After", kRetryAfterSeconds);
-  return send_answer(response, headers, status, coded_body(error));
+  headers.add("Retry-After", kj::str(retry_after.count()));
+  return send_answer(response, headers, status_of(error.code), coded_body(error));
 }
 
 Error error_of(const kj::Exception& exception) {

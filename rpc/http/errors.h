@@ -2,6 +2,7 @@
 
 #include <kj/compat/http.h>
 
+#include <chrono>
 #include <string>
 #include <string_view>
 
@@ -31,6 +32,10 @@ unsigned status_of(Errc code);
 /// Sends {"error":{"code":..,"message":..}}. `status`: 0 selects the status by the error's code.
 kj::Promise<void> send_error(Response& response, const kj::HttpHeaderTable& table, const Error& error,
                              unsigned status = 0);
+
+/// Like send_error() for an error with the code kOverloaded, but with the given value for Retry-After.
+kj::Promise<void> send_overloaded(Response& response, const kj::HttpHeaderTable& table, const Error& error,
+                                  std::chrono::seconds retry_after);
 
 /// The error of a call that threw `exception`.
 Error error_of(const kj::Exception& exception);

@@ -2,11 +2,14 @@
 import contextlib
 import http.client
 import json
+import resource
+import select
 import signal
+import socket
 import time
 import unittest
 
-from cluster import PATIENCE, Cluster, eventually
+from cluster import FIXED_LEADER, PATIENCE, Cluster, eventually
 from http2_client import Http2
 from stalled_clients import connect
 
@@ -69,6 +72,51 @@ class Overload(unittest.TestCase):
         self.cluster.kill("n1", signal.SIGCONT)
         self.call("config/put", put={"key": "a", "value": "1"})  # an expiry would be proposed by now
         self.assertEqual(self.call("leases/keepAlive", leases=[lease])["ended"], [])
+
+    def test_multiplexed_connections_leave_the_reserve(self):
+        self.start("--max-connections", "40")
+        links = [self.enterContext(Http2(self.cluster)) for _ in range(39)]
+        links[-1].incoming.read()  # returns when the member closes the connection
+        self.assertEqual(self.send("/metrics").status, 200)
+        self.assertIn("lease", links[0].call("leases/grant", {"ttlMs": 1000}))
+
+    def test_a_lease_survives_while_a_follower_drops_connections(self):
+        self.cluster = self.enterContext(Cluster(options=("--max-connections", "10", *FIXED_LEADER)))
+        leader = self.cluster.leader()
+        follower = next(name for name in self.cluster.names if name != leader)
+        self.cluster.await_log(follower, "event=feature_level level=11")
+        self.link = self.enterContext(contextlib.closing(http.client.HTTPConnection(self.cluster.endpoint(leader), timeout=PATIENCE)))
+        address = ("127.0.0.1", self.cluster.client_ports[follower])
+        with contextlib.ExitStack() as stack:
+            for _ in range(10):
+                stack.enter_context(socket.create_connection(address)).sendall(b"GET /")
+            lease = self.call("leases/grant", ttlMs=4000)["lease"]
+            granted = time.monotonic()
+
+            def is_overdue():
+                socket.create_connection(address).close()
+                return time.monotonic() > granted + 4.3
+            eventually(is_overdue, "the TTL has passed")
+            self.assertEqual(self.call("leases/keepAlive", leases=[lease])["ended"], [])
+
+    def test_a_crowded_member_closes_stale_connections_once_clients_give_up(self):
+        _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+        self.start("--handshake-timeout", "10m")
+        with contextlib.ExitStack() as stack:
+            for _ in range(1000):
+                stack.enter_context(connect(self.cluster))
+            self.assertEqual(self.send("/livez").status, 200)  # The member has accepted all earlier connections.
+            self.cluster.kill("n1", signal.SIGSTOP)
+            for _ in range(300):
+                connect(self.cluster).close()
+            closed = select.poll()
+            for _ in range(300):
+                closed.register(stack.enter_context(connect(self.cluster)), select.POLLIN)
+            time.sleep(0.8)
+            self.cluster.kill("n1", signal.SIGCONT)
+            self.assertTrue(closed.poll(PATIENCE * 1000))
+            self.assertIn("lease", self.call("leases/grant", ttlMs=1000))
 
     def test_many_streams_stretch_the_heartbeats_of_clients_that_allow_it(self):
         self.start()

@@ -15,9 +15,9 @@ struct LoadedMember {
   }
   static Instant time(int ms) { return Instant(milliseconds(ms)); }
   void sample(int ms) { overload.record_sample(time(ms), time(ms + 200)); }
-  int admitted_of_100(int ms) {
+  int admitted_of_1000(int ms) {
     int admitted = 0;
-    for (int i = 0; i < 100; ++i) admitted += overload.admit_watches(time(ms)) ? 1 : 0;
+    for (int i = 0; i < 1'000; ++i) admitted += overload.admit_watches(time(ms)) ? 1 : 0;
     return admitted;
   }
 
@@ -37,17 +37,44 @@ TEST_CASE("waiting requests are rejected before idle connections are closed") {
   CHECK_FALSE(member.overload.allows_idle_connections());
 }
 
-TEST_CASE("only a lagging member with many connections limits new watches") {
+TEST_CASE("a member with many connections opens new watches as fast as its lag allows") {
   LoadedMember member;
   member.connections = 1'999;
+  CHECK(member.admitted_of_1000(0) == 1'000);
+  member.sample(0);
+  member.connections = 2'000;
+  CHECK(member.admitted_of_1000(0) == 256);
+  CHECK(member.overload.rejected_for_lag().value() == 744);
+  member.sample(200);
+  CHECK(member.admitted_of_1000(200) == 384);
   member.sample(1'000);
-  CHECK(member.admitted_of_100(1'000) == 100);
+  CHECK(member.admitted_of_1000(1'000) == 192);
+  for (int ms = 2'000; ms <= 9'000; ms += 1'000) member.sample(ms);
+  CHECK(member.admitted_of_1000(9'000) == 48);
+}
+
+TEST_CASE("the retry hint grows with the number of rejected streams") {
+  LoadedMember member;
+  member.connections = 2'000;
+  const auto hint = [&member](int ms) { return member.overload.retry_after(LoadedMember::time(ms)).count(); };
+  CHECK(hint(0) == 2);
+  for (int i = 0; i < 2; ++i) member.admitted_of_1000(0);
+  CHECK(hint(0) == 4);
+  for (int i = 0; i < 20; ++i) member.admitted_of_1000(0);
+  CHECK(hint(0) == 5);
+  CHECK(hint(5'000) == 2);
+}
+
+TEST_CASE("a follower reports an overload only if clients can have caused it") {
+  LoadedMember member;
+  member.sample(1'000);
+  CHECK(member.overload.crowded_until() < LoadedMember::time(1'000));
   member.connections = 2'000;
   member.sample(2'000);
-  CHECK(member.admitted_of_100(2'000) == 64);
-  CHECK(member.overload.rejected_for_lag().value() == 36);
-  member.sample(2'210);
-  CHECK(member.admitted_of_100(2'210) == 100);
+  CHECK(member.overload.crowded_until() == LoadedMember::time(4'000));
+  member.connections = 10;
+  member.overload.record_dropped_connection(LoadedMember::time(5'000));
+  CHECK(member.overload.crowded_until() == LoadedMember::time(7'000));
 }
 
 TEST_CASE("a member counts as busy for a bounded time after a stall or a dropped connection") {

@@ -43,4 +43,23 @@ TEST_CASE("a small write is next, however much others have sent before it") {
   }
 }
 
+TEST_CASE("a release passes the waiting writes of other connections, but cannot starve them") {
+  Posted loop;
+  WriteAdmission writes(loop);
+  int large = 0;
+  int releases = 0;
+  const auto release = [&](std::uint64_t connection) {
+    writes.admit(
+        connection, 100, [&releases] { ++releases; }, /*is_release=*/true);
+  };
+  for (int i = 0; i < 5; ++i) writes.admit(1, kLarge, [&large] { ++large; });
+  release(2);
+  CHECK(releases == 1);
+  release(1);  // The writes of one connection keep their order.
+  CHECK(releases == 1);
+  for (int i = 0; i < 2'000; ++i) release(2);
+  CHECK(releases == 1'024);
+  CHECK(large == 4);
+}
+
 }  // namespace holdfast::rpc

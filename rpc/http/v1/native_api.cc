@@ -61,8 +61,10 @@ Result<void> admit_request(Client& client, const NativeMethod& method, std::stri
 kj::Promise<void> serve_with_body(Client& client, const HttpRequest& request, std::string_view body,
                                   Response& response) {
   const NativeMethod& method = *find_native_method(request.path);
-  if (const auto admitted = admit_request(client, method, request.path, body); !admitted)
-    return send_error(response, client.headers, admitted.error());
+  if (const auto admitted = admit_request(client, method, request.path, body); !admitted) {
+    const auto retry_after = client.context.overload.retry_after(client.context.loop.now());
+    return send_overloaded(response, client.headers, admitted.error(), retry_after);
+  }
   client.max_heartbeat_ms = request.path.ends_with("/watch") ? read_max_heartbeat_ms(request.headers) : 0;
   if (const auto token = token_without_login(client, request.credentials)) {
     return serve_with_token(client, method, body, *token, response);
