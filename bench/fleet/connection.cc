@@ -1,5 +1,6 @@
 #include "bench/fleet/connection.h"
 
+#include <chrono>
 #include <utility>
 
 namespace holdfast::bench::fleet {
@@ -50,7 +51,8 @@ void Connection::dial() {
   };
   const Load& load = context_.load;
   const bool is_plain = load.encryption.use == net::Encryption::Use::kOff;
-  connector_.emplace(context_.loop, load.endpoints[route_.endpoint], (is_plain ? 1 : 3) * kDialTimeout,
+  const auto timeout = (is_plain ? 1 : 3) * kDialTimeout + 2 * context_.own_lag.value();
+  connector_.emplace(context_.loop, load.endpoints[route_.endpoint], std::chrono::ceil<milliseconds>(timeout),
                      connected, load.encryption);
 }
 
@@ -61,7 +63,8 @@ void Connection::set_silence_limit(Duration limit) {
 }
 
 void Connection::check_silence() {
-  const Instant deadline = active_at_ + silence_limit_;
+  // A request on a new connection waits for this process twice: after the dial, and for the response.
+  const Instant deadline = active_at_ + silence_limit_ + 2 * context_.own_lag.value();
   if (context_.loop.now() >= deadline) return finish();
   alarm_.set(deadline, [this] { check_silence(); });
 }
@@ -110,7 +113,7 @@ bool blames_member(std::string_view error) {
 bool record_failure(Router& router, const Connection& connection, const Response& response) {
   const Route used = connection.route();
   if (response.retry_after() > Duration(0)) router.overloaded(used, response.retry_after());
-  if (blames_member(response.body())) router.leave(used);
+  if (blames_member(response.body())) router.leave(used, /*keeps_renewals=*/!connection.was_sent());
   return !connection.was_sent() && used.generation != 0 && router.has_untried();
 }
 

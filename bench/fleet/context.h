@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "base/random.h"
+#include "bench/fleet/own_lag.h"
 #include "bench/load.h"
 #include "net/event_loop.h"
 
@@ -20,6 +21,7 @@ struct Context {
   std::uint64_t dials = 0;    ///< connection attempts
   std::uint64_t expired = 0;  ///< leases that ended although their instances were running
   std::string last_error = {};
+  OwnLag own_lag{loop};
 
   Duration between(Duration low, Duration high) {
     return Duration(random.between(low.count(), high.count()));

@@ -82,6 +82,7 @@ void Instance::schedule_renewal() {
 void Instance::renew() {
   const milliseconds ttl = context_.load.ttl;
   const auto done = [this, ttl, sent_at = context_.loop.now()](const Response& response) {
+    if (!renewals_.was_sent()) router_.move_renewals();
     if (record(renewals_, response)) return renew();
     if (!response.is_ok()) {
       const Duration pause =
@@ -92,7 +93,7 @@ void Instance::renew() {
     renewed_at_ = sent_at;
     schedule_renewal();
   };
-  renewals_.post(router_.current(), "leases/keepAlive", R"("leases":[)" + lease_ + "]",
+  renewals_.post(router_.for_renewals(), "leases/keepAlive", R"("leases":[)" + lease_ + "]",
                  std::min(ttl / 6, kClientTimeout), done);
 }
 

@@ -12,8 +12,12 @@ bool Router::succeeded(Route used) {
   return std::exchange(failures_, 0) > 0;
 }
 
-void Router::leave(Route used) {
-  if (used != current_ && used.generation != 0) return;
+void Router::leave(Route used, bool keeps_renewals) {
+  const bool counts = used == current_ || used.generation == 0;
+  if (renewing_ && !keeps_renewals &&
+      (used == *renewing_ || (counts && used.endpoint == renewing_->endpoint)))
+    move_renewals();
+  if (!counts) return;
   Penalty& penalty = penalties_[used.endpoint];
   penalty.end = context_.loop.now() + context_.back_off(penalty.length, milliseconds(50), milliseconds(2000));
   if (used.endpoint != current_.endpoint) return;
@@ -46,6 +50,7 @@ std::size_t Router::best_other(bool may_be_overloaded) {
 }
 
 void Router::rebalance() {
+  move_renewals();
   penalties_.assign(context_.load.endpoints.size(), {});
   current_ = {context_.random.below(penalties_.size()), current_.generation + 1};
 }

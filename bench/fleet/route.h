@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "bench/fleet/context.h"
@@ -28,7 +29,11 @@ class Router {
   /// Returns: whether this success ends a series of failures.
   bool succeeded(Route used);
   /// Moves to another endpoint. Only the first failure of a route counts.
-  void leave(Route used);
+  void leave(Route used, bool keeps_renewals = false);
+  /// The route of the renewals, which stays when only new connections fail.
+  Route for_renewals() { return renewing_.emplace(renewing_.value_or(current_)); }
+  /// Makes the next renewal use the current route.
+  void move_renewals() { renewing_.reset(); }
   /// Forgets all failures, and moves to a random endpoint.
   void rebalance();
 
@@ -51,6 +56,7 @@ class Router {
   Context& context_;
   std::vector<Penalty> penalties_;  // by endpoint
   Route current_;
+  std::optional<Route> renewing_;
   std::size_t failures_ = 0;
 };
 
