@@ -83,10 +83,12 @@ func newClient(o Options, now func() instant, lookup lookupFunc) (*Client, error
 	c.lingering, c.stopLingering = context.WithCancel(c.connected)
 	d := &dialer{secure: secure, proxy: o.Proxy, conns: map[*trackedConn]struct{}{}}
 	c.members = newMembers(c.connected, o.Endpoints, d, lookup)
+	discovers := !o.DisableDiscovery && o.Proxy == nil
+	c.members.needsList = discovers
 	c.startDaemon(c.keeper.run)
 	c.startDaemon(c.outages.run)
 	c.startDaemon(c.watches.run)
-	if !o.DisableDiscovery && o.Proxy == nil {
+	if discovers {
 		c.startDaemon(c.discover)
 	}
 	return c, nil

@@ -34,11 +34,17 @@ func (l *Lock) LeaseID() uint64 { return l.lease.id }
 
 const MaxFeedBytes = maxFeedBytes
 
-// Rebalance does what the client does some minutes after a failover.
-func (c *Client) Rebalance() {
-	c.watches.mu.Lock()
-	defer c.watches.mu.Unlock()
-	c.watches.rebalance()
+// SkipRebalanceDelay makes a pending rebalancing due, and returns the skipped time. It returns 0 if none is
+// pending.
+func (c *Client) SkipRebalanceDelay() (skipped time.Duration) {
+	m := c.watches
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.rebalanceAt.IsZero() {
+		skipped, m.rebalanceAt = time.Until(m.rebalanceAt), time.Now()
+		signal(m.wake)
+	}
+	return skipped
 }
 
 // Renew reports whether one attempt on the renewal connection succeeds.

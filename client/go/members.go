@@ -7,7 +7,10 @@ import (
 	"time"
 )
 
-const maxMembers = 256
+const (
+	maxMembers  = 256
+	listTimeout = time.Second // limits a call of cluster/endpoints and the lookup of the returned names
+)
 
 // An endpoint is one address of a host. The address can be that of a load balancer with many members.
 type endpoint struct {
@@ -45,12 +48,15 @@ type members struct {
 	dialer    *dialer
 	lookup    lookupFunc
 
-	mu       sync.Mutex
-	hosts    []*host       // the configured hosts come first
-	current  *route        // nil until a host has an address
-	renewing *route        // the route of the renewals, which can outlast current; nil before the next renewal
-	resolved chan struct{} // closed and replaced after each lookup
-	failures int           // of routes, since the last success
+	mu        sync.Mutex
+	hosts     []*host       // the configured hosts come first
+	current   *route        // nil until a host has an address
+	renewing  *route        // the route of the renewals, which can outlast current; nil before the next renewal
+	resolved  chan struct{} // closed and replaced after each lookup
+	needsList bool          // discovery is on, and no member has sent the list of members yet
+
+	// The endpoints that could not be connected to since the last attempt that had a connection.
+	unreachable map[*endpoint]bool
 }
 
 func newMembers(connected context.Context, names []string, d *dialer, lookup lookupFunc) *members {
@@ -145,25 +151,29 @@ func (m *members) succeeded(used *route) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if used == m.current {
-		used.penalty, used.avoidUntil, m.failures = 0, time.Time{}, 0
+		used.penalty, used.avoidUntil, m.unreachable = 0, time.Time{}, nil
 	}
 }
 
 // leave replaces the route, even if the client has only one endpoint. Only the first failure of a route
 // counts, so that a burst of failures does not close the new connections. The route can be nil.
 //
-// A member that accepts no new connection may still serve its established connections, so the caller sets
-// keepsRenewals after a failure to connect.
-func (m *members) leave(used *route, keepsRenewals bool) {
+// The renewals stay after a failure to connect, because a member that accepts no new connection may still serve
+// its established connections.
+func (m *members) leave(used *route, failedToConnect bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	counts := used != nil && (used == m.current || used.isDetour)
-	if r := m.renewing; r != nil && !keepsRenewals && (used == r || counts && used.endpoint == r.endpoint) {
+	if r := m.renewing; r != nil && !failedToConnect && (used == r || counts && used.endpoint == r.endpoint) {
 		m.moveRenewals()
+	}
+	if !failedToConnect || m.unreachable == nil {
+		m.unreachable = map[*endpoint]bool{}
 	}
 	if !counts {
 		return
 	}
+	m.unreachable[used.endpoint] = failedToConnect
 	used.penalty = shorter(longer(2*used.penalty, 50*time.Millisecond), 2*time.Second)
 	used.avoidUntil = time.Now().Add(jitter(used.penalty))
 	for _, h := range m.hosts {
@@ -172,7 +182,6 @@ func (m *members) leave(used *route, keepsRenewals bool) {
 		}
 	}
 	if used.endpoint == m.current.endpoint {
-		m.failures++
 		m.move()
 	}
 }
@@ -199,15 +208,13 @@ func (m *members) avoidOverload(usual *route) (*route, time.Duration) {
 	return usual, usual.overloadedUntil.Sub(now)
 }
 
-// randomDetour forgets old failures, and returns a route to a random configured endpoint, or nil.
+// randomDetour forgets all failures, and returns a route to a random configured endpoint, or nil.
 func (m *members) randomDetour() *route {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, h := range m.hosts {
 		for _, e := range h.endpoints {
-			if time.Since(e.avoidUntil) > 30*time.Second {
-				e.penalty, e.avoidUntil = 0, time.Time{}
-			}
+			e.penalty, e.avoidUntil = 0, time.Time{}
 		}
 	}
 	if e := m.best(func(e *endpoint) bool { return e.host.configured }); e != nil {
@@ -227,15 +234,11 @@ func (m *members) adopt(e *endpoint) {
 	}
 }
 
-// hasUntried reports whether there are more addresses than failures since the last success.
+// hasUntried reports whether an endpoint is not known to be unreachable.
 func (m *members) hasUntried() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	addresses := 0
-	for _, h := range m.hosts {
-		addresses += len(h.endpoints)
-	}
-	return m.failures < addresses
+	return m.best(func(e *endpoint) bool { return !m.unreachable[e] }) != nil
 }
 
 // best returns the eligible endpoint whose penalty ends first, or nil. The caller must hold m.mu.
@@ -254,7 +257,11 @@ func (m *members) best(isEligible func(*endpoint) bool) (best *endpoint) {
 
 // move opens a route to the best endpoint, at another address if possible. The caller must hold m.mu.
 func (m *members) move() {
-	next := m.best(func(e *endpoint) bool { return m.current == nil || e.address != m.current.address })
+	isOther := func(e *endpoint) bool { return m.current == nil || e.address != m.current.address }
+	next := m.best(func(e *endpoint) bool { return isOther(e) && !m.unreachable[e] })
+	if next == nil {
+		next = m.best(isOther)
+	}
 	if next == nil {
 		next = m.best(func(*endpoint) bool { return true })
 	}
@@ -286,8 +293,11 @@ func (m *members) reconcile() {
 	}
 }
 
-// update replaces the discovered hosts.
+// update replaces the discovered hosts. It ignores an empty list.
 func (m *members) update(names []string) {
+	if len(names) == 0 {
+		return
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var hosts []*host
@@ -309,17 +319,59 @@ func (m *members) update(names []string) {
 		}
 		hosts = append(hosts, known)
 	}
-	m.hosts = hosts
+	m.hosts, m.needsList = hosts, false
 	m.reconcile()
+}
+
+// streamRoute is like avoidOverload. Discovery needs a stream, so a client that knows only overloaded members
+// requests its first list of members with a call.
+func (m *members) streamRoute(ctx context.Context, usual *route) (*route, time.Duration) {
+	used, rest := m.avoidOverload(usual)
+	m.mu.Lock()
+	needsList := m.needsList
+	m.mu.Unlock()
+	if rest == 0 || !needsList {
+		return used, rest
+	}
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	// A failure does not leave the member, because the renewals may not get another connection.
+	if body, f := used.post(ctx, callPool, "cluster/endpoints", "", object{"known": []string{}}); f == nil {
+		defer body.Close()
+		var list struct{ Endpoints []string }
+		if readJSON(body, &list) == nil {
+			m.update(list.Endpoints)
+		}
+	}
+	for {
+		lookup := m.nextLookup()
+		if used, rest = m.avoidOverload(usual); rest == 0 || lookup == nil || ctx.Err() != nil {
+			return used, rest
+		}
+		select {
+		case <-lookup:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// nextLookup returns a channel that is closed when a lookup ends, or nil if no lookup is running.
+func (m *members) nextLookup() <-chan struct{} {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, h := range m.hosts {
+		if h.resolving {
+			return m.resolved
+		}
+	}
+	return nil
 }
 
 // discover follows the cluster's list of members until ctx ends.
 func (c *Client) discover(ctx context.Context) {
 	w := &watch{kind: "cluster", options: func() object { return object{} }, anonymous: true, established: true}
 	w.handle = func(e *event) error {
-		if len(e.Endpoints) > 0 {
-			c.members.update(e.Endpoints)
-		}
+		c.members.update(e.Endpoints)
 		return nil
 	}
 	for ok := true; ok; ok = sleep(ctx, time.Minute) {

@@ -276,6 +276,7 @@ func (m *multiplexer) canReopen(s *sharedStream) bool {
 
 // pauseAfter delays the next opening. Streams that were open together count as one failure.
 func (m *multiplexer) pauseAfter(s *sharedStream, f *failure) {
+	m.failedOver, m.rebalanceAt = true, time.Time{}
 	if s.trial != nil || s.opened.Before(m.failedAt) {
 		return
 	}
@@ -285,7 +286,6 @@ func (m *multiplexer) pauseAfter(s *sharedStream, f *failure) {
 	}
 	m.failedAt, m.recovered = time.Now(), m.client.outages.recovery()
 	m.retryAt, m.leaderless = m.failedAt.Add(pause), s.leaderless
-	m.failedOver, m.rebalanceAt = true, time.Time{}
 }
 
 // succeeded records that a stream has lasted for healthyAfter with a leader.

@@ -1,12 +1,14 @@
 package holdfast_test
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net/http"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"holdfast"
 	"holdfast/holdfasttest"
@@ -120,18 +122,38 @@ func TestStreamsAvoidAnOverloadedMember(t *testing.T) {
 	wantEqual(t, rejections.Load() <= 2, true)
 }
 
-func TestARebalancedStreamMovesTheClient(t *testing.T) {
-	var streamHost atomic.Value
+func TestAStreamCanReturnMinutesAfterAFailover(t *testing.T) {
+	type opening struct {
+		host string
+		cut  context.CancelFunc
+	}
+	streams := make(chan opening, 100)
 	client := twoFronts(t, func(_ http.ResponseWriter, r *http.Request) bool {
-		streamHost.Store(r.Host)
+		if r.URL.Path == "/v1/streams/watch" {
+			ctx, cut := context.WithCancel(r.Context())
+			*r = *r.WithContext(ctx)
+			streams <- opening{r.Host, cut}
+		}
 		return false
 	})
-	must(client.Watch(background, holdfast.Key("k"), 0))
-	first := must(client.Get(background, "k")).Value
-	eventually(t, "the reads move", func() bool {
-		if streamHost.Load() == first {
-			client.Rebalance()
+	watch := must(client.Watch(background, holdfast.Key("k"), 0))
+	// The choice is random, so half of the rounds return to the address that has failed.
+	for round, failed, stream := 0, (opening{}), receive(t, streams); stream.host != failed.host; round++ {
+		wantEqual(t, round < 40, true)
+		failed = stream
+		failed.cut()
+		wantEqual(t, receive(t, streams).host != failed.host, true)
+		var delay time.Duration
+		eventually(t, "a rebalancing is pending", func() bool {
+			delay = client.SkipRebalanceDelay()
+			return delay != 0
+		})
+		if delay < 45*time.Second || delay > 5*time.Minute { // Part of the delay has passed.
+			t.Errorf("the delay is %v", delay)
 		}
-		return must(client.Get(background, "k")).Value != first
-	})
+		stream = receive(t, streams)
+		eventually(t, "the reads follow", func() bool { return must(client.Get(background, "k")).Value == stream.host })
+		revision := must(client.Put(background, "k", "v"))
+		wantEqual(t, must(watch.Next(within(t, patience))).Number, revision)
+	}
 }

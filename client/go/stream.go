@@ -121,7 +121,7 @@ func (c *Client) streamOnce(parent context.Context, s *stream) *failure {
 	if s.via != nil {
 		used, s.via = s.via, nil
 	}
-	used, rest := c.members.avoidOverload(used)
+	used, rest := c.members.streamRoute(parent, used)
 	if rest > 0 {
 		f = fail(temporary, "%s is overloaded, and accepts no new streams", used)
 		f.retryAfter = rest

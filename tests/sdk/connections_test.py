@@ -97,6 +97,17 @@ class RefusingAddresses(Scenario):
         with self.on_time():
             self.expect_revision(client, watch, revision, {self.key: "moved"})
 
+    def test_a_watch_returns_to_an_address_that_has_failed_without_a_pause(self):
+        client = self.connect_with_spare()
+        watch = self.watch(client)
+        for number in range(4):  # No stream lasts long enough to count as a success.
+            self.switch_to_spare()
+            self.proxy, self.spare = self.spare, self.proxy
+            values = {self.key: str(number)}
+            revision = self.cluster.write(values)
+            with self.on_time():
+                self.expect_revision(client, watch, revision, values)
+
     def test_a_renewal_does_not_pause_between_addresses(self):
         client = self.connect_with_spare()
         lock = self.hold(client, ttl_ms=15_000)
@@ -105,12 +116,13 @@ class RefusingAddresses(Scenario):
         self.assertTrue(client.is_safe(lock))
 
     def switch_to_spare(self):
-        """Stops the address that the client has chosen. The other working address becomes the spare."""
-        chosen, self.spare = (self.spare, self.proxy) if self.spare.greetings() else (self.proxy, self.spare)
-        chosen.refuse()
+        self.spare.heal()
+        self.proxy.refuse()
 
     def connect_with_spare(self):
+        """Only the spare address will work after the switch. It refuses connections at first, so the client may record a failure."""
         self.spare = FaultProxy(self.cluster.client_ports["n1"])
+        self.spare.refuse()
         self.addCleanup(self.spare.refuse)
         return self.connect(endpoints=[self.proxy.address, *self.refusing, self.spare.address], discovery=False)
 

@@ -1,4 +1,5 @@
 """What a client costs: connections, threads, log entries, and connection attempts during an outage."""
+import contextlib
 import os
 import re
 import resource
@@ -106,6 +107,16 @@ class Streams(Measured):
         write()
         self.expect_revision(client, watches[0][0], *written[-1])
 
+    def test_1500_watches_open_at_once(self) -> None:
+        """A stream carries at most 1,000 watches."""
+        client = self.connect(endpoints=[self.cluster.endpoint("n1")], discovery=False)
+        watches = [client.send("watch", prefix=self.prefix) for _ in range(1500)]
+        for watch in watches:
+            client.result(watch)
+        revision = self.cluster.write({self.key: "new"})
+        for watch in watches:
+            self.expect_revision(client, watch, revision, {self.key: "new"})
+
     def test_a_watch_that_fails_does_not_disturb_the_others(self) -> None:
         client = self.connect()
         compacted = self.cluster.write({self.key: "compacted"})
@@ -158,6 +169,24 @@ class ThreeMembers(Measured):
         client.result(locks[0])
         self.assertEqual(self.cluster.waiters(self.name), queue[1:])
         self.assert_granted_in_order(client, locks)
+
+
+class FullMember(Measured):
+    size = 3
+    server_options = ("--max-connections", "100")
+
+    def test_a_client_that_knows_only_a_full_member_watches_on_another_member(self) -> None:
+        if not self.sdk.uses_http:
+            self.skipTest("the native protocol has no streams")
+        with contextlib.ExitStack() as streams:
+            def is_rejected() -> bool:
+                watch = request(self.cluster.endpoint("n1"), "/v1/config/watch", {"range": {"key": self.key}})
+                return streams.enter_context(watch).status == 503
+            self.assertTrue(any(is_rejected() for _ in range(100)))
+            client = self.connect(endpoints=[self.proxy.address])
+            watch = client.open("watch", prefix=self.prefix)
+            self.expect_revision(client, watch, self.cluster.write({self.key: "new"}), {self.key: "new"})
+            self.assertEqual(self.proxy.watch_streams(), 0)
 
 
 class LowFeatureLevel(Measured):

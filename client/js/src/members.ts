@@ -19,28 +19,26 @@ export class Members {
   #current: Member | undefined;
   /** Only renewals use this object. Its pool can be older than the member's pool. */
   #renewing: Route | undefined;
+  /** The addresses that could not be connected to since the last attempt that had a connection. */
+  readonly #unreachable = new Set<Member>();
   #isUsed = false;
-  #failures = 0;
 
-  constructor(addresses: readonly Address[]) {
+  /** `needsList` is true while discovery is on and no member has sent the list of members. */
+  constructor(addresses: readonly Address[], public needsList: boolean) {
     // The name that is resolved first is used first, so the order of the lookups must be random too.
     this.#endpoints = withoutDuplicates(shuffled(addresses).map((address) => new Endpoint(address, true)));
     this.#update();
   }
 
-  get count(): number {
-    return this.#members.length;
-  }
-
   /** The time until an address accepts new streams. */
   get streamDelayMs(): number {
-    if (this.count === 0) return 0;
+    if (this.#members.length === 0) return 0;
     return Math.max(Math.min(...this.#members.map(({ noStreamsUntil }) => noStreamsUntil)) - now(), 0);
   }
 
-  /** True while there are more addresses than failures since the last success. */
+  /** True while an address is not known to be unreachable or overloaded. */
   get hasUntried(): boolean {
-    return this.#failures < this.#members.length;
+    return this.#members.some((member) => !this.#unreachable.has(member) && acceptsStreams(member));
   }
 
   /** Returns undefined until an endpoint has an IP address. */
@@ -59,9 +57,8 @@ export class Members {
   /** Like route(), but avoids the members that have rejected a stream. */
   streamRoute(): Route | undefined {
     const route = this.route();
-    const accepts = ({ noStreamsUntil }: Member): boolean => noStreamsUntil <= now();
-    if (!route || accepts(route.member)) return route;
-    const member = healthiest(this.#members.filter(accepts)) ?? route.member;
+    if (!route || acceptsStreams(route.member)) return route;
+    const member = this.#healthiest(this.#members.filter(acceptsStreams)) ?? route.member;
     return { member, pool: member.pool };
   }
 
@@ -73,8 +70,17 @@ export class Members {
     throw new Failure("temporary", this.#endpoints.map(({ lookupProblem }) => lookupProblem).join(", "));
   }
 
+  /** Waits for the running lookups, until an address accepts new streams. */
+  async awaitCapacity(limits: Limits): Promise<void> {
+    while (this.streamDelayMs > 0 && this.#endpoints.some(({ isResolving }) => isResolving)) {
+      if (!await this.#lookups.wait(limits)) return;
+    }
+  }
+
   succeeded({ member, pool }: Route): void {
-    if (pool === member.pool) member.consecutiveFailures = member.avoidUntil = this.#failures = 0;
+    if (pool !== member.pool) return;
+    member.consecutiveFailures = member.avoidUntil = 0;
+    this.#unreachable.clear();
   }
 
   /** The next attempt uses a new connection, which a load balancer can send to another member. */
@@ -83,9 +89,10 @@ export class Members {
     const isShared = pool === this.#renewing?.pool || pool === this.#renewing?.member.pool;
     // A member that accepts no new connection may still serve its established connections.
     if (route === this.#renewing || (isShared && !isUnsent)) this.#moveRenewals();
+    if (!isUnsent) this.#unreachable.clear();
     // Concurrent requests that fail together count as one failure.
     if (pool !== member.pool) return;
-    this.#failures++;
+    if (isUnsent) this.#unreachable.add(member);
     pool.drain(pool === this.#renewing?.pool);
     member.pool = new Pool();
     member.avoidUntil = now() + backoffMs(++member.consecutiveFailures, 50, 2000);
@@ -112,7 +119,8 @@ export class Members {
       member.pool.drain();
       member.pool = new Pool();
     }
-    this.#current = healthiest(this.#members);
+    this.#unreachable.clear();
+    this.#current = this.#healthiest(this.#members);
   }
 
   /** Replaces the discovered endpoints. A configured endpoint always stays. */
@@ -120,6 +128,7 @@ export class Members {
     const listed = endpoints.flatMap((endpoint) => tryParseAddress(endpoint) ?? [])
       .map((address) => new Endpoint(address, false));
     if (listed.length === 0) return;
+    this.needsList = false;
     const kept = this.#endpoints
       .filter((old) => old.isConfigured || listed.some(({ name }) => name === old.name));
     this.#endpoints = withoutDuplicates([...kept, ...listed]);
@@ -155,17 +164,22 @@ export class Members {
   }
 
   #bestAlternative(): Member | undefined {
-    return healthiest(this.#members.filter((member) => member !== this.#current));
+    return this.#healthiest(this.#members.filter((member) => member !== this.#current));
+  }
+
+  /** Breaks ties at random, so that clients spread over the members. */
+  #healthiest(members: readonly Member[]): Member | undefined {
+    const time = now();
+    return shuffled(members).sort((a, b) =>
+      Number(this.#unreachable.has(a)) - Number(this.#unreachable.has(b))
+      || Number(a.avoidUntil > time) - Number(b.avoidUntil > time)
+      || a.consecutiveFailures - b.consecutiveFailures
+      || Number(b.endpoint.isConfigured) - Number(a.endpoint.isConfigured))[0];
   }
 }
 
-/** Breaks ties at random, so that clients spread over the members. */
-function healthiest(members: readonly Member[]): Member | undefined {
-  const time = now();
-  return shuffled(members).sort((a, b) =>
-    Number(a.avoidUntil > time) - Number(b.avoidUntil > time)
-    || a.consecutiveFailures - b.consecutiveFailures
-    || Number(b.endpoint.isConfigured) - Number(a.endpoint.isConfigured))[0];
+function acceptsStreams({ noStreamsUntil }: Member): boolean {
+  return noStreamsUntil <= now();
 }
 
 function shuffled<T>(items: readonly T[]): T[] {

@@ -153,7 +153,7 @@ export class Multiplexer {
     watcher.onError(error);
     if (!this.#watchers.has(watcher)) return;
     this.#pending.add(watcher);
-    const pauses = ++watcher.failures - this.#rpc.members.count;
+    const pauses = error instanceof Failure && error.skipsPause ? 0 : watcher.failures++;
     this.#opening.advance(pauses > 0 ? backgroundPauseMs(pauses, this.#jitter) : 0);
     if (error instanceof Failure && error.kind !== "rejected") {
       this.#rebalancing.set(MINUTE_MS * (1 + 4 * Math.random()));

@@ -19,6 +19,8 @@ const RESERVED_CALLS = 8;
 const MIN_ATTEMPT_MS = 50;
 const MAX_ATTEMPT_MS = 600_000;
 const MAX_LOGINS = 2;
+/** Limits a call of cluster/endpoints and the lookup of the returned names. */
+const LIST_TIMEOUT_MS = 1000;
 /** A stream without a leader lasts for 50% to 100% of this time, which limits the rate of new connections. */
 const LEADERLESS_STREAM_MS = 1000;
 /** A member without a leader reports `leaderLost` within this time after the start of a stream. */
@@ -72,7 +74,7 @@ export class Rpc {
   #lastProblem: string | undefined;
 
   constructor(config: Config, { stopped }: Lifetime) {
-    this.members = new Members(config.addresses);
+    this.members = new Members(config.addresses, config.discover);
     this.#stopped = stopped;
     this.#transport = new Transport(config.tls);
     this.#outage = new OutageLog(config.warn);
@@ -173,6 +175,7 @@ export class Rpc {
       }
       if (error instanceof Failure && error.retryAfterMs > 0) {
         this.members.avoidForStreams(route, error.retryAfterMs);
+        if (this.members.needsList && this.members.streamDelayMs > 0) await this.#requestList(route, limits);
       }
       if (!limits.signal.aborted) this.#failed(route, token, error);
       throw error;
@@ -219,6 +222,19 @@ export class Rpc {
       if (!signal.aborted) this.#failed(route, token, error);
       throw error;
     }
+  }
+
+  /** Discovery needs a stream, so a client that knows only overloaded members gets its list with a call. */
+  async #requestList(route: Route, { signal, deadline }: Limits): Promise<void> {
+    const limits = { signal, deadline: Math.min(deadline, now() + LIST_TIMEOUT_MS) };
+    const request = { method: "cluster/endpoints", body: { known: [] }, token: undefined };
+    try {
+      const response = await this.#transport.post({ ...route, ...limits, ...request });
+      this.members.discovered((response as { endpoints: string[] }).endpoints);
+    } catch {
+      return; // The client stays on the member, because the renewals may not get another connection.
+    }
+    await this.members.awaitCapacity(limits);
   }
 
   async #resolve(limits: Limits): Promise<void> {

@@ -5,6 +5,7 @@ import collections
 import contextlib
 import enum
 import errno
+import json
 import random
 from collections.abc import Container, Iterable
 from dataclasses import dataclass, field
@@ -22,6 +23,7 @@ _MAX_DISCOVERED = 100
 _MAX_IDLE = 72
 _IDLE_TIME = 5
 _CONNECT_TIMEOUT = 1
+_LIST_TIMEOUT = 1  # limits a call of cluster/endpoints and the lookup of the returned names
 _random = random.SystemRandom()  # Processes that seed `random` alike must still choose different members.
 
 
@@ -102,7 +104,8 @@ class Members:
         self._current: Endpoint | None = None
         self._renewing: Endpoint | None = None  # differs from `_current` after a call has failed to connect
         self._last_failed: Endpoint | None = None
-        self._failures = 0  # since the last success
+        self._unreachable: set[Endpoint] = set()  # since the last attempt that had a connection
+        self._needs_list = options.discover
         self._changed = Signal()
         self._idle_timer = Timer(self._close_idle)
 
@@ -125,10 +128,12 @@ class Members:
             raise unavailable("; ".join(errors()) or f"the host name {hosts} could not be resolved in time")
 
     async def borrow(self, use: Use, deadline: float) -> Loan:
-        """Tries all addresses of a name, and the addresses that have not failed yet, without a pause."""
+        """Tries all addresses of a name, and the addresses that are not known to be unreachable, without a pause."""
         errors: dict[Endpoint, str] = {}
         while True:
             await self.resolve(deadline)
+            if use is Use.STREAM and self._needs_list and not self._accepts_streams():
+                await self._request_list(min(deadline, now() + _LIST_TIMEOUT))
             endpoint = self._choose(use, errors)
             if idle := endpoint.borrow(use):
                 return Loan(endpoint, idle, use)
@@ -141,16 +146,29 @@ class Members:
                 connection.close()
                 if error.errno in (errno.EMFILE, errno.ENFILE):  # The member is not at fault.
                     raise unavailable(f"{error.strerror}: raise the limit (ulimit -n)") from None
-                # A member that accepts no new connection may still serve its established connections.
-                self.leave(loan, error, keeps_renewals=use is not Use.RENEWAL)
+                self.leave(loan, error, failed_to_connect=True)
                 is_repeated = endpoint in errors
                 errors[endpoint] = f"{endpoint}: {error}"
-                has_untried = len(errors) < len(endpoint.name.targets) or self._failures < len(self._endpoints)
+                has_untried = (len(errors) < len(endpoint.name.targets)
+                               or not self._unreachable.issuperset(self._endpoints.values()))
                 if is_repeated or not has_untried or now() >= deadline:
                     raise unavailable("; ".join(errors.values())) from None
             except BaseException:
                 connection.close()
                 raise
+
+    def _accepts_streams(self) -> bool:
+        return not all(endpoint.is_overloaded(Use.STREAM) for endpoint in self._endpoints.values())
+
+    async def _request_list(self, deadline: float) -> None:
+        """Discovery needs a stream, so a client that knows only overloaded members gets its first list with a call."""
+        loan = await self.borrow(Use.CALL, deadline)
+        # A failure does not leave the member, because the renewals may not get another connection.
+        with contextlib.suppress(OSError, ValueError, LookupError, TypeError), contextlib.closing(loan.connection):
+            if await loan.connection.post("cluster/endpoints", b'{"known":[]}', "", deadline) == 200:
+                self.discovered(json.loads(await loan.connection.read_body(deadline))["endpoints"])
+        await self._changed.until(
+            lambda: self._accepts_streams() or all(one.targets or one.error for one in self._names.values()), deadline)
 
     def _choose(self, use: Use, tried: Container[Endpoint]) -> Endpoint:
         self._current = self._current or self._best(self._endpoints.values(), tried)
@@ -169,12 +187,13 @@ class Members:
         # Counting at most three failures gives a member that was down for long its turn.
         configured = set(self._options.addresses)
         return min(endpoints, key=lambda one: (
-            one in tried, one is self._last_failed, one.avoid_until > now(), min(one.failures, 3), one.avoid_until,
-            one.address not in configured, one.rank))
+            one in tried, one in self._unreachable, one is self._last_failed, one.avoid_until > now(),
+            min(one.failures, 3), one.avoid_until, one.address not in configured, one.rank))
 
     def spread(self) -> None:
         """Forgets all failures, and continues on a random configured address."""
         self._last_failed = None
+        self._unreachable.clear()
         for endpoint in self._endpoints.values():
             endpoint.failures, endpoint.avoid_until, endpoint.rank = 0, 0, _random.random()
             self._disconnect(endpoint)
@@ -192,17 +211,22 @@ class Members:
     def succeeded(self, loan: Loan) -> None:
         self._outage.end()
         if loan.is_current() and (loan.use is not Use.RENEWAL or loan.endpoint is self._current):
-            loan.endpoint.failures, loan.endpoint.avoid_until, self._failures = 0, 0, 0
+            loan.endpoint.failures, loan.endpoint.avoid_until = 0, 0
+            self._unreachable.clear()
 
-    def leave(self, loan: Loan, error: Exception, keeps_renewals: bool = False) -> None:
+    def leave(self, loan: Loan, error: Exception, failed_to_connect: bool = False) -> None:
         """Makes the next attempt use a new connection. A burst of failures counts once."""
+        if failed_to_connect:
+            self._unreachable.add(loan.endpoint)
+        else:
+            self._unreachable.clear()
         if not loan.is_current():
             return
-        self._failures += 1
         self._last_failed = endpoint = loan.endpoint
         endpoint.avoid_until = now() + min(0.05 * 2 ** endpoint.failures, 2) * random.uniform(0.5, 1)
         endpoint.failures = min(endpoint.failures + 1, 6)
-        self._disconnect(endpoint, keeps_renewals)
+        # A member that accepts no new connection may still serve its established connections.
+        self._disconnect(endpoint, keeps_renewals=failed_to_connect and loan.use is not Use.RENEWAL)
         self._outage.record_failure(f"{endpoint}: {error}")
         endpoint.name.refresh()
         self._refresh_unresolved()
@@ -248,6 +272,7 @@ class Members:
             with contextlib.suppress(RejectedError):
                 addresses.append(parse_address(text))
         if addresses:
+            self._needs_list = False
             self._set_names(self._options.addresses + addresses[:_MAX_DISCOVERED])
 
     def _set_names(self, addresses: Iterable[Address]) -> None:

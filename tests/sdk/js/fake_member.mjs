@@ -4,9 +4,10 @@ import { connect, LONG_TTL_MS, serve, until } from "./fixtures.mjs";
 
 /**
  * Returns a client and its member. `handlers` maps a method to a function of the request and the HTTP
- * response. The function returns the body, or undefined to get the default behavior.
+ * response. The function returns the body, or undefined to get the default behavior. The client has
+ * `addresses` endpoints, which all lead to this member.
  */
-export async function connectToFake(test, handlers = {}, options = {}) {
+export async function connectToFake(test, handlers = {}, options = {}, addresses = 1) {
   const requests = [];
   const watches = new Set();
   let leases = 0;
@@ -14,8 +15,9 @@ export async function connectToFake(test, handlers = {}, options = {}) {
   function openStream(request, response) {
     const send = (name, data) => response.write(`event: ${name}\ndata: ${JSON.stringify(data)}\n\n`);
     send("started", { heartbeatMs: LONG_TTL_MS, clusterId: 1 });
+    const port = response.socket?.localPort;
     const opened = request.watches.map((watch) =>
-      ({ ...watch, response, send: (name, data) => send(name, { id: watch.id, ...data }) }));
+      ({ ...watch, response, port, send: (name, data) => send(name, { id: watch.id, ...data }) }));
     for (const watch of opened) {
       watches.add(watch);
       watch.send("watching", { startRevision: watch.keys?.startRevision ?? 1 });
@@ -28,9 +30,8 @@ export async function connectToFake(test, handlers = {}, options = {}) {
     "leases/keepAlive": (request) => ({ ttlMs: request.leases.map(() => LONG_TTL_MS) }),
     "locks/enqueue": () => ({ token: 1, revision: 1 }),
   };
-  // The hooks run in this order, so the client closes before the member.
-  test.after(() => client.close());
-  const client = connect(test, await serve(test, async (incoming, response) => {
+
+  async function handle(incoming, response) {
     const method = incoming.url.slice("/v1/".length);
     const request = await json(incoming).catch(() => undefined);
     if (!request) return;
@@ -39,7 +40,12 @@ export async function connectToFake(test, handlers = {}, options = {}) {
     if (response.writableEnded) return;
     if (method === "streams/watch" && !body) openStream(request, response);
     else response.end(JSON.stringify(body ?? {}));
-  }), options);
+  }
+
+  // The hooks run in this order, so the client closes before the member.
+  test.after(() => client.close());
+  const endpoints = await Promise.all(Array.from({ length: addresses }, () => serve(test, handle)));
+  const client = connect(test, endpoints, options);
 
   const member = {
     watches,

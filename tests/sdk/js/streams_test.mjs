@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { connectToFake, reject } from "./fake_member.mjs";
 import { LIMIT_MS, until } from "./fixtures.mjs";
+import { Alarm } from "./node_modules/holdfast/dist/time.js";
 
 const ofKey = (key) => ({ keys }) => keys.range.key === key;
 
@@ -54,6 +55,33 @@ describe("streams", { timeout: 4 * LIMIT_MS }, () => {
     });
     const results = await Promise.allSettled(["a", "bad", "c"].map((key) => client.watch(key)));
     assert.deepEqual(results.map(({ reason }) => reason?.code), [undefined, "invalid_argument", undefined]);
+  });
+
+  it("can return to its member some minutes after a failover", async (test) => {
+    const { client, member } = await connectToFake(test, {}, {}, 2);
+    const { set } = Alarm.prototype;
+    let rebalancing;
+    test.mock.method(Alarm.prototype, "set", function (delayMs) {
+      if (delayMs >= 60_000 && delayMs <= 300_000) rebalancing = this;
+      set.call(this, delayMs);
+    });
+    const watch = await client.watch("key");
+    let [failed, stream] = [undefined, await member.watch(ofKey("key"))];
+    // The choice is random, so half of the rounds return to the member that has failed.
+    for (let revision = 1; stream.port !== failed?.port; revision += 2) {
+      assert.ok(revision < 80, "the stream never returns");
+      failed = stream;
+      failed.send("ended", { error: { code: "stopping", message: "" } });
+      const moved = await member.watch(({ port }) => port !== failed.port);
+      moved.send("leaderFound"); // Ends the outage.
+      put(moved, revision);
+      assert.equal((await watch.next()).value.revision, BigInt(revision));
+      rebalancing.set(0);
+      stream = await member.watch(({ keys }) => keys.startRevision === String(revision + 1));
+      put(stream, revision + 1);
+      assert.equal((await watch.next()).value.revision, BigInt(revision + 1));
+      await until(() => member.watches.size === 1, "the old streams close");
+    }
   });
 
   it("waits for the time that an overloaded member asks for", async (test) => {

@@ -194,9 +194,16 @@ class Streams(FakeCase):
             client.leader("a")
         self.assertEqual([method for method, _ in first.requests], ["locks/inspect", "streams/watch", "locks/inspect"])
 
-    def test_a_stream_that_has_failed_over_moves_once_more(self):
+    def test_a_stream_that_has_failed_over_can_return_to_its_member(self):
         self.enterContext(mock.patch("holdfast._streams._SPREAD_DELAY", (0.2, 0.2)))
-        with self.client.watch("a"):
-            self.await_streams(1)
-            self.member.streams[0].event("ended", error={"code": "stopping"})
-            eventually(lambda: len(self.member.received("streams/watch")) >= 3, "the stream is reopened twice", PATIENCE)
+        members = [self.member, FakeMember(self)]
+        client = self.connect(*members)
+        with client.watch("a"):
+            failed, other = eventually(lambda: next((pair for pair in (members, members[::-1]) if pair[0].streams), None),
+                                       "the stream opens", PATIENCE)
+            endpoints = client._core.transport.members._endpoints
+            draws = [0 if address.port == failed.server_port else 1 for address, _ in endpoints]
+            self.enterContext(mock.patch("holdfast._members._random.random", side_effect=draws))
+            failed.streams[0].event("ended", error={"code": "stopping"})
+            eventually(lambda: other.requests and failed.streams and not other.streams, "the stream moves and returns", PATIENCE)
+        self.assertEqual([len(member.received("streams/watch")) for member in (failed, other)], [2, 1])

@@ -238,12 +238,7 @@ final class Core {
     }
 
     private void awaitIdle(Deadline deadline) throws InterruptedException {
-        monitor.enter();
-        try (monitor) {
-            while (!isIdle() && !deadline.hasPassed()) {
-                monitor.await(deadline);
-            }
-        }
+        monitor.awaitUntil(deadline, this::isIdle);
     }
 
     /** The thread of a successful request runs only dependent stages, which may close the client. */

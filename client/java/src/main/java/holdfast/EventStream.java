@@ -69,6 +69,10 @@ final class EventStream {
             throws Failure, InterruptedException {
         route = core.members().withCapacity(opening);
         if (route.isOverloaded()) {
+            core.discovery().requestFirstList(route, opening);
+            route = core.members().withCapacity(opening);
+        }
+        if (route.isOverloaded()) {
             throw Failure.temporary("all members are overloaded");
         }
         Failure failure;

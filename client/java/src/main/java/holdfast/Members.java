@@ -32,7 +32,8 @@ final class Members {
     private long failures;
     /** Volatile, so that a success needs no lock. */
     private volatile boolean hasSucceeded;
-    private long failuresSinceSuccess;
+    /** The number of failures to connect since the last attempt that had a connection. */
+    private long failedConnections;
     private String lookupError = "";
     private boolean isSweeping;
     private boolean isClosed;
@@ -73,6 +74,12 @@ final class Members {
         Route route = current(deadline);
         return route.isOverloaded() ? monitor.get(() -> best(other -> !other.isOverloaded())).orElse(route)
                 : route;
+    }
+
+    /** Waits for the running lookups, until an address is not overloaded. */
+    void awaitCapacity(Deadline deadline) throws InterruptedException {
+        monitor.awaitUntil(deadline, () -> best(route -> !route.isOverloaded()).isPresent()
+                || hosts.values().stream().noneMatch(host -> host.isResolving));
     }
 
     /** Like {@link #current}, but stays on its route when another request fails to connect. */
@@ -118,14 +125,15 @@ final class Members {
                 if (!failure.isUnsent() && (route == renewing || isListed(route))) {
                     moveRenewals(route);
                 }
+                failedConnections = hasSucceeded || !failure.isUnsent() ? 0 : failedConnections;
+                hasSucceeded = false;
                 if (isListed(route)) {
                     failures++;
-                    failuresSinceSuccess = hasSucceeded ? 1 : failuresSinceSuccess + 1;
-                    hasSucceeded = false;
+                    failedConnections += failure.isUnsent() ? 1 : 0;
                     hosts.values().forEach(host -> host.leave(route.address()));
                 }
                 int addresses = hosts.values().stream().mapToInt(host -> host.routes.size()).sum();
-                if (failuresSinceSuccess < addresses) {
+                if (failedConnections < addresses) {
                     failure.noteUntriedAddress();
                 }
             });

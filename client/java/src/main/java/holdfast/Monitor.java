@@ -3,6 +3,7 @@ package holdfast;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /**
@@ -61,6 +62,18 @@ final class Monitor implements AutoCloseable {
 
     void await() throws InterruptedException {
         changed.await();
+    }
+
+    /** Enters the monitor, and waits until the condition holds or the deadline has passed. */
+    void awaitUntil(Deadline deadline, BooleanSupplier condition) throws InterruptedException {
+        enter();
+        try {
+            while (!condition.getAsBoolean() && !deadline.hasPassed()) {
+                await(deadline);
+            }
+        } finally {
+            close();
+        }
     }
 
     /** Returns false if the deadline had already passed. */

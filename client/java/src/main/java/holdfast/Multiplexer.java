@@ -28,7 +28,6 @@ final class Multiplexer {
     private static final long BATCH_MILLIS = 10;
     private static final long QUIET_MILLIS = 1000;
     private static final long QUIET_MILLIS_PER_WATCH = 10;
-    private static final long MIN_REBALANCE_MILLIS = 60_000;
 
     /** Failed feeds share a pause, so that they return on one connection. */
     private record Retry(Deadline due, List<Feed> feeds) {
@@ -43,6 +42,7 @@ final class Multiplexer {
     private final List<WatchStream> streams = new ArrayList<>();
     private final Map<Feed, WatchStream> streamOf = new HashMap<>();
     private final Set<Feed> batch = new LinkedHashSet<>();
+    private long minRebalanceMillis = 60_000;
     private Retry retry;
     private Future<?> consolidation = CompletableFuture.completedFuture(null);
     private Future<?> rebalancing = CompletableFuture.completedFuture(null);
@@ -53,6 +53,11 @@ final class Multiplexer {
     Multiplexer(Core core, Executor readers) {
         this.core = core;
         this.readers = readers;
+    }
+
+    /** Shortens the delay for a test. */
+    void rebalanceAfter(long minMillis) {
+        monitor.run(() -> minRebalanceMillis = minMillis);
     }
 
     /** Opens a watch at its position. A watch that is already open starts again. */
@@ -205,7 +210,7 @@ final class Multiplexer {
     private void postponeRebalancing() {
         needsRebalancing = false;
         rebalancing.cancel(false);
-        long millis = ThreadLocalRandom.current().nextLong(MIN_REBALANCE_MILLIS, 5 * MIN_REBALANCE_MILLIS);
+        long millis = ThreadLocalRandom.current().nextLong(minRebalanceMillis, 5 * minRebalanceMillis);
         rebalancing = schedule(millis, () -> {
             needsRebalancing = true;
             consolidate();
