@@ -83,12 +83,13 @@ public final class AsyncClient {
 
     /** See {@link HoldfastClient#watch(String)}. */
     public CompletableFuture<Watch<Revision>> watch(String prefix) {
-        return enqueue(timed -> timed.watch(prefix), Watch::close);
+        return start(() -> KeyFeed.watchAsync(core, Keys.prefix(prefix), 0));
     }
 
     /** See {@link HoldfastClient#watch(String, long)}. */
     public CompletableFuture<Watch<Revision>> watch(String prefix, long fromRevision) {
-        return enqueue(timed -> timed.watch(prefix, fromRevision), Watch::close);
+        return start(() -> KeyFeed.watchAsync(core, Keys.prefix(prefix),
+                Arguments.atLeast("the revision", fromRevision, 1)));
     }
 
     /** See {@link HoldfastClient#follow}. */
@@ -171,9 +172,14 @@ public final class AsyncClient {
     }
 
     private <T> CompletableFuture<T> acquire(Supplier<LockRequest> request, Function<Hold, T> wrap, T busy) {
+        var delivery = new Acquisition.Delivery<>(lockCompletions, wrap, busy);
+        return start(() -> new Acquisition<>(core, request.get(), delivery).start());
+    }
+
+    /** Starts a call that waits without a thread, so any number of such calls can be in progress. */
+    private static <T> CompletableFuture<T> start(Supplier<CompletableFuture<T>> call) {
         try {
-            var delivery = new Acquisition.Delivery<>(lockCompletions, wrap, busy);
-            return new Acquisition<>(core, request.get(), delivery).start();
+            return call.get();
         } catch (RuntimeException e) {
             return CompletableFuture.failedFuture(e);
         }

@@ -3,6 +3,7 @@ package holdfast;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -40,10 +41,21 @@ final class KeyFeed implements Feed.Listener {
     static Watch<Revision> watch(Core core, Json range, long firstRevision, Deadline deadline)
             throws InterruptedException {
         var subscription = new Subscription(core);
-        var watch = new Watch<Revision>(core, subscription);
-        subscription.start("keys", new KeyFeed(subscription, range, firstRevision,
-                revisions -> revisions.forEach(revision -> watch.add(revision, bytesOf(revision)))));
+        Watch<Revision> watch = start(core, subscription, range, firstRevision);
         subscription.awaitReady(deadline);
+        return watch;
+    }
+
+    static CompletableFuture<Watch<Revision>> watchAsync(Core core, Json range, long firstRevision) {
+        Deadline deadline = core.deadline();
+        var subscription = new Subscription(core);
+        return subscription.whenReady(start(core, subscription, range, firstRevision), deadline);
+    }
+
+    private static Watch<Revision> start(Core core, Subscription subscription, Json range, long first) {
+        var watch = new Watch<Revision>(core, subscription);
+        subscription.start("keys", new KeyFeed(subscription, range, first,
+                revisions -> revisions.forEach(revision -> watch.add(revision, bytesOf(revision)))));
         return watch;
     }
 

@@ -3,6 +3,7 @@ package holdfast;
 import java.lang.System.Logger.Level;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.function.Consumer;
 
 /** The lifetime of the feed behind a watch, live settings or a resolver. */
@@ -68,14 +69,39 @@ final class Subscription {
     void awaitReady(Deadline deadline) throws InterruptedException {
         try {
             if (!Tasks.completes(ready, deadline)) {
-                String cause = feed.lastFailure().map(Failure::getMessage).orElse(core.outage().describe());
-                ready.completeExceptionally(deadline.unavailable(cause));
+                expire(deadline);
             }
             Tasks.join(ready);
         } catch (InterruptedException | RuntimeException e) {
             close("watch");
             throw e;
         }
+    }
+
+    /** Like {@link #awaitReady}, but occupies no thread. Cancelling the result ends the subscription. */
+    <T> CompletableFuture<T> whenReady(T value, Deadline deadline) {
+        var result = new CompletableFuture<T>();
+        Future<?> timer = core.tasks().schedule(deadline.remainingMillis(), () -> expire(deadline));
+        result.whenComplete((accepted, error) -> {
+            if (accepted != value) {
+                close("watch");
+            }
+        });
+        ready.whenComplete((none, error) -> core.lanes().completions().execute(() -> {
+            timer.cancel(false);
+            if (error == null) {
+                result.complete(value);
+            } else {
+                close("watch"); // A dependent stage of the result may block.
+                result.completeExceptionally(error);
+            }
+        }));
+        return result;
+    }
+
+    private void expire(Deadline deadline) {
+        String cause = feed.lastFailure().map(Failure::getMessage).orElse(core.outage().describe());
+        ready.completeExceptionally(deadline.unavailable(cause));
     }
 
     /** Once the subscription is ready, a rejection runs the action instead of ending the subscription. */

@@ -1,14 +1,22 @@
 package holdfast;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.sun.net.httpserver.HttpHandler;
 import holdfast.ScriptedMember.Request;
+import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Watches that share a stream. */
@@ -27,6 +35,43 @@ class MultiplexerTest extends ServerTestBase {
             eventually("one stream carries all watches", () -> sizes.contains(50));
             // Reopening one stream for each watch would add up to 1,275.
             assertTrue(sizes.stream().mapToInt(size -> size).sum() < 600, sizes::toString);
+        }
+    }
+
+    @Test
+    void aBurstOfWatchesDoesNotWaitForEarlierWatchesToOpen() throws Exception {
+        try (var member = new ScriptedMember(); var watcher = member.client()) {
+            IntStream.range(0, 1500).forEach(i -> watcher.async().watch(name + i));
+            // No stream has started, so a limit on the calls in progress would also limit the next request.
+            Request stream = member.next("streams/watch");
+            for (int i = 0; stream.body().list("watches").size() <= ConnectionLimit.SHARED; i++) {
+                assertTrue(i < 10, "the watches open in small groups");
+                stream.reject(503, "stopping");
+                stream = member.next("streams/watch");
+            }
+        }
+    }
+
+    @Test
+    void aWatchThatIsCancelledWhileItOpensLeavesTheStream() throws Exception {
+        try (var member = new ScriptedMember(); var watcher = member.client()) {
+            var watch = watcher.async().watch("key");
+            Request stream = member.next("streams/watch");
+            assertTrue(watch.cancel(true));
+            stream.exchange().close();
+            watcher.async().watch("other");
+            stream = member.next("streams/watch").start();
+            stream.emit("ended", Json.object().put("error", Json.object().put("code", "stopping")));
+            assertEquals(Optional.empty(), find(member.next("streams/watch"), "key"));
+        }
+    }
+
+    @Test
+    void anAsynchronousWatchTimesOut() throws Exception {
+        try (var member = new FakeMember(exchange -> { });
+                var watcher = builder(member.endpoint()).timeout(Duration.ofMillis(100)).build()) {
+            Throwable error = await(watcher.async().watch("key").handle((watch, cause) -> cause));
+            assertEquals("unavailable", ((RejectedException) error).code());
         }
     }
 
@@ -67,6 +112,55 @@ class MultiplexerTest extends ServerTestBase {
             assertEquals(1, valid.take().number());
             assertThrows(RejectedException.class, () -> watcher.watch("invalid"));
             assertEquals(2, valid.take().number());
+        }
+    }
+
+    @Test
+    void aStreamThatHasFailedOverCanReturnToItsMember() throws Exception {
+        var streams = new LinkedBlockingQueue<Request>();
+        HttpHandler handler = exchange -> streams.add(ScriptedMember.read(exchange).start());
+        try (var first = new FakeMember(handler); var second = new FakeMember(handler)) {
+            var endpoints = Stream.of(first, second).flatMap(one -> Endpoint.parse(one.endpoint()).stream());
+            var core = new Core(new Config(endpoints.toList(), LIMIT.toMillis(), false, null, Tls.off(), "",
+                    Secret.of(true, null, null)));
+            core.multiplexer().rebalanceAfter(20);
+            try (var watcher = new HoldfastClient(core)) {
+                Watch<Revision> watch = watcher.watch("key");
+                Request stream = next(streams);
+                Request failed;
+                int revision = 0;
+                do { // The choice is random, so half of the rounds return to the member that has failed.
+                    assertTrue(++revision < 40, "the stream never returns");
+                    failed = stream;
+                    failed.emit("ended", Json.object().put("error", Json.object().put("code", "stopping")));
+                    Request moved = next(streams);
+                    assertNotEquals(port(failed), port(moved));
+                    // The outage lasts until the new stream has been healthy for a moment.
+                    eventually("the client closes the stream", () -> !isOpenAfterHeartbeat(moved));
+                    stream = next(streams);
+                    stream.emit("keys", changes(stream, "key", revision, revision));
+                    assertEquals(revision, watch.take().number());
+                } while (port(stream) != port(failed));
+            }
+        }
+    }
+
+    private static Request next(LinkedBlockingQueue<Request> streams) throws InterruptedException {
+        Request stream = streams.poll(LIMIT.toSeconds(), TimeUnit.SECONDS);
+        assertNotNull(stream, "the client did not open a stream");
+        return stream;
+    }
+
+    private static int port(Request stream) {
+        return stream.exchange().getLocalAddress().getPort();
+    }
+
+    private static boolean isOpenAfterHeartbeat(Request stream) {
+        try {
+            stream.emit("heartbeat", Json.object());
+            return true;
+        } catch (IOException e) {
+            return false;
         }
     }
 
