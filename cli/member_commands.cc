@@ -1,15 +1,20 @@
+#include <algorithm>
 #include <memory>
 #include <string>
 
+#include "base/limits.h"
+#include "base/read_file.h"
 #include "base/text.h"
 #include "cli/arguments.h"
 #include "cli/command.h"
 #include "cli/table.h"
 
-/// member list, add, promote, remove, replace; leader transfer.
+/// member list, add, promote, remove, replace, resize; leader transfer.
 namespace holdfast::cli {
 
 namespace {
+
+constexpr milliseconds kOptionalResizeTimeout{5000};
 
 std::string format_text(const client::Membership& membership) {
   Table table({"MEMBER", "ROLE", "PEER", "ENDPOINT", "BEHIND"});
@@ -19,7 +24,8 @@ std::string format_text(const client::Membership& membership) {
     table.add({member.name, member.part + (leads ? ", leads" : ""), member.peer_address,
                or_dash(member.endpoint), member.match_index == 0 ? "-" : std::to_string(behind)});
   }
-  return table.text();
+  const std::uint32_t size = membership.desired_size;
+  return table.text() + (size == 0 ? "" : "desired size: " + std::to_string(size) + "\n");
 }
 
 Json format_json(const client::Membership& membership) {
@@ -27,6 +33,7 @@ Json format_json(const client::Membership& membership) {
   json["cluster_id"] = id_text(membership.cluster_id);
   json["leader"] = membership.leader;
   json["changing"] = membership.changing;
+  json["desired_size"] = membership.desired_size == 0 ? Json() : Json(membership.desired_size);
   json["members"] = Json::array();
   for (const client::Participant& member : membership.members) {
     Json& one = json["members"].emplace_back();
@@ -64,6 +71,13 @@ void show_change(Context& context, const std::string& how, const client::MemberC
                       });
 }
 
+bool is_promoted_by_leader(client::Client& client, const std::string& name) {
+  const auto membership = client.members();
+  return membership &&
+         std::any_of(membership->members.begin(), membership->members.end(),
+                     [&name](const auto& member) { return member.name == name && member.is_to_vote; });
+}
+
 int add(Context& context, const MemberArguments& arguments) {
   client::Client client = context.connect();
   const auto added = client.add_member(arguments.name, arguments.peer.to_string(), {arguments.learner});
@@ -71,9 +85,10 @@ int add(Context& context, const MemberArguments& arguments) {
   show_change(context, "added", *added);
   if (!arguments.learner && added->part == "learner") {
     complain("member " + arguments.name + " was added but is still a learner: it did not catch up within " +
-             duration_text(context.options.timeout) +
-             "; start it with holdfastd --join, then promote it with " + "holdfast member promote " +
-             arguments.name);
+             duration_text(context.options.timeout) + "; start it with holdfastd --join, " +
+             (is_promoted_by_leader(client, arguments.name)
+                  ? "and the leader will promote it"
+                  : "then promote it with holdfast member promote " + arguments.name));
   }
   return kDone;
 }
@@ -121,6 +136,32 @@ int replace(Context& context, const MemberArguments& arguments) {
   return kDone;
 }
 
+struct ResizeArguments {
+  std::uint32_t size = 0;
+  std::string current_size_file;
+};
+
+int resize(Context& context, const ResizeArguments& arguments) {
+  bool is_unchanged = false;
+  if (!arguments.current_size_file.empty()) {
+    const auto text = read_file(arguments.current_size_file, limits::kKiB);
+    is_unchanged = text && trimmed(*text) == std::to_string(arguments.size);
+  }
+  if (is_unchanged) context.options.timeout = std::min(context.options.timeout, kOptionalResizeTimeout);
+  const auto resized = context.connect().resize(arguments.size);
+  if (!resized && !is_unchanged) return fail(resized.error());
+  if (!resized) {
+    complain("the size is already " + std::to_string(arguments.size) + " according to " +
+             arguments.current_size_file +
+             ", but the cluster did not confirm it: " + resized.error().message);
+  }
+  context.output.show([&] { return "desired size: " + std::to_string(arguments.size) + "\n"; },
+                      [&] {
+                        return Json{{"desired_size", arguments.size}};
+                      });
+  return kDone;
+}
+
 int transfer(Context& context, const MemberArguments& arguments) {
   client::Client client = context.connect();
   const auto handed_over = client.transfer_leadership(arguments.name);
@@ -145,7 +186,8 @@ CLI::App* add_command_on_member(CLI::App* members, Chosen& chosen, const char* n
 }  // namespace
 
 void add_member_commands(CLI::App& app, Chosen& chosen) {
-  CLI::App* members = app.add_subcommand("member", "List, add, promote, remove and replace cluster members");
+  CLI::App* members =
+      app.add_subcommand("member", "List, add, promote, remove and replace members, or resize the cluster");
   members->require_subcommand(1);
   members->fallthrough();
   choose(members->add_subcommand("list", "List the members and their replication lag")->alias("ls"), chosen,
@@ -170,6 +212,15 @@ void add_member_commands(CLI::App& app, Chosen& chosen) {
                                   replaced, replace);
   command->add_option("NEW", replaced->new_name, "The new member's name")->required();
   add_host_port(*command, "PEER", replaced->peer, "Peer address of the new member (HOST:PORT)")->required();
+
+  auto resized = std::make_shared<ResizeArguments>();
+  command = members->add_subcommand("resize", "Change the size of a cluster with automatic membership");
+  command->add_option("SIZE", resized->size, "The number of members, from 1 to 7")->required();
+  command
+      ->add_option("--current-size-file", resized->current_size_file,
+                   "If this file already contains SIZE, succeed even if the cluster is unavailable")
+      ->type_name("FILE");
+  choose(command, chosen, resized, resize);
 }
 
 void add_leader_commands(CLI::App& app, Chosen& chosen) {

@@ -78,6 +78,11 @@ std::string condition_text(bool healthy, const std::vector<client::Condition>& c
   return joined(parts, "; ");
 }
 
+std::string tolerance_text(const client::ClusterStatus& status) {
+  if (status.failure_tolerance.value_or(-1) < 0) return "";
+  return "failure tolerance: " + std::to_string(*status.failure_tolerance) + "\n";
+}
+
 std::string format_text(const client::ClusterStatus& status) {
   Table table({"MEMBER", "ROLE", "ENDPOINT", "TERM", "COMMIT", "APPLIED", "CONDITION"});
   for (const client::MemberInfo& member : status.members) {
@@ -90,7 +95,7 @@ std::string format_text(const client::ClusterStatus& status) {
   }
   return "cluster " + id_text(status.cluster_id) + ", " +
          (status.leader.empty() ? "no leader" : "leader " + status.leader) + "\n" + table.text() +
-         memory_text(status) + versions_text(status) + storage_text(status);
+         tolerance_text(status) + memory_text(status) + versions_text(status) + storage_text(status);
 }
 
 Json conditions_json(const std::vector<client::Condition>& conditions) {
@@ -177,6 +182,7 @@ Json format_json(const client::ClusterStatus& status) {
   const client::MemberInfo* member = history_of(status);
   json["history"] = member ? history_json(*member) : Json();
   json["auth"] = mode_text(auth_mode_of(status));
+  json["failure_tolerance"] = status.failure_tolerance ? Json(*status.failure_tolerance) : Json();
   return json;
 }
 

@@ -225,6 +225,12 @@ Result<MemberChange> Client::add_member(std::string_view name, std::string_view 
       holdfast::Errc::kUnknown);
 }
 
+Result<void> Client::resize(std::uint32_t size) {
+  const auto changed = impl_->runtime->run<MemberChange>(
+      [size](sdk::Engine& engine) { return sdk::resize(engine, size); }, holdfast::Errc::kUnknown);
+  return changed.map([](const MemberChange&) {});
+}
+
 Result<MemberChange> Client::promote_member(std::string_view name) {
   return impl_->runtime->run<MemberChange>(
       [name = std::string(name)](sdk::Engine& engine) { return sdk::promote_member(engine, name); },

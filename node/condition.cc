@@ -100,6 +100,11 @@ std::vector<Condition> conditions_of(const Facts& facts) {
     found.push_back({"behind", "was last known to be current " + seconds(facts.freshness.age) +
                                    " ago; check its disk and its connections to the other members"});
   }
+  if (facts.awaits_promotion) {
+    found.push_back(
+        {"not_voting",
+         "was added as a voter, but is still a learner; the leader promotes it once it has caught up"});
+  }
   if (facts.disputed) {
     found.push_back({"state_disputed",
                      "its state differs from that of other members, and no majority agrees on one state; "

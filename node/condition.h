@@ -26,8 +26,9 @@ struct Condition {
 /// What a member knows of itself when somebody asks how it is.
 struct Facts {
   bool stopping = false;
-  bool has_membership = true;  ///< it was founded, or a member of its cluster has reached it
-  bool is_member = true;       ///< its membership names it
+  bool has_membership = true;     ///< it was founded, or a member of its cluster has reached it
+  bool is_member = true;          ///< its membership names it
+  bool awaits_promotion = false;  ///< it is a learner that was added as a voter
   std::vector<std::string> awaited_founders = {};  ///< by name: a new cluster waits for them to be new, too
   bool rolled_back = false;    ///< its data is an older copy of itself, and has not caught up yet
   bool is_only_voter = false;  ///< by its own log

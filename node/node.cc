@@ -60,6 +60,8 @@ WallTime Node::wall_time() const { return impl_->wall_time(); }
 
 raft::Status Node::status() const { return impl_->status(); }
 const raft::Membership& Node::membership() const { return impl_->membership(); }
+bool Node::is_membership_settled() const { return impl_->is_membership_settled(); }
+MemberId Node::id() const { return impl_->id(); }
 std::optional<LeaderInfo> Node::leader() const { return impl_->leader(); }
 Freshness Node::freshness() const { return impl_->freshness(); }
 milliseconds Node::clock_skew() const { return impl_->clock_skew(); }

@@ -124,8 +124,11 @@ class Node {
   void write_checkpoint(Callback<void()> durable);
 
   // --- For people ---
+  MemberId id() const;
   raft::Status status() const;
   const raft::Membership& membership() const;
+  /// Whether membership() is committed and not joint.
+  bool is_membership_settled() const;
   std::optional<LeaderInfo> leader() const;
   Freshness freshness() const;
   /// How far the others are; empty on any but the leader.

@@ -263,6 +263,8 @@ Facts Node::Impl::facts() const {
   facts.stopping = stopping_;
   facts.has_membership = !everybody.empty();
   facts.is_member = raft::is_member(membership, options_.raft.self);
+  facts.awaits_promotion = facts.is_member && !raft::is_voter(membership, options_.raft.self) &&
+                           raft::find_member(membership, options_.raft.self)->is_to_vote;
   facts.awaited_founders = awaited_founders();
   facts.rolled_back = driver_.status().rolled_back;
   facts.is_only_voter = !membership.is_joint() && membership.voters.size() == 1 &&

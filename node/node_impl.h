@@ -57,6 +57,11 @@ class Node::Impl final : public DriverListener {
   std::uint16_t announced_level() const { return announced_level_; }
   raft::Status status() const { return driver_.status(); }
   const raft::Membership& membership() const { return driver_.membership(); }
+  bool is_membership_settled() const {
+    const MembershipIndex index = driver_.membership_index();
+    return index.settled == index.in_force && !membership().is_joint();
+  }
+  MemberId id() const { return options_.raft.self; }
   std::vector<raft::FollowerStatus> followers() const { return driver_.followers(); }
   std::vector<std::string> awaited_founders() const { return names(driver_.awaited_founders()); }
   HistoryLimits history_limits() const { return limits_of(options_.history, *machine_); }

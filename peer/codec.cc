@@ -370,6 +370,38 @@ raft::Founding read_founding(schema::Hello::Founding in) {
   return raft::Founding::kUnknown;
 }
 
+node::MemberReport read_report(schema::MemberReport::Reader in) {
+  // A state that this version does not know must never count as empty.
+  const bool is_known = in.getData() <= schema::MemberReport::DataState::EMPTY;
+  return {tame(in.getName(), limits::kMaxNameBytes),
+          tame(in.getPeerAddress(), limits::kMaxAddressBytes),
+          is_known ? static_cast<node::DataState>(in.getData()) : node::DataState::kWritten,
+          ClusterId(in.getClusterId()),
+          MemberId(in.getMemberId()),
+          tame(in.getDataId(), limits::kMaxNameBytes),
+          in.getMemberCount(),
+          in.getIsRunning(),
+          in.getHasLeader(),
+          in.getIsForcing(),
+          schema::read(in.getFounders()).voters,
+          in.hasCommitted() ? std::optional(schema::read(in.getCommitted())) : std::nullopt};
+}
+
+void fill_report(schema::MemberReport::Builder out, const node::MemberReport& report) {
+  out.setName(report.name.c_str());
+  out.setPeerAddress(report.peer_address.c_str());
+  out.setData(static_cast<schema::MemberReport::DataState>(report.data));
+  out.setClusterId(report.cluster.value());
+  out.setMemberId(report.member.value());
+  out.setDataId(report.data_id.c_str());
+  out.setMemberCount(static_cast<std::uint8_t>(report.member_count));
+  out.setIsRunning(report.is_running);
+  out.setHasLeader(report.has_leader);
+  out.setIsForcing(report.is_forcing);
+  schema::fill(out.initFounders(), {report.founders, {}, {}});
+  if (report.committed) schema::fill(out.initCommitted(), *report.committed);
+}
+
 Hello read_hello(schema::Hello::Reader in) {
   std::vector<raft::RunId> runs;
   for (const std::uint64_t run : in.getRuns()) runs.emplace_back(run);
@@ -392,7 +424,8 @@ Hello read_hello(schema::Hello::Reader in) {
                Index(in.getSettledMembershipIndex()),
                in.getForCalls(),
                string_of(in.getNonce()),
-               {in.getMemoryLimit(), in.getMemoryQuota()}};
+               {in.getMemoryLimit(), in.getMemoryQuota()},
+               in.hasInquiry() ? std::optional(read_report(in.getInquiry())) : std::nullopt};
 }
 
 Result<Decoded> read_refusal(schema::Refusal::Reader in) {
@@ -400,8 +433,9 @@ Result<Decoded> read_refusal(schema::Refusal::Reader in) {
   if (reason > static_cast<std::uint16_t>(RefusalReason::kEncryption)) {
     return bad("unknown refusal reason");
   }
-  return Decoded(
-      Refusal{static_cast<RefusalReason>(reason), tame(in.getExplanation(), kMaxExplanationBytes)});
+  return Decoded(Refusal{static_cast<RefusalReason>(reason), tame(in.getExplanation(), kMaxExplanationBytes),
+                         tame(in.getName(), limits::kMaxNameBytes),
+                         tame(in.getPeerAddress(), limits::kMaxAddressBytes)});
 }
 
 /// A failure of a kind that this version does not know may have taken effect.
@@ -437,6 +471,8 @@ Result<Decoded> read_frame(schema::PeerFrame::Reader in) {
       return Decoded(read_answer(in.getAnswer()));
     case schema::PeerFrame::PROOF:
       return Decoded(Proof{string_of(in.getProof().getNonce()), string_of(in.getProof().getCode())});
+    case schema::PeerFrame::REPORT:
+      return Decoded(read_report(in.getReport()));
     case schema::PeerFrame::CANCEL:
       return Decoded(Cancel{in.getCancel().getNumber()});
     default:
@@ -503,6 +539,7 @@ Frame encode(const Hello& hello) {
   out.setMemoryLimit(hello.memory.process_bytes);
   out.setMemoryQuota(hello.memory.quota_bytes);
   if (!hello.nonce.empty()) out.setNonce(as_data(hello.nonce));
+  if (hello.inquiry) fill_report(out.initInquiry(), *hello.inquiry);
   return capnp::messageToFlatArray(builder);
 }
 
@@ -519,6 +556,14 @@ Frame encode(const Refusal& refusal) {
   auto out = builder.initRoot<schema::PeerFrame>().initRefusal();
   out.setReason(static_cast<schema::Refusal::Reason>(refusal.reason));
   out.setExplanation(refusal.explanation.c_str());
+  out.setName(refusal.name.c_str());
+  out.setPeerAddress(refusal.peer_address.c_str());
+  return capnp::messageToFlatArray(builder);
+}
+
+Frame encode(const node::MemberReport& report) {
+  capnp::MallocMessageBuilder builder;
+  fill_report(builder.initRoot<schema::PeerFrame>().initReport(), report);
   return capnp::messageToFlatArray(builder);
 }
 

@@ -4,6 +4,7 @@
 #include <kj/array.h>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "base/limits.h"
 #include "base/memory_limit.h"
 #include "base/result.h"
+#include "node/ports/member_report.h"
 #include "raft/messages.h"
 #include "raft/peer_info.h"
 
@@ -43,6 +45,7 @@ struct Hello {
   bool for_calls = false;              ///< the connection carries calls, not raft's messages
   std::string nonce = {};              ///< of a dialling side that has a shared secret
   MemoryLimit memory = {};
+  std::optional<node::MemberReport> inquiry = {};  ///< if set, the connection only exchanges reports
 
   friend bool operator==(const Hello&, const Hello&) = default;
 };
@@ -72,6 +75,9 @@ std::string_view name_of(RefusalReason reason);
 struct Refusal {
   RefusalReason reason = RefusalReason::kWrongCluster;
   std::string explanation;
+  // Of the member that refuses. Empty from versions before 0.5.0.
+  std::string name = {};
+  std::string peer_address = {};
 
   friend bool operator==(const Refusal&, const Refusal&) = default;
 };
@@ -117,10 +123,12 @@ struct Cancel {
 constexpr std::size_t kMaxCallBytes = limits::kMaxPeerFrameBytes - limits::kKiB;
 
 using Frame = kj::Array<capnp::word>;
-using Decoded = std::variant<Hello, Refusal, raft::Message, Alive, SecondCopy, Call, Answer, Cancel, Proof>;
+using Decoded = std::variant<Hello, Refusal, raft::Message, Alive, SecondCopy, Call, Answer, Cancel, Proof,
+                             node::MemberReport>;
 
 Frame encode(const Hello& hello);
 Frame encode(const Refusal& refusal);
+Frame encode(const node::MemberReport& report);
 Frame encode(const Alive& alive);
 Frame encode(const Proof& proof);
 Frame encode(const SecondCopy& copy);

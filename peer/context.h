@@ -90,6 +90,8 @@ struct Events {
   /// The member of that name has another data directory on record for this one, which founds a cluster: the
   /// cluster exists. May be empty.
   Callback<void(std::string name, std::string recorded_data_id)> displaced;
+  /// An authenticated peer asks for this member's report. `respond` may be called later. May be empty.
+  Callback<void(const node::MemberReport& inquiry, Callback<void(node::MemberReport)> respond)> inquired;
 };
 
 /// What the links of one transport share; owned by it and outliving them.

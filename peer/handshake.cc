@@ -157,6 +157,19 @@ bool is_second_copy(const Hello& coming, const Hello& there, const std::vector<P
   return !takes_over;
 }
 
+bool is_from(const Refusal& refusal, const Peer& dialled) {
+  if (refusal.reason == RefusalReason::kWrongMember) return false;
+  if (refusal.reason != RefusalReason::kWrongCluster)
+    return refusal.name.empty() || refusal.name == dialled.name;
+  // The members of two clusters often have the same names.
+  const auto is_its_address = [&refusal](const Endpoint& place) {
+    return place.to_string() == refusal.peer_address;
+  };
+  return refusal.name == dialled.name &&
+         (is_its_address(dialled.endpoint) ||
+          std::any_of(dialled.elsewhere.begin(), dialled.elsewhere.end(), is_its_address));
+}
+
 std::optional<std::string> mistaken(const Hello& answer, const Identity& self, const Peer& dialled) {
   if (answer.protocol_version != kProtocolVersion) {
     return "the peer uses protocol version " + std::to_string(answer.protocol_version);

@@ -27,6 +27,7 @@ struct Identity {
   Index state_index = {};              ///< likewise, whether it is new or not
   Index settled_membership = {};       ///< of the newest membership that it knows to be committed
   MemoryLimit memory = {};
+  bool is_waiting = false;  ///< the process is no member yet, and only responds to inquiries
 };
 
 /// Another member, and where it listens for peers.
@@ -72,6 +73,10 @@ std::optional<Refusal> refuse(const Hello& hello, const Identity& self, const st
 /// given one --name. `there` is connected and alive, `coming` has just greeted. A process that was started
 /// again remembers the start before, and takes its place. Returns: is `coming` a second one, to be refused?
 bool is_second_copy(const Hello& coming, const Hello& there, const std::vector<Peer>& peers);
+
+/// Whether a refusal is the verdict of the member that was dialled. After pods have swapped their IP
+/// addresses, another process may respond, and the dialled member is then merely unreachable.
+bool is_from(const Refusal& refusal, const Peer& dialled);
 
 /// Judges the answer to our Hello. Returns: what is wrong with it, or nullopt.
 std::optional<std::string> mistaken(const Hello& answer, const Identity& self, const Peer& dialled);

@@ -28,6 +28,15 @@ Refusal second_copy(const Hello& hello, const Endpoint& there) {
               "because a machine or data directory was copied or a --name was reused; stop the duplicate"};
 }
 
+std::optional<Refusal> check_certificate(const net::FramedStream& stream, const std::string& name,
+                                         const std::string& peer_address) {
+  const auto place = parse_endpoint(peer_address);
+  if (stream.is_certified_for(place ? place->host : "")) return std::nullopt;
+  return Refusal{RefusalReason::kEncryption, "the certificate of member '" + name +
+                                                 "' does not match the host in its peer address, " +
+                                                 peer_address};
+}
+
 /// Decodes a frame in the receive buffer if it fits there. Returns: nothing if no complete frame has arrived.
 std::optional<Result<Decoded>> decode_next(net::FramedStream& stream) {
   if (const auto buffered = stream.look(); buffered.size() > 0) {
@@ -85,6 +94,8 @@ void IncomingLink::on_greeting() {
 }
 
 void IncomingLink::on_hello(const Hello& hello) {
+  if (hello.inquiry && context_.events.inquired) return on_inquiry(hello);
+  if (context_.self.is_waiting) return close("this process has not joined a cluster yet");
   // The connection for the log has told it.
   if (is_for(hello, context_.self) && !hello.for_calls && context_.events.greeted)
     context_.events.greeted(info_of(hello, context_.self));
@@ -95,11 +106,8 @@ void IncomingLink::on_hello(const Hello& hello) {
   if (const auto refusal = refuse(hello, context_.self, owner_.peers())) {
     return reply_refusal(hello, *refusal);
   }
-  const auto place = parse_endpoint(hello.peer_address);
-  if (!stream_.is_certified_for(place ? place->host : "")) {
-    return reply_refusal(hello, {RefusalReason::kEncryption,
-                                 "the certificate of member '" + hello.name +
-                                     "' does not match the host in its peer address, " + hello.peer_address});
+  if (const auto refusal = check_certificate(stream_, hello.name, hello.peer_address)) {
+    return reply_refusal(hello, *refusal);
   }
   if (IncomingLink* rival = owner_.rival_of(hello)) {
     rival->tell_of_copy(stream_.remote().to_string());
@@ -121,6 +129,15 @@ void IncomingLink::on_hello(const Hello& hello) {
   owner_.welcomed(*this);
 }
 
+void IncomingLink::on_inquiry(const Hello& hello) {
+  if (const auto refusal = check_certificate(stream_, hello.inquiry->name, hello.inquiry->peer_address)) {
+    return reply_refusal(hello, *refusal);
+  }
+  context_.events.inquired(*hello.inquiry, lifetime_.guard([this](const node::MemberReport& report) {
+    send_last(encode(report));
+  }));
+}
+
 void IncomingLink::reply_refusal(const Hello& hello, const Refusal& refusal) {
   const std::string address = stream_.remote().to_string();
   const auto held_back = context_.lines.pass(
@@ -133,9 +150,14 @@ void IncomingLink::reply_refusal(const Hello& hello, const Refusal& refusal) {
                             {"explanation", refusal.explanation},
                             {"repeated", *held_back}});
   }
-  static_cast<void>(stream_.send(encode(refusal)));
+  send_last(
+      encode(Refusal{refusal.reason, refusal.explanation, context_.self.name, context_.self.peer_address}));
+}
+
+void IncomingLink::send_last(Frame frame) {
+  static_cast<void>(stream_.send(std::move(frame)));
   stream_.end();
-  // Closing at once would lose the refusal in a reset, should bytes be on their way to us.
+  // Closing at once would lose the frame in a reset, should bytes be on their way to us.
   alarm_.set_after(kGoodbye, [this] { owner_.closed(*this); });
 }
 

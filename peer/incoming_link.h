@@ -9,6 +9,7 @@
 #include "net/alarm.h"
 #include "net/framed_stream.h"
 #include "net/socket.h"
+#include "node/lifetime.h"
 #include "peer/call_server.h"
 #include "peer/context.h"
 #include "peer/traffic_meter.h"
@@ -56,7 +57,9 @@ class IncomingLink {
  private:
   void on_greeting();
   void on_hello(const Hello& hello);
+  void on_inquiry(const Hello& hello);
   void reply_refusal(const Hello& hello, const Refusal& refusal);
+  void send_last(Frame frame);
   void serve_calls();
   void on_frames();
   std::optional<std::string> receive_message(Decoded frame);
@@ -80,6 +83,7 @@ class IncomingLink {
   // If the connection is for calls. Owners: this link, then Calls while what is under way is cancelled.
   std::shared_ptr<CallServer> calls_;
   bool answers_wait_ = false;  // too many of them: no calls are read until the member has taken some
+  node::Lifetime lifetime_;
 };
 
 }  // namespace holdfast::peer

@@ -21,11 +21,6 @@ std::vector<Endpoint> places_of(const Peer& peer) {
   return places;
 }
 
-/// Who listens there is not the member that was dialled.
-bool is_about_another(RefusalReason reason) {
-  return reason == RefusalReason::kWrongCluster || reason == RefusalReason::kWrongMember;
-}
-
 }  // namespace
 
 OutgoingLink::OutgoingLink(Context& context, Peer peer, Random random)
@@ -162,7 +157,8 @@ void OutgoingLink::on_refusal(const Refusal& refusal) {
   // One of several places may be another member's: that is no answer of this one. Nor is one about
   // encryption, which a cluster that moves to TLS gives for a while.
   const bool is_answer = refusal.reason != RefusalReason::kEncryption;
-  refused_ = is_answer && (peer_.elsewhere.empty() || !is_about_another(refusal.reason));
+  refused_ = is_answer && is_from(refusal, peer_) &&
+             (peer_.elsewhere.empty() || refusal.reason != RefusalReason::kWrongCluster);
   ++place_;
   if (refused_ || !is_answer)
     next_pause_ = context_.timing.most_pause;  // asking more often changes nobody's mind

@@ -1,6 +1,7 @@
 #include "peer/transport.h"
 
 #include <algorithm>
+#include <list>
 #include <map>
 #include <set>
 #include <utility>
@@ -8,7 +9,9 @@
 #include "base/random.h"
 #include "net/alarm.h"
 #include "net/listener.h"
+#include "node/lifetime.h"
 #include "peer/incoming_link.h"
+#include "peer/inquiry.h"
 #include "peer/outgoing_link.h"
 
 namespace holdfast::peer {
@@ -52,6 +55,8 @@ class Transport::Impl final : public IncomingLink::Owner {
     context_.self.settled_membership = index.settled;
     set_peers(peers_of(membership, context_.self.member), index.in_force);
   }
+  void ask(const std::vector<std::string>& addresses, const node::MemberReport& self,
+           Callback<void(node::MemberReports)> done);
   OutgoingLink* link_to(MemberId member);
   Calls& calls() { return context_.calls; }
   const node::MemberTraffic& traffic() const { return context_.traffic; }
@@ -93,6 +98,14 @@ class Transport::Impl final : public IncomingLink::Owner {
   bool started_ = false;
   std::map<MemberId, std::unique_ptr<OutgoingLink>> outgoing_;
   std::vector<std::unique_ptr<IncomingLink>> incoming_;
+  struct InquiryRound {
+    std::list<Inquiry> inquiries;
+    node::MemberReports reports;
+    std::size_t missing = 1;  // includes one for the start of the round
+    Callback<void(node::MemberReports)> done;
+  };
+  std::list<InquiryRound> rounds_;
+  node::Lifetime lifetime_;
 };
 
 Result<void> Transport::Impl::listen(const Endpoint& endpoint) {
@@ -283,6 +296,32 @@ void Transport::Impl::relink() {
   }
 }
 
+void Transport::Impl::ask(const std::vector<std::string>& addresses, const node::MemberReport& self,
+                          Callback<void(node::MemberReports)> done) {
+  const auto round = rounds_.emplace(rounds_.end());
+  round->done = std::move(done);
+  const auto count_down = [this, round] {
+    if (--round->missing > 0) return;
+    auto finished = std::move(round->done);
+    node::MemberReports reports = std::move(round->reports);
+    rounds_.erase(round);
+    finished(std::move(reports));
+  };
+  for (const std::string& address : addresses) {
+    const std::size_t index = round->reports.size();
+    round->reports.emplace_back(fail(Errc::kUnavailable, "the address " + address + " is invalid"));
+    const auto endpoint = parse_endpoint(address);
+    if (!endpoint) continue;
+    ++round->missing;
+    round->inquiries.emplace_back(context_, *endpoint, self,
+                                  [round, index, count_down](Result<node::MemberReport> report) {
+                                    round->reports[index] = std::move(report);
+                                    count_down();
+                                  });
+  }
+  context_.loop.post(lifetime_.guard(count_down));
+}
+
 OutgoingLink* Transport::Impl::link_to(MemberId member) {
   const auto found = outgoing_.find(member);
   return found == outgoing_.end() ? nullptr : found->second.get();
@@ -344,6 +383,11 @@ void Transport::set_members(const raft::Membership& membership, node::Membership
 }
 
 node::MemberCalls& Transport::calls() { return impl_->calls(); }
+
+void Transport::ask(const std::vector<std::string>& addresses, const node::MemberReport& self,
+                    Callback<void(node::MemberReports)> done) {
+  impl_->ask(addresses, self, std::move(done));
+}
 
 void Transport::reconnect(MemberId member) { impl_->reconnect(member); }
 

@@ -54,6 +54,10 @@ class Transport final : public node::Transport {
   void reconnect(MemberId member) override;
   /// Lives as long as the transport.
   node::MemberCalls& calls();
+  /// Sends an inquiry to each address, and runs `done` later with all results, unless the transport is
+  /// destroyed first. The errors are those of peer/inquiry.h.
+  void ask(const std::vector<std::string>& addresses, const node::MemberReport& self,
+           Callback<void(node::MemberReports)> done);
   /// Dials those that are new, drops those that are gone or have another data id than the one now on record,
   /// dials anew where an endpoint has changed.
   /// `index`: how new the list is; a stranger with a newer one is welcome, and dialled back where it says.

@@ -32,6 +32,9 @@ struct Member {
   RunId run = {};  ///< its newest start that a leader has heard of; none if its version does not tell
   /// Its data turned out to be an older copy: it counts for nothing until it has caught up.
   bool rolled_back = false;
+  /// It was added to be a voter, so the leader promotes it once it has caught up. The core ignores this
+  /// field.
+  bool is_to_vote = false;
 
   friend bool operator==(const Member&, const Member&) = default;
 };
@@ -42,6 +45,10 @@ struct Membership {
   std::vector<Member> voters;
   std::vector<Member> outgoing_voters;  ///< not empty only while joint
   std::vector<Member> learners;         ///< receive entries, do not count
+
+  // For automatic membership, and zero without it. The core only replicates these fields.
+  std::uint8_t desired_size = 0;
+  std::uint8_t confirmed_size = 0;  ///< the part of desired_size that every member has seen in its own file
 
   bool is_joint() const { return !outgoing_voters.empty(); }
   friend bool operator==(const Membership&, const Membership&) = default;

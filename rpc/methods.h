@@ -101,6 +101,7 @@ using Methods = Table<
     Row<"promote_member", PromoteMember, MemberChanged, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
     Row<"remove_member", RemoveMember, MemberChanged, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
     Row<"replace_member", ReplaceMember, MemberChanged, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
+    Row<"resize_cluster", ResizeCluster, MemberChanged, Filter::kNone, AnsweredBy::kLeader, IfLost::kRepeat>,
     Row<"transfer_leadership", TransferLeadership, LeadershipTransferred, Filter::kNone, AnsweredBy::kLeader>,
     Row<"await_endpoints", AwaitEndpoints, Endpoints, Filter::kNone, AnsweredBy::kThisMember>,
     Row<"show_status", ShowStatus, ClusterStatus, Filter::kNone, AnsweredBy::kThisMember>,

@@ -5,6 +5,7 @@
 #include <functional>
 #include <list>
 #include <memory>
+#include <optional>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -15,6 +16,7 @@
 #include "base/limits.h"
 #include "base/time.h"
 #include "node/fair_task_queue.h"
+#include "node/membership/member_pattern.h"
 #include "node/node.h"
 #include "node/ports/backups.h"
 #include "node/ports/storage_use.h"
@@ -36,6 +38,10 @@
 #include "rpc/reads/read_fence.h"
 #include "rpc/stages/slow_calls.h"
 #include "rpc/write_order.h"
+
+namespace holdfast::net {
+struct Encryption;
+}
 
 namespace holdfast::rpc {
 
@@ -69,12 +75,22 @@ struct BufferUse {
   std::uint64_t evictions = 0;
 };
 
+/// The state of the scheduled backups.
+struct BackupStatistics {
+  Duration age;
+  Duration interval;
+  std::uint64_t failures;
+};
+
 /// Statistics of the server's other components, for metrics and for the member's status.
 struct ServerStatistics {
   const node::MemberTraffic* traffic = nullptr;             ///< with the other members; null: not counted
   std::function<std::vector<BufferUse>()> buffer_use;       ///< empty: there are no budgets
   std::function<PeerAuthentication()> peer_authentication;  ///< empty: peers are not authenticated
   const Counter* dropped_log_lines = nullptr;               ///< of the server log
+  std::function<BackupStatistics()> backups;                ///< empty: no backups are scheduled
+  const net::Encryption* client_encryption = nullptr;       ///< for the expiry of its certificates
+  const net::Encryption* peer_encryption = nullptr;
 };
 
 /// What clients may ask of this member, as its options say.
@@ -140,6 +156,8 @@ struct ServiceContext {
   EventCache<KeyEvents> key_events;
   EventCache<InstanceEvents> instance_events;
   ClusterMonitor cluster_monitor{*this};
+
+  std::optional<node::MemberPattern> member_pattern;  ///< set with automatic membership
 
   // Monitoring.
   Counters counters;

@@ -981,11 +981,12 @@ interface Cluster {
   # Lists the members. By default, the read is linearizable and includes each member's progress as the leader knows it.
   # - serializable: If true, this member returns the membership that it knows. A joining member may request it from any member.
 
-  addMember @5 (call :Call, name :Text, peerAddress :Text) -> (outcome :Outcome(Changed));
+  addMember @5 (call :Call, name :Text, peerAddress :Text, voter :Bool) -> (outcome :Outcome(Changed));
   # Adds a member as a learner. Promote the learner when it has caught up. Only one membership change runs at a time, and
   # each request returns when its change is committed.
   # - name: Required. The name of the new member.
   # - peerAddress: Required. The "host:port" at which the other members reach the new member.
+  # - voter: If true, the leader promotes the member once it has caught up. Ignored below feature level 11.
 
   promote @6 (call :Call, name :Text) -> (outcome :Outcome(Changed));
   # Makes a learner a voter.
@@ -1021,6 +1022,11 @@ interface Cluster {
   # Reports the largest users of this member's memory. It needs no quorum.
   # - prefix: Counts only names that start with this prefix.
   # - limit: The length of each list. 0 selects 10.
+
+  resize @13 (call :Call, size :UInt32) -> (outcome :Outcome(Changed));
+  # Sets the desired size of a cluster with automatic membership. The request returns when the size is committed and the
+  # surplus members are removed, but does not wait for new members. It is idempotent.
+  # - size: Required. The number of members, from 1 to 7.
 
   struct Usage {
     # The memory use of a member, by kind of data.
@@ -1060,6 +1066,7 @@ interface Cluster {
     founders @5 :List(Founder);
     # The initial members in order of name, or empty if this member does not know them. The cluster's ID is derived from
     # them and the cluster token, so a joining member can verify its token without sending it.
+    desiredSize @6 :UInt16;         # The desired number of members with automatic membership, or else 0.
   }
 
   struct Founder {
@@ -1079,6 +1086,7 @@ interface Cluster {
     part @4 :Part;                  # Whether the member votes.
     matchIndex @5 :UInt64;          # The index up to which the member has stored the leader's log, as the leader knows. 0 if unknown.
     dataId @6 :Text;                # The ID of the member's data directory. Empty if the member has not been seen yet.
+    isToVote @7 :Bool;              # True if the member was added as a voter, so that the leader promotes it.
   }
 
   enum Part {
@@ -1131,6 +1139,16 @@ interface Cluster {
     clusterId @0 :UInt64;           # The ID of the cluster.
     leader @1 :Text;                # The name of the leader, or empty if no leader is known.
     members @2 :List(MemberStatus); # The status of each member.
+    quorum @3 :Quorum;              # Whether the cluster has a quorum.
+    failureTolerance @4 :UInt16;    # With a quorum, how many more voters can fail without a loss of the quorum.
+  }
+
+  enum Quorum {
+    # Whether a cluster has a quorum.
+
+    unknown @0;                     # The responding member is older than 0.5.0.
+    present @1;                     # The cluster has a leader, and a majority of the voters responds.
+    lost @2;                        # The cluster has no leader, or too few voters respond.
   }
 
   struct MemberStatus {

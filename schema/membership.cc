@@ -26,6 +26,7 @@ void fill_members(capnp::List<Member>::Builder out, const std::vector<raft::Memb
     if (!member.data_id.empty()) slot.setDataId(member.data_id.c_str());
     slot.setRun(member.run.value());
     slot.setRolledBack(member.rolled_back);
+    slot.setIsToVote(member.is_to_vote);
   }
 }
 
@@ -41,7 +42,7 @@ std::vector<raft::Member> read_members(capnp::List<Member>::Reader in) {
     members.push_back({MemberId(member.getId()), text_of(member.getName(), limits::kMaxNameBytes),
                        text_of(member.getPeerAddress(), limits::kMaxAddressBytes),
                        text_of(member.getDataId(), limits::kMaxNameBytes), raft::RunId(member.getRun()),
-                       member.getRolledBack()});
+                       member.getRolledBack(), member.getIsToVote()});
   }
   return members;
 }
@@ -68,6 +69,8 @@ std::size_t words_of_membership(const raft::Membership& membership) {
 }
 
 void fill(Membership::Builder out, const raft::Membership& membership) {
+  out.setDesiredSize(membership.desired_size);
+  out.setConfirmedSize(membership.confirmed_size);
   fill_members(out.initVoters(static_cast<unsigned>(membership.voters.size())), membership.voters);
   if (membership.is_joint()) {
     fill_members(out.initOutgoingVoters(static_cast<unsigned>(membership.outgoing_voters.size())),
@@ -78,7 +81,8 @@ void fill(Membership::Builder out, const raft::Membership& membership) {
 }
 
 raft::Membership read(Membership::Reader in) {
-  return {read_members(in.getVoters()), read_members(in.getOutgoingVoters()), read_members(in.getLearners())};
+  return {read_members(in.getVoters()), read_members(in.getOutgoingVoters()), read_members(in.getLearners()),
+          in.getDesiredSize(), in.getConfirmedSize()};
 }
 
 std::string encode(const raft::Membership& membership) {

@@ -18,6 +18,7 @@ struct PeerFrame {
     answer @6 :Answer;             # from the accepting side
     cancel @7 :Cancel;             # from the dialling side: nobody waits for the answer
     proof @8 :Proof;               # of the shared secret: from the accepting side after a Hello with a nonce, then from the other
+    report @9 :MemberReport;       # the response to a Hello with an inquiry; the connection then closes
   }
 
   struct Call {
@@ -62,14 +63,34 @@ struct Hello {
   nonce @18 :Data;                 # from a dialling side that has a shared secret: docs/internals/formats/peer.md
   memoryLimit @19 :UInt64;         # the sender's --max-memory in bytes; 0: no limit, or an older version
   memoryQuota @20 :UInt64;         # the part of it that the replicated state may use
+  inquiry @21 :MemberReport;       # if set, the connection only exchanges reports
 
   # new: named as a founder, with nothing in its log. founded: it has a log, or joins a cluster that has one.
   enum Founding { unknown @0; new @1; founded @2; }
 }
 
+struct MemberReport {
+  name @0 :Text;
+  peerAddress @1 :Text;
+  data @2 :DataState;
+  clusterId @3 :UInt64;
+  memberId @4 :UInt64;
+  dataId @5 :Text;
+  memberCount @6 :UInt8;           # 0 without automatic membership
+  isRunning @7 :Bool;
+  hasLeader @8 :Bool;
+  isForcing @9 :Bool;
+  founders @10 :Membership;        # the initial members, in the list of voters
+  committed @11 :Membership;       # set only by a leader that has confirmed its leadership since the inquiry
+
+  enum DataState { written @0; unwritten @1; empty @2; }
+}
+
 struct Refusal {
   reason @0 :Reason;
   explanation @1 :Text;
+  name @2 :Text;                   # of the member that refuses; empty from versions before 0.5.0
+  peerAddress @3 :Text;            # likewise
   enum Reason { wrongCluster @0; unknownMember @1; wrongMember @2; protocolVersion @3; otherData @4; secondCopy @5; otherState @6; encryption @7; }
 }
 
@@ -160,6 +181,8 @@ struct Membership {
   voters @0 :List(Member);
   outgoingVoters @1 :List(Member);
   learners @2 :List(Member);
+  desiredSize @3 :UInt8;           # from feature level 11 on, for automatic membership
+  confirmedSize @4 :UInt8;
 }
 struct Member {
   id @0 :UInt64;
@@ -168,4 +191,5 @@ struct Member {
   dataId @3 :Text;                 # empty: not known yet
   run @4 :UInt64;                  # its newest start that a leader has heard of; 0: not known
   rolledBack @5 :Bool;             # its data is an older copy, and has not caught up yet
+  isToVote @6 :Bool;               # from feature level 11 on: the leader promotes it
 }

@@ -96,26 +96,36 @@ int serve(const Parsed& parsed, Logging& logging) {
     audit_log.emplace(*audit_file, options.audit_reads);
   }
   const rpc::http::Console console(rpc::http::embedded_console(), options.ui == UiMode::kWrite);
-  auto server = Server::open(options, *encryption, loop, logging, [&](int ended_with) {
+  const auto ended = [&](int ended_with) {
     status = ended_with;
     asio::error_code ignored;
-    signals.clear(ignored);  // from here on a further signal ends the process as if nobody handled it
+    // From here on, a further signal ends the process as if it had no handler.
+    if (!running->restarts()) signals.clear(ignored);
     loop.stop();
-  });
-  if (!server) return not_started(server.error());
-  running = server->get();
-  if (audit_log) running->set_audit_log(*audit_log);
-  if (options.ui != UiMode::kOff) running->set_console(console);
-  running->start();
-  {
-    const StatusReport report(loop, running->node(), manager);
-    loop.run();
+  };
+  std::unique_ptr<Server> server;
+  bool restarts = true;
+  for (std::optional<node::MemberReport> departed; restarts;) {
+    auto opened = Server::open(options, *encryption, loop, logging, ended, departed);
+    if (!opened) return not_started(opened.error());
+    server = *std::move(opened);
+    running = server.get();
+    if (audit_log) running->set_audit_log(*audit_log);
+    if (options.ui != UiMode::kOff) running->set_console(console);
+    running->start();
+    {
+      const StatusReport report(loop, running->node(), manager);
+      loop.run();
+    }
+    restarts = server->restarts();
+    departed = server->departure();
+    // Whatever was too slow to finish in time would be waited for here: a disk that hangs, for ever.
+    if (server->was_cut_short()) break;
+    running = nullptr;
+    server.reset();  // before the audit log closes, because this ends the last calls
   }
-  // Whatever was too slow to finish in time would be waited for here: a disk that hangs, for ever.
-  const bool was_cut_short = running->was_cut_short();
-  if (!was_cut_short) server->reset();  // before the audit log closes, because this ends the last calls
   const bool is_audit_blocked = audit_file && !audit_file->close();
-  if (was_cut_short || is_audit_blocked) logging.exit(status);
+  if (server || is_audit_blocked) logging.exit(restarts ? kCannotRun : status);
   return status;
 }
 

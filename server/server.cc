@@ -12,14 +12,13 @@
 #include "rpc/auth/warn_list.h"
 #include "rpc/probes/probe_scheduler.h"
 #include "server/descriptors.h"
-#include "server/discovery/discovery.h"
 #include "server/loop.h"
+#include "server/options/automatic_options.h"
 #include "server/probes/probe_runner.h"
-#include "server/start/forced_founding.h"
+#include "server/scheduled_backups.h"
 #include "server/start/identity.h"
-#include "server/start/join.h"
 #include "server/start/open_ports.h"
-#include "server/start/set_aside.h"
+#include "server/start/startup.h"
 #include "server/start/write_backup.h"
 #include "storage/sqlite/sqlite.h"
 
@@ -81,28 +80,13 @@ std::uint64_t random_seed() {
 
 Result<std::unique_ptr<Server>> Server::open(const Options& options, const PortEncryption& encryption,
                                              net::EventLoop& loop, Logging& logging,
-                                             Callback<void(int status)> ended) {
+                                             Callback<void(int status)> ended,
+                                             const std::optional<node::MemberReport>& departed) {
   std::unique_ptr<Server> server(new Server(options, encryption, loop, logging, std::move(ended)));
   storage::limit_page_caches(page_cache_bytes(server->memory_));
-  const AskCluster ask = [&](Duration within) {
-    return ask_cluster(loop, options.join, within, encryption.clients, newcomer(options), logging);
-  };
-  const DiscoverMembers discover = [&](storage::DataDirectory& directory) {
-    return discover_members(options, directory, loop, logging);
-  };
-  if (options.rejoin) {
-    auto aside = set_old_data_aside(options, ask, logging);
-    if (!aside) return fail(aside.error());
-    if (*aside) {
-      logging.write(LogLevel::kWarn, "old_data_set_aside",
-                    {{"from", options.data_dir.string()}, {"to", (*aside)->string()}});
-    }
-  }
-  const auto settled = settle_forced_founding(options, logging);
-  if (!settled) return fail(settled.error());
-  auto disk = open_disk(
-      *settled, ask, server->poster(), server->fatal_handler(),
-      [&loop] { return std::make_unique<LogRunner>(loop); }, logging, discover);
+  DiskPorts ports{server->poster(), server->fatal_handler(),
+                  [&loop] { return std::make_unique<LogRunner>(loop); }};
+  auto disk = start_up(options, departed, encryption, loop, std::move(ports), logging);
   if (!disk) return fail(disk.error());
   server->disk_ = *std::move(disk);
   if (auto taken = server->take_ports(); !taken) return fail(taken.error());
@@ -211,7 +195,8 @@ Result<void> Server::make_node() {
   info_.founding = is_founder(disk_.identity) ? raft::Founding::kNew : raft::Founding::kFounded;
   info_.state_index = initial->restored.base_index;
   node_options.raft.info = info_;
-  if (!net::is_loopback(options_.peer_listen) || disk_.log->is_copied())
+  if (!net::is_loopback(options_.peer_listen) || disk_.log->is_copied() ||
+      (disk_.first_boot && advertises_host_name(options_)))
     node_options.raft.listen_first = kListenFirst;
   node_options.raft.election_timeout = options_.election_timeout;
   node_options.raft.heartbeat_interval = options_.heartbeat_interval;
@@ -263,13 +248,17 @@ void Server::make_api_server() {
     return peer_check_.result(api_server_->context().loop.now());
   };
   api_server_->context().server.dropped_log_lines = &logging_.dropped_lines();
+  api_server_->context().server.client_encryption = &encryption_.clients;
+  api_server_->context().server.peer_encryption = &encryption_.members;
   api_server_->context().server.traffic = &transport_->traffic();
   api_server_->context().server.buffer_use = [this] { return buffer_budgets_.use(); };
+  api_server_->context().member_pattern = member_pattern(options_);
   api_server_->context().consul = {.user = options_.consul.user,
                                    .trusted_proxies = options_.consul.trusted_proxies};
   std::vector<std::string> host_names;
   if (options_.advertise) host_names.push_back(options_.advertise->host);
   protocols_ = std::make_unique<Protocols>(loop_, *api_server_, std::move(host_names), options_.allow_host);
+  protocols_->set_cors(options_.cors);
 }
 
 void Server::start_probes() {
@@ -352,6 +341,15 @@ void Server::start() {
   disk_.log->start();
   disk_.checkpoint->start();
   node_->start();
+  node::MemberReport self{name(),
+                          peer_address(),
+                          node::DataState::kWritten,
+                          disk_.identity.cluster,
+                          disk_.identity.member,
+                          disk_.identity.data_id};
+  self.founders = founders_of(disk_.identity);
+  membership_ = std::make_unique<MembershipRunner>(options_, std::move(self), loop_, *node_, *transport_,
+                                                   logging_, [this] { depart(); });
   transport_->start(peer_events(), info_, node_->announced_level());
   tell_when_ready();
   if (!options_.join.empty()) log_missing_voters(kFirstJoinReport);
@@ -359,6 +357,11 @@ void Server::start() {
   promotion_->start();
   start_probes();
   start_load_monitor();
+  if (!options_.backups.directory.empty()) {
+    scheduled_backups_ = std::make_unique<ScheduledBackups>(
+        options_.backups, loop_, *backups_, api_server_->context(), *disk_.directory, logging_);
+    scheduled_backups_->start();
+  }
   if (dns_) dns_->start(api_server_->context(), random_seed());
   api_server_->context().gate.warn_list().scan();
 }
@@ -377,9 +380,16 @@ peer::Events Server::peer_events() {
     connected_.erase(member);
     node_->peer_lost(member);
   };
-  events.refused = [this](MemberId member, std::string reason) { peer_refused(member, reason); };
-  events.displaced = [this](const std::string& peer, const std::string& data_id) {
-    displaced(peer, data_id);
+  // With automatic membership, only the leader's response to an inquiry makes a member leave.
+  const bool is_manual = options_.automatic.address.empty();
+  events.refused = [this, is_manual](MemberId member, std::string reason) {
+    if (is_manual) peer_refused(member, reason);
+  };
+  events.displaced = [this, is_manual](const std::string& peer, const std::string& data_id) {
+    if (is_manual) displaced(peer, data_id);
+  };
+  events.inquired = [this](const node::MemberReport& inquiry, Callback<void(node::MemberReport)> respond) {
+    membership_->manager().receive_inquiry(inquiry, std::move(respond));
   };
   return events;
 }
@@ -478,7 +488,26 @@ void Server::tell_refused(const std::string& reason) {
   logging_.write(LogLevel::kError, "refused_by_majority", {{"name", name()}, {"reason", reason}});
 }
 
+void Server::depart() {
+  departure_ = membership_->manager().report();
+  logging_.write(
+      LogLevel::kWarn, "member_left",
+      {{"name", name()}, {"explanation", "this member is not in the cluster, and waits to be admitted"}});
+  shut_down();
+}
+
+std::optional<node::MemberReport> Server::departure() const {
+  // An unwritten member that was written to while it stopped is part of a cluster after all.
+  const bool is_valid = departure_ && departure_->data == membership_->manager().report().data;
+  return is_valid ? departure_ : std::nullopt;
+}
+
 void Server::stop() {
+  departure_.reset();
+  shut_down();
+}
+
+void Server::shut_down() {
   if (stopping_) return;
   stopping_ = true;
   logging_.write(LogLevel::kInfo, "stopping", {{"name", name()}});
@@ -488,6 +517,7 @@ void Server::stop() {
   probes_.reset();
   node_->stop([this] { finish(); });
   backups_->stop();
+  if (scheduled_backups_) scheduled_backups_->stop();
   api_server_->stop();
   connections_.stop();
   page_readers_.stop();

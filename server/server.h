@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -25,6 +26,7 @@
 #include "server/load_monitor.h"
 #include "server/logging.h"
 #include "server/loop.h"
+#include "server/membership_runner.h"
 #include "server/memory_budget.h"
 #include "server/options/options.h"
 #include "server/options/refusals.h"
@@ -39,6 +41,8 @@ class ProbeScheduler;
 }
 
 namespace holdfast::server {
+
+class ScheduledBackups;
 
 /// What holdfastd ends with; see its --help.
 constexpr int kStopped = 0;
@@ -56,10 +60,12 @@ class Server final : private kj::TaskSet::ErrorHandler {
  public:
   /// Takes the data directory and all ports, and reads the state. `ended` runs once, on the loop; the owner
   /// then destroys the server, outside of it.
+  /// `departed`: departure() of the previous server of this process.
   /// Errors: what keeps it from running, for one line on stderr.
   static Result<std::unique_ptr<Server>> open(const Options& options, const PortEncryption& encryption,
                                               net::EventLoop& loop, Logging& logging,
-                                              Callback<void(int status)> ended);
+                                              Callback<void(int status)> ended,
+                                              const std::optional<node::MemberReport>& departed = {});
   /// Requires: not inside a handler or promise of the loop.
   ~Server() noexcept(false);
 
@@ -72,6 +78,10 @@ class Server final : private kj::TaskSet::ErrorHandler {
   void stop();
   /// Stopping took too long, and something is still under way: the process ends without waiting for it.
   bool was_cut_short() const { return cut_short_; }
+  /// With automatic membership, a member that has to leave its cluster stops, and the owner opens a new
+  /// server.
+  bool restarts() const { return departure_.has_value(); }
+  std::optional<node::MemberReport> departure() const;
 
   const std::string& name() const { return disk_.identity.name; }
   const std::string& client_endpoint() const { return client_endpoint_; }
@@ -105,6 +115,8 @@ class Server final : private kj::TaskSet::ErrorHandler {
   void tell_refused(const std::string& reason);
   void displaced(const std::string& peer, const std::string& data_id);
   void end_displaced(const std::string& peer, const std::string& data_id);
+  void depart();
+  void shut_down();
   void finish();
   void close_when_quiet(kj::TimePoint at_the_latest);
   void end(int status);
@@ -126,6 +138,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   bool refused_ = false;    // by a majority, as far as this member knows who votes; see peer_refused()
   bool finishing_ = false;
   bool cut_short_ = false;
+  std::optional<node::MemberReport> departure_;
   std::string client_endpoint_;
   std::size_t max_probes_ = 0;
   net::Listener::Options to_clients_;
@@ -142,7 +155,9 @@ class Server final : private kj::TaskSet::ErrorHandler {
   std::unique_ptr<rpc::ApiServer> api_server_;
   std::unique_ptr<LoadMonitor> load_monitor_;
   std::unique_ptr<Promotion> promotion_;
-  std::unique_ptr<rpc::ProbeScheduler> probes_;  // between start() and stop()
+  std::unique_ptr<MembershipRunner> membership_;
+  std::unique_ptr<ScheduledBackups> scheduled_backups_;  // null without --backup-dir
+  std::unique_ptr<rpc::ProbeScheduler> probes_;          // between start() and stop()
   std::unique_ptr<Protocols> protocols_;
   Listeners listeners_;
   Listeners page_listeners_;

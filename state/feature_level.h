@@ -35,6 +35,8 @@ constexpr std::uint16_t kClocks = 11;  ///< members compare their clocks, and th
 constexpr std::uint16_t kSharedInstances = kClocks;  ///< several workers can register one instance
 constexpr std::uint16_t kClaimGroups = kClocks;  ///< all members serve locks/enqueue and watches of claims
 constexpr std::uint16_t kOverloadReports = kClocks;  ///< members understand raft::OverloadReport
+/// The membership records intended voters and the desired size.
+constexpr std::uint16_t kManagedMembership = kClocks;
 }  // namespace level
 
 /// The highest level that this version understands.

@@ -58,6 +58,9 @@ void read_storage(schema::Cluster::MemberStatus::Reader member, client::MemberIn
 
 client::ClusterStatus read_status(schema::Cluster::Status::Reader status) {
   client::ClusterStatus result{status.getClusterId(), string_of(status.getLeader()), {}};
+  if (status.getQuorum() == schema::Cluster::Quorum::LOST) result.failure_tolerance = -1;
+  if (status.getQuorum() == schema::Cluster::Quorum::PRESENT)
+    result.failure_tolerance = status.getFailureTolerance();
   for (auto member : status.getMembers()) {
     result.members.push_back({member.getId(), string_of(member.getName()), string_of(member.getEndpoint()),
                               role_name(member.getRole()), member.getTerm(), member.getCommitIndex(),

@@ -40,12 +40,13 @@ std::string part_name(Cluster::Part part) {
 
 client::Membership read_members(Cluster::MemberList::Reader list) {
   client::Membership membership{
-      list.getClusterId(), string_of(list.getLeader()), list.getChanging(), list.getLastIndex(), {}};
+      list.getClusterId(),  string_of(list.getLeader()), list.getChanging(), list.getLastIndex(), {},
+      list.getDesiredSize()};
   for (auto member : list.getMembers()) {
     membership.members.push_back({member.getId(), string_of(member.getName()),
                                   string_of(member.getPeerAddress()), string_of(member.getEndpoint()),
                                   part_name(member.getPart()), member.getMatchIndex(),
-                                  member.getDataId().size() > 0});
+                                  member.getDataId().size() > 0, member.getIsToVote()});
   }
   return membership;
 }
@@ -91,12 +92,13 @@ kj::Promise<Changed> change(Engine& engine, std::string what, std::string about,
 }
 
 kj::Promise<Changed> add_learner(Engine& engine, const std::string& name, const std::string& peer,
-                                 Instant deadline) {
+                                 Instant deadline, bool is_to_vote = false) {
   return change(engine, "add member", name, deadline, Errc::kMemberExists, {0, name, "learner"},
-                [name, peer](Cluster::Client cluster) {
+                [name, peer, is_to_vote](Cluster::Client cluster) {
                   auto request = cluster.addMemberRequest();
                   request.setName(as_text(name));
                   request.setPeerAddress(as_text(peer));
+                  request.setVoter(is_to_vote);
                   return request;
                 });
 }
@@ -121,14 +123,13 @@ kj::Promise<Changed> let_take_over(Engine& engine, const std::string& name, cons
                 });
 }
 
-/// Asks by `ask` until the learner has caught up or the time is over; then kNotCaughtUp stays.
-kj::Promise<Changed> when_caught_up(Engine& engine, Instant deadline,
-                                    std::function<kj::Promise<Changed>()> ask) {
-  return ask().then([&engine, deadline, ask](Changed changed) -> kj::Promise<Changed> {
-    const bool behind = !changed && changed.error().code == Errc::kNotCaughtUp;
-    if (!behind || now() + 2 * kAskAgain >= deadline) return changed;
-    return engine.loop().timer().afterDelay(net::to_kj(kAskAgain)).then([&engine, deadline, ask] {
-      return when_caught_up(engine, deadline, ask);
+/// Repeats `ask` while it fails with `pending`. At the deadline, that error is the result.
+kj::Promise<Changed> repeat_while(Errc pending, Engine& engine, Instant deadline,
+                                  std::function<kj::Promise<Changed>()> ask) {
+  return ask().then([pending, &engine, deadline, ask](Changed changed) -> kj::Promise<Changed> {
+    if (changed || changed.error().code != pending || now() + 2 * kAskAgain >= deadline) return changed;
+    return engine.loop().timer().afterDelay(net::to_kj(kAskAgain)).then([pending, &engine, deadline, ask] {
+      return repeat_while(pending, engine, deadline, ask);
     });
   });
 }
@@ -147,12 +148,12 @@ kj::Promise<Result<client::Membership>> members(Engine& engine) {
 kj::Promise<Changed> add_member(Engine& engine, std::string name, std::string peer,
                                 client::AddMemberOptions options) {
   const Instant deadline = engine.call_deadline();
-  auto added = add_learner(engine, name, peer, deadline);
+  auto added = add_learner(engine, name, peer, deadline, !options.learner);
   if (options.learner) return added;
   return added.then([&engine, name, deadline](Changed learner) -> kj::Promise<Changed> {
     if (!learner) return learner;
-    return when_caught_up(engine, deadline,
-                          [&engine, name, deadline] { return promote(engine, name, deadline); })
+    return repeat_while(Errc::kNotCaughtUp, engine, deadline,
+                        [&engine, name, deadline] { return promote(engine, name, deadline); })
         .then([learner](Changed promoted) -> Changed {
           // It was added, and that is what the answer tells.
           if (!promoted && promoted.error().code == Errc::kNotCaughtUp) return learner;
@@ -163,6 +164,21 @@ kj::Promise<Changed> add_member(Engine& engine, std::string name, std::string pe
 
 kj::Promise<Changed> promote_member(Engine& engine, std::string name) {
   return promote(engine, name, engine.call_deadline());
+}
+
+kj::Promise<Changed> resize(Engine& engine, std::uint32_t size) {
+  const Instant deadline = engine.call_deadline();
+  const auto attempt_resize = [size](const Attempt& attempt) {
+    auto request = attempt.link.cluster().resizeRequest();
+    attempt.fill(request.initCall());
+    request.setSize(size);
+    return ask_for_outcome<MemberChange>(kj::mv(request),
+                                         [](Cluster::Changed::Reader) { return MemberChange(); });
+  };
+  return repeat_while(Errc::kChangeInProgress, engine, deadline, [&engine, deadline, attempt_resize] {
+    return engine.caller().call<MemberChange>({"resize the cluster", Repeat::kHarmless, deadline},
+                                              attempt_resize);
+  });
 }
 
 kj::Promise<Changed> remove_member(Engine& engine, std::string name) {
@@ -189,7 +205,7 @@ kj::Promise<Changed> replace_member(Engine& engine, std::string name, std::strin
                            : add_learner(engine, replacement, peer, deadline);
     return learner.then([&engine, name, replacement, deadline](Changed added) -> kj::Promise<Changed> {
       if (!added) return added;
-      return when_caught_up(engine, deadline, [&engine, name, replacement, deadline] {
+      return repeat_while(Errc::kNotCaughtUp, engine, deadline, [&engine, name, replacement, deadline] {
         return let_take_over(engine, name, replacement, deadline);
       });
     });

@@ -23,6 +23,7 @@ kj::Promise<Result<client::MemberChange>> remove_member(Engine& engine, std::str
 /// over.
 kj::Promise<Result<client::MemberChange>> replace_member(Engine& engine, std::string name,
                                                          std::string replacement, std::string peer);
+kj::Promise<Result<client::MemberChange>> resize(Engine& engine, std::uint32_t size);
 kj::Promise<Result<client::LeadershipTransfer>> transfer_leadership(Engine& engine, std::string name);
 
 }  // namespace holdfast::sdk

@@ -180,6 +180,8 @@ void add_request_details(AuditLine& line, const Method& method, bool succeeded) 
     if (succeeded) line.text("token_id", method.id);  // a rejected ID may be a token that was pasted
   } else if constexpr (kIsOneOf<Method, AddMember>) {
     line.text("peer_address", method.peer_address);
+  } else if constexpr (kIsOneOf<Method, ResizeCluster>) {
+    line.text("size", std::to_string(method.size));
   } else if constexpr (kIsOneOf<Method, ReplaceMember>) {
     line.text("replacement", method.new_name);
   }

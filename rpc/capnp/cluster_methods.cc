@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -177,12 +178,15 @@ struct StatusMethod {
     auto out = results.initStatus();
     out.setClusterId(status.cluster.value());
     out.setLeader(as_text(status.leader));
+    out.setQuorum(status.failure_tolerance < 0 ? Cluster::Quorum::LOST : Cluster::Quorum::PRESENT);
+    out.setFailureTolerance(static_cast<std::uint16_t>(std::max(status.failure_tolerance, 0)));
     auto members = out.initMembers(static_cast<unsigned>(status.members.size()));
     for (unsigned i = 0; i < members.size(); ++i) write_status(status.members[i], members[i]);
   }
   static ClusterStatus parse(Results::Reader results) {
     const auto in = results.getStatus();
     ClusterStatus status{ClusterId(in.getClusterId()), string_of(in.getLeader()), {}};
+    if (in.getQuorum() == Cluster::Quorum::PRESENT) status.failure_tolerance = in.getFailureTolerance();
     for (const auto member : in.getMembers()) status.members.push_back(read_status(member));
     return status;
   }
@@ -222,6 +226,7 @@ struct MembersMethod {
     ok.setLeader(as_text(list.leader));
     ok.setChanging(list.changing);
     ok.setLastIndex(list.last.value());
+    ok.setDesiredSize(list.desired_size);
     auto founders = ok.initFounders(static_cast<unsigned>(list.founders.size()));
     for (unsigned i = 0; i < founders.size(); ++i) {
       founders[i].setName(as_text(list.founders[i].name));
@@ -237,6 +242,7 @@ struct MembersMethod {
       members[i].setPart(static_cast<Cluster::Part>(entry.role));
       members[i].setMatchIndex(entry.match.value());
       members[i].setDataId(as_text(entry.member.data_id));
+      members[i].setIsToVote(entry.member.is_to_vote);
     }
   }
   static MemberList parse(Cluster::MemberList::Reader ok) {
@@ -245,6 +251,7 @@ struct MembersMethod {
     list.leader = string_of(ok.getLeader());
     list.changing = ok.getChanging();
     list.last = Index(ok.getLastIndex());
+    list.desired_size = static_cast<std::uint8_t>(ok.getDesiredSize());
     for (const auto founder : ok.getFounders()) {
       raft::Member& member = list.founders.emplace_back();
       member.name = string_of(founder.getName());
@@ -256,6 +263,7 @@ struct MembersMethod {
       entry.member.name = string_of(in.getName());
       entry.member.peer_address = string_of(in.getPeerAddress());
       entry.member.data_id = string_of(in.getDataId());
+      entry.member.is_to_vote = in.getIsToVote();
       entry.client_endpoint = string_of(in.getEndpoint());
       entry.role = static_cast<MemberRole>(in.getPart());
       entry.match = Index(in.getMatchIndex());
@@ -281,12 +289,22 @@ struct AddMemberMethod : AnsweredWithMember {
   using Request = AddMember;
 
   static AddMember read(Params::Reader params) {
-    return {string_of(params.getName()), string_of(params.getPeerAddress())};
+    return {string_of(params.getName()), string_of(params.getPeerAddress()), params.getVoter()};
   }
   static void write(const AddMember& add, Params::Builder params) {
     params.setName(as_text(add.name));
     params.setPeerAddress(as_text(add.peer_address));
+    params.setVoter(add.is_to_vote);
   }
+};
+
+struct ResizeMethod : AnsweredWithMember {
+  using Params = Cluster::ResizeParams;
+  using Results = Cluster::ResizeResults;
+  using Request = ResizeCluster;
+
+  static ResizeCluster read(Params::Reader params) { return {params.getSize()}; }
+  static void write(const ResizeCluster& resize, Params::Builder params) { params.setSize(resize.size); }
 };
 
 /// Of methods that take a member's name alone.
@@ -388,6 +406,7 @@ std::vector<ApiMethod> cluster_methods() {
           api_method<Cluster, PromoteMethod>("promote"),
           api_method<Cluster, RemoveMethod>("remove"),
           api_method<Cluster, ReplaceMethod>("replace"),
+          api_method<Cluster, ResizeMethod>("resize"),
           api_method<Cluster, TransferMethod>("transferLeadership"),
           api_method<Cluster, WhoAmIMethod>("whoAmI"),
           api_method<Cluster, EndpointsMethod>("endpoints"),

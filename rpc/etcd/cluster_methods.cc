@@ -83,7 +83,7 @@ struct Add {
   static Outcome<Wanted> request(const EtcdRequest& asked, MemberList&) {
     const std::string address = address_in(asked.peerurls());
     if (address.empty()) return refuse(refusals::kBadMemberUrls);
-    return AddMember{name_for_address(address, !asked.islearner()), address};
+    return AddMember{name_for_address(address, !asked.islearner()), address, !asked.islearner()};
   }
   static void write(const EtcdRequest& asked, const MemberChanged& changed, MemberList& list,
                     const Invocation& invocation, Answered& out) {

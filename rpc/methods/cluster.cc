@@ -117,10 +117,12 @@ class StatusRound {
     if (--left_ > 0) return;
     add_what_others_see(members_);
     name_survivor(members_);
+    const int tolerance = failure_tolerance(context_.node.membership(), members_);
     list_warnings_as_conditions(members_);
     std::string leader = leader_among(members_);
     Pending pending = std::move(pending_);  // this goes with the call
-    pending.end(Answer(ClusterStatus{context_.identity.cluster, std::move(leader), std::move(members_)}));
+    pending.end(
+        Answer(ClusterStatus{context_.identity.cluster, std::move(leader), std::move(members_), tolerance}));
   }
 
   ServiceContext& context_;
@@ -164,6 +166,7 @@ Result<MemberList> ListMembers::read(ServiceContext& context) const {
   list.last = node.status().last;
   list.members = member_entries(node.membership());
   list.founders = context.identity.founders;
+  list.desired_size = node.membership().desired_size;
 
   std::map<MemberId, Index> match = {{context.identity.member, node.status().durable}};
   for (const auto& follower : node.followers()) match[follower.id] = follower.match;

@@ -58,6 +58,7 @@ struct MemberList {
   Index last;                          ///< of the answering member's log
   std::vector<MemberEntry> members;    ///< in order of name
   std::vector<raft::Member> founders;  ///< empty: the answering member does not know
+  std::uint8_t desired_size = 0;       ///< zero without automatic membership
 };
 struct ListMembers {
   bool serializable = false;
@@ -74,6 +75,7 @@ struct MemberChanged {
 struct AddMember {
   std::string name;
   std::string peer_address;
+  bool is_to_vote = false;
   void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
 };
 struct PromoteMember {
@@ -87,6 +89,10 @@ struct RemoveMember {
 struct ReplaceMember {
   std::string name;
   std::string new_name;  ///< a learner that takes over
+  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+};
+struct ResizeCluster {
+  std::uint32_t size = 0;
   void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
 };
 

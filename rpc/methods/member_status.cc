@@ -53,7 +53,39 @@ void add_fault_warnings(const ServiceContext& context, std::vector<node::Conditi
   }
 }
 
+/// The number of voters above a majority for which `counts` is true, on the worse side of a joint membership.
+template <typename Predicate>
+int spare_voters(const raft::Membership& membership, const Predicate& counts) {
+  const auto spare = [&counts](const std::vector<raft::Member>& voters) {
+    const auto majority = static_cast<int>(voters.size() / 2 + 1);
+    return static_cast<int>(std::count_if(voters.begin(), voters.end(), counts)) - majority;
+  };
+  const int incoming = spare(membership.voters);
+  return std::max(membership.is_joint() ? std::min(incoming, spare(membership.outgoing_voters)) : incoming,
+                  -1);
+}
+
 }  // namespace
+
+int failure_tolerance(const node::Node& node) {
+  if (!node.leader() || node.freshness().leaderless) return -1;
+  // A follower may be cut off from other followers, but a leader implies a quorum.
+  return std::max(0, spare_voters(node.membership(), [&node](const raft::Member& voter) {
+                    return !voter.rolled_back && (voter.id == node.id() || node.reaches(voter.id));
+                  }));
+}
+
+int failure_tolerance(const raft::Membership& membership, std::span<const MemberStatus> members) {
+  const auto spare = [&](bool must_be_healthy) {
+    return spare_voters(membership, [&](const raft::Member& voter) {
+      return std::any_of(members.begin(), members.end(), [&](const MemberStatus& member) {
+        return member.id == voter.id && member.answered && (!must_be_healthy || member.conditions.empty());
+      });
+    });
+  };
+  if (leader_among(members).empty() || spare(/*must_be_healthy=*/false) < 0) return -1;
+  return std::max(spare(/*must_be_healthy=*/true), 0);
+}
 
 std::vector<MemberStatus> silent_members(const ServiceContext& context) {
   std::map<MemberId, MemberStatus> members;

@@ -14,6 +14,10 @@
 #include "node/ports/storage_use.h"
 #include "raft/types.h"
 
+namespace holdfast::node {
+class Node;
+}
+
 namespace holdfast::rpc {
 
 struct ServiceContext;
@@ -79,7 +83,13 @@ struct ClusterStatus {
   ClusterId cluster;
   std::string leader;
   std::vector<MemberStatus> members;  ///< in order of name
+  int failure_tolerance = -1;         ///< see below
 };
+
+/// How many more voters can fail without a loss of the quorum, as this member sees it. -1 without a quorum.
+int failure_tolerance(const node::Node& node);
+/// The same, from the status of all members. A voter with a condition counts as failed.
+int failure_tolerance(const raft::Membership& membership, std::span<const MemberStatus> members);
 
 MemberStatus own_status(const ServiceContext& context);
 /// Every member once, in order of name, with nothing known but its name and address.

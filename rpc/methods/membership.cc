@@ -10,9 +10,11 @@
 #include "base/endpoint.h"
 #include "base/limits.h"
 #include "base/member_name.h"
+#include "node/membership/next_changes.h"
 #include "rpc/methods/cluster.h"
 #include "rpc/pending.h"
 #include "rpc/service_context.h"
+#include "state/feature_level.h"
 
 namespace holdfast::rpc {
 
@@ -165,7 +167,9 @@ Result<raft::Membership> with_learner(const raft::Membership& now, ClusterId clu
 Result<raft::Membership> with_promoted(const raft::Membership& now, const std::string& name) {
   const auto learner = find(now.learners, name);
   if (learner == now.learners.end()) {
-    if (auto known = member_named(now, name); !known) return fail(known.error());
+    const auto known = member_named(now, name);
+    if (!known) return fail(known.error());
+    if (known->is_to_vote) return now;  // The leader was faster than the client.
     return fail(Errc::kInvalidArgument, "member \"" + name + "\" is already a voter");
   }
   raft::Membership target = now;
@@ -205,6 +209,21 @@ Result<raft::Membership> with_replacement(const raft::Membership& now, const std
     target.voters.push_back(successor);
   }
   return target;
+}
+
+Result<raft::Membership> with_size(raft::Membership now, std::uint32_t size) {
+  if (size < 1 || size > raft::kMaxVoters) {
+    return fail(Errc::kInvalidArgument, "the size is " + std::to_string(size) + "; choose a size from 1 to " +
+                                            std::to_string(raft::kMaxVoters));
+  }
+  if (now.desired_size == 0) {
+    return fail(Errc::kNotEnabled,
+                "this cluster does not use automatic membership; start its members with --member-address, or "
+                "use holdfast member add and holdfast member remove");
+  }
+  now.desired_size = static_cast<std::uint8_t>(size);
+  now.confirmed_size = std::min(now.confirmed_size, now.desired_size);
+  return now;
 }
 
 /// How callers change who takes part. What the membership is to become follows from the one in force
@@ -248,10 +267,23 @@ class MembershipChange {
     }
     if (const auto known = member_named(now, name_)) id_ = known->id;
     Result<raft::Membership> target = edit_(now);
-    if (!target) return end(fail(std::move(target.error())));
+    if (!target) return settle(fail(std::move(target.error())));
     const Duration left = std::max<Duration>(deadline_ - loop_.now(), Duration(0));
+    if (*target == now) return confirm_unchanged(left);
     node_.change_membership(*std::move(target), left,
                             lifetime_.guard([this](Result<Index> changed) { settle(std::move(changed)); }));
+  }
+
+  /// The requested membership is already in force, but it may not be committed.
+  void confirm_unchanged(Duration left) {
+    node_.linearizable_read(left, lifetime_.guard([this](Result<void> read) {
+      if (!read) return end(fail(std::move(read.error())));
+      const auto target = edit_(node_.membership());
+      if (node_.is_membership_settled() && target && *target == node_.membership())
+        return settle(node_.status().commit);
+      settle(fail(Errc::kChangeInProgress,
+                  "another membership change is in progress; try again when it is done"));
+    }));
   }
 
   void settle(Result<Index> changed) {
@@ -263,6 +295,8 @@ class MembershipChange {
       return;
     }
     const raft::Membership& now = node_.membership();
+    // A resize names no member, and is complete only when its edit has nothing left to wait for.
+    if (const auto target = name_.empty() ? edit_(now) : now; !target) return settle(fail(target.error()));
     if (const auto known = member_named(now, name_)) id_ = known->id;
     const bool learns = standing_of(now, name_) == Standing::kLearner;
     end(Answer(MemberChanged{id_, learns ? MemberRole::kLearner : MemberRole::kVoter, *changed}));
@@ -293,8 +327,12 @@ void change(ServiceContext& context, const std::string& name, Edit edit, Duratio
 }  // namespace
 
 void AddMember::start(ServiceContext& context, const CallOptions&, Duration within, Pending pending) const {
-  const auto edit = [cluster = context.identity.cluster, request = *this](const raft::Membership& now) {
-    return with_learner(now, cluster, request.name, request.peer_address);
+  const auto edit = [&context, request = *this](const raft::Membership& now) {
+    auto target = with_learner(now, context.identity.cluster, request.name, request.peer_address);
+    const bool is_new = target && target->learners.size() > now.learners.size();
+    if (is_new && context.node.machine().feature_level() >= state::level::kManagedMembership)
+      target->learners.back().is_to_vote = request.is_to_vote;
+    return target;
   };
   change(context, name, edit, within, std::move(pending));
 }
@@ -319,6 +357,22 @@ void ReplaceMember::start(ServiceContext& context, const CallOptions&, Duration 
     return with_replacement(now, request.name, request.new_name);
   };
   change(context, new_name, edit, within, std::move(pending));
+}
+
+void ResizeCluster::start(ServiceContext& context, const CallOptions&, Duration within,
+                          Pending pending) const {
+  const auto edit = [&pattern = context.member_pattern,
+                     request = *this](const raft::Membership& now) -> Result<raft::Membership> {
+    // A leader without the option would never act on the size.
+    auto target = with_size(pattern ? now : raft::Membership(), request.size);
+    if (!target || *target != now) return target;
+    const std::size_t in_use = node::ordinals_in_use(*pattern, now);
+    if (in_use <= request.size) return target;
+    return fail(Errc::kChangeInProgress,
+                "the size is recorded, but " + pattern->name_of(in_use - 1) +
+                    " has not been removed yet; a removal needs a majority of the remaining members");
+  };
+  change(context, "", edit, within, std::move(pending));
 }
 
 void TransferLeadership::start(ServiceContext& context, const CallOptions&, Duration within,

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "base/ids.h"
@@ -31,7 +32,7 @@ bool is_to_vote(ClusterId cluster, const raft::Member& member);
 /// Errors: kInvalidArgument (the name or address is none), kMemberExists (the name or the address is taken).
 Result<raft::Membership> with_learner(const raft::Membership& now, ClusterId cluster, const std::string& name,
                                       const std::string& peer_address);
-/// Errors: kMemberNotFound, kInvalidArgument (a voter already).
+/// Errors: kMemberNotFound, kInvalidArgument (a voter already, unless it was added to be a voter).
 Result<raft::Membership> with_promoted(const raft::Membership& now, const std::string& name);
 /// Errors: kMemberNotFound, kWouldLoseQuorum (the last voter).
 Result<raft::Membership> without(const raft::Membership& now, const std::string& name);
@@ -39,5 +40,7 @@ Result<raft::Membership> without(const raft::Membership& now, const std::string&
 /// Errors: kMemberNotFound, kMemberExists (the replacement is a voter).
 Result<raft::Membership> with_replacement(const raft::Membership& now, const std::string& name,
                                           const std::string& replacement);
+/// Errors: kInvalidArgument (the size is out of range), kNotEnabled (the membership is not automatic).
+Result<raft::Membership> with_size(raft::Membership now, std::uint32_t size);
 
 }  // namespace holdfast::rpc

@@ -87,6 +87,7 @@ class RequestUses : public state::Uses {
   /// A member that joins asks it, and so do etcd's clients before they log in.
   void add(const ListMembers&) {}
   void add(const AddMember&) { cluster(How::kAdminister); }
+  void add(const ResizeCluster&) { cluster(How::kAdminister); }
   void add(const PromoteMember&) { cluster(How::kAdminister); }
   void add(const RemoveMember&) { cluster(How::kAdminister); }
   void add(const ReplaceMember&) { cluster(How::kAdminister); }

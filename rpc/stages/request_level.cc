@@ -49,6 +49,7 @@ std::uint16_t level_of_request(const Transact& request) {
   return level == state::level::kSecondRelease ? state::level::kFirst : level;
 }
 
+std::uint16_t level_of_request(const ResizeCluster&) { return state::level::kManagedMembership; }
 std::uint16_t level_of_request(const BrowseKeys&) { return state::level::kRouting; }
 std::uint16_t level_of_request(const SearchKeys&) { return state::level::kRouting; }
 

@@ -33,7 +33,8 @@ constexpr std::string_view kNotes[] = {
 std::string group_rows(const OptionGroup& group) {
   std::string text;
   for (const OptionValue& option : group.options) {
-    const std::string value = option.placeholder.empty() ? "" : " " + option.placeholder;
+    const bool is_switch = option.placeholder.empty() || option.placeholder == kOptionalName;
+    const std::string value = (is_switch ? "" : " ") + option.placeholder;
     text += help_row("--" + option.name + value, option.help, kOptionColumn);
   }
   return text;

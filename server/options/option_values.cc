@@ -13,7 +13,9 @@
 #include "base/read_file.h"
 #include "base/text.h"
 #include "server/listening.h"
+#include "server/options/automatic_options.h"
 #include "server/options/consul_options.h"
+#include "server/options/cors_option.h"
 #include "server/options/discovery_options.h"
 #include "server/options/dns_options.h"
 #include "server/options/tls_options.h"
@@ -129,6 +131,14 @@ Applied apply_max_memory(const std::string& text, Options& options) {
 Applied apply_restore(const std::string& text, Options& options) {
   if (text.empty()) return fail(Errc::kInvalidArgument, "the path of the backup file is empty");
   options.restore = text;
+  return {};
+}
+
+Applied apply_force_new_cluster(const std::string& text, Options& options) {
+  if (apply_switch(text, options.force_new_cluster)) return {};
+  if (auto good = check_member_name(text); !good) return good;
+  options.force_new_cluster = true;
+  options.survivor = text;
   return {};
 }
 
@@ -320,6 +330,7 @@ std::vector<OptionValue> options_of_security() {
        "Host names whose web pages may call this member, for example the name of a reverse proxy. localhost "
        "and the host of --advertise need not be listed unless a proxy uses them",
        apply_allowed_hosts},
+      cors_option(),
   };
 }
 
@@ -344,18 +355,30 @@ std::vector<OptionValue> options_of_data() {
   };
 }
 
+std::vector<OptionValue> options_of_backups() {
+  return {
+      {"backup-dir", "DIR", "Write scheduled backups to this directory [none]",
+       [](const std::string& text, Options& options) { return options.backups.directory = text, Applied(); }},
+      {"backup-interval", "DURATION", "Time between scheduled backups [1h]",
+       [](const std::string& text, Options& options) {
+         return apply_duration(text, std::chrono::seconds(1), options.backups.interval);
+       }},
+      {"backup-keep", "NUMBER", "Number of scheduled backups to keep [24]",
+       [](const std::string& text, Options& options) { return apply_count(text, options.backups.keep); }},
+  };
+}
+
 std::vector<OptionValue> options_of_recovery() {
   return {
       {"restore", "FILE",
        "Bootstrap a new cluster from this backup, created by \"holdfast snapshot save\". Use the same file "
        "on every member. Used only on the first start",
        apply_restore},
-      {"force-new-cluster", "",
-       "Bootstrap a new cluster from this member's data after a majority of the members is permanently lost. "
-       "Writes that only the lost members had are lost",
-       [](const std::string& text, Options& options) {
-         return apply_switch(text, options.force_new_cluster);
-       }},
+      {"force-new-cluster", std::string(kOptionalName),
+       "Bootstrap a new cluster from the data of the named member, or of this member, after a majority of "
+       "the "
+       "members is permanently lost. Writes that only the lost members had are lost",
+       apply_force_new_cluster},
       {"accept-older-copy", "",
        "Let this member vote although its data directory was rolled back to an older copy, or the last write "
        "to its log is damaged. This can erase "
@@ -415,11 +438,18 @@ std::vector<OptionValue> options_of_logging() {
 
 const std::vector<OptionGroup>& option_groups() {
   static const std::vector<OptionGroup> groups = {
-      {"Member", options_of_member()},       {"Cluster", options_of_cluster()},
-      {"Discovery", options_of_discovery()}, {"TLS", options_of_tls()},
-      {"Security", options_of_security()},   {"DNS", options_of_dns()},
-      {"Consul", options_of_consul()},       {"Storage", options_of_data()},
-      {"Recovery", options_of_recovery()},   {"Clients", options_of_clients()},
+      {"Member", options_of_member()},
+      {"Cluster", options_of_cluster()},
+      {"Membership", options_of_automatic_membership()},
+      {"Discovery", options_of_discovery()},
+      {"TLS", options_of_tls()},
+      {"Security", options_of_security()},
+      {"DNS", options_of_dns()},
+      {"Consul", options_of_consul()},
+      {"Storage", options_of_data()},
+      {"Backups", options_of_backups()},
+      {"Recovery", options_of_recovery()},
+      {"Clients", options_of_clients()},
       {"Logging", options_of_logging()},
   };
   return groups;

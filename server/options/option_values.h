@@ -2,12 +2,16 @@
 
 #include <functional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/result.h"
 #include "server/options/options.h"
 
 namespace holdfast::server {
+
+/// The placeholder of a switch that can have a name as its value instead.
+constexpr std::string_view kOptionalName = "[=NAME]";
 
 /// One option: what a text given for it, wherever, does to the options.
 struct OptionValue {

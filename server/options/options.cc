@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "server/options/automatic_options.h"
 #include "server/options/help.h"
 #include "server/options/option_values.h"
 #include "server/options/options_file.h"
@@ -45,6 +46,12 @@ Result<std::map<std::string, std::string>> read_command_line(const std::vector<s
   for (const OptionValue& option : option_values()) {
     if (option.placeholder.empty()) {
       app.add_flag_callback("--" + option.name, [&text = given[option.name]] { text = "true"; });
+      continue;
+    }
+    if (option.placeholder == kOptionalName) {
+      // A flag yields "true", or the text after an equals sign.
+      app.add_flag("--" + option.name, given[option.name])
+          ->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
       continue;
     }
     app.add_option("--" + option.name, given[option.name])
@@ -139,6 +146,8 @@ Result<Parsed> parse_options(const std::vector<std::string>& arguments, const En
   }
   take_certificates(parsed.options);
   if (auto fit = check_together(parsed.options); !fit) return fail(parsed.with_origins(fit.error()));
+  if (auto fit = complete_automatic_membership(parsed.options); !fit)
+    return fail(parsed.with_origins(fit.error()));
   return parsed;
 }
 

@@ -77,6 +77,21 @@ struct DiscoveryOptions {
   bool is_enabled() const { return !endpoints.empty() || !srv_domain.empty(); }
 };
 
+/// docs/operating/automatic-membership.md
+struct AutomaticOptions {
+  std::string address = {};  ///< the pattern of the peer addresses; empty: the mode is off
+  std::filesystem::path count_file = {};
+  /// Not an option: makes the ID of a new cluster differ from that of earlier clusters with the same members.
+  std::string nonce = {};
+};
+
+/// docs/operating/backups.md
+struct BackupOptions {
+  std::filesystem::path directory = {};  ///< empty: no backups are scheduled
+  milliseconds interval = std::chrono::hours(1);
+  std::size_t keep = 24;
+};
+
 struct Options {
   std::optional<std::string> name;  ///< not given: the data directory's, at the first boot "n1"
   std::filesystem::path data_dir = "holdfast-data";
@@ -90,7 +105,9 @@ struct Options {
   std::optional<Endpoint> peer_advertise;  ///< not given: its own entry in `cluster`, or where it listens
   std::vector<ClusterMember> cluster;      ///< founds it; later where members may be that have moved
   std::vector<std::string> allow_host;     ///< names by which web pages may call this member
+  std::vector<std::string> cors{"*"};      ///< origins whose web pages may use etcd's gateway
   std::optional<std::string> cluster_token;
+  AutomaticOptions automatic = {};
   DiscoveryOptions discovery = {};
   std::vector<Endpoint> join;  ///< client endpoints of a running cluster to come into; at the first boot only
   bool rejoin = false;         ///< as a new member, leaving the data of the removed one aside
@@ -102,6 +119,8 @@ struct Options {
   bool vacuum = false;                      ///< make the files small before it starts
   std::filesystem::path restore;            ///< found the cluster with this backup; at the first boot only
   bool force_new_cluster = false;           ///< found a new cluster with this member's data alone
+  std::string survivor;                     ///< with force_new_cluster, the member to do so; empty: this one
+  BackupOptions backups = {};
   LogLevel log_level = LogLevel::kInfo;
   LogFormat log_format = LogFormat::kText;
   std::filesystem::path audit_log;  ///< empty: there is no audit log

@@ -106,7 +106,7 @@ Result<std::map<std::string, std::string>> read_options_file(const std::string& 
       auto text = to_text(value);
       const bool is_list = value.is_array() || value.is_table();
       if (!text || (is_list && !option->placeholder.ends_with(",...")) ||
-          (value.is_boolean() && !option->placeholder.empty())) {
+          (value.is_boolean() && !option->placeholder.empty() && option->placeholder != kOptionalName)) {
         return fail(Errc::kInvalidArgument,
                     "options file " + path + ": " + std::string(key.str()) + " must be a quoted string");
       }

@@ -56,11 +56,11 @@ Result<NewMember> discovered_member(Options options, const DiscoverMembers& disc
 }
 
 /// Who is it: the member of before, or a new one, which may be `awaited` already.
-Result<void> identify(Disk& disk, const Options& options, const AskCluster& ask,
+Result<void> identify(Disk& disk, const Options& options, const FirstBoot& first_boot,
                       std::optional<NewMember> awaited, LogSink& logging) {
   disk.first_boot = !disk.log->identity().has_value();
   if (disk.first_boot) {
-    auto member = awaited ? Result<NewMember>(*std::move(awaited)) : new_member(options, ask);
+    auto member = awaited ? Result<NewMember>(*std::move(awaited)) : first_boot();
     if (!member) return fail(member.error());
     disk.identity = std::move(member->identity);
     disk.backup = std::move(member->backup);
@@ -80,7 +80,7 @@ Result<void> identify(Disk& disk, const Options& options, const AskCluster& ask,
 
 }  // namespace
 
-Result<Disk> open_disk(const Options& options, const AskCluster& ask, storage::Poster post,
+Result<Disk> open_disk(const Options& options, const FirstBoot& first_boot, storage::Poster post,
                        storage::FatalHandler fatal, storage::RunnerFactory log_runner, LogSink& logging,
                        const DiscoverMembers& discover) {
   Disk disk;
@@ -91,7 +91,7 @@ Result<Disk> open_disk(const Options& options, const AskCluster& ask, storage::P
   // Discovery comes later, because it stores its registration ID in the directory.
   if (!options.discovery.is_enabled() &&
       !std::filesystem::exists(options.data_dir / storage::kLogFile, ignored)) {
-    auto member = new_member(options, ask);
+    auto member = first_boot();
     if (!member) return fail(member.error());
     awaited = *std::move(member);
   }
@@ -141,7 +141,7 @@ Result<Disk> open_disk(const Options& options, const AskCluster& ask, storage::P
   } else if (options.join.empty() && !disk.log->identity()) {
     if (auto unused = check_not_registered(*disk.directory); !unused) return fail(unused.error());
   }
-  if (auto known = identify(disk, options, ask, std::move(awaited), logging); !known) {
+  if (auto known = identify(disk, options, first_boot, std::move(awaited), logging); !known) {
     return fail(known.error());
   }
   return disk;

@@ -45,11 +45,14 @@ struct InitialState {
 /// Supplies the initial members at the first start. See server/discovery/discovery.h.
 using DiscoverMembers = std::function<Result<std::vector<ClusterMember>>(storage::DataDirectory& directory)>;
 
+/// Determines the member of an empty data directory, unless the options enable discovery. May wait.
+using FirstBoot = std::function<Result<NewMember>()>;
+
 /// Opens the data directory and finds out who this member is; nothing is written about that yet, so that a
 /// first boot that fails for another reason can be tried again with other options.
 /// Requires: `discover` is set if the options enable discovery.
-/// Errors: as server/start/new_member.h and `discover`; kStorage, kCorrupt, kStateDiffers.
-Result<Disk> open_disk(const Options& options, const AskCluster& ask, storage::Poster post,
+/// Errors: as `first_boot` and `discover`; kStorage, kCorrupt, kStateDiffers.
+Result<Disk> open_disk(const Options& options, const FirstBoot& first_boot, storage::Poster post,
                        storage::FatalHandler fatal, storage::RunnerFactory log_runner, LogSink& logging,
                        const DiscoverMembers& discover = {});
 

@@ -8,8 +8,10 @@
 #include <utility>
 #include <vector>
 
+#include "node/membership/admission.h"
 #include "raft/quorum.h"
 #include "server/start/boot.h"
+#include "server/start/former_peers.h"
 #include "server/start/identity.h"
 #include "server/start/write_backup.h"
 #include "state/machine.h"
@@ -47,6 +49,8 @@ Options founding_options(Options options, const Founder& founder) {
   options.cluster.clear();
   options.join.clear();
   options.discovery = {};
+  options.automatic = {};
+  options.force_new_cluster = true;  // also if this start only completes an interrupted one
   options.restore = options.data_dir / storage::kNewClusterFile;
   if (auto address = parse_endpoint(founder.peer_address)) options.peer_advertise = *address;
   return options;
@@ -97,9 +101,35 @@ class Survivor {
     return !members.is_joint() && members.voters.size() == 1 && members.voters.front().id == identity_.member;
   }
 
+  /// For a member that is not the named survivor. Once the survivor's cluster exists, the old data is marked,
+  /// so that it cannot revive the old cluster after the option has been removed.
+  Error stand_back(Lobby& lobby) {
+    const std::string& survivor = options_.survivor;
+    const std::string reason =
+        "--force-new-cluster names " + survivor +
+        ", so this member does not start with its old data; delete its data directory, "
+        "and let it join the new cluster";
+    if (auto opened = lobby.open(report()); !opened) return opened.error();
+    const raft::Member* const named = node::find_named(newest_membership(identity_, log_), survivor);
+    bool is_marked = named == nullptr;
+    while (true) {
+      const auto peer = is_marked ? node::MemberReports() : lobby.ask({named->peer_address});
+      if (!is_marked && peer[0] && peer[0]->name == survivor && peer[0]->data == node::DataState::kWritten &&
+          peer[0]->cluster != identity_.cluster) {
+        const auto marked =
+            directory_.mark_unusable(survivor + " has replaced this cluster with --force-new-cluster");
+        if (!marked) return marked.error();
+        is_marked = true;
+      }
+      if (options_.automatic.address.empty()) return {Errc::kMemberExists, reason};
+      lobby.wait(reason);
+    }
+  }
+
   /// Leaves the files with which the new cluster is founded, and nothing else of the old member in its place.
-  Result<Founder> found(LogSink& logging) {
+  Result<Founder> found(Lobby& lobby, LogSink& logging) {
     if (auto same = check_identity(identity_, options_); !same) return fail(same.error());
+    if (auto alone = ask_former_peers(lobby); !alone) return fail(alone.error());
     const auto backup = write_state();
     if (!backup) return fail(backup.error());
     const Founder founder{backup->digest, identity_.name, peer_address_};
@@ -120,6 +150,23 @@ class Survivor {
   }
 
  private:
+  node::MemberReport report() const {
+    return {identity_.name,    peer_address_,    node::DataState::kWritten,
+            identity_.cluster, identity_.member, identity_.data_id};
+  }
+
+  /// The lobby opens first, so of two members that force at the same time, at least one sees the other.
+  Result<void> ask_former_peers(Lobby& lobby) const {
+    node::MemberReport self = report();
+    self.is_forcing = true;
+    if (auto opened = lobby.open(self); !opened) return opened;
+    const raft::Membership& membership = newest_membership(identity_, log_);
+    std::vector<std::string> addresses;
+    for (const raft::Member& peer : former_peers(membership, identity_.member))
+      addresses.push_back(peer.peer_address);
+    return check_former_peers(self, membership, lobby.ask(addresses));
+  }
+
   Result<storage::BackupFacts> write_state() {
     storage::CheckpointStoreOptions checkpoint_options;
     checkpoint_options.location = directory_.checkpoint(log_.checkpoint_file);
@@ -162,20 +209,35 @@ Result<std::unique_ptr<storage::SqliteLogStore>> open_log(storage::DataDirectory
   return log;
 }
 
+bool names_another(const Options& options, const std::string& name) {
+  return !options.survivor.empty() && options.survivor != name;
+}
+
+/// An empty member can only join the survivor.
+Result<Options> start_without_data(const Options& options) {
+  const bool can_join = !options.join.empty() || !options.automatic.address.empty();
+  if (!options.force_new_cluster) return options;
+  if (can_join && names_another(options, options.name.value_or(kDefaultName))) return options;
+  return fail(Errc::kInvalidArgument, "--force-new-cluster needs existing data, but --data-dir " +
+                                          options.data_dir.string() + " has none");
+}
+
 }  // namespace
 
-Result<Options> settle_forced_founding(const Options& options, LogSink& logging) {
+Result<void> note_joined_survivor(const Options& options, const Disk& disk) {
+  if (!names_another(options, disk.identity.name)) return {};
+  return disk.directory->write_text(storage::kForcedFile,
+                                    Founder{backup_of(disk.identity), options.survivor, ""}.text());
+}
+
+Result<Options> settle_forced_founding(const Options& options, Lobby& lobby, LogSink& logging) {
   const auto is_there = [&options](const char* name) {
     std::error_code error;
     return fs::exists(options.data_dir / name, error);
   };
   const bool has_begun = is_there(storage::kNewClusterFile) || is_there(storage::kForcedFile);
   if (!options.force_new_cluster && !has_begun) return options;
-  const auto no_data = [&options] {
-    return fail(Errc::kInvalidArgument, "--force-new-cluster needs existing data, but --data-dir " +
-                                            options.data_dir.string() + " has none");
-  };
-  if (!has_begun && !is_there(storage::kLogFile)) return no_data();
+  if (!has_begun && !is_there(storage::kLogFile)) return start_without_data(options);
 
   auto directory = storage::DataDirectory::open(options.data_dir, &logging);
   if (!directory) return fail(directory.error());
@@ -187,26 +249,28 @@ Result<Options> settle_forced_founding(const Options& options, LogSink& logging)
   const Founder founder = Founder::from(*text);
   if (*log == nullptr) {
     if (!text->empty() && is_there(storage::kNewClusterFile)) return founding_options(options, founder);
-    return options.force_new_cluster ? Result<Options>(no_data()) : options;
+    return start_without_data(options);
   }
 
   storage::remove_backup((*directory)->checkpoint(storage::kNewClusterFile));
   const std::string name = (*log)->identity()->name;
-  const bool is_forced = !text->empty() && backup_of(*(*log)->identity()) == founder.backup;
+  const bool is_forced = !text->empty() && backup_of(*(*log)->identity()) == founder.backup &&
+                         founder.name == (options.survivor.empty() ? name : options.survivor);
   if (is_forced && options.force_new_cluster) {
     tell_ignored(logging, name,
-                 "this member has already bootstrapped its cluster with --force-new-cluster; to use the "
+                 "this member's cluster was already bootstrapped with --force-new-cluster; to use the "
                  "option again, first start once without it");
     return options;
   }
   if (auto gone = (*directory)->remove_file(storage::kForcedFile); !gone) return fail(gone.error());
   if (!options.force_new_cluster) return options;
   Survivor survivor(options, **directory, *std::move(log));
+  if (names_another(options, name)) return fail(survivor.stand_back(lobby));
   if (survivor.is_alone()) {
     tell_ignored(logging, name, "this is the only member of its cluster, so it already has a quorum");
     return options;
   }
-  const auto founds = survivor.found(logging);
+  const auto founds = survivor.found(lobby, logging);
   if (!founds) return fail(founds.error());
   return founding_options(options, *founds);
 }

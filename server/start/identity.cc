@@ -4,7 +4,7 @@
 
 #include "base/digest.h"
 #include "base/member_name.h"
-#include "server/start/join.h"
+#include "node/membership/admission.h"
 
 namespace holdfast::server {
 
@@ -12,6 +12,7 @@ namespace {
 
 // No member can have it. Stored, and sent to whoever joins: DO NOT CHANGE.
 constexpr const char* kNoName = "";
+constexpr const char* kNonceName = "*";
 
 std::string token_of(const Options& options) { return options.cluster_token.value_or(kDefaultToken); }
 
@@ -90,11 +91,11 @@ Result<storage::Identity> found_identity(const Options& options, const std::stri
     return fail(Errc::kInvalidArgument, "--cluster does not list this member, \"" + identity.name +
                                             "\"; add it, or set --name to one of the listed names");
   }
-  if (!backup.empty()) {
-    identity.founders = founders;
-    identity.founders.push_back(raft::Member{{}, kNoName, backup});
-  }
-  identity.cluster = cluster_id(token_of(options), backup.empty() ? founders : identity.founders);
+  const std::string& nonce = options.automatic.nonce;
+  if (!backup.empty() || !nonce.empty()) identity.founders = founders;
+  if (!backup.empty()) identity.founders.push_back(raft::Member{{}, kNoName, backup});
+  if (!nonce.empty()) identity.founders.push_back(raft::Member{{}, kNonceName, nonce});
+  identity.cluster = cluster_id(token_of(options), identity.founders.empty() ? founders : identity.founders);
   for (raft::Member& member : founders) member.id = member_id(identity.cluster, member.name);
   identity.member = member_id(identity.cluster, identity.name);
   identity.membership.voters = std::move(founders);
@@ -108,6 +109,13 @@ std::string backup_of(const storage::Identity& identity) {
   return "";
 }
 
+std::string nonce_of(const std::vector<raft::Member>& founders) {
+  for (const raft::Member& founder : founders) {
+    if (founder.name == kNonceName) return founder.peer_address;
+  }
+  return "";
+}
+
 bool is_founder(const storage::Identity& identity) { return !has_joined(identity); }
 
 std::string peer_address(const Options& options, const storage::Identity& identity,
@@ -116,7 +124,7 @@ std::string peer_address(const Options& options, const storage::Identity& identi
   if (const auto listed = listed_address(options, identity)) return *listed;
   const bool has_moved = last && last->peer_listen != bound.to_string() && !bound.is_wildcard();
   if (last && !has_moved) return last->peer_address;
-  const raft::Member* self = find_member(identity.membership, identity.name);
+  const raft::Member* self = node::find_named(identity.membership, identity.name);
   return has_moved || self == nullptr ? bound.to_string() : self->peer_address;
 }
 

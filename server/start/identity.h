@@ -31,6 +31,9 @@ Result<storage::Identity> found_identity(const Options& options, const std::stri
 /// Returns: the digest of the backup that its cluster was founded with; empty: with none.
 std::string backup_of(const storage::Identity& identity);
 
+/// Returns: AutomaticOptions::nonce of the cluster with these founders, or an empty string.
+std::string nonce_of(const std::vector<raft::Member>& founders);
+
 /// Was it named as a founder, and did not join a cluster that there was?
 bool is_founder(const storage::Identity& identity);
 

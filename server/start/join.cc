@@ -6,6 +6,8 @@
 
 #include "net/capnp/rpc_connection.h"
 #include "net/connect.h"
+#include "net/resolve.h"
+#include "node/membership/admission.h"
 #include "rpc/methods/membership.h"
 #include "schema/api.capnp.h"
 #include "server/listening.h"
@@ -77,7 +79,7 @@ class AskedMember {
 /// Does the cluster wait for a member at that address, without knowing its name?
 bool is_awaited(const ClusterView& view, const raft::Member& self) {
   const std::vector<raft::Member>& learners = view.membership.learners;
-  return find_member(view.membership, self.name) == nullptr &&
+  return node::find_named(view.membership, self.name) == nullptr &&
          std::any_of(learners.begin(), learners.end(), [&](const raft::Member& member) {
            return member.peer_address == self.peer_address && rpc::is_named_for_address(member);
          });
@@ -94,6 +96,15 @@ Result<ClusterView> ask_one(net::EventLoop& loop, const Endpoint& endpoint, cons
   } catch (const kj::Exception& exception) {
     return fail(Errc::kUnavailable, exception.getDescription().cStr());
   }
+}
+
+/// Whether a member without --peer-advertise can adopt the address that the cluster has recorded for it.
+bool may_listen_at(const Options& options, const std::string& recorded) {
+  const auto endpoint = parse_endpoint(recorded);
+  if (options.peer_advertise || !endpoint) return false;
+  if (options.peer_listen.is_wildcard()) return true;
+  const bool is_host_name = net::known_addresses(endpoint->host).empty();
+  return is_host_name && endpoint->port == options.peer_listen.port && !net::is_loopback(options.peer_listen);
 }
 
 }  // namespace
@@ -126,15 +137,6 @@ raft::Member newcomer(const Options& options) {
   return {{}, options.name.value_or(kDefaultName), address ? address->to_string() : ""};
 }
 
-const raft::Member* find_member(const raft::Membership& membership, const std::string& name) {
-  for (const auto* part : {&membership.voters, &membership.learners, &membership.outgoing_voters}) {
-    const auto found = std::find_if(part->begin(), part->end(),
-                                    [&](const raft::Member& member) { return member.name == name; });
-    if (found != part->end()) return &*found;
-  }
-  return nullptr;
-}
-
 Result<storage::Identity> joining_identity(const Options& options, const ClusterView& cluster) {
   storage::Identity identity;
   identity.name = options.name.value_or(kDefaultName);
@@ -143,10 +145,13 @@ Result<storage::Identity> joining_identity(const Options& options, const Cluster
                 "the cluster at --join has a different --cluster-token; use that cluster's token, omit "
                 "--cluster-token, or correct --join");
   }
+  const raft::Member* self = node::find_named(cluster.membership, identity.name);
   const auto advertised = advertised_peer_address(options);
-  if (!advertised) return fail(advertised.error());
-  const std::string address = advertised->to_string();
-  const raft::Member* self = find_member(cluster.membership, identity.name);
+  const bool uses_record = self != nullptr && may_listen_at(options, self->peer_address);
+  if (self != nullptr && !advertised && !uses_record) return fail(advertised.error());
+  const std::string address = uses_record  ? self->peer_address
+                              : advertised ? advertised->to_string()
+                                           : "HOST:" + std::to_string(options.peer_listen.port);
   if (self == nullptr) {
     return fail(Errc::kMemberNotFound, "the cluster has no member \"" + identity.name +
                                            "\" yet; add it first: holdfast member add " + identity.name +

@@ -45,7 +45,4 @@ using AskCluster = std::function<Result<ClusterView>(Duration within)>;
 /// another token than the options give, or it was added with another address.
 Result<storage::Identity> joining_identity(const Options& options, const ClusterView& cluster);
 
-/// The member of that name; nullptr if there is none.
-const raft::Member* find_member(const raft::Membership& membership, const std::string& name);
-
 }  // namespace holdfast::server

@@ -4,6 +4,7 @@
 #include <system_error>
 #include <utility>
 
+#include "node/membership/admission.h"
 #include "server/start/identity.h"
 
 namespace holdfast::server {
@@ -54,7 +55,7 @@ Result<SetAside> set_old_data_aside(const Options& options, const AskCluster& as
   // somebody to ask.
   if (!cluster && known && cluster.error().code == Errc::kUnavailable) return SetAside();
   if (!cluster) return fail(cluster.error());
-  const raft::Member* self = find_member(cluster->membership, named.name.value_or(kDefaultName));
+  const raft::Member* self = node::find_named(cluster->membership, named.name.value_or(kDefaultName));
   if (self && known && !self->data_id.empty() && self->data_id == known->data_id) return SetAside();
   if (auto awaited = joining_identity(named, *cluster); !awaited) return fail(awaited.error());
 

@@ -258,7 +258,7 @@ class Members(SingleNode):
 class Status(SingleNode):
     def test_status(self):
         status = self.ok("status")
-        self.assert_keys(status, "cluster_id", "leader", "members", "history", "auth")
+        self.assert_keys(status, "cluster_id", "leader", "members", "history", "auth", "failure_tolerance")
         self.assertRegex(status["cluster_id"], LEASE)
         self.assertEqual(len(status["members"]), 1)
         member = status["members"][0]

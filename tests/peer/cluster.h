@@ -123,7 +123,8 @@ struct Member {
     events.displaced = [this](std::string name, std::string data_id) {
       displaced.emplace_back(std::move(name), std::move(data_id));
     };
-    transport->start(std::move(events), {self.data_id, raft::Founding::kUnknown, self.runs},
+    transport->start(std::move(events),
+                     {self.data_id, raft::Founding::kUnknown, self.runs, false, self.peer_address},
                      self.feature_level);
   }
   Peer as_peer() const { return Peer{self.member, self.name, transport->endpoint()}; }

@@ -125,11 +125,31 @@ TEST_CASE("a handshake comes back as it went in") {
   CHECK(std::get<Hello>(*decoded) == hello);
 
   for (const auto reason : {RefusalReason::kWrongCluster, RefusalReason::kOtherState}) {
-    const Refusal refusal{reason, "not the one you want"};
+    const Refusal refusal{reason, "not the one you want", "n2", "10.0.0.2:2380"};
     decoded = decode(encode(refusal));
     REQUIRE(decoded);
     CHECK(std::get<Refusal>(*decoded) == refusal);
   }
+}
+
+TEST_CASE("an inquiry and a report come back as they went in") {
+  const raft::Member voter{MemberId(2), "n0", "n0:2380", "d", raft::RunId(4), false, true};
+  const node::MemberReport report{"n0",
+                                  "n0:2380",
+                                  node::DataState::kUnwritten,
+                                  ClusterId(1),
+                                  MemberId(2),
+                                  "d",
+                                  5,
+                                  true,
+                                  false,
+                                  true,
+                                  {voter},
+                                  raft::Membership{{voter}, {}, {}, 5, 3}};
+  CHECK(std::get<node::MemberReport>(decode(encode(report)).value()) == report);
+  Hello hello;
+  hello.inquiry = report;
+  CHECK(std::get<Hello>(decode(encode(hello)).value()) == hello);
 }
 
 TEST_CASE("the news of a second copy comes back as it went in") {

@@ -205,6 +205,7 @@ TEST_CASE("members of two clusters refuse each other, and both sides say why") {
   net::EventLoop loop;
   Member ours(loop, identity(1, 7));
   Member theirs(loop, identity(2, 8));
+  for (Member* member : {&ours, &theirs}) member->self.peer_address = member->as_peer().endpoint.to_string();
   ours.start({theirs.as_peer()});
   theirs.start({ours.as_peer()});
   run_until(loop, [&] { return ours.refused.size() == 1 && theirs.refused.size() == 1; });
@@ -227,7 +228,7 @@ TEST_CASE("members of two clusters refuse each other, and both sides say why") {
   CHECK(ours.lines.lines.size() == lines);
 }
 
-TEST_CASE("who listens at a member's address but is another member is refused") {
+TEST_CASE("a member whose address leads to another member is only unreachable") {
   net::EventLoop loop;
   Member one(loop, identity(1));
   Member two(loop, identity(2));
@@ -237,9 +238,21 @@ TEST_CASE("who listens at a member's address but is another member is refused") 
   one.start({two.as_peer(), mixed_up});
   two.start({one.as_peer(), three.as_peer()});
   three.start({one.as_peer(), two.as_peer()});
-  run_until(loop,
-            [&] { return one.refused.count(MemberId(3)) == 1 && one.connected.count(MemberId(2)) == 1; });
-  CHECK(one.refused[MemberId(3)].find("wrong_member") == 0);
+  run_until(loop, [&] {
+    return one.lines.count({"refused_by_peer", "peer=n3", "reason=wrong_member"}) == 1 &&
+           one.connected.contains(MemberId(2));
+  });
+  CHECK(one.refused.empty());
+}
+
+TEST_CASE("a refusal counts only if it comes from the member that was dialled") {
+  const Peer dialled{MemberId(2), "n2", {"n2.a", 2380}};
+  CHECK(is_from({RefusalReason::kUnknownMember, "", "n2", "10.0.0.2:2380"}, dialled));
+  CHECK(is_from({RefusalReason::kUnknownMember, ""}, dialled));  // an older version
+  CHECK_FALSE(is_from({RefusalReason::kUnknownMember, "", "n3", "n3.a:2380"}, dialled));
+  CHECK(is_from({RefusalReason::kWrongCluster, "", "n2", "n2.a:2380"}, dialled));
+  CHECK_FALSE(is_from({RefusalReason::kWrongCluster, "", "n2", "n2.b:2380"}, dialled));
+  CHECK_FALSE(is_from({RefusalReason::kWrongCluster, ""}, dialled));
 }
 
 TEST_CASE("a full queue drops messages and keeps memory bounded") {

@@ -87,6 +87,7 @@ add_member: administer cluster;
 promote_member: administer cluster;
 remove_member: administer cluster;
 replace_member: administer cluster;
+resize_cluster: administer cluster;
 transfer_leadership: administer cluster;
 await_endpoints:
 show_status: read cluster;

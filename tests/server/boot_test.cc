@@ -15,7 +15,8 @@ namespace {
 Result<Disk> open(const Options& options) {
   NullLogSink logging;
   return open_disk(
-      options, {}, [](Callback<void()>) {}, [](const std::string& message) { FAIL(message); }, {}, logging);
+      options, [&options] { return new_member(options, {}); }, [](Callback<void()>) {},
+      [](const std::string& message) { FAIL(message); }, {}, logging);
 }
 
 /// Leaves a member's directory whose checkpoint had 2 MB of rows that are gone.

@@ -56,7 +56,8 @@ void alter_state(const std::string& directory) {
   const storage::Poster nobody = [](Callback<void()>) {};
   const storage::FatalHandler fatal = [](const std::string& message) { FAIL(message); };
   NullLogSink logging;
-  auto disk = server::open_disk(options, {}, nobody, fatal, {}, logging);
+  auto disk = server::open_disk(
+      options, [&options] { return holdfast::server::new_member(options, {}); }, nobody, fatal, {}, logging);
   REQUIRE(disk);
   const auto found = server::begin(*disk, {}, nobody, fatal);
   REQUIRE(found);

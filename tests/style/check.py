@@ -23,7 +23,7 @@ EDGES = {
     "storage": {"base", "schema", "raft", "node/ports", "state/rows.h", "tls/sha256.h"},
     "tls": {"base"},
     "net": {"base", "tls"},
-    "peer": {"base", "schema", "net", "node/ports", "raft", "tls/sha256.h"},
+    "peer": {"base", "schema", "net", "node/ports", "node/lifetime.h", "raft", "tls/sha256.h"},
     "rpc": {"base", "node", "state", "raft", "schema/instance.h"} | DOMAINS,
     "rpc/capnp": {"base", "schema", "net", "node", "state", "raft"} | DOMAINS,
     "rpc/etcd": {"base", "net", "node", "state", "raft", "tls/sha256.h"} | DOMAINS,
@@ -52,7 +52,7 @@ OWN_MODULE = {
 # Others' headers, and the folders that may include them.
 THIRD_PARTY = {
     "sqlite3.h": {"storage"},
-    "asio": {"net", "peer", "client", "server"},
+    "asio": {"net", "peer", "client", "server", "bench/fleet"},
     "kj/": {"schema", "net", "peer", "rpc/capnp", "rpc/http", "rpc/consul", "client", "server", "state", "bench"},
     "capnp/": {"schema", "net", "peer", "rpc/capnp", "rpc/http", "client", "server", "state", "storage"},
     "argon2.h": {"server"},

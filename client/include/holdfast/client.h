@@ -149,7 +149,8 @@ class Client {
   /// Who takes part, as the leader knows it.
   Result<Membership> members();
   /// Adds a member, whose process is started with --join. It begins as a learner and becomes a voter once it
-  /// has caught up, if it does so within the call timeout; what it is then says the result.
+  /// has caught up. The call waits for that until the call timeout, and returns the member's part. Below
+  /// feature level 11, a member that is still a learner then needs promote_member().
   /// Errors: kMemberExists, kChangeInProgress, kInvalidArgument.
   Result<MemberChange> add_member(std::string_view name, std::string_view peer_address,
                                   AddMemberOptions options = {});
@@ -161,6 +162,10 @@ class Client {
   /// Errors: as add_member and remove_member; kNotCaughtUp: it is a learner now; calling again goes on.
   Result<MemberChange> replace_member(std::string_view name, std::string_view new_name,
                                       std::string_view new_peer_address);
+  /// Sets the desired size of a cluster with automatic membership. Waits until the surplus members are
+  /// removed, but not for new members. Errors: kInvalidArgument, kNotEnabled; kChangeInProgress if the
+  /// removals outlast the call timeout.
+  Result<void> resize(std::uint32_t size);
   /// Hands leadership to a voter. Errors: kMemberNotFound, kInvalidArgument (a learner), kUnavailable.
   Result<LeadershipTransfer> transfer_leadership(std::string_view name);
   /// Takes the next bytes of a backup; an error ends it.

@@ -76,6 +76,8 @@ struct ClusterStatus {
   std::uint64_t cluster_id = 0;
   std::string leader;  ///< a member's name, or empty
   std::vector<MemberInfo> members;
+  /// How many more voters can fail without a loss of the quorum. -1 without a quorum. Older members omit it.
+  std::optional<int> failure_tolerance = {};
 };
 
 /// One who takes part in the cluster, and how.
@@ -87,6 +89,7 @@ struct Participant {
   std::string part;               ///< "voter", "learner"; while voters change: "joining", "leaving"
   std::uint64_t match_index = 0;  ///< its log has what the leader's has up to here; zero: not known
   bool seen = false;              ///< its data directory is known: it has been there
+  bool is_to_vote = false;        ///< it was added as a voter, so the leader promotes it
 };
 struct Membership {
   std::uint64_t cluster_id = 0;
@@ -94,6 +97,7 @@ struct Membership {
   bool changing = false;         ///< a change of voters is under way
   std::uint64_t last_index = 0;  ///< of the leader's log
   std::vector<Participant> members;
+  std::uint32_t desired_size = 0;  ///< zero without automatic membership
 };
 struct AddMemberOptions {
   bool learner = false;  ///< leave it a learner: it receives everything and does not vote
