@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/seeded_bug.h"
 #include "node/membership/admission.h"
 #include "raft/quorum.h"
 #include "state/feature_level.h"
@@ -42,6 +43,8 @@ void MembershipManager::tick() {
   const bool may_be_removed =
       !node_.leader() || node_.freshness().leaderless || !raft::is_member(membership, options_.self.member);
   const bool awaits_counts = node_.is_leader() && membership.confirmed_size < membership.desired_size;
+  // The numbers could be outdated by the next growth, or by the next time that this member leads.
+  if (!awaits_counts) member_counts_.clear();
   if (options_.pattern && (may_be_removed || awaits_counts)) ask_peers();
   if (node_.is_serving_leader()) change_membership();
 }
@@ -84,7 +87,11 @@ void MembershipManager::receive_reports(const MemberReports& reports) {
   member_counts_.clear();
   for (const Result<MemberReport>& peer : reports) {
     if (!peer || (peer->data != DataState::kEmpty && peer->cluster != options_.self.cluster)) continue;
-    member_counts_[peer->name] = peer->member_count;
+    // With stale DNS, an empty member of another cluster can respond under the same name.
+    const auto ordinal = options_.pattern->ordinal_of(peer->name);
+    const bool is_own_peer = ordinal && peer->peer_address == options_.pattern->address_of(*ordinal);
+    if (is_own_peer || HOLDFAST_SEEDED_BUG(foreign_count_confirms_growth))
+      member_counts_[peer->name] = peer->member_count;
   }
   if (node_.is_stopping() || !must_leave(*options_.pattern, report(), reports)) return;
   has_left_ = true;
@@ -94,8 +101,6 @@ void MembershipManager::receive_reports(const MemberReports& reports) {
 ClusterObservations MembershipManager::observe() {
   const Instant now = ports_.now();
   const raft::Membership& membership = node_.membership();
-  // The numbers could be outdated by the next growth.
-  if (membership.confirmed_size == membership.desired_size) member_counts_.clear();
   ClusterObservations observed{member_counts_, ports_.member_count(), {}, {}, MemberId(random_.next() | 1)};
   observed.member_counts[options_.self.name] = observed.own_count;
   for (const raft::FollowerStatus& follower : node_.followers()) {

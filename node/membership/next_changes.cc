@@ -67,9 +67,13 @@ std::vector<PlannedChange> automatic_changes(const MemberPattern& pattern, const
     target.confirmed_size = static_cast<std::uint8_t>(in_use);
     return changes;
   }
-  if (in_use > now.desired_size) {
-    const raft::Member& highest = *find_named(now, pattern.name_of(in_use - 1));
-    add("remove", highest.name) = without_member(now, highest.id);
+  // Without the highest ordinal, the other voters may lack a quorum. Silent surplus members are then removed
+  // first, because no applicant replaces them.
+  for (std::size_t count = in_use; count > now.desired_size; --count) {
+    const raft::Member* const surplus = find_named(now, pattern.name_of(count - 1));
+    if (surplus != nullptr && (count == in_use || observed.silent.contains(surplus->id)))
+      add("remove", surplus->name) = without_member(now, surplus->id);
+    if (HOLDFAST_SEEDED_BUG(shrink_waits_for_a_lost_member)) break;
   }
   if (const std::size_t seen = size_seen_by_all(pattern, now, observed); seen > now.confirmed_size)
     add("confirm", "").confirmed_size = static_cast<std::uint8_t>(seen);
