@@ -36,3 +36,4 @@ target_link_libraries(holdfast_sim PUBLIC holdfast_simulated PRIVATE holdfast_wa
 
 add_subdirectory(program)
 add_subdirectory(cases)
+add_subdirectory(membership)

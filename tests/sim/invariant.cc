@@ -76,6 +76,10 @@ std::string_view name_of(Invariant invariant) {
       return "freshness";
     case Invariant::kWallTime:
       return "wall time";
+    case Invariant::kOneCluster:
+      return "one cluster";
+    case Invariant::kMembership:
+      return "automatic membership";
     case Invariant::kAssertion:
       break;
   }

@@ -43,6 +43,8 @@ enum class Invariant {
   kRights,         ///< nothing is done or shown without the right, and nothing refused with it
   kFreshness,      ///< a member is at least as current as it reports, and only a lagging member is behind
   kWallTime,       ///< a wrong clock leaves no trace in the replicated wall time
+  kOneCluster,     ///< the members of automatic membership never form a second cluster
+  kMembership,     ///< automatic membership adds, removes and sets aside only what its rules allow
   kAssertion,      ///< the code itself found that it was wrong: no promise of this list
 };
 

@@ -50,6 +50,8 @@ class Member {
   MemberId id() const { return options_.raft.self; }
   const std::string& name() const { return options_.name; }
   const node::Options& options() const { return options_; }
+  /// The time on its own clock.
+  Instant now() const { return clock_.now(); }
   Disk& disk() { return *disk_; }
   const Disk& disk() const { return *disk_; }
   /// Null while it is down.

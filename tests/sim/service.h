@@ -28,6 +28,7 @@ class Service {
 
   Service(Ports ports, node::Node& node, rpc::Identity identity, Random random);
   ~Service();
+  rpc::ServiceContext& context() { return context_; }
   rpc::MemberStatus status() const { return rpc::own_status(context_); }
   /// As the member's own call, which needs no rights and is not passed on. Which member is asked, and the way
   /// there and back, is the simulator's: door.h.

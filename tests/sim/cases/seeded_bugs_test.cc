@@ -7,6 +7,7 @@
 #include <string>
 
 #include "tests/catch.h"
+#include "tests/sim/membership/seeded_bugs.h"
 #include "tests/sim/seeded_bugs.h"
 
 namespace holdfast::sim {
@@ -35,7 +36,8 @@ std::set<std::string> hooks() {
 TEST_CASE("every seeded bug has its hooks, and every hook its seeded bug") {
   std::set<std::string> listed;
   for (const SeededBug& seeded_bug : seeded_bugs()) listed.insert(std::string(seeded_bug.name));
-  CHECK(listed.size() == seeded_bugs().size());
+  for (const SeededBug& seeded_bug : automatic::kSeededBugs) listed.insert(std::string(seeded_bug.name));
+  CHECK(listed.size() == seeded_bugs().size() + automatic::kSeededBugs.size());
   CHECK(listed.size() >= 25);
   CHECK(listed == hooks());
 }

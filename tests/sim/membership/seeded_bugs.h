@@ -1,0 +1,22 @@
+#pragma once
+
+#include <array>
+
+#include "tests/sim/seeded_bugs.h"
+
+namespace holdfast::sim::automatic {
+
+/// The seeded bugs of node/membership, which the other worlds do not run. A first seed that finds
+/// the bug only shortens the search.
+inline constexpr std::array<SeededBug, 6> kSeededBugs = {{
+    {"data_of_another_cluster_is_set_aside", "a removed member joins the leader of another cluster", 1000,
+     113},
+    {"foreign_count_confirms_growth", "the file of another cluster's member confirms a growth", 1000},
+    {"growth_does_not_wait_for_the_files", "the cluster grows while a member still has the old number", 1000},
+    {"shrink_waits_for_a_lost_member", "a shrink that needs a lost surplus member for a quorum never ends",
+     1000},
+    {"silent_peer_counts_as_empty", "an empty member bootstraps although a peer has not responded", 1000},
+    {"wrong_peer_counts_as_a_response", "a response from another process counts for the expected peer", 1000},
+}};
+
+}  // namespace holdfast::sim::automatic
