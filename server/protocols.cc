@@ -1,5 +1,6 @@
 #include "server/protocols.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -41,6 +42,11 @@ bool came_over_loopback(const net::Socket& socket) {
 
 }  // namespace
 
+void Protocols::set_cors(const std::vector<std::string>& origins) {
+  const bool allows_any = std::ranges::find(origins, "*") != origins.end();
+  cors_origins_ = allows_any ? std::nullopt : std::optional(origins);
+}
+
 std::unique_ptr<net::ServedConnection> Protocols::serve(net::Protocol spoken, net::Socket socket,
                                                         Callback<void()> closed) {
   rpc::ServiceContext& context = api_server_.context();
@@ -50,7 +56,8 @@ std::unique_ptr<net::ServedConnection> Protocols::serve(net::Protocol spoken, ne
                                  .proxy_names = proxy_names_,
                                  .is_encrypted = socket.is_encrypted(),
                                  .console = console_,
-                                 .consul = &rpc::consul::api()};
+                                 .consul = &rpc::consul::api(),
+                                 .cors_origins = cors_origins_};
   const std::shared_ptr<const rpc::Caller> caller = admit(socket);
   switch (spoken) {
     case net::Protocol::kHttp2:

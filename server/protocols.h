@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -51,6 +52,10 @@ class Protocols {
   /// New connections serve the web console. `console` outlives the connections.
   void set_console(const rpc::http::Console& console) { console_ = &console; }
 
+  /// Restricts etcd's JSON gateway to web pages of these origins, unless one of them is "*".
+  /// Requires: no connection has been served yet.
+  void set_cors(const std::vector<std::string>& origins);
+
   /// `closed` runs once, when the connection is over; the owner then destroys it later.
   std::unique_ptr<net::ServedConnection> serve(net::Protocol spoken, net::Socket socket,
                                                Callback<void()> closed);
@@ -69,6 +74,7 @@ class Protocols {
   const std::vector<std::string> host_names_;
   const std::vector<std::string> proxy_names_;
   const rpc::http::Console* console_ = nullptr;
+  std::optional<std::vector<std::string>> cors_origins_;  // nullopt: any origin
 };
 
 }  // namespace holdfast::server

@@ -22,6 +22,7 @@ struct HttpRequest {
   Authorization credentials;  ///< empty unless the route's login policy accepts them
   /// The content of `body`, if all of it has already arrived. A handler that uses this need not read `body`.
   std::optional<std::string_view> complete_body = {};
+  const char* allowed_origin = nullptr;  ///< the result of allowed_origin(), for gateway_headers()
 };
 
 /// JSON may need three bytes where a message has one, for example in text from Python's json module.

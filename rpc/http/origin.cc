@@ -47,11 +47,16 @@ bool is_behind_proxy(std::string_view name, const PageHeaders& page, const Acces
 
 std::string refusal_of_page(OriginPolicy policy, const PageHeaders& page, const Access& access) {
   if (!page.origin || policy == OriginPolicy::kAny) return "";
-  if (policy == OriginPolicy::kAnyWithoutCertificate && !access.is_certified) return "";
+  const bool follows_cors = policy == OriginPolicy::kCors && !access.is_certified;
+  if (follows_cors && allowed_origin(page.origin, access) != nullptr) return "";
   const std::string_view site = host_of_origin(*page.origin);
   const std::string_view name = without_port(site);
   if (site.empty() || !equals_ignoring_case(site, page.host)) {
     if (is_behind_proxy(name, page, access)) return "";
+    if (follows_cors) {
+      return "cross-origin requests from this origin are not allowed; add the origin to --cors, or if a "
+             "reverse proxy serves both the page and this API, add the proxy's host name to --allow-host";
+    }
     return "cross-origin requests from browsers are not allowed; if a reverse proxy serves both the page and "
            "this API, add the proxy's host name to --allow-host";
   }
@@ -67,6 +72,14 @@ std::string refusal_of_host(std::string_view host, const Access& access) {
   }
   return "on a loopback address, requests must use the host name localhost, not " + std::string(name) +
          "; to allow that name, start the member with --allow-host " + std::string(name);
+}
+
+const char* allowed_origin(std::optional<std::string_view> origin, const Access& access) {
+  if (!access.cors_origins) return "*";
+  for (const std::string& listed : *access.cors_origins) {
+    if (origin == listed) return listed.c_str();
+  }
+  return nullptr;
 }
 
 }  // namespace holdfast::rpc::http

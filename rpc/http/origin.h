@@ -22,13 +22,17 @@ struct Access {
   bool is_encrypted = false;
   const Console* console = nullptr;   ///< outlives the connection; null: the web console is disabled
   const ConsulApi* consul = nullptr;  ///< outlives the connection; null: Consul's API is not served
+  /// The origins of --cors, in the form that browsers send. They outlive the connection. nullopt: any origin.
+  std::optional<std::span<const std::string>> cors_origins = std::nullopt;
 };
 
 enum class OriginPolicy {
   /// Only pages that this member serves, directly or through a proxy in Access::proxy_names.
   kSameOrigin,
-  /// Any page, as in etcd. With a client certificate, which a browser presents for every page: kSameOrigin.
-  kAnyWithoutCertificate,
+  /// The pages of kSameOrigin and of Access::cors_origins. With a client certificate, which a browser
+  /// presents
+  /// for every page, only the pages of kSameOrigin.
+  kCors,
   /// Any page. Only for requests that change nothing and whose responses have no CORS headers.
   kAny,
 };
@@ -46,5 +50,9 @@ std::string refusal_of_page(OriginPolicy policy, const PageHeaders& page, const 
 /// The same for a request's Host header. A browser sends no Origin with a GET, so this is what protects reads
 /// on a loopback address from DNS rebinding.
 std::string refusal_of_host(std::string_view host, const Access& access);
+
+/// Returns: the value of Access-Control-Allow-Origin for a response of etcd's gateway, or null if --cors does
+/// not allow the origin. The value outlives the connection.
+const char* allowed_origin(std::optional<std::string_view> origin, const Access& access);
 
 }  // namespace holdfast::rpc::http

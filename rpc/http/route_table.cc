@@ -26,7 +26,7 @@ constexpr Verbs kConsulVerbs = kGetOrHead | verb_bit(kj::HttpMethod::PUT) | verb
 constexpr Verbs kAnyVerb = ~Verbs{0};
 
 constexpr OriginPolicy kSameOrigin = OriginPolicy::kSameOrigin;
-constexpr OriginPolicy kEtcdOrigin = OriginPolicy::kAnyWithoutCertificate;
+constexpr OriginPolicy kEtcdOrigin = OriginPolicy::kCors;
 constexpr OriginPolicy kAnyOrigin = OriginPolicy::kAny;
 
 constexpr LoginPolicy kNoLogin;

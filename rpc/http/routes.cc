@@ -82,15 +82,16 @@ class WithoutBasicChallenge final : public Response {
   Response& response_;
 };
 
-kj::Promise<void> reject_verb(const Client& client, const Route& route, std::string_view path,
+kj::Promise<void> reject_verb(const Client& client, const Route& route, const HttpRequest& request,
                               Response& response) {
   const ErrorFormat format = route.errors.wrong_verb;
   const std::string allowed = route.allowed_verbs();
-  auto headers =
-      format == ErrorFormat::kEtcd ? gateway_headers(client.headers) : kj::HttpHeaders(client.headers);
+  auto headers = format == ErrorFormat::kEtcd ? gateway_headers(client.headers, request.allowed_origin)
+                                              : kj::HttpHeaders(client.headers);
   headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
   headers.add("Allow", allowed.c_str());
-  const std::string message = abbreviated(path) + " accepts only " + allowed.substr(0, allowed.find(','));
+  const std::string message =
+      abbreviated(request.path) + " accepts only " + allowed.substr(0, allowed.find(','));
   return send_answer(response, headers, 405, rejection_body(format, 405, message));
 }
 
@@ -111,25 +112,26 @@ kj::Promise<void> check_and_serve(Client& client, const Route& route, const Http
   const std::string refusal = refusal_of_page(route.origin, page, client.access);
   if (!refusal.empty()) return reject(403, refusal);
   const bool is_upgrade = route.allows_websocket() && is_websocket_handshake(client, request);
-  if (!route.allows(request.verb) && !is_upgrade) return reject_verb(client, route, request.path, response);
+  if (!route.allows(request.verb) && !is_upgrade) return reject_verb(client, route, request, response);
   auto served = route.handler(client, request, response);
   return route.login.has_password_in_body ? served.exclusiveJoin(when_abandoned(client)) : kj::mv(served);
 }
 
 /// Owns everything that an HttpRequest refers to.
 struct RoutedRequest {
-  RoutedRequest(kj::Timer& timer, kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
+  RoutedRequest(const Client& client, kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
                 kj::AsyncInputStream& body, std::optional<std::string_view> complete_body, bool& is_body_late)
       : address(normal_address({url.begin(), url.size()})),
         route(find_route(verb, path_of(address))),
-        timed_body(body, timer, is_body_late),
+        timed_body(body, client.timer, is_body_late),
         request{verb,
                 path_of(address),
                 query_of(address),
                 headers,
                 complete_body || takes_stream(path_of(address)) ? body : timed_body,
                 read_authorization(headers, route.login),
-                complete_body} {}
+                complete_body,
+                allowed_origin(find_header(headers, table().origin), client.access)} {}
 
   const std::string address;
   const Route& route;
@@ -150,8 +152,7 @@ kj::Promise<void> Routes::serve(kj::HttpMethod verb, kj::StringPtr url, const kj
                                 kj::AsyncInputStream& body, std::optional<std::string_view> complete_body,
                                 Response& response) {
   is_body_late_ = false;
-  auto routed =
-      kj::heap<RoutedRequest>(client_.timer, verb, url, headers, body, complete_body, is_body_late_);
+  auto routed = kj::heap<RoutedRequest>(client_, verb, url, headers, body, complete_body, is_body_late_);
   if (find_header(headers, "X-Holdfast-Console")) routed->filter = kj::heap<WithoutBasicChallenge>(response);
   Response& out = routed->filter ? *routed->filter : response;
   auto served = check_and_serve(client_, routed->route, routed->request, out);

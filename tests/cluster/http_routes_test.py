@@ -1,11 +1,13 @@
-"""The routes of the HTTP layer: error formats, static files, query parameters, and web pages behind nginx."""
+"""The routes of the HTTP layer: error formats, static files, query parameters, --cors, and web pages behind nginx."""
 import contextlib
 import http.client
 import json
+import pathlib
 import ssl
+import subprocess
 import unittest
 
-from cluster import PATIENCE, Cluster, eventually, free_ports
+from cluster import BIN, PATIENCE, Cluster, eventually, free_ports
 from http2_client import Http2
 from proxies import NGINX, needs_nginx, start_program
 from stalled_clients import connect
@@ -187,3 +189,103 @@ class BehindNginx(WithMember):
                 events.readline()
                 self.cluster.ok("put", "color", "blue")
                 self.assertTrue(any(expected in line for line in events))
+
+
+class Cors(unittest.TestCase):
+    PUT = b'{"key": "YQ==", "value": "Yg=="}'
+    WEBSOCKET = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13",
+                 "Sec-WebSocket-Key": "AAAAAAAAAAAAAAAAAAAAAA=="}
+
+    def start(self, *options):
+        self.cluster = self.enterContext(Cluster(members=1, options=options))
+
+    def send(self, origin, method="POST", path="/v3/kv/put", headers=()):
+        """By default, a write that a browser sends without a preflight request."""
+        link = self.enterContext(contextlib.closing(http.client.HTTPConnection(self.cluster.endpoint("n1"), timeout=PATIENCE)))
+        fields = {"Content-Type": "text/plain", **({"Origin": origin} if origin else {}), **dict(headers)}
+        link.request(method, path, self.PUT if method == "POST" else None, fields)
+        return self.enterContext(link.getresponse())
+
+    def outcome(self, *request):
+        response = self.send(*request)
+        return response.status, response.headers["Access-Control-Allow-Origin"]
+
+    def is_written(self):
+        return bool(self.cluster.ok("get", "a", "--prefix")["entries"])
+
+    def test_the_default_and_a_star_allow_every_origin(self):
+        for options in ((), ("--cors", "*")):
+            self.start(*options)
+            self.assertEqual(self.outcome("https://elsewhere.example"), (200, "*"))
+
+    def test_a_request_from_an_unlisted_origin_has_no_effect(self):
+        self.start("--cors", "https://app.example")
+        for origin in ("https://elsewhere.example", "http://app.example", "https://app.example:8443", "https://app.example.org", "null"):
+            for request in (("POST", "/v3/kv/put"), ("POST", "/v3beta/kv/put"), ("POST", "/v3/auth/authenticate"),
+                            ("OPTIONS", "/v3/kv/put"), ("GET", "/v3/kv/put", self.WEBSOCKET)):
+                self.assertEqual(self.outcome(origin, *request), (403, None), (origin, request))
+        self.assertIn(b"--cors", self.send("https://elsewhere.example").read())
+        with Http2(self.cluster) as link:
+            self.assertIn(b"--cors", link.body(link.send("/v3/kv/put", self.PUT, headers=[CROSS_ORIGIN])))
+        rebound = self.send("http://rebound.example", headers={"Host": "rebound.example"})
+        self.assertEqual(rebound.status, 403)
+        self.assertFalse(self.is_written())
+
+    def test_a_listed_origin_may_call_only_the_gateway(self):
+        origin = "https://app.example"
+        self.start("--cors", origin)
+        for request, status in ((("OPTIONS",), 200), (("POST",), 200), (("GET",), 405), (("POST", "/v3/nothing"), 404)):
+            self.assertEqual(self.outcome(origin, *request), (status, origin), request)
+        self.assertTrue(self.is_written())
+        self.assertEqual(self.send(origin).headers["Vary"], "Origin")
+        self.assertEqual(self.send(origin, "GET", "/v3/watch", self.WEBSOCKET).status, 101)
+        self.assertEqual(self.outcome(origin, "POST", "/v1/config/put"), (403, None))
+
+    def test_a_listed_origin_cannot_use_a_client_certificate(self):
+        self.cluster = self.enterContext(Cluster(members=1, tls=True, options=("--cors", "https://app.example")))
+        certs = self.cluster.certs("client", "client")
+        context = ssl.create_default_context(cafile=certs / "ca.pem")
+        context.load_cert_chain(certs / "cert.pem", certs / "key.pem")
+        with contextlib.closing(http.client.HTTPSConnection(self.cluster.endpoint("n1"), timeout=PATIENCE, context=context)) as link:
+            link.request("POST", "/v3/kv/put", self.PUT, {"Origin": "https://app.example"})
+            self.assertEqual(link.getresponse().status, 403)
+
+    def test_an_empty_list_allows_only_programs_and_pages_of_the_member(self):
+        for value in ("none", ""):
+            self.start("--cors", value, "--allow-host", "proxy.example")
+            self.assertEqual(self.outcome("https://elsewhere.example"), (403, None))
+            for origin in (None, f"http://{self.cluster.endpoint('n1')}", "https://proxy.example"):
+                self.assertEqual(self.outcome(origin), (200, None), origin)
+
+    def test_origins_are_compared_in_the_form_that_browsers_send(self):
+        sent_for = {"HTTPS://App.Example/": "https://app.example", "https://b.example:443": "https://b.example",
+                    "http://c.example:80/": "http://c.example", "http://d.example:443": "http://d.example:443",
+                    "http://[0:0::1]:8080": "http://[::1]:8080", "http://[::1]": "http://[::1]", "tauri://localhost": "tauri://localhost"}
+        self.start("--cors", ", ".join(sent_for) + ",")
+        for origin in sent_for.values():
+            self.assertEqual(self.outcome(origin), (200, origin))
+
+    def test_an_invalid_origin_is_rejected_with_the_fix(self):
+        cluster = self.enterContext(contextlib.closing(Cluster(members=1)))
+        for value, fix in (("app.example", "https://"), ("localhost:3000", "http://"),
+                           ("https://App.example/ui", "use https://app.example"),
+                           ("https://*.example", "list each origin"), ("*,https://a.example", "use it alone"),
+                           ("https://a.example,none", "use it alone"), ("null", "serve the page over HTTP"),
+                           ("wss://a.example", "https://"), ("https://a.example:65536", "65535"), ("https://", "SCHEME://HOST"),
+                           ("https://b\u00fccher.example", "xn--"), ("https://a.example https://b.example", "commas")):
+            done = subprocess.run([*cluster.server_words("n1"), "--cors", value],
+                                  capture_output=True, text=True, timeout=PATIENCE, check=False)
+            self.assertEqual(done.returncode, 2, value)
+            self.assertIn(fix, done.stderr, value)
+
+    def test_scripts_cluster_allows_no_foreign_origin(self):
+        self.cluster = self.enterContext(contextlib.closing(Cluster(members=1)))  # for its directory and its environment
+        # The script needs two consecutive ports. The kernel does not assign ports in this range.
+        port = self.cluster.client_ports["n1"] = 23000 + self.cluster.client_ports["n1"] % 9000
+
+        def run(*words):
+            subprocess.run([pathlib.Path(__file__).resolve().parents[2] / "scripts/cluster", *words, "--dir", self.cluster.dir / "local"],
+                           env=self.cluster.environment() | {"HOLDFAST_BIN": str(BIN)}, stdout=subprocess.DEVNULL, timeout=60, check=True)
+        self.addCleanup(run, "stop")
+        run("start", "--nodes", "1", "--base-port", str(port))
+        self.assertEqual(self.outcome("https://elsewhere.example"), (403, None))

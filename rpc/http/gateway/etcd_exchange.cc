@@ -72,20 +72,23 @@ std::string error_text(const etcd::Status& status) {
   return text + R"(,"code":)" + std::to_string(static_cast<int>(status.code)) + R"(,"details":[]})";
 }
 
-kj::HttpHeaders gateway_headers(const kj::HttpHeaderTable& table) {
+kj::HttpHeaders gateway_headers(const kj::HttpHeaderTable& table, const char* allowed_origin) {
   kj::HttpHeaders headers(table);
   headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
-  headers.add("Access-Control-Allow-Origin", "*");
+  if (allowed_origin == nullptr) return headers;
+  headers.add("Access-Control-Allow-Origin", allowed_origin);
+  if (std::string_view(allowed_origin) != "*") headers.add("Vary", "Origin");
   headers.add("Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE");
   headers.add("Access-Control-Allow-Headers", "accept, content-type, authorization");
   return headers;
 }
 
 EtcdExchange::EtcdExchange(Client& client, std::shared_ptr<const Caller> caller, const etcd::Method& method,
-                           kj::HttpService::Response& response)
+                           const char* allowed_origin, kj::HttpService::Response& response)
     : client_(client),
       caller_(std::move(caller)),
       method_(method),
+      allowed_origin_(allowed_origin),
       response_(response),
       counted_(client.context, method) {}
 
@@ -319,7 +322,7 @@ kj::Promise<void> EtcdExchange::write() {
   if (out_ == nullptr) {
     const bool is_whole = !method_.streams_answers && !keys_;
     if (is_whole && status_->is_ok() && work_) work_->delivered();
-    kj::HttpHeaders headers = gateway_headers(client_.headers);
+    kj::HttpHeaders headers = gateway_headers(client_.headers, allowed_origin_);
     if (method_.streams_answers && http_status_ == 200) {
       out_ = start_stream(client_, response_, kj::mv(headers));
     } else {

@@ -21,8 +21,9 @@ namespace holdfast::rpc::http {
 /// {"result":{..}}, and a last one {"error":{..}} if it failed; its request may have several objects.
 class EtcdExchange final : private etcd::Responder {
  public:
+  /// `allowed_origin`: see gateway_headers().
   EtcdExchange(Client& client, std::shared_ptr<const Caller> caller, const etcd::Method& method,
-               kj::HttpService::Response& response);
+               const char* allowed_origin, kj::HttpService::Response& response);
   ~EtcdExchange() = default;
   KJ_DISALLOW_COPY(EtcdExchange);
 
@@ -68,6 +69,7 @@ class EtcdExchange final : private etcd::Responder {
   Client& client_;
   const std::shared_ptr<const Caller> caller_;  // owners: see CallOptions
   const etcd::Method& method_;
+  const char* const allowed_origin_;
   kj::HttpService::Response& response_;
   etcd::CountedCall counted_;
 
@@ -96,7 +98,8 @@ class EtcdExchange final : private etcd::Responder {
 /// etcd's words for an error: {"error":..,"message":..,"code":..,"details":[]}.
 std::string error_text(const etcd::Status& status);
 unsigned http_status(etcd::Code code);
-/// With what browsers want to see.
-kj::HttpHeaders gateway_headers(const kj::HttpHeaderTable& table);
+/// The content type, and the CORS headers unless `allowed_origin` is null. `allowed_origin` outlives the
+/// result.
+kj::HttpHeaders gateway_headers(const kj::HttpHeaderTable& table, const char* allowed_origin);
 
 }  // namespace holdfast::rpc::http

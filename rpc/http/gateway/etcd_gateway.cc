@@ -13,23 +13,23 @@ namespace holdfast::rpc::http {
 namespace {
 
 /// Responds to the CORS preflight request of a browser.
-kj::Promise<void> send_preflight(const Client& client, Response& response) {
-  return send_answer(response, gateway_headers(client.headers), 200, "");
+kj::Promise<void> send_preflight(const Client& client, const HttpRequest& request, Response& response) {
+  return send_answer(response, gateway_headers(client.headers, request.allowed_origin), 200, "");
 }
 
 }  // namespace
 
 kj::Promise<void> serve_etcd_method(Client& client, const HttpRequest& request, Response& response) {
-  if (request.verb == kj::HttpMethod::OPTIONS) return send_preflight(client, response);
+  if (request.verb == kj::HttpMethod::OPTIONS) return send_preflight(client, request, response);
   const std::string_view grpc = grpc_path(request.path);
   const etcd::Method* const method = etcd::find_method(grpc);
   if (!method) {
-    return send_answer(response, gateway_headers(client.headers), 501,
+    return send_answer(response, gateway_headers(client.headers, request.allowed_origin), 501,
                        error_text(etcd::unknown_method(grpc)));
   }
   if (method->lasts() && method->name != "LeaseKeepAlive") {
     if (const auto admitted = client.admit_stream(/*has_watches=*/false); !admitted) {
-      return send_answer(response, gateway_headers(client.headers), 503,
+      return send_answer(response, gateway_headers(client.headers, request.allowed_origin), 503,
                          error_text({etcd::Code::kUnavailable, admitted.error().message}));
     }
   }
@@ -38,8 +38,9 @@ kj::Promise<void> serve_etcd_method(Client& client, const HttpRequest& request, 
   // token. Patroni would lose its leader's key otherwise: it does not log in again when a renewal is refused.
   const bool lasts = method->outlasts_token() && (is_websocket || method->name != "LeaseKeepAlive");
   auto caller = client.context.gate.with_token(client.caller, request.credentials.text, lasts);
-  auto call = [&client, caller = std::move(caller), method](kj::AsyncInputStream& body, Response& out) {
-    auto exchange = kj::heap<EtcdExchange>(client, caller, *method, out);
+  auto call = [&client, caller = std::move(caller), method, origin = request.allowed_origin](
+                  kj::AsyncInputStream& body, Response& out) {
+    auto exchange = kj::heap<EtcdExchange>(client, caller, *method, origin, out);
     auto done = exchange->run(body);
     return done.attach(kj::mv(exchange));
   };
@@ -49,8 +50,8 @@ kj::Promise<void> serve_etcd_method(Client& client, const HttpRequest& request, 
 }
 
 kj::Promise<void> reject_etcd_method(Client& client, const HttpRequest& request, Response& response) {
-  if (request.verb == kj::HttpMethod::OPTIONS) return send_preflight(client, response);
-  return send_answer(response, gateway_headers(client.headers), 404,
+  if (request.verb == kj::HttpMethod::OPTIONS) return send_preflight(client, request, response);
+  return send_answer(response, gateway_headers(client.headers, request.allowed_origin), 404,
                      rejection_body(ErrorFormat::kEtcd, 404, abbreviated(request.path)));
 }
 
