@@ -10,3 +10,5 @@ target_compile_options(holdfast_cli PRIVATE $<$<CONFIG:Release>:-O1>)
 add_executable(holdfast main.cc)
 target_link_libraries(holdfast PRIVATE holdfast_cli holdfast_warnings)
 install(TARGETS holdfast RUNTIME COMPONENT tools)
+
+include(${PROJECT_SOURCE_DIR}/cmake/StaticCommand.cmake)

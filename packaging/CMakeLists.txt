@@ -47,6 +47,8 @@ macro(holdfast_package component name section description)
   install(FILES ${made}/doc/${name}/changelog.gz ${PROJECT_SOURCE_DIR}/CHANGELOG.md ${PROJECT_SOURCE_DIR}/README.md ${doc})
   if("${component}" STREQUAL "server")
     holdfast_install_server_copyright(${CMAKE_CURRENT_SOURCE_DIR}/debian/copyright ${CMAKE_INSTALL_DATADIR}/doc/${name})
+  elseif("${component}" STREQUAL "static")
+    install(FILES ${made}/static/copyright ${doc})
   else()
     install(FILES debian/copyright ${doc})
   endif()
@@ -60,6 +62,25 @@ endmacro()
 holdfast_package(server holdfast-server net "The Holdfast server, holdfastd, and its systemd unit. It runs as a single node\nor as a member of a highly available cluster, and also serves the etcd v3 API.")
 holdfast_package(tools holdfast net "The holdfast command, which reads and writes keys, registers services and\nruns commands under locks, and the load generator holdfast-bench.")
 holdfast_package(sdk libholdfast-dev libdevel "The C++20 client library, with its headers and a CMake package.")
+
+if(TARGET holdfast-static)
+  set(static COMPONENT static EXCLUDE_FROM_ALL)
+  # The program also contains GCC's run-time libraries and the libraries that are compiled from headers.
+  get_target_property(embedded holdfast-static HOLDFAST_ARCHIVES)
+  foreach(name libstdc++.a asio.hpp CLI/CLI.hpp nlohmann/json.hpp tl/expected.hpp toml++/toml.h)
+    unset(path)
+    find_file(path ${name} HINTS ${CMAKE_CXX_IMPLICIT_LINK_DIRECTORIES} NO_CACHE)
+    list(APPEND embedded ${path})
+  endforeach()
+  install(CODE "execute_process(COMMAND \"${CMAKE_COMMAND}\" \"-DOWN=${CMAKE_CURRENT_SOURCE_DIR}/debian/copyright\"
+                                \"-DFILES=${embedded}\" \"-DOUTPUT=${made}/static/copyright\"
+                                -P \"${PROJECT_SOURCE_DIR}/cmake/StaticCopyright.cmake\" COMMAND_ERROR_IS_FATAL ANY)" ${static})
+  install(TARGETS holdfast-static RUNTIME ${static})
+  install(FILES ${made}/man1/holdfast.1.gz DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 RENAME holdfast-static.1.gz ${static})
+  install(FILES debian/holdfast-static.lintian-overrides DESTINATION ${CMAKE_INSTALL_DATADIR}/lintian/overrides
+          RENAME holdfast-static ${static})
+  holdfast_package(static holdfast-static net "A build of the holdfast command that needs only the C library. Copy it into\ncontainer images that lack the libraries of the package holdfast.")
+endif()
 
 set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "adduser, procps") # procps: the unit's /bin/kill
 set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS "holdfast, ca-certificates") # ca-certificates: HTTPS checks

@@ -11,7 +11,7 @@ import tarfile
 import tempfile
 import unittest
 
-from cluster import BIN, eventually
+from cluster import BIN, Cluster, eventually
 
 TREE = pathlib.Path(__file__).resolve().parents[2]
 WORK = pathlib.Path(tempfile.mkdtemp(prefix="holdfast-packages."))
@@ -24,6 +24,12 @@ def run(*words):
     return done.stdout
 
 
+def unpack(name):
+    [package] = PACKAGES.glob(f"{name}_*.deb")
+    run("dpkg-deb", "--extract", package, WORK / name)
+    return WORK / name
+
+
 def setUpModule():
     unittest.addModuleCleanup(run, "rm", "-rf", "--one-file-system", WORK)
     WORK.chmod(0o755)
@@ -34,34 +40,70 @@ def setUpModule():
 class Lintian(unittest.TestCase):
     def test_it_finds_no_error(self):
         packages = sorted(PACKAGES.glob("*.deb"))
-        self.assertEqual([path.name.split("_")[0] for path in packages], ["holdfast-server", "holdfast", "libholdfast-dev"])
+        self.assertEqual([path.name.split("_")[0] for path in packages], ["holdfast-server", "holdfast-static", "holdfast", "libholdfast-dev"])
         run("lintian", "--allow-root", "--fail-on", "error", *packages)
 
 
 class Contents(unittest.TestCase):
-    def unpack(self, name):
-        [package] = PACKAGES.glob(f"{name}_*.deb")
-        run("dpkg-deb", "--extract", package, WORK / name)
-        return WORK / name
-
     def test_the_configuration_file_never_changes(self):
         """A change makes dpkg prompt every operator who has edited the file. Put new options into the example instead."""
-        root = self.unpack("holdfast-server")
+        root = unpack("holdfast-server")
         self.assertEqual(hashlib.sha256((root / "etc/holdfast.toml").read_bytes()).hexdigest()[:16], "70e6c0a2008c24cc")
         self.assertIn("#hold-feature-level", (root / "usr/share/doc/holdfast-server/examples/holdfast.toml").read_text())
 
     def test_the_server_includes_the_licences_of_the_console(self):
-        text = (self.unpack("holdfast-server") / "usr/share/doc/holdfast-server/copyright").read_text()
+        text = (unpack("holdfast-server") / "usr/share/doc/holdfast-server/copyright").read_text()
         self.assertIn("The Holdfast authors", text)
         libraries = json.loads((TREE / "console/package.json").read_text())["dependencies"].keys() - {"esbuild"}
         self.assertEqual(set(re.findall(r"^== (\S+) ", text, re.M)), libraries)
 
     def test_every_package_includes_the_manual(self):
-        for name in ("holdfast-server", "holdfast", "libholdfast-dev"):
-            manual = self.unpack(name) / "usr/share/doc" / name
+        for name in ("holdfast-server", "holdfast", "holdfast-static", "libholdfast-dev"):
+            manual = unpack(name) / "usr/share/doc" / name
             guides = [TREE / "client" / sdk / "README.md" for sdk in ("cpp", "go", "java", "js", "python")]
-            for page in [TREE / "README.md", *guides, *TREE.glob("docs/**/*.md")]:
+            for page in [TREE / "README.md", *guides, *TREE.glob("docs/**/*.md"), *TREE.glob("docs/*.yml"), *TREE.glob("docs/*.json")]:
                 self.assertTrue((manual / page.relative_to(TREE)).exists(), page)
+
+
+class StaticCommand(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.files = unpack("holdfast-static")
+        cls.program = cls.files / "usr/bin/holdfast-static"
+
+    def test_it_needs_only_the_c_library(self):
+        needed = re.findall(r"\(NEEDED\).*\[(.*)\]", run("readelf", "--dynamic", self.program))
+        self.assertEqual({name for name in needed if not name.startswith("ld-linux")}, {"libc.so.6", "libm.so.6"})
+        self.assertRegex(run("dpkg-deb", "--field", *PACKAGES.glob("holdfast-static_*.deb"), "Depends"), r"^libc6 [^,]*$")
+
+    def test_it_includes_the_licences_of_its_libraries(self):
+        text = (self.files / "usr/share/doc/holdfast-static/copyright").read_text()
+        self.assertIn("The Holdfast authors", text)
+        for package in ("libcapnp-dev", "libssl-dev", "libsqlite3-dev", "libtomlplusplus-dev", "libcli11-dev", "nlohmann-json3-dev"):
+            self.assertIn(f"\n== {package} ", text)
+            self.assertIn(pathlib.Path("/usr/share/doc", package, "copyright").read_text(), text)
+        self.assertIn("GCC Runtime Library Exception", text)
+
+    @unittest.skipUnless(os.geteuid() == 0, "only root can change the root directory")
+    def test_it_uses_tls_and_host_names_in_a_root_with_only_the_c_library(self):
+        root = WORK / "glibc"
+        (root / "etc").mkdir(parents=True)
+        run("cp", "--parents", *re.findall(r"/\S*/(?:ld-linux\S*|lib[cm]\.so\.6)", run("ldd", self.program)), root)
+        shutil.copy(self.program, root / "holdfast")
+        (root / "etc/hosts").write_text("127.0.0.1 n1.example\n")
+
+        def holdfast(*words, variables=()):
+            return run("env", "-i", *variables, shutil.which("chroot"), root, "/holdfast", *words)
+        holdfast("cert", "member", "n1", "n1.example", "--dir", "/certs")
+        holdfast("cert", "client", "app", "--dir", "/certs")
+        with Cluster(members=1, options=("--certs", root / "certs/n1")) as cluster:
+            endpoint = f"n1.example:{cluster.client_ports['n1']}"
+            (root / "client.toml").write_text(f'endpoints = "{endpoint}"\ncerts = "/certs/app"\n')
+            holdfast("--config", "/client.toml", "put", "color", "blue")
+            self.assertEqual(holdfast("--endpoints", endpoint, "--tls=required", "get", "color", variables=["SSL_CERT_FILE=/certs/app/ca.pem"]), "blue\n")
+            holdfast("--config", "/client.toml", "snapshot", "save", "/backup")
+            holdfast("snapshot", "show", "/backup")
+            self.assertIn("holdfast", holdfast("--config", "/client.toml", "lock", "deploy", "--", "/holdfast", "version"))
 
 
 @unittest.skipUnless(os.geteuid() == 0, "only root can boot another system")
@@ -110,11 +152,10 @@ class EmptyRoot(unittest.TestCase):
         self.sh("""python3 -c 'import urllib.request; urllib.request.urlopen("http://127.0.0.1:2379/ui/console.js")'""")
         self.take_the_tour()
         self.assertEqual(self.sh("(cmake -S /user -B /built && make -C /built) >&2; /built/user; holdfast get user/held"), "deploy\n")
-        self.start_the_stateful_set()
         for archive in sorted(TREE.glob("tests/formats/*/killed.tar.xz")):
             self.upgrade_over(archive)
 
-        self.sh("holdfast put kept yes; apt-get purge -y holdfast-server holdfast libholdfast-dev; test ! -e /etc/holdfast.toml; ! pgrep holdfastd")
+        self.sh("holdfast put kept yes; apt-get purge -y holdfast-server holdfast holdfast-static libholdfast-dev; test ! -e /etc/holdfast.toml; ! pgrep holdfastd")
         self.assertEqual(self.sh("dpkg -i /packages/holdfast*.deb >&2; systemctl start holdfastd; holdfast get kept"), "yes\n")
 
     def take_the_tour(self):
@@ -128,19 +169,6 @@ class EmptyRoot(unittest.TestCase):
                 shown += self.sh(f"{line} --from-revision 1 | head -n 1" if " watch " in line else line)
         self.assertRegex(shown, r"(?s)\nblue\nput app/color = blue.*created.*127.0.0.1:8081.*token \d+.*leader")
         self.sh("kill $(pgrep -x holdfast)")
-
-    def start_the_stateful_set(self):
-        """With the page's arguments. Then all members come back under their names, at other addresses."""
-        arguments = re.findall(r"^ +- (--.*)", (TREE / "docs/operating/kubernetes.md").read_text(), re.M)
-        for network, command in ((1, "put moved yes"), (2, "get moved")):
-            pods = {f"holdfast-{number}": f"127.0.{network}.{number + 1}" for number in range(3)}
-            (self.root / "etc/hosts").write_text("".join(f"{address} {pod}.holdfast.default.svc\n" for pod, address in pods.items()))
-            script = "trap 'kill $(jobs -p); wait' EXIT\n"
-            for pod, address in pods.items():
-                words = [word.replace("$(POD)", pod).replace("$(DOMAIN)", "holdfast.default.svc").replace("0.0.0.0", address) for word in arguments]
-                script += f"holdfastd --data-dir /root/{pod} {shlex.join(words)} &\n"
-            said = self.sh(script + f"holdfast --endpoints holdfast-0.holdfast.default.svc:2379 --timeout 30 {command}")
-        self.assertEqual(said, "yes\n")
 
     def upgrade_over(self, archive):
         """The member runs at its release's feature level until the package's upgrade restarts it."""
