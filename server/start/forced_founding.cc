@@ -26,6 +26,9 @@ namespace {
 
 namespace fs = std::filesystem;
 
+// Another survivor drops its connections when its server takes over the peer port, so one round can miss it.
+constexpr int kForcingRounds = 3;
+
 /// Who founds, and with what; the text of the file `forced`.
 struct Founder {
   std::string backup;  // its digest
@@ -164,7 +167,11 @@ class Survivor {
     std::vector<std::string> addresses;
     for (const raft::Member& peer : former_peers(membership, identity_.member))
       addresses.push_back(peer.peer_address);
-    return check_former_peers(self, membership, lobby.ask(addresses));
+    for (int round = 1;; ++round) {
+      auto allowed = check_former_peers(self, membership, lobby.ask(addresses));
+      if (!allowed || round == kForcingRounds) return allowed;
+      lobby.wait("asking the former peers before forcing a new cluster");
+    }
   }
 
   Result<storage::BackupFacts> write_state() {
