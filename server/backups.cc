@@ -23,9 +23,8 @@ Error stopping() {
 /// One of them, and its thread.
 class Backups::Backup final : private storage::WorkerDuty<Callback<void()>> {
  public:
-  Backup(storage::Location checkpoint, storage::Location file, Callback<void(Result<node::BackupFile>)> done)
-      : checkpoint_(std::move(checkpoint)),
-        file_(std::move(file)),
+  Backup(storage::Location file, Callback<void(Result<node::BackupFile>)> done)
+      : file_(std::move(file)),
         done_(std::move(done)),
         worker_(*this,
                 [](const std::string&) { INVARIANT(false, "what a backup's thread does throws nothing"); },
@@ -35,12 +34,9 @@ class Backups::Backup final : private storage::WorkerDuty<Callback<void()>> {
   ~Backup() override {
     break_off();
     worker_.stop();
-    storage::remove_backup(checkpoint_);
     storage::remove_backup(file_);
   }
 
-  /// A copy of the member's checkpoint, of which the backup is made.
-  const storage::Location& checkpoint() const { return checkpoint_; }
   const storage::Location& file() const { return file_; }
   void run(Callback<void()> task) { worker_.add(std::move(task)); }
   /// Tells whoever wanted it, once.
@@ -60,7 +56,6 @@ class Backups::Backup final : private storage::WorkerDuty<Callback<void()>> {
   storage::Maintenance tidy() override { return storage::Maintenance::kAll; }
   void finish() override {}
 
-  const storage::Location checkpoint_;
   const storage::Location file_;
   Callback<void(Result<node::BackupFile>)> done_;  // the loop's
   std::atomic<bool> is_broken_off_ = false;
@@ -81,49 +76,50 @@ void Backups::make(Callback<void(Result<node::BackupFile>)> done) {
                                             " backups; wait for one to finish, or use another member"));
   }
   const std::uint64_t id = ++last_id_;
-  const auto location = [this](std::uint64_t number) {
-    return directory_.checkpoint(storage::backup_file_name(number));
-  };
-  backups_.emplace(id, std::make_unique<Backup>(location(2 * id), location(2 * id + 1), std::move(done)));
+  backups_.emplace(
+      id, std::make_unique<Backup>(directory_.checkpoint(storage::backup_file_name(id)), std::move(done)));
   checkpoint(id);
 }
 
 void Backups::checkpoint(std::uint64_t id) {
-  node_.write_checkpoint(lifetime_.guard([this, id] { copy(id); }));
+  node_.write_checkpoint(lifetime_.guard([this, id] { pin(id); }));
 }
 
-void Backups::copy(std::uint64_t id) {
+void Backups::pin(std::uint64_t id) {
   if (stopped_ || checkpoints_.stopped()) return;
-  checkpoints_.copy_to(backups_.at(id)->checkpoint().path, lifetime_.guard([this, id](Result<Index> copied) {
-    if (stopped_) return;
-    if (!copied) return made(id, fail(copied.error()));
-    write(id);
+  checkpoints_.pin(lifetime_.guard([this, id](Result<storage::SnapshotCopies::Pin> pinned) {
+    if (!pinned) return made(id, fail(pinned.error()));
+    write(id, *std::move(pinned));
   }));
 }
 
-void Backups::write(std::uint64_t id) {
+void Backups::write(std::uint64_t id, storage::SnapshotCopies::Pin pin) {
   Backup& backup = *backups_.at(id);
-  const auto go_on = [this, &backup]() -> Result<void> {
+  const auto go_on = [this, &backup, pin]() -> Result<void> {
     if (backup.is_broken_off()) return fail(stopping());
+    if (pin->is_revoked) return fail(storage::checkpoint_unavailable());
     if (space_.has_room_for_backups()) return {};
     return fail(Errc::kStorage,
                 "not enough disk space to create a backup in the data directory; free some space, or use "
                 "another member");
   };
-  backup.run(
-      [&backup, id, go_on, post = post_, made = lifetime_.guard([this, id](Result<node::BackupFile> file) {
-        this->made(id, std::move(file));
-      })]() mutable {
-        const auto facts = write_backup(backup.checkpoint(), backup.file(), go_on);
-        Result<node::BackupFile> file = fail(stopping());
-        if (facts) {
-          file = node::BackupFile{id, facts->size, facts->revision, facts->digest, facts->made};
-        } else {
-          file = fail(facts.error());
-        }
-        post([made = std::move(made), file = std::move(file)]() mutable { made(std::move(file)); });
-      });
+  auto written = lifetime_.guard([this, id, pin](Result<node::BackupFile> file) {
+    if (!checkpoints_.stopped()) checkpoints_.unpin(pin);
+    made(id, std::move(file));
+  });
+  backup.run([&backup, id, pin, go_on, post = post_, written = std::move(written)]() mutable {
+    const auto facts = write_backup({pin->path, "", nullptr}, backup.file(), go_on);
+    Result<node::BackupFile> file = fail(storage::checkpoint_unavailable());
+    if (facts) {
+      file = node::BackupFile{id, facts->size, facts->revision, facts->digest, facts->made};
+    } else if (!pin->is_revoked) {  // a file that changes while it is read looks damaged
+      file = fail(facts.error());
+    }
+    post([written = std::move(written), file = std::move(file)]() mutable { written(std::move(file)); });
+  });
 }
+
+std::string Backups::path(std::uint64_t id) const { return backups_.at(id)->file().path; }
 
 void Backups::made(std::uint64_t id, Result<node::BackupFile> file) {
   const auto found = backups_.find(id);

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <string>
 
 #include "node/lifetime.h"
 #include "node/node.h"
@@ -16,7 +17,7 @@ namespace holdfast::server {
 
 /// Makes backups in the data directory, each on a thread of its own that reads it, too:
 ///
-///     wanted --checkpoint durable--> its file is copied --> rows are written to the backup --> made
+///     wanted --checkpoint durable--> its file is pinned --> rows are written to the backup --> made
 ///     --release--> gone
 ///       the node                 the checkpoint's thread     the backup's thread
 ///
@@ -39,11 +40,16 @@ class Backups final : public node::Backups {
   /// Fails those that are not made yet, and makes none from now on.
   void stop();
 
+  /// The file of a backup that is made and not yet released.
+  std::string path(std::uint64_t id) const;
+  /// Identifies the data directory from which the backups are made.
+  const std::string& data_id() const { return checkpoints_.data_id(); }
+
  private:
   class Backup;
   void checkpoint(std::uint64_t id);
-  void copy(std::uint64_t id);
-  void write(std::uint64_t id);
+  void pin(std::uint64_t id);
+  void write(std::uint64_t id, storage::SnapshotCopies::Pin pin);
   void made(std::uint64_t id, Result<node::BackupFile> file);
 
   // Constant after construction.

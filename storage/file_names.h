@@ -33,7 +33,7 @@ std::string checkpoint_file_name(Index at);
 std::string copy_file_name(Index at);
 /// A checkpoint on its way in.
 std::string incoming_file_name(Index at);
-/// A copy of a checkpoint that is made into a backup. `number` tells those of one process apart.
+/// A backup that is being written or read. `number` tells those of one process apart.
 std::string backup_file_name(std::uint64_t number);
 
 /// True for log and checkpoints, with what SQLite writes beside them.

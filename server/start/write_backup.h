@@ -15,7 +15,7 @@ namespace holdfast::server {
 WallTime unix_time();
 std::uint64_t unix_seconds();
 
-/// storage::write_backup() of the replicated state, made now. `go_on`: see storage::BackupOptions.
+/// storage::write_backup() of a pinned checkpoint, which is only read. `go_on`: see storage::BackupOptions.
 Result<storage::BackupFacts> write_backup(const storage::Location& checkpoint,
                                           const storage::Location& backup,
                                           std::function<Result<void>()> go_on);

@@ -1,5 +1,6 @@
 #include "storage/backup/backup_writer.h"
 
+#include <memory>
 #include <string>
 #include <utility>
 #include <variant>
@@ -12,7 +13,7 @@ namespace holdfast::storage {
 namespace {
 
 // In memory at once, and between two questions whether to go on.
-constexpr std::size_t kBatchBytes = 4 << 20;
+constexpr std::size_t kBatchBytes = 1 << 20;
 constexpr std::size_t kChangesBytes = 32 << 20;
 constexpr std::size_t kCellBytes = sizeof(Cell);
 
@@ -28,23 +29,28 @@ class Target {
   explicit Target(const BackupOptions& options)
       : options_(options), checkpoint_(options.backup, options.tables, kNobody) {
     checkpoint_.begin_shrinkable();  // a backup's feature level is above the first release's
+    // A small batch of scattered rows can change many pages.
+    checkpoint_.ask_before_growing([this] { return options_.go_on().has_value(); });
   }
 
-  Result<void> add(std::size_t table, const Row& row) {
-    bytes_ += bytes_of(row);
-    batch_.push_back({table, false, row});
+  Result<void> add(RowChange row) {
+    bytes_ += bytes_of(row.cells);
+    batch_.push_back(std::move(row));
     return bytes_ < kBatchBytes ? Result<void>() : flush();
   }
-  /// `applied`: none before the last ones.
-  Result<void> write(const std::vector<RowChange>& rows, Index applied = {}) {
-    checkpoint_.write(rows, {});
+  Result<void> add(std::vector<RowChange> rows) {
+    for (RowChange& row : rows) {
+      if (auto added = add(std::move(row)); !added) return added;
+    }
+    return {};
+  }
+  /// `applied` is set only for the last batch.
+  Result<void> flush(Index applied = {}) {
+    bytes_ = 0;
+    checkpoint_.write(std::exchange(batch_, {}), {});
     checkpoint_.commit(applied);
     checkpoint_.checkpoint_wal(WalCheckpoint::kPassive);
     return options_.go_on();
-  }
-  Result<void> flush() {
-    bytes_ = 0;
-    return write(std::exchange(batch_, {}));
   }
   void finish() { checkpoint_.checkpoint_wal(WalCheckpoint::kTruncate); }
 
@@ -55,37 +61,50 @@ class Target {
   std::size_t bytes_ = 0;
 };
 
-bool is_copy(const BackupOptions& options) { return options.data_id.empty(); }
+std::unique_ptr<CheckpointDatabase> open_source(const BackupOptions& options) {
+  if (options.data_id.empty())
+    return std::make_unique<CheckpointDatabase>(options.checkpoint, options.tables);
+  return std::make_unique<CheckpointDatabase>(options.checkpoint, options.tables, options.data_id);
+}
 
 Result<void> copy_rows(const BackupOptions& options, BackupContent& content) {
-  CheckpointDatabase checkpoint(options.checkpoint, options.tables, options.data_id,
-                                is_copy(options) ? Ownership::kTakenOver : Ownership::kExpected);
+  if (auto allowed = options.go_on(); !allowed) return allowed;
+  const std::unique_ptr<CheckpointDatabase> checkpoint = open_source(options);
   Target backup(options);
-  auto done = checkpoint.load([&](std::size_t table, const Row& row) -> Result<void> {
+  auto done = checkpoint->load([&](std::size_t table, const Row& row) -> Result<void> {
     const Result<bool> is_kept = content.take(table, row);
     if (!is_kept) return fail(is_kept.error());
-    return *is_kept ? backup.add(table, row) : Result<void>();
+    return *is_kept ? backup.add(RowChange{table, false, row}) : Result<void>();
   });
   if (done) done = backup.flush();
   if (!done) return done;
-  done = checkpoint.load_history(content.history_wanted(), [&](const node::HistoryRow& row) -> Result<void> {
+  std::size_t unchecked_bytes = 0;
+  done = checkpoint->load_history(content.history_wanted(), [&](const node::HistoryRow& row) -> Result<void> {
     if (auto added = content.add_history(row.changes); !added) return added;
-    return content.bytes() < kChangesBytes ? Result<void>() : backup.write(content.take_changes());
+    if (content.bytes() >= kChangesBytes) return backup.add(content.take_changes());
+    unchecked_bytes += row.changes.size();
+    if (unchecked_bytes < kBatchBytes) return {};
+    unchecked_bytes = 0;
+    return options.go_on();
   });
   if (!done) return done;
-  const auto rest = content.finish();
+  auto rest = content.finish();
   if (!rest) return fail(rest.error());
-  done = backup.write(*rest, content.applied());
-  backup.finish();
+  done = backup.add(*std::move(rest));
+  if (done) done = backup.flush(content.applied());
+  if (done) backup.finish();
   return done;
 }
 
 Result<BackupFacts> write_whole(const BackupOptions& options, BackupContent& content) {
   try {
     if (auto copied = copy_rows(options, content); !copied) return fail(copied.error());
-    if (is_copy(options)) remove_backup(options.checkpoint);
     seal_backup(options.backup);
     return read_backup(options.backup.path);
+  } catch (const DiskFull&) {
+    if (auto allowed = options.go_on(); !allowed) return fail(allowed.error());
+    return fail(Errc::kStorage, "not enough disk space to write the backup \"" + options.backup.path +
+                                    "\"; free some space and try again");
   } catch (const StorageFailure& failure) {
     return fail(failure.to_error());
   }
@@ -96,10 +115,7 @@ Result<BackupFacts> write_whole(const BackupOptions& options, BackupContent& con
 Result<BackupFacts> write_backup(const BackupOptions& options, BackupContent& content) {
   remove_backup(options.backup);  // a crash may have left its write-ahead log alone
   Result<BackupFacts> facts = write_whole(options, content);
-  if (!facts) {
-    if (is_copy(options)) remove_backup(options.checkpoint);
-    remove_backup(options.backup);
-  }
+  if (!facts) remove_backup(options.backup);
   return facts;
 }
 

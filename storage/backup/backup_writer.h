@@ -27,15 +27,15 @@ class BackupContent {
 };
 
 struct BackupOptions {
-  Location checkpoint;                   ///< nobody has it open
-  std::string data_id;                   ///< that it belongs to; empty: it is a copy that nobody needs
+  Location checkpoint;                   ///< not open elsewhere, unless it is pinned
+  std::string data_id;                   ///< that it belongs to; empty: it is pinned, and is only read
   Location backup;                       ///< no such file is there
   std::vector<TableDescription> tables;  ///< state::table_descriptions()
-  std::function<Result<void>()> go_on;   ///< asked every few MiB; an error ends it
+  std::function<Result<void>()> go_on;   ///< called about once a MiB; an error aborts the backup
 };
 
 /// Writes a backup of a checkpoint and reads it once more to be sure of it. Durable when it returns, but for
-/// its name in the directory. A copy that nobody needs is gone then. Errors: those of `content` and `go_on`;
+/// its name in the directory. Errors: those of `content` and `go_on`;
 /// kStorage, kCorrupt; then no backup is left. Thread: any; it takes seconds for a large state.
 Result<BackupFacts> write_backup(const BackupOptions& options, BackupContent& content);
 

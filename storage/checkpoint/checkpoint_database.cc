@@ -62,6 +62,17 @@ CheckpointDatabase::CheckpointDatabase(const Location& location, const std::vect
   look_at_pages();
 }
 
+CheckpointDatabase::CheckpointDatabase(const Location& location, const std::vector<TableDescription>& tables)
+    : descriptions_(tables),
+      connection_(std::make_unique<Connection>(location.path, location.vfs, 0, Access::kImmutable)) {
+  connection_->execute("PRAGMA cell_size_check=ON; PRAGMA mmap_size=0");
+  for (const TableDescription& table : descriptions_)
+    tables_.push_back(std::make_unique<CheckpointTable>(*connection_, table));
+  facts_ = std::make_unique<CheckpointFactsTable>(*connection_, descriptions_);
+  written_ = committed_ = facts_->read();
+  history_ = std::make_unique<HistoryTable>(*connection_, committed_.last_history);
+}
+
 CheckpointDatabase::~CheckpointDatabase() = default;
 
 void CheckpointDatabase::take_owner(const std::string& data_id, Ownership ownership) {

@@ -59,6 +59,8 @@ class CheckpointDatabase {
   /// Opens or creates. A checkpoint of another data directory (`data_id`) or with other tables is refused.
   CheckpointDatabase(const Location& location, const std::vector<TableDescription>& tables,
                      const std::string& data_id, Ownership ownership = Ownership::kExpected);
+  /// Opens a checkpoint with Access::kImmutable. Only state(), load() and load_history() may be called.
+  CheckpointDatabase(const Location& location, const std::vector<TableDescription>& tables);
   ~CheckpointDatabase();
   CheckpointDatabase(const CheckpointDatabase&) = delete;
   CheckpointDatabase& operator=(const CheckpointDatabase&) = delete;

@@ -103,15 +103,17 @@ void SqliteCheckpointStore::drop_history(Revision first) {
   if (!*replacing_) worker_.add(HistoryRemoval{first});
 }
 
-void SqliteCheckpointStore::copy_to(std::string path, Callback<void(Result<Index>)> made) {
-  auto answer = [post = options_.post, made = std::move(made)](Result<node::SnapshotFile> copy) mutable {
-    post([made = std::move(made), copy = std::move(copy)]() mutable {
-      made(copy ? Result<Index>(copy->index) : fail(copy.error()));
-    });
+void SqliteCheckpointStore::pin(SnapshotCopies::Pinned pinned) {
+  auto answer = [post = options_.post, pinned = std::move(pinned)](Result<SnapshotCopies::Pin> pin) mutable {
+    post([pinned = std::move(pinned), pin = std::move(pin)]() mutable { pinned(std::move(pin)); });
   };
-  run([path = std::move(path), answer = std::move(answer)](CheckpointFiles& files) mutable {
-    files.copies.want_at(std::move(path), std::move(answer));
+  run([answer = std::move(answer)](CheckpointFiles& files) mutable {
+    files.copies.want_pin(std::move(answer));
   });
+}
+
+void SqliteCheckpointStore::unpin(SnapshotCopies::Pin pin) {
+  run([pin = std::move(pin)](CheckpointFiles& files) { files.copies.unpin(pin); });
 }
 
 void SqliteCheckpointStore::verify(Callback<void(CheckpointFiles&, Result<void>)> done) {
@@ -384,6 +386,7 @@ node::StorageUse SqliteCheckpointStore::use() const {
 }
 
 void SqliteCheckpointStore::finish() {
+  on_.copies.revoke_pin();
   on_.checkpoint->abandon();
   try {
     on_.checkpoint->checkpoint_wal(WalCheckpoint::kTruncate);

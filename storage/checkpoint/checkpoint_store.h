@@ -121,11 +121,12 @@ class SqliteCheckpointStore final : public node::CheckpointStore, private Worker
   /// Verifies the whole checkpoint. `done` runs on the checkpoint's thread. Errors: kCorrupt.
   void verify(Callback<void(CheckpointFiles&, Result<void>)> done);
 
-  /// Copies the newest durable checkpoint to `path`, in the data directory, as one file that is the caller's:
-  /// a name of backup_file_name() is removed by the next start. It is not synced, and names this directory's
-  /// data id. `made` runs on the loop, with the last entry that is in the copy; not at all if the store is
-  /// stopped before. Errors: kStorage (no space, or the checkpoint was replaced); no file is left then.
-  void copy_to(std::string path, Callback<void(Result<Index>)> made);
+  /// Pins the file of the newest durable checkpoint. Later checkpoints accumulate in the write-ahead log
+  /// until unpin(). `pinned` runs on the loop, unless the store is stopped first. Errors:
+  /// checkpoint_unavailable().
+  void pin(SnapshotCopies::Pinned pinned);
+  void unpin(SnapshotCopies::Pin pin);
+  const std::string& data_id() const { return options_.data_id; }
 
   /// Runs `task` on the checkpoint's thread, in its turn. Thread: the loop's, like those below.
   void run(Callback<void(CheckpointFiles&)> task);

@@ -13,13 +13,22 @@ constexpr std::size_t kCopySliceBytes = 512 << 10;  // less than a millisecond's
 
 }  // namespace
 
+Error checkpoint_unavailable() {
+  return {Errc::kStorage,
+          "cannot read the checkpoint for a backup: the data directory is low on disk space, or the leader "
+          "replaced the checkpoint; check the free space and try again, or use another member",
+          {}};
+}
+
 bool SnapshotCopies::advance(CheckpointDatabase& checkpoint) {
-  if (!wanted()) return false;
+  if (!wanted() || pin_) return false;
   try {
     if (copying_) {
       copy_slice(checkpoint);
     } else if (checkpoint.in_transaction()) {
       return false;
+    } else if (orders_.front().pinned) {
+      pin(checkpoint);
     } else {
       begin(checkpoint);
     }
@@ -31,18 +40,35 @@ bool SnapshotCopies::advance(CheckpointDatabase& checkpoint) {
 
 void SnapshotCopies::begin(CheckpointDatabase& checkpoint) {
   const Index index = checkpoint.state().applied;
-  const bool is_shared = orders_.front().path.empty();
   const auto there = original_ ? copies_.find(*original_) : copies_.find(index);
-  if (is_shared && there != copies_.end()) return finish(there->second.facts);
-  if (original_) throw DiskFull("copying the checkpoint");
+  if (there != copies_.end()) return finish(there->second.facts);
   checkpoint.checkpoint_wal(WalCheckpoint::kPassive);
   const std::uint64_t size = checkpoint.file_size();
-  const std::string path = is_shared ? path_in(directory_, copy_file_name(index)) : orders_.front().path;
+  const std::string path = path_in(directory_, copy_file_name(index));
   copying_ = Copy{{index, size, ""}, path, nullptr};
   copied_ = 0;
   digest_ = {};
   if (!has_room(size)) return do_without_copy();
   copying_->file = files_.create(path);
+}
+
+void SnapshotCopies::pin(CheckpointDatabase& checkpoint) {
+  if (original_) throw DiskFull("pinning the checkpoint");
+  checkpoint.checkpoint_wal(WalCheckpoint::kPassive);
+  pin_ = std::make_shared<PinnedCheckpoint>();
+  pin_->path = checkpoint.path();
+  pin_->applied = checkpoint.state().applied;
+  Pinned pinned = std::move(orders_.front().pinned);
+  orders_.pop_front();
+  pinned(Pin(pin_));
+}
+
+void SnapshotCopies::unpin(const Pin& pin) {
+  if (pin == pin_) revoke_pin();
+}
+
+void SnapshotCopies::revoke_pin() {
+  if (pin_) std::exchange(pin_, nullptr)->is_revoked = true;
 }
 
 void SnapshotCopies::copy_slice(CheckpointDatabase& checkpoint) {
@@ -57,7 +83,7 @@ void SnapshotCopies::copy_slice(CheckpointDatabase& checkpoint) {
   Copy copy = *std::exchange(copying_, std::nullopt);
   const node::SnapshotFile facts = copy.facts;
   if (!copy.file) original_ = facts.index;
-  if (orders_.front().path.empty()) copies_.insert_or_assign(facts.index, std::move(copy));
+  copies_.insert_or_assign(facts.index, std::move(copy));
   finish(facts);
 }
 
@@ -77,12 +103,12 @@ bool SnapshotCopies::has_room(std::uint64_t bytes) const {
 
 /// Its digest is still wanted.
 void SnapshotCopies::do_without_copy() {
-  if (!orders_.front().path.empty()) throw DiskFull("copying the checkpoint");
   copying_->file.reset();
   files_.remove(copying_->path);
 }
 
 void SnapshotCopies::give_way() {
+  revoke_pin();
   if (copying_) give_up();
   if (original_) copies_.erase(*std::exchange(original_, std::nullopt));
 }
@@ -95,6 +121,11 @@ void SnapshotCopies::abandon() {
 /// What was to be done first.
 void SnapshotCopies::give_up() {
   if (copying_) files_.remove(std::exchange(copying_, std::nullopt)->path);
+  if (orders_.front().pinned) {
+    Pinned pinned = std::move(orders_.front().pinned);
+    orders_.pop_front();
+    return pinned(fail(checkpoint_unavailable()));
+  }
   finish(fail(Errc::kStorage,
               "cannot copy the checkpoint: there is not enough disk space, or the checkpoint was replaced "
               "during the copy; check the free space"));

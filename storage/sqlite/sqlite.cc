@@ -6,9 +6,20 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/text.h"
 #include "storage/sqlite/failure.h"
 
 namespace holdfast::storage {
+namespace {
+
+/// Ref: https://www.sqlite.org/uri.html#uriimmutable
+std::string immutable_uri(const std::string& path) {
+  std::string uri = "file:";
+  for (const char byte : path) uri += "%" + hex(static_cast<unsigned char>(byte), 2);
+  return uri + "?immutable=1";
+}
+
+}  // namespace
 
 void Connection::Close::operator()(sqlite3* handle) const {
   // Statements are members of whoever uses the connection and are gone by now.
@@ -19,10 +30,12 @@ Connection::Connection(std::string path, const std::string& vfs, std::size_t mos
                        Access access)
     : path_(std::move(path)), vfs_(vfs, most_unsynced_bytes) {
   sqlite3* handle = nullptr;
+  const bool is_immutable = access == Access::kImmutable;
   const int how =
-      access == Access::kReadOnly ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE;
-  const int flags = how | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE;
-  const int code = sqlite3_open_v2(path_.c_str(), &handle, flags, vfs_.name().c_str());
+      access == Access::kReadWrite ? SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE : SQLITE_OPEN_READONLY;
+  const int flags = how | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE | (is_immutable ? SQLITE_OPEN_URI : 0);
+  const std::string name = is_immutable ? immutable_uri(path_) : path_;
+  const int code = sqlite3_open_v2(name.c_str(), &handle, flags, vfs_.name().c_str());
   handle_.reset(handle);
   if (code != SQLITE_OK) fail(code, "opening");
   // Closing must not write: after a failed write the files have to stay as they are.

@@ -20,10 +20,16 @@ struct sqlite3_stmt;
 namespace holdfast::storage {
 
 enum class WalCheckpoint { kPassive, kTruncate };
-enum class Access { kReadWrite, kReadOnly };
+enum class Access {
+  kReadWrite,
+  kReadOnly,
+  /// Reads only the database file, and ignores its locks and its write-ahead log. Another connection may have
+  /// the database open. The results are valid only if that connection does not write to the file meanwhile.
+  kImmutable,
+};
 class Statement;
 
-/// The only connection to a database file. Thread: one at a time.
+/// The only connection to a database file, except with Access::kImmutable. Thread: one at a time.
 class Connection {
  public:
   /// Opens the file, or creates it unless it is only to be read; empty `vfs` means SQLite's default.

@@ -209,10 +209,16 @@ class SmallDisks(unittest.TestCase):
 
     def test_without_room_for_a_backup_there_is_none_and_the_member_serves(self):
         source = Source(members=1)
+        source.options += ["--checkpoint-interval", "1s"]
         self.mount(source, 64)
         with source:
             for number in range(100):
                 source.ok("put", f"k{number}", "x" * 100_000)
+            data = source.dir / "n1"
+            eventually(lambda: (data / "state.db").stat().st_size > 9_000_000 and (data / "state.db-wal").stat().st_size == 0,
+                       "the member is at rest", 2 * PATIENCE)
+            # A backup must leave 8 MiB free, and this one needs 10 MiB.
+            (data / "filler").write_bytes(bytes(shutil.disk_usage(data).free - (12 << 20)))
             done = source.run("snapshot", "save", source.backup)
             self.assertNotEqual(done.status, 0)
             self.assertIn("space", done.err.decode())

@@ -72,6 +72,7 @@ struct Made {
         write_backup({(scratch.path() / "copy.db").string(), "", nullptr}, {file(), "", nullptr}, go_on);
     INFO((written ? "" : written.error().message));
     REQUIRE(written);
+    storage::remove_backup({(scratch.path() / "copy.db").string(), "", nullptr});
     facts = *written;
   }
   std::string file() const { return (scratch.path() / "backup").string(); }
@@ -98,7 +99,8 @@ Result<Started> start(const Options& options) {
   const storage::Poster nobody = [](Callback<void()>) {};
   const storage::FatalHandler fatal = [](const std::string& message) { FAIL(message); };
   NullLogSink logging;
-  auto disk = open_disk(options, {}, nobody, fatal, {}, logging);
+  auto disk = open_disk(
+      options, [&options] { return holdfast::server::new_member(options, {}); }, nobody, fatal, {}, logging);
   if (!disk) return fail(disk.error());
   auto beginning = begin(*disk, {"127.0.0.1:1", "127.0.0.1:1"}, nobody, fatal);
   if (!beginning) return fail(beginning.error());
@@ -125,7 +127,7 @@ TEST_CASE("a backup says what is in it, and is one plain file") {
   const std::string content = content_of(made.file());
   CHECK(content.ends_with("digest " + facts.digest + "\n"));
   CHECK(content[67] == 1);  // whoever restores it can give unused pages back
-  // Neither the copy that it was made of nor a write-ahead log is left beside it.
+  // No write-ahead log is left beside it.
   const auto files = std::filesystem::directory_iterator(made.scratch.path());
   CHECK(std::distance(begin(files), end(files)) == 1);
 }

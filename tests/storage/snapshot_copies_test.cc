@@ -27,6 +27,11 @@ struct TightDisk : CheckpointByHand {
       files.copies.want([this](Result<node::SnapshotFile> copy) { made = std::move(copy); });
     });
   }
+  void want_pin() {
+    checkpoints->pin([this](Result<SnapshotCopies::Pin> pin) { pinned = std::move(pin); });
+    work();
+    REQUIRE(pinned);
+  }
   /// What a member that needs the copy is sent; empty once it was given up.
   std::string read(std::uint64_t offset) {
     std::string bytes;
@@ -49,6 +54,7 @@ struct TightDisk : CheckpointByHand {
   }
 
   std::optional<Result<node::SnapshotFile>> made;
+  std::optional<Result<SnapshotCopies::Pin>> pinned;
 };
 
 }  // namespace
@@ -124,21 +130,44 @@ TEST_CASE("a copy whose room somebody else takes is done without") {
   CHECK(disk.read(0).size() == kPiece);
 }
 
-TEST_CASE("a backup that has no room leaves no file, and says why there is none") {
+TEST_CASE("a pin needs no room for a copy, and is revoked before the disk is low on space") {
   TightDisk disk;
-  const bool is_read = GENERATE(false, true);  // by another member, straight from the checkpoint's file
-  if (is_read) {
-    disk.want_copy();
+  disk.want_pin();
+  const SnapshotCopies::Pin pin = disk.pinned->value();
+  CHECK(pin->applied == Index(13));
+  const std::string before = disk.here.disk.contents("state.db");
+  while (!pin->is_revoked) {
+    const bool is_unchanged = disk.here.disk.contents("state.db") == before;
+    REQUIRE(is_unchanged);
+    REQUIRE(disk.wal_bytes() < 20 * kMiB);
+    disk.write({put("other", std::string(1'000'000, 'o'))}, 1, 100);
     disk.work();
-    disk.here.disk.set_capacity(0);
   }
-  std::optional<Result<Index>> copied;
-  disk.checkpoints->copy_to(backup_file_name(1), [&](Result<Index> result) { copied = std::move(result); });
+  CHECK(disk.applied > 20);
+  CHECK(disk.durable == disk.applied);
+  CHECK(disk.wal_bytes() < 2 * kMiB);
+}
+
+TEST_CASE("a copy for another member waits until the checkpoint is unpinned") {
+  TightDisk disk;
+  disk.want_pin();
+  disk.write({put("other", "value")}, 1, 100);
+  disk.want_copy();
   disk.work();
-  REQUIRE(copied);
-  REQUIRE_FALSE(copied->has_value());
-  CHECK(copied->error().code == Errc::kStorage);
-  CHECK(copied->error().message.find("space") != std::string::npos);
-  CHECK_FALSE(disk.has_file("backup-"));
-  if (is_read) CHECK_FALSE(disk.read(0).empty());
+  CHECK_FALSE(disk.made);
+  disk.checkpoints->unpin(disk.pinned->value());
+  disk.work();
+  REQUIRE(disk.made);
+  CHECK(disk.made->value().index == Index(14));
+}
+
+TEST_CASE("a checkpoint is not pinned while another member reads its file") {
+  TightDisk disk;
+  disk.want_copy();
+  disk.work();
+  disk.want_pin();
+  REQUIRE_FALSE(disk.pinned->has_value());
+  CHECK(disk.pinned->error().code == Errc::kStorage);
+  CHECK(disk.pinned->error().message.find("space") != std::string::npos);
+  CHECK_FALSE(disk.read(0).empty());
 }

@@ -299,33 +299,42 @@ TEST_CASE("a copy is of one checkpoint, whatever is written while it is made") {
   CHECK(files_in(directory, "snapshot-") == 0);
 }
 
-TEST_CASE("a copy for a backup is one file of the newest checkpoint, and its owner's alone") {
+TEST_CASE("a pinned checkpoint can be read unchanged while later checkpoints are written") {
   TemporaryDirectory directory;
-  Member member(directory.path());
+  Member member(directory.path() / "a name with ?, # and %41");
   for (std::uint64_t i = 1; i <= 20; ++i)
     member.write_checkpoint(i, "k" + std::to_string(i), std::string(90'000, 'x'));
-  const std::string path = directory.file(backup_file_name(1));
-  const auto copy_to = [&](const std::string& to) {
-    return member.answer<Index>([&](auto done) { member.checkpoints->copy_to(to, std::move(done)); });
+  const auto pin = [&] {
+    return member.answer<SnapshotCopies::Pin>([&](auto done) { member.checkpoints->pin(std::move(done)); })
+        .value();
   };
-  const node::SnapshotFile shared = member.make().value();
-  std::optional<Result<Index>> made;
-  member.checkpoints->copy_to(path, [&](Result<Index> index) { made = std::move(index); });
-  member.write_checkpoint(21, "k21", "small");  // before the copy or while it is made
-  member.loop.run_until([&] { return made.has_value(); });
-  REQUIRE(made->has_value());
-  CHECK(made->value() >= Index(20));
-  CHECK(copy_to(directory.file(backup_file_name(2))).value() == Index(21));
-  member.snapshots->release(shared.index);
+  const auto keys_in = [](const SnapshotCopies::Pin& pinned) {
+    CheckpointDatabase checkpoint({pinned->path, "", nullptr}, kTables);
+    CHECK(checkpoint.state().applied == pinned->applied);
+    KeyLoader rows;
+    REQUIRE(checkpoint.load([&](std::size_t table, const Row& row) { return rows.take(table, row); }));
+    return rows.keys.size();
+  };
+  const SnapshotCopies::Pin first = pin();
+  for (std::uint64_t i = 21; i <= 80; ++i)  // enough for a WAL checkpoint
+    member.write_checkpoint(i, "k" + std::to_string(i), std::string(90'000, 'x'));
+  CHECK(keys_in(first) == 20);
+  CHECK_FALSE(first->is_revoked);
 
-  CheckpointDatabase copy({path, "", nullptr}, kTables, member.log->identity()->data_id);
-  CHECK(copy.state().applied == made->value());
-  KeyLoader rows;
-  REQUIRE(copy.load([&](std::size_t table, const Row& row) { return rows.take(table, row); }));
-  CHECK(rows.keys.size() == made->value().value());
-
+  member.checkpoints->unpin(first);
+  const SnapshotCopies::Pin second = pin();
+  CHECK(first->is_revoked);
+  CHECK(keys_in(second) == 80);
+  member.checkpoints->stop();
+  CHECK(second->is_revoked);
   CHECK(member.loop.fatal().empty());
-  CHECK(files_in(directory, "snapshot-") == 0);
+}
+
+TEST_CASE("a backup that a crash left in the data directory is removed") {
+  TemporaryDirectory directory;
+  Member member(directory.path());
+  SystemFiles().create(directory.file(backup_file_name(1)));
+  REQUIRE(files_in(directory, "backup-") == 1);
   REQUIRE(member.directory->remove_strays(member.contents.checkpoint_file));
   CHECK(files_in(directory, "backup-") == 0);
 }
