@@ -3,10 +3,11 @@ import pathlib
 import re
 import signal
 import subprocess
+import time
 import unittest
 import urllib.request
 
-from cluster import FIXED_LEADER, Cluster, eventually
+from cluster import FIXED_LEADER, Cluster, eventually, free_ports
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 # Counters whose names etcd has chosen; promtool would have them end in _total.
@@ -47,10 +48,35 @@ class Metrics(unittest.TestCase):
             self.assertGreater(len(told), 40)
             self.assertGreater(len(asked), 8)
             while_unwell = {"holdfast_condition"}
-            self.assertEqual((told | asked) - there, while_unwell)
+            # dashboard_test.py checks these on members with TLS and scheduled backups.
+            optional = {"holdfast_certificate_expiry_timestamp_seconds", "holdfast_backup_age_seconds", "holdfast_backup_interval_seconds",
+                        "holdfast_backup_failures_total"}
+            self.assertEqual((told | asked) - there, while_unwell | optional)
 
     def test_the_example_of_alerts_is_one(self):
         self.assertIn("SUCCESS", self.check("rules", str(DOCS / "alerts.yml")))
+
+    def test_the_failure_tolerance_falls_with_each_lost_voter(self):
+        with Cluster(options=FIXED_LEADER) as cluster:
+            leader = cluster.leader()
+            first, second = (name for name in cluster.names if name != leader)
+            for lost, tolerance in ((None, 1), (first, 0), (second, -1)):
+                if lost:
+                    cluster.kill(lost)
+                eventually(lambda: value(scrape(cluster, leader), "holdfast_failure_tolerance") == tolerance, f"the tolerance is {tolerance}")
+
+    def test_the_expiry_of_certificates_follows_a_renewal(self):
+        port, = free_ports(1)
+        with Cluster(members=1, tls=True, options=("--pages-listen", f"127.0.0.1:{port}")) as cluster:
+            def days_left(kind):
+                with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=10) as answer:
+                    page = answer.read().decode()
+                series = 'holdfast_certificate_expiry_timestamp_seconds{{port="{}",kind="{}"}}'
+                return [round((value(page, series.format(name, kind)) - time.time()) / 86400) for name in ("client", "peer")]
+            self.assertEqual(days_left("member"), [365, 365])
+            self.assertGreater(min(days_left("ca")), 3600)
+            cluster.ok("cert", "member", "n1", "--days", "7", "--dir", cluster.dir / "certs")
+            eventually(lambda: days_left("member") == [7, 7], "the metric shows the new certificates")
 
     def test_a_slow_write_says_what_it_waited_for(self):
         with Cluster(options=("--slow", "1ms", *FIXED_LEADER)) as cluster:

@@ -1,10 +1,13 @@
+#include <algorithm>
 #include <map>
 #include <string>
 
 #include "base/version.h"
+#include "net/encryption.h"
 #include "rpc/auth/audit_log.h"
 #include "rpc/http/metrics/metrics.h"
 #include "rpc/methods.h"
+#include "rpc/methods/member_status.h"
 #include "state/feature_level.h"
 
 namespace holdfast::rpc::http {
@@ -170,6 +173,32 @@ void add_disk(const DataDirectory& directory, Metrics& out) {
   written("checkpoint", directory.checkpoint);
 }
 
+void add_backups(const BackupStatistics& backups, Metrics& out) {
+  using Seconds = std::chrono::duration<double>;
+  out.gauge("holdfast_backup_age_seconds",
+            "Age of this member's newest scheduled backup, or the time since the start if there is none.",
+            Seconds(backups.age).count());
+  out.gauge("holdfast_backup_interval_seconds", "The value of --backup-interval.",
+            Seconds(backups.interval).count());
+  out.counter("holdfast_backup_failures_total", "Scheduled backups that failed.",
+              static_cast<double>(backups.failures));
+}
+
+void add_certificates(const char* port, const net::Encryption* encryption, Instant now, Metrics& out) {
+  if (encryption == nullptr || !encryption->credentials) return;
+  encryption->credentials->reload_if_changed(now);  // a renewal may precede the next connection
+  std::map<std::string, std::int64_t> earliest;
+  for (const tls::Facts& facts : encryption->credentials->certificates()) {
+    const auto found = earliest.try_emplace(facts.is_authority ? "ca" : "member", facts.validity.ends).first;
+    found->second = std::min(found->second, facts.validity.ends);
+  }
+  for (const auto& [kind, expiry] : earliest) {
+    out.gauge("holdfast_certificate_expiry_timestamp_seconds",
+              "The earliest expiry of a port's certificates, in Unix time.", static_cast<double>(expiry),
+              {{"port", port}, {"kind", kind}});
+  }
+}
+
 }  // namespace
 
 void add_holdfast_metrics(const ServiceContext& context, Metrics& out) {
@@ -185,6 +214,9 @@ void add_holdfast_metrics(const ServiceContext& context, Metrics& out) {
             Seconds(context.node.freshness().age).count());
   out.gauge("holdfast_clock_skew_seconds", "How far this member's clock is ahead of the cluster's time.",
             Seconds(context.node.clock_skew()).count());
+  out.gauge("holdfast_failure_tolerance",
+            "How many more voters can fail, as this member sees it. -1 means that there is no quorum.",
+            failure_tolerance(context.node));
   out.counter("holdfast_log_dropped_lines_total", "Lines that could not be written to the server log.",
               context.server.dropped_log_lines != nullptr ? number(*context.server.dropped_log_lines) : 0);
   add_versions(context.node.machine(), out);
@@ -198,6 +230,9 @@ void add_holdfast_metrics(const ServiceContext& context, Metrics& out) {
   add_overload(context.overload, out);
   add_memory(context.node.memory(), out);
   add_disk(context.data_directory, out);
+  add_certificates("client", context.server.client_encryption, context.loop.now(), out);
+  add_certificates("peer", context.server.peer_encryption, context.loop.now(), out);
+  if (context.server.backups) add_backups(context.server.backups(), out);
 }
 
 }  // namespace holdfast::rpc::http
