@@ -43,7 +43,8 @@ void ChartOperator::step() {
 /// to the lower number. The cluster cannot detect this, so it is a documented requirement.
 bool ChartOperator::has_lower_number_arrived() const {
   return std::none_of(site_.pods.begin(), site_.pods.end(), [this](const Pod& pod) {
-    return (pod.exists() || pod.is_up()) && (pod.member_count > published_ || pod.ordinal() >= published_);
+    const std::size_t count = std::max(pod.member_count, pod.reported_count());
+    return (pod.exists() || pod.is_up()) && (count > published_ || pod.ordinal() >= published_);
   });
 }
 

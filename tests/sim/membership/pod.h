@@ -34,6 +34,8 @@ class Pod {
   Volume* volume() const { return volume_; }
   /// Returns: null unless the process runs a node.
   Member* member() const { return manager_ && volume_->member->up() ? volume_->member.get() : nullptr; }
+  /// The number in its responses. A waiting process reads its file only once per round of inquiries.
+  std::size_t reported_count() const { return waiting_ ? waiting_->member_count : member_count; }
   std::string describe() const;
 
   void create(std::size_t count);
