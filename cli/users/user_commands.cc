@@ -30,6 +30,7 @@ struct AuthArguments {
   bool no_password = false;
   bool undoes = false;  ///< --remove, --revoke
   bool warns = false;
+  bool may_exist = false;  ///< --if-not-exists
   std::optional<milliseconds> ttl;
 };
 
@@ -45,6 +46,20 @@ int show_change(Context& context, const client::AuthChange& change, const std::s
 int send_change(Context& context, const client::AuthChange& change, const std::string& done) {
   const auto changed = context.connect().change_auth(change);
   return changed ? show_change(context, change, done) : fail(changed.error());
+}
+
+/// Adds a user or a role.
+int send_addition(Context& context, const client::AuthChange& change, const AuthArguments& arguments) {
+  const auto added = context.connect().change_auth(change);
+  if (added) return show_change(context, change, arguments.done);
+  const client::Errc code = added.error().code;
+  const bool exists = code == client::Errc::kUserExists || code == client::Errc::kRoleExists;
+  return exists && arguments.may_exist ? show_change(context, change, " already exists")
+                                       : fail(added.error());
+}
+
+int add_role(Context& context, const AuthArguments& arguments) {
+  return send_addition(context, arguments.change, arguments);
 }
 
 int change(Context& context, const AuthArguments& arguments) {
@@ -75,7 +90,7 @@ client::Result<client::AuthChange> with_new_password(const AuthArguments& argume
 
 int add_user(Context& context, const AuthArguments& arguments) {
   const auto wanted = with_new_password(arguments);
-  return wanted ? send_change(context, *wanted, arguments.done) : wrong_usage(wanted.error().message);
+  return wanted ? send_addition(context, *wanted, arguments) : wrong_usage(wanted.error().message);
 }
 
 /// Whether the caller is `user` or could be, and is not an administrator. Trying the administrator's method
@@ -286,6 +301,10 @@ struct Definition {
     command.add_option(word, arguments->change.items, description)->required();
     return *this;
   }
+  Definition& with_if_not_exists(const char* description) {
+    command.add_flag("--if-not-exists", arguments->may_exist, description);
+    return *this;
+  }
   /// Returns: SCOPE.
   CLI::Option* with_rights() {
     command
@@ -322,6 +341,7 @@ void add_users(CLI::App& users, Chosen& chosen) {
   Definition(users, chosen, "add", "Add a user", add_user)
       .of("USER")
       .does(Action::kAddUser, " added")
+      .with_if_not_exists("Succeed if the user already exists. The user's password is then not changed")
       .with_password();
   Definition(users, chosen, "remove", "Remove a user", change)
       .of("USER")
@@ -371,7 +391,10 @@ void add_users(CLI::App& users, Chosen& chosen) {
 }
 
 void add_roles(CLI::App& roles, Chosen& chosen) {
-  Definition(roles, chosen, "add", "Add a role", change).of("ROLE").does(Action::kAddRole, " added");
+  Definition(roles, chosen, "add", "Add a role", add_role)
+      .of("ROLE")
+      .does(Action::kAddRole, " added")
+      .with_if_not_exists("Succeed if the role already exists");
   Definition(roles, chosen, "remove", "Remove a role and revoke it from all users", change)
       .of("ROLE")
       .does(Action::kRemoveRole, " removed")

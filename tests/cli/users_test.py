@@ -46,6 +46,27 @@ class FirstSteps(unittest.TestCase):
             cluster.ok_as("boss", "auth", "disable")
             says("put bank/x 1")
 
+    def test_if_not_exists_accepts_an_existing_user_or_role_and_changes_neither(self):
+        with WithUsers(members=1) as cluster:
+            def add(*words):
+                done = cluster.run(*words, "--if-not-exists", text=True, must_succeed=True)
+                return done.status, done.out.decode()
+            self.assertEqual(add("user", "add", "ana", "--password-file", cluster.password_file("ana")), (0, "user ana added\n"))
+            self.assertEqual(add("role", "add", "shop"), (0, "role shop added\n"))
+            cluster.ok("role", "grant", "shop", "read", "keys:shop/")
+            cluster.ok("user", "grant", "ana", "shop")
+            before = cluster.ok("user", "list", "ana")
+
+            self.assertEqual(add("user", "add", "ana", "--no-password"), (0, "user ana already exists\n"))
+            self.assertEqual(add("role", "add", "shop"), (0, "role shop already exists\n"))
+            self.assertEqual(cluster.ok("user", "list", "ana"), before)
+            self.assertIn("already exists", cluster.refusal(None, "role", "add", "shop"))
+
+            cluster.ok("user", "add", "boss", "--password-file", cluster.password_file("boss"))
+            cluster.ok("user", "grant", "boss", "root")
+            cluster.ok("auth", "enable")
+            self.assertIn("lacks the permission", cluster.refusal("ana", "role", "add", "shop", "--if-not-exists"))
+
 
 class Enabled(unittest.TestCase):
     """Each test has users and names of its own."""
