@@ -1,0 +1,87 @@
+# docs/operating/kubernetes.md describes these values, and values.schema.json checks them.
+
+replicas: 3
+
+image:
+  repository: holdfast
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+storage:
+  size: 10Gi
+  className: ""
+
+resources:
+  requests: {cpu: 250m, memory: 1Gi}
+  limits: {memory: 1Gi}
+
+spread:
+  zones: preferred
+  nodes: preferred
+
+clusterDomain: cluster.local
+ipv6: false
+cors: []
+
+peerSecret:
+  existingSecret: ""
+
+tls:
+  client:
+    existingSecret: ""
+    mode: required
+    requireClientCert: false
+  peer:
+    existingSecret: ""
+    mode: required
+
+users:
+  enabled: false
+  existingSecret: ""
+
+dns:
+  enabled: false
+  domain: holdfast
+  user: ""
+  clusterIP: ""
+
+backups:
+  enabled: false
+  interval: 1h
+  keep: 24
+  volume: {}
+
+restore:
+  path: ""
+  volume: {}
+
+serviceMonitor:
+  enabled: false
+  interval: 15s
+  labels: {}
+
+jobs:
+  timeout: 4m
+  resources:
+    requests: {cpu: 50m, memory: 64Mi}
+    limits: {memory: 128Mi}
+
+stopped: false
+forceNewCluster: ""
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 2379
+  runAsGroup: 2379
+  fsGroup: 2379
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+
+extraArgs: []
+initContainers: []
+podAnnotations: {}
+podLabels: {}
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
