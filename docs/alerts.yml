@@ -1,5 +1,6 @@
 # Alerts for Prometheus: an example to start from. docs/reference/metrics.md has the metrics.
 # Load it with rule_files; the members are scraped with job_name: holdfast.
+# Rules that compare members treat the members of one job and namespace as a cluster. The label namespace is optional.
 groups:
   - name: holdfast
     rules:
@@ -17,6 +18,32 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no leader and cannot accept writes"
 
+      # The rule uses the leader's view, and skips clusters of one or two members, which never tolerate a failure.
+      # A rolling restart of three members also leaves no tolerance, so "for" must be longer than such a restart.
+      - alert: HoldfastNoFailureTolerance
+        expr: |
+          max by (job, namespace) (
+            holdfast_failure_tolerance{job="holdfast"} == 0
+              and on (namespace, instance) etcd_server_is_leader{job="holdfast"} == 1
+              and on (namespace, instance) count by (namespace, instance) (etcd_network_peer_sent_bytes_total{job="holdfast"}) >= 2
+          )
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "one more failure would stop the cluster"
+          description: "Run holdfast status to find the members that are down or do not vote. Do not restart another member."
+
+      # Without a leader, all members are stale, and HoldfastNoLeader reports the cause.
+      - alert: HoldfastMemberStale
+        expr: |
+          holdfast_staleness_seconds{job="holdfast"} > 60
+            and on (job, namespace) etcd_server_is_leader{job="holdfast"} == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "the state of {{ $labels.instance }} was last known to be current {{ $value | humanizeDuration }} ago"
+          description: "Serializable reads from this member may return old data. docs/operating/runbook.md explains what to check when a member lags behind."
+
       - alert: HoldfastCondition
         expr: holdfast_condition{job="holdfast"} == 1
         for: 2m
@@ -25,8 +52,12 @@ groups:
           summary: "{{ $labels.instance }} is unhealthy: {{ $labels.name }}"
           description: "Run holdfast status for the reason. docs/operating/monitoring.md explains each condition."
 
+      # Each member that has just started explains one leader change, so a rolling restart does not count.
       - alert: HoldfastLeaderChangesOften
-        expr: increase(etcd_server_leader_changes_seen_total{job="holdfast"}[15m]) >= 4
+        expr: |
+          increase(etcd_server_leader_changes_seen_total{job="holdfast"}[15m]) >= 4
+            unless increase(etcd_server_leader_changes_seen_total{job="holdfast"}[15m])
+              - on (job, namespace) group_left count by (job, namespace) (time() - process_start_time_seconds{job="holdfast"} < 15 * 60) < 4
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -34,7 +65,7 @@ groups:
 
       - alert: HoldfastSlowDisk
         expr: |
-          histogram_quantile(0.99, sum by (instance, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket{job="holdfast"}[5m]))) > 0.25
+          histogram_quantile(0.99, sum by (namespace, instance, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket{job="holdfast"}[5m]))) > 0.25
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -42,8 +73,8 @@ groups:
 
       - alert: HoldfastSlowCalls
         expr: |
-          sum by (instance) (rate(holdfast_slow_calls_total{job="holdfast"}[5m]))
-            > 0.01 * sum by (instance) (rate(holdfast_calls_total{job="holdfast"}[5m]))
+          sum by (namespace, instance) (rate(holdfast_slow_calls_total{job="holdfast"}[5m]))
+            > 0.01 * sum by (namespace, instance) (rate(holdfast_calls_total{job="holdfast"}[5m]))
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -77,6 +108,34 @@ groups:
         annotations:
           summary: "the clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
 
+      # cert-manager renews a 90-day certificate 30 days before it expires. Lower both limits for shorter lifetimes.
+      - alert: HoldfastCertificateExpiresSoon
+        expr: min without (port) (holdfast_certificate_expiry_timestamp_seconds{job="holdfast"}) - time() < 14 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "a {{ $labels.kind }} certificate of {{ $labels.instance }} has {{ $value | humanizeDuration }} left"
+          description: "The member's log line with event=certificate_ends names the certificate. docs/operating/tls.md explains how to renew it."
+
+      - alert: HoldfastCertificateExpiryImminent
+        expr: min without (port) (holdfast_certificate_expiry_timestamp_seconds{job="holdfast"}) - time() < 2 * 86400
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "a {{ $labels.kind }} certificate of {{ $labels.instance }} expires within 2 days or has expired; new connections fail after the expiry"
+          description: "The member's log line with event=certificate_ends names the certificate. docs/operating/tls.md explains how to renew it."
+
+      # A member retries a failed backup, so a backup may be late by one interval, up to an hour.
+      - alert: HoldfastBackupTooOld
+        expr: |
+          holdfast_backup_age_seconds{job="holdfast"}
+            > holdfast_backup_interval_seconds{job="holdfast"} + clamp_max(holdfast_backup_interval_seconds{job="holdfast"}, 3600)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "the newest scheduled backup of {{ $labels.instance }} is {{ $value | humanizeDuration }} old"
+          description: "The member's log line with event=backup_failed has the reason. docs/operating/backups.md explains scheduled backups."
+
       - alert: HoldfastDiskFillsUp
         expr: |
           etcd_mvcc_db_total_size_in_bytes{job="holdfast"} > 0.9 * etcd_server_quota_backend_bytes{job="holdfast"}
@@ -87,8 +146,8 @@ groups:
 
       - alert: HoldfastLowMemory
         expr: |
-          sum by (instance) (holdfast_memory_state_bytes{job="holdfast"})
-            / sum by (instance) (holdfast_memory_quota_bytes{job="holdfast"} > 0) > 0.8
+          sum by (namespace, instance) (holdfast_memory_state_bytes{job="holdfast"})
+            / sum by (namespace, instance) (holdfast_memory_quota_bytes{job="holdfast"} > 0) > 0.8
         for: 1m
         labels: {severity: warning}
         annotations:
