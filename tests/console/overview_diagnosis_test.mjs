@@ -10,19 +10,22 @@ const verdict = (page, title) => page.getByRole("heading", { name: title }).wait
 const condition = (name, reason = "a reason") => ({ conditions: [{ name, reason }] });
 
 /** Answers the page's status requests with one copy of the real member for each set of changed fields. */
-function reportMembers(page, ...changes) {
+function reportStatus(page, fields, changes) {
   const voters = changes.map((_, index) => index + 1);
   const members = changes.map((change, index) => {
     return { ...status.members[0], id: index + 1, name: `n${index + 1}`, voters, ...change };
   });
-  const json = { status: { ...status, leader: members[0].leader, members } };
+  const json = { status: { clusterId: status.clusterId, leader: members[0].leader, members, ...fields } };
   return page.route("**/v1/cluster/status", (route) => route.fulfill({ json }));
 }
+
+const reportMembers = (page, ...changes) => reportStatus(page, {}, changes);
 
 test("a new single-member cluster is healthy, idle and has no transfer", async (t) => {
   const page = await openPage(t, cluster);
   await verdict(page, "The cluster is healthy");
   await page.getByText("It has a single voter").waitFor();
+  await page.getByText("Failure tolerance: 0").waitFor();
   await page.getByRole("img", { name: /^Latency on n1/ }).waitFor();
   assert.equal(await page.getByRole("button", { name: "Transfer leadership" }).count(), 0);
   await checkView(page, "overview-single");
@@ -34,6 +37,7 @@ test("each condition leads to a verdict and to advice", async (t) => {
   for (const [members, title, advice] of [
     [[condition("short_of_space"), {}, {}], "rejects new data", "Never delete the database files"],
     [[{}, condition("behind"), {}], "needs attention", "If the lag is falling, wait"],
+    [[{}, {}, condition("not_voting")], "needs attention", "The leader promotes this member"],
     [[condition("stalled"), {}, {}], "not committing writes", "disks of a majority"],
     [[full, full, full], "rejects new data", "holdfast usage"],
     [[{ ...condition("waits_for_founders"), leader: "" }], "has not formed yet", "--cluster-token"],
@@ -44,6 +48,23 @@ test("each condition leads to a verdict and to advice", async (t) => {
     await verdict(page, title);
   }
   await page.getByText("tolerates 2 failures").waitFor();
+});
+
+test("the failure tolerance is the member's value, or is counted if the member reports none", async (t) => {
+  const page = await openPage(t, cluster);
+  const health = page.getByRole("region", { name: "Health" });
+  const down = { ...condition("unreachable"), healthy: false };
+  for (const [quorum, failureTolerance, last, badge, detail] of [
+    ["present", 1, {}, "Failure tolerance: 1", "4 of 5 voters are available, so the cluster tolerates 1"],
+    ["present", 0, {}, "Failure tolerance: 0", "3 of 5 voters are available. One more failure would stop"],
+    ["unknown", 0, {}, "Failure tolerance: 2", "5 of 5 voters are available, so the cluster tolerates 2"],
+    ["lost", 0, {}, "No quorum", "Fewer than 3 of 5 voters are available to this member."],
+    [undefined, undefined, down, "Failure tolerance: 1", "4 of 5 voters are available"],
+  ]) {
+    await reportStatus(page, { quorum, failureTolerance }, [{}, {}, {}, {}, last]);
+    await health.getByText(badge, { exact: true }).waitFor();
+    await health.getByText(detail).waitFor();
+  }
 });
 
 test("markup in a member's fields and in an unknown condition is shown as text", async (t) => {

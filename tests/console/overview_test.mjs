@@ -9,6 +9,7 @@ const verdict = (page, title) => page.getByRole("heading", { name: title }).wait
 const health = (page) => page.getByRole("region", { name: "Health" });
 const row = (page, { address }) => page.getByRole("row").filter({ hasText: address });
 const cell = (page, member, text) => row(page, member).getByText(text, { exact: true }).waitFor();
+const badge = (page, text) => health(page).getByText(text, { exact: true }).waitFor();
 const transferButton = (page) => page.getByRole("button", { name: "Transfer leadership" });
 
 /** Restarts the stopped members when the test ends, so that one failure does not fail the other tests. */
@@ -23,6 +24,9 @@ test("a healthy cluster shows its members, totals and traffic", async (t) => {
   const page = await openPage(t, cluster);
   await verdict(page, "The cluster is healthy");
   await health(page).getByText("3 of 3 voters are available, so the cluster tolerates 1 failure.").waitFor();
+  await badge(page, "Failure tolerance: 1");
+  const { status } = await cluster.call("cluster/status");
+  assert.deepEqual([status.quorum, status.failureTolerance], ["present", 1]);
   await cell(page, await cluster.leader(), "Leader");
   const follower = await cluster.follower();
   const { member } = await follower.call("cluster/self");
@@ -76,11 +80,13 @@ test("a killed leader is reported and replaced while the page is open", async (t
   await cell(page, leader, "Unreachable");
   await verdict(page, "The cluster works, but needs attention");
   await health(page).getByText("One more failure would stop the cluster.").waitFor();
+  await badge(page, "Failure tolerance: 0");
   await health(page).getByText("journalctl -u holdfastd").waitFor();
   await checkView(page, "overview-degraded");
 
   await leader.start();
   await verdict(page, "The cluster is healthy");
+  await badge(page, "Failure tolerance: 1");
 });
 
 test("a frozen member is shown with its lag, and is not offered as the new leader", async (t) => {
@@ -106,6 +112,7 @@ test("without a quorum, a newly opened page explains how to recover", async (t) 
   const page = await openPage(t, survivor);
   await verdict(page, "The cluster has no leader");
   await health(page).getByText("Available voters: 1 of 3. A quorum needs 2.").waitFor();
+  await badge(page, "No quorum");
   await health(page).getByText("Start the stopped members").waitFor();
   for (const member of lost) await cell(page, member, "Unreachable");
   assert.ok(await transferButton(page).isDisabled());
@@ -123,6 +130,7 @@ test("the page stops calling the cluster healthy when its own member is gone", a
   expectFailedRequests(page, /./);
   await member.kill();
   await verdict(page, "The cluster's health is unknown");
+  assert.equal(await health(page).getByText("Failure tolerance").count(), 0);
   assert.ok(await transferButton(page).isDisabled());
   await checkView(page, "overview-disconnected");
 
@@ -148,6 +156,7 @@ test("with users, each user sees and may do what the permissions allow", async (
   await verdict(page, "The cluster is healthy");
   await cell(page, first, "Healthy");
   await cell(page, second, "Connected");
+  await badge(page, "Failure tolerance: 1");
   assert.equal(await transferButton(page).count(), 0);
   await checkView(page, "overview-restricted");
 

@@ -121,6 +121,14 @@ const BY_CONDITION: Record<string, Advice> = {
     commands: ["holdfast member list"],
     manual: "operating/monitoring.md, “Conditions”",
   },
+  not_voting: {
+    title: "Not voting yet",
+    action:
+      "The leader promotes this member once it has caught up. If the lag is not falling, check the " +
+      "member's disk and network. Wait for the promotion before you stop another member.",
+    commands: ["holdfast member list"],
+    manual: "operating/monitoring.md, “Conditions”",
+  },
   stopping: {
     title: "Shutting down",
     action: "Wait until the member is healthy again before you stop another member.",

@@ -23,12 +23,32 @@ function countVoters({ members }: Snapshot): { total: number; available: number;
   return { total: voters.length, available: available.length, quorum: Math.floor(voters.length / 2) + 1 };
 }
 
+/**
+ * Returns how many more voters may fail, or -1 without a quorum. The voters are counted here only if the
+ * member reports no value, because it is older or because the user may not read the cluster's status.
+ */
+function toleranceOf(snapshot: Snapshot): number {
+  const { available, quorum } = countVoters(snapshot);
+  return snapshot.failureTolerance ?? (snapshot.leader ? Math.max(-1, available - quorum) : -1);
+}
+
 function describeTolerance(snapshot: Snapshot): string {
-  const { total, available, quorum } = countVoters(snapshot);
+  const { total, quorum } = countVoters(snapshot);
   if (total === 1) return "It has a single voter, so it is unavailable while that member is down.";
-  const voters = `${available} of ${total} voters are available`;
-  if (available <= quorum) return `${voters}. One more failure would stop the cluster.`;
-  return `${voters}, so the cluster tolerates ${plural(available - quorum, "failure")}.`;
+  const tolerance = toleranceOf(snapshot);
+  if (tolerance < 0) return `Fewer than ${quorum} of ${total} voters are available to this member.`;
+  const voters = `${quorum + tolerance} of ${total} voters are available`;
+  if (tolerance === 0) return `${voters}. One more failure would stop the cluster.`;
+  return `${voters}, so the cluster tolerates ${plural(tolerance, "failure")}.`;
+}
+
+/** A tolerance of 0 is no warning for one or two voters, because such a cluster cannot do better. */
+export function toleranceBadgeOf(snapshot: Snapshot): { tone: Tone; text: string } {
+  const tolerance = toleranceOf(snapshot);
+  if (tolerance < 0) return { tone: "bad", text: "No quorum" };
+  const text = `Failure tolerance: ${tolerance}`;
+  if (tolerance > 0) return { tone: "ok", text };
+  return { tone: countVoters(snapshot).total > 2 ? "warn" : "neutral", text };
 }
 
 function isOutOfMemory({ status }: Member): boolean {

@@ -1,6 +1,6 @@
 // The verdict on the cluster's health, followed by each problem and its fix.
-import { Command, Icon } from "../ui";
-import { problemsOf, verdictOf, type Problem, type Verdict } from "./diagnosis";
+import { Badge, Command, Icon } from "../ui";
+import { problemsOf, toleranceBadgeOf, verdictOf, type Problem, type Verdict } from "./diagnosis";
 import type { Snapshot } from "./snapshot";
 
 function ProblemItem({ problem }: { problem: Problem }) {
@@ -32,12 +32,16 @@ export function Health({ snapshot, stale }: { snapshot: Snapshot; stale: boolean
   };
   const { tone, title, detail } = stale ? unknown : verdictOf(snapshot);
   const problems = stale ? [] : problemsOf(snapshot);
+  const tolerance = toleranceBadgeOf(snapshot);
   return (
     <section class={`overview-health tone-${tone}`} aria-label="Health">
       <div class="overview-verdict" aria-live="polite">
         <Icon name={tone} />
         <div>
-          <h2>{title}</h2>
+          <div class="row">
+            <h2>{title}</h2>
+            {!stale && <Badge tone={tolerance.tone}>{tolerance.text}</Badge>}
+          </div>
           <p>{detail}</p>
         </div>
       </div>

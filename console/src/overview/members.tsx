@@ -31,13 +31,15 @@ function Role({ member, leader }: { member: Member; leader: string }) {
   return <>{campaigns ? "Candidate" : "Follower"}</>;
 }
 
+const MILD_CONDITIONS = ["low_memory", "behind", "clock_skew", "not_voting"];
+
 function Conditions({ member }: { member: Member }) {
   const causes = causesOf(member);
   if (causes.length === 0) return <Badge tone="ok">{member.status ? "Healthy" : "Connected"}</Badge>;
   return (
     <div class="row">
       {causes.map(({ name }) => (
-        <Badge key={name} tone={["low_memory", "behind", "clock_skew"].includes(name) ? "warn" : "bad"}>
+        <Badge key={name} tone={MILD_CONDITIONS.includes(name) ? "warn" : "bad"}>
           {adviceFor(name).title}
         </Badge>
       ))}

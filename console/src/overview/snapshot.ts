@@ -19,6 +19,8 @@ export interface Snapshot {
   /** The name of the leader, or empty if no leader is known. */
   leader: string;
   members: Member[];
+  /** How many more voters may fail, or -1 without a quorum. Absent if the member does not report it. */
+  failureTolerance?: number;
 }
 
 /** A member waits for the others for less than half of this time, so a silent member shows within 1 s. */
@@ -39,7 +41,10 @@ export async function readFullSnapshot(signal: AbortSignal): Promise<Snapshot> {
     conditions: member.conditions,
     ...(member.healthy && { status: member }),
   }));
-  return { clusterId: status.clusterId, leader: status.leader, members };
+  const snapshot: Snapshot = { clusterId: status.clusterId, leader: status.leader, members };
+  if (status.quorum === "present") snapshot.failureTolerance = status.failureTolerance;
+  if (status.quorum === "lost") snapshot.failureTolerance = -1;
+  return snapshot;
 }
 
 /** Returns the status of the serving member, and which other members it reaches. Needs no permission. */
