@@ -1,10 +1,11 @@
 holdfast_process_tests(cluster failover outage health queue restart starting strangers membership member_commands ending
                        full_disk following operating operators restore examples tls ports registry routing resolver users
                        audit logins peer_secret elections dns queries http_waiting blocking_reads streams console discovery
-                       discovery_srv partial_failures claims overload)
+                       discovery_srv partial_failures claims overload automatic recovery backups)
 holdfast_process_tests(limits large_lists memory many_watchers buffers response_memory)
 # These tests need other projects' servers.
-holdfast_process_tests(integrations metrics prometheus proxies service dns_clients discovery_resolver http_routes)
+holdfast_process_tests(integrations metrics prometheus proxies service dns_clients discovery_resolver http_routes
+                       alerts dashboard)
 
 # The README's first command; the programs are built already, so this is the tour alone.
 if(CMAKE_BINARY_DIR STREQUAL "${CMAKE_SOURCE_DIR}/build/release")
