@@ -5,7 +5,7 @@ import unittest
 
 from cluster import BIN
 from control_plane import ApiError, ControlPlane, system_program
-from release import Release, Workload, member_names
+from release import MEMBERS, Release, Workload, member_names
 
 
 class Chart(unittest.TestCase):
@@ -162,7 +162,7 @@ class Chart(unittest.TestCase):
             release.ok("put", "unsaved", "yes")
 
             release.stop_all_pods()
-            release.kubectl("delete", "pvc", "--selector=app.kubernetes.io/instance=holdfast,app.kubernetes.io/component=member")
+            release.kubectl("delete", "pvc", f"--selector={MEMBERS}")
             release.upgrade("stopped=false", f"restore.path={backup.name}")
             self.assertEqual(release.value("saved"), "yes")
             self.assertEqual(release.run("get", "unsaved").status, 1)

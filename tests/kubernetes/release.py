@@ -8,6 +8,8 @@ from control_plane import DEADLINE
 from kubelet import ENVIRONMENT, Kubelet
 from programs import CHART, program
 
+MEMBERS = "app.kubernetes.io/instance=holdfast,app.kubernetes.io/component=member"
+
 
 def member_names(count):
     return [f"holdfast-{number}" for number in range(count)]
@@ -75,7 +77,7 @@ class Release:
 
     def pods(self):
         """Returns: the members' pods by name."""
-        return {pod["metadata"]["name"]: pod for pod in self.get("pods?labelSelector=app.kubernetes.io/component=member")["items"]}
+        return {pod["metadata"]["name"]: pod for pod in self.get(f"pods?labelSelector={MEMBERS}")["items"]}
 
     def pod_ids(self):
         return {name: pod["metadata"]["uid"] for name, pod in self.pods().items()}
@@ -89,7 +91,7 @@ class Release:
 
     def stop_all_pods(self):
         self.upgrade("stopped=true", wait=False)
-        self.await_pods(0)
+        self.kubectl("wait", "--for=delete", "pod", f"--selector={MEMBERS}", f"--timeout={DEADLINE:g}s")
 
     # --- Holdfast -----------------------------------------------------------------------------------------------------
 

@@ -49,6 +49,10 @@ def secret_keys(pod):
 
 
 class Values(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        program("helm")  # Skips the whole class without micromamba.
+
     def test_the_chart_passes_lint_and_has_the_version_of_the_programs(self):
         done = helm("lint", "--strict", CHART)
         self.assertEqual(done.returncode, 0, done)
