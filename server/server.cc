@@ -473,11 +473,16 @@ void Server::log_missing_voters(milliseconds delay) {
 void Server::peer_refused(MemberId member, const std::string& reason) {
   if (stopping_) return;
   refusals_.add(member);
-  if (!refusals_.by_majority(node_->membership()) || std::exchange(refused_, true)) return;
+  // A founder with a duplicate name may have too few peers for a majority, and has no data to lose.
+  const auto is_unwanted = [this, member, is_copy = reason.starts_with("second_copy")] {
+    return refusals_.by_majority(node_->membership()) ||
+           (is_copy && node_->status().unwritten && !connected_.contains(member));
+  };
+  if (!is_unwanted() || std::exchange(refused_, true)) return;
   // They may lag, or have been removed themselves: then the leader takes this member in within moments.
-  tasks_.add(loop_.timer().afterDelay(net::to_kj(kTakenInWithin)).then([this, reason] {
+  tasks_.add(loop_.timer().afterDelay(net::to_kj(kTakenInWithin)).then([this, reason, is_unwanted] {
     refused_ = false;
-    if (stopping_ || !refusals_.by_majority(node_->membership())) return;
+    if (stopping_ || !is_unwanted()) return;
     stopping_ = true;
     tell_refused(reason);
     end(kCannotRun);
