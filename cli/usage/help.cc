@@ -72,6 +72,7 @@ constexpr std::string_view kExamples[] = {
     "member promote n4",
     "member remove n3",
     "member replace n3 n4 n4.example:2380",
+    "member resize 5",
     "leader transfer n2",
     "snapshot save today.backup",
     "snapshot show today.backup",

@@ -226,7 +226,7 @@ class EmptyCluster(SingleNode):
 class Members(SingleNode):
     def test_member_list(self):
         listed = self.ok("member", "list")
-        self.assert_keys(listed, "cluster_id", "leader", "changing", "members")
+        self.assert_keys(listed, "cluster_id", "leader", "changing", "desired_size", "members")
         self.assertRegex(listed["cluster_id"], LEASE)
         self.assertEqual((listed["leader"], listed["changing"], len(listed["members"])), ("n1", False, 1))
         member = listed["members"][0]
