@@ -58,15 +58,18 @@ const state::Machine& Node::machine() const { return impl_->machine(); }
 ClusterTime Node::cluster_time() const { return impl_->cluster_time(); }
 WallTime Node::wall_time() const { return impl_->wall_time(); }
 
-raft::Status Node::status() const { return impl_->status(); }
+raft::Status Node::status() const { return impl_->driver().status(); }
 const raft::Membership& Node::membership() const { return impl_->membership(); }
-bool Node::is_membership_settled() const { return impl_->is_membership_settled(); }
+bool Node::is_membership_settled() const {
+  const MembershipIndex index = impl_->driver().membership_index();
+  return index.settled == index.in_force && !membership().is_joint();
+}
 MemberId Node::id() const { return impl_->id(); }
 std::optional<LeaderInfo> Node::leader() const { return impl_->leader(); }
 Freshness Node::freshness() const { return impl_->freshness(); }
 milliseconds Node::clock_skew() const { return impl_->clock_skew(); }
 std::vector<std::string> Node::awaited_founders() const { return impl_->awaited_founders(); }
-std::vector<raft::FollowerStatus> Node::followers() const { return impl_->followers(); }
+std::vector<raft::FollowerStatus> Node::followers() const { return impl_->driver().followers(); }
 bool Node::is_leader() const { return impl_->is_leader(); }
 bool Node::is_serving_leader() const { return impl_->is_serving_leader(); }
 Term Node::term() const { return impl_->term(); }
@@ -79,7 +82,7 @@ bool Node::is_stopping() const { return impl_->is_stopping(); }
 Held Node::held() const { return impl_->held(); }
 MemoryStatus Node::memory() const { return impl_->memory(); }
 const Counters& Node::counters() const { return impl_->counters(); }
-LogTimes::Times Node::log_times() const { return impl_->log_times(); }
+LogTimes::Times Node::log_times() const { return impl_->driver().log_times(); }
 
 void Node::stop(Callback<void()> done) { impl_->stop(std::move(done)); }
 

@@ -55,14 +55,9 @@ class Node::Impl final : public DriverListener {
   bool is_serving_leader() const { return is_serving_leader_; }
   Term term() const { return driver_.term(); }
   std::uint16_t announced_level() const { return announced_level_; }
-  raft::Status status() const { return driver_.status(); }
+  const Driver& driver() const { return driver_; }
   const raft::Membership& membership() const { return driver_.membership(); }
-  bool is_membership_settled() const {
-    const MembershipIndex index = driver_.membership_index();
-    return index.settled == index.in_force && !membership().is_joint();
-  }
   MemberId id() const { return options_.raft.self; }
-  std::vector<raft::FollowerStatus> followers() const { return driver_.followers(); }
   std::vector<std::string> awaited_founders() const { return names(driver_.awaited_founders()); }
   HistoryLimits history_limits() const { return limits_of(options_.history, *machine_); }
   Freshness freshness() const { return contact_.freshness(now()); }
@@ -70,7 +65,6 @@ class Node::Impl final : public DriverListener {
   Held held() const;
   MemoryStatus memory() const { return memory_.status(); }
   const Counters& counters() const { return counters_; }
-  LogTimes::Times log_times() const { return driver_.log_times(); }
   Facts facts() const;
   bool reaches(MemberId member) const { return reached_.contains(member); }
   const state::Machine& machine() const { return *machine_; }

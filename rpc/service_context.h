@@ -36,12 +36,9 @@
 #include "rpc/reads/newest_changes.h"
 #include "rpc/reads/parked_calls.h"
 #include "rpc/reads/read_fence.h"
+#include "rpc/server_statistics.h"
 #include "rpc/stages/slow_calls.h"
 #include "rpc/write_order.h"
-
-namespace holdfast::net {
-struct Encryption;
-}
 
 namespace holdfast::rpc {
 
@@ -65,32 +62,6 @@ struct DataDirectory {
   // What its two databases count; null: nothing.
   const node::WriteCounters* log = nullptr;
   const node::WriteCounters* checkpoint = nullptr;
-};
-
-/// The state of one budget for the buffers of all client connections.
-struct BufferUse {
-  std::string kind;
-  std::size_t used_bytes = 0;
-  std::size_t limit_bytes = 0;
-  std::uint64_t evictions = 0;
-};
-
-/// The state of the scheduled backups.
-struct BackupStatistics {
-  Duration age;
-  Duration interval;
-  std::uint64_t failures;
-};
-
-/// Statistics of the server's other components, for metrics and for the member's status.
-struct ServerStatistics {
-  const node::MemberTraffic* traffic = nullptr;             ///< with the other members; null: not counted
-  std::function<std::vector<BufferUse>()> buffer_use;       ///< empty: there are no budgets
-  std::function<PeerAuthentication()> peer_authentication;  ///< empty: peers are not authenticated
-  const Counter* dropped_log_lines = nullptr;               ///< of the server log
-  std::function<BackupStatistics()> backups;                ///< empty: no backups are scheduled
-  const net::Encryption* client_encryption = nullptr;       ///< for the expiry of its certificates
-  const net::Encryption* peer_encryption = nullptr;
 };
 
 /// What clients may ask of this member, as its options say.
