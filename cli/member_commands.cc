@@ -149,7 +149,12 @@ int resize(Context& context, const ResizeArguments& arguments) {
   }
   if (is_unchanged) context.options.timeout = std::min(context.options.timeout, kOptionalResizeTimeout);
   const auto resized = context.connect().resize(arguments.size);
-  if (!resized && !is_unchanged) return fail(resized.error());
+  if (!resized && !is_unchanged) {
+    const int status = fail(resized.error());
+    // The size may be recorded already, so this is not a plain rejection.
+    if (resized.error().code == client::Errc::kChangeInProgress) return kUnavailable;
+    return status;
+  }
   if (!resized) {
     complain("the size is already " + std::to_string(arguments.size) + " according to " +
              arguments.current_size_file +

@@ -31,13 +31,16 @@ MembershipRunner::MembershipRunner(const Options& options, node::MemberReport se
            std::move(leave)},
           node, logging),
       alarm_(loop) {
-  schedule_tick();
+  schedule_tick(loop, node, !options.automatic.address.empty());
 }
 
-void MembershipRunner::schedule_tick() {
-  alarm_.set_after(node::MembershipManager::kTickInterval, [this] {
+void MembershipRunner::schedule_tick(net::EventLoop& loop, const node::Node& node, bool is_automatic) {
+  alarm_.set_after(node::MembershipManager::kTickInterval, [this, &loop, &node, is_automatic] {
+    // A member that is catching up can have an outdated size.
+    if (is_automatic && node.freshness().has_caught_up)
+      count_.warn_if_below(node.membership().confirmed_size, loop.now());
     manager_.tick();
-    schedule_tick();
+    schedule_tick(loop, node, is_automatic);
   });
 }
 

@@ -21,7 +21,7 @@ class MembershipRunner {
   node::MembershipManager& manager() { return manager_; }
 
  private:
-  void schedule_tick();
+  void schedule_tick(net::EventLoop& loop, const node::Node& node, bool is_automatic);
 
   MemberCount count_;
   node::MembershipManager manager_;

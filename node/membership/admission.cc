@@ -98,7 +98,10 @@ Admission decide_admission(const MemberPattern& pattern, const MemberReport& sel
     if (peer->data == DataState::kWritten) written = peer;
   }
   if (!is_empty) return KeepWaiting{"this member was removed, and no leader of its cluster responds"};
-  if (written != nullptr) return KeepWaiting{written->name + " has data, but no leader responds"};
+  if (written != nullptr)
+    return KeepWaiting{written->name +
+                       " has data, but no leader responds; start the missing members, stop it if it was "
+                       "removed, or recover from the quorum loss with --force-new-cluster"};
   return await_bootstrap(pattern, self, peers);
 }
 

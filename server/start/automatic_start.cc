@@ -1,5 +1,6 @@
 #include "server/start/automatic_start.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <random>
 #include <string>
@@ -41,7 +42,31 @@ Result<NewMember> initial_member(Options options, const node::MemberPattern& pat
   return new_member(options, {});
 }
 
+/// Before a bootstrap, also asks the higher ordinals, in case the number in the file is too low. They need
+/// not respond.
+node::Admission ask_for_admission(const node::MemberPattern& pattern, const node::MemberReport& self,
+                                  Lobby& lobby) {
+  node::Admission admission =
+      node::decide_admission(pattern, self, lobby.ask(pattern.addresses(self.member_count)));
+  if (!std::holds_alternative<node::Bootstrap>(admission)) return admission;
+  const node::MemberReports all = lobby.ask(pattern.addresses(raft::kMaxVoters));
+  const auto has_data = [](const Result<node::MemberReport>& peer) {
+    return peer && peer->data == node::DataState::kWritten;
+  };
+  return std::any_of(all.begin(), all.end(), has_data) ? node::decide_admission(pattern, self, all)
+                                                       : admission;
+}
+
 }  // namespace
+
+void MemberCount::warn_if_below(std::size_t size, Instant now) {
+  if (at(now) >= size || !low_reminder_.is_due(now, "")) return;
+  logging_.write(LogLevel::kWarn, "member_count_invalid",
+                 {{"error", file_.string() + " contains a lower number than the size of the cluster, " +
+                                std::to_string(size) +
+                                "; after losing its disk, a member could bootstrap a second cluster"},
+                  {"using", count_}});
+}
 
 std::size_t MemberCount::at(Instant now) {
   if (now < next_read_) return count_;
@@ -67,8 +92,7 @@ Result<NewMember> await_admission(const Options& options, const std::optional<no
     self.member_count = count.at(lobby.now());
     if (auto opened = lobby.open(self); !opened) return fail(opened.error());
     const std::size_t asked = self.member_count;
-    const node::Admission admission =
-        node::decide_admission(pattern, self, lobby.ask(pattern.addresses(asked)));
+    const node::Admission admission = ask_for_admission(pattern, self, lobby);
     if (const auto* const join = std::get_if<node::Join>(&admission)) {
       logging.write(LogLevel::kInfo, "admitted", {{"name", self.name}, {"leader", join->leader.name}});
       return joining_member(self.name, join->leader);
@@ -82,9 +106,10 @@ Result<NewMember> await_admission(const Options& options, const std::optional<no
       auto member = initial_member(options, pattern, asked, bootstrap->proposal);
       if (!member || !bootstrap->proposal || bootstrap->proposal->cluster == member->identity.cluster)
         return member;
-      lobby.wait(bootstrap->proposal->name +
-                 " is bootstrapping a cluster with other options; use the same --restore file and "
-                 "--cluster-token on every member");
+      lobby.wait(
+          bootstrap->proposal->name +
+          " is bootstrapping a cluster with other options; use the same --restore file and "
+          "--cluster-token on every member, and delete the data directories that the attempt has created");
     }
   }
 }

@@ -20,6 +20,7 @@ class MemberCount {
 
   /// Reads the file again if the last read is old. Keeps the last valid number while the file is invalid.
   std::size_t at(Instant now);
+  void warn_if_below(std::size_t size, Instant now);
 
  private:
   const std::filesystem::path file_;
@@ -27,6 +28,7 @@ class MemberCount {
   std::size_t count_ = raft::kMaxVoters;  // A number that is too high only makes a member wait.
   Instant next_read_;
   WaitReminder reminder_;
+  WaitReminder low_reminder_;
 };
 
 /// Waits until this process may bootstrap or join a cluster.

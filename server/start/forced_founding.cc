@@ -108,22 +108,21 @@ class Survivor {
   /// so that it cannot revive the old cluster after the option has been removed.
   Error stand_back(Lobby& lobby) {
     const std::string& survivor = options_.survivor;
-    const std::string reason =
-        "--force-new-cluster names " + survivor +
-        ", so this member does not start with its old data; delete its data directory, "
-        "and let it join the new cluster";
     if (auto opened = lobby.open(report()); !opened) return opened.error();
     const raft::Member* const named = node::find_named(newest_membership(identity_, log_), survivor);
-    bool is_marked = named == nullptr;
-    while (true) {
-      const auto peer = is_marked ? node::MemberReports() : lobby.ask({named->peer_address});
-      if (!is_marked && peer[0] && peer[0]->name == survivor && peer[0]->data == node::DataState::kWritten &&
-          peer[0]->cluster != identity_.cluster) {
+    // Deleting this data is safe only once the survivor's cluster exists.
+    const char* advice = named == nullptr ? "; its cluster has no member of that name, so correct the option"
+                                          : "; start the named member first";
+    for (bool is_asking = named != nullptr;;) {
+      if (is_asking && is_successor(lobby.ask({named->peer_address}).front())) {
         const auto marked =
             directory_.mark_unusable(survivor + " has replaced this cluster with --force-new-cluster");
         if (!marked) return marked.error();
-        is_marked = true;
+        advice = "; the new cluster is running, so delete this member's data directory and let it join";
+        is_asking = false;
       }
+      const std::string reason = "--force-new-cluster names " + survivor +
+                                 ", so this member does not start with its old data" + advice;
       if (options_.automatic.address.empty()) return {Errc::kMemberExists, reason};
       lobby.wait(reason);
     }
@@ -156,6 +155,11 @@ class Survivor {
   node::MemberReport report() const {
     return {identity_.name,    peer_address_,    node::DataState::kWritten,
             identity_.cluster, identity_.member, identity_.data_id};
+  }
+
+  bool is_successor(const Result<node::MemberReport>& peer) const {
+    return peer && peer->name == options_.survivor && peer->data == node::DataState::kWritten &&
+           peer->cluster != identity_.cluster;
   }
 
   /// The lobby opens first, so of two members that force at the same time, at least one sees the other.
@@ -226,7 +230,8 @@ Result<Options> start_without_data(const Options& options) {
   if (!options.force_new_cluster) return options;
   if (can_join && names_another(options, options.name.value_or(kDefaultName))) return options;
   return fail(Errc::kInvalidArgument, "--force-new-cluster needs existing data, but --data-dir " +
-                                          options.data_dir.string() + " has none");
+                                          options.data_dir.string() +
+                                          " has none; name another survivor, or remove the option");
 }
 
 }  // namespace

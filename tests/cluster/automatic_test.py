@@ -141,6 +141,16 @@ class Disks(unittest.TestCase):
             cluster.await_voters(3)
             self.assertEqual(cluster.value("k", "m0"), "v")
 
+    def test_a_number_that_is_too_low_is_reported_and_causes_no_second_cluster(self):
+        with Automatic() as cluster:
+            cluster.ok("put", "k", "v")
+            cluster.write_count(1, "m0")
+            cluster.await_log("m0", "event=member_count_invalid")
+            cluster.wipe("m0")
+            cluster.start("m0")
+            cluster.await_voters(3)
+            self.assertEqual(cluster.value("k", "m0"), "v")
+
     def test_the_disk_of_an_earlier_cluster_is_not_touched(self):
         with Automatic() as cluster:
             first = cluster.ok("status")["cluster_id"]

@@ -33,6 +33,8 @@ class ForcedRecovery(unittest.TestCase):
     def test_only_the_named_survivor_starts(self):
         with Shared() as cluster:
             cluster.stop_all()
+            cluster.start_with("n1", "--force-new-cluster=n-1")
+            self.assertIn("no member of that name", cluster.failure("n1"))
             cluster.start_with("n3", "--force-new-cluster=n1")
             self.assertIn("--force-new-cluster names n1", cluster.failure("n3"))
             cluster.start_with("n1", "--force-new-cluster=n1")
