@@ -160,12 +160,14 @@ TEST_CASE("who joins with another token than the cluster's is refused, before an
   CHECK(joining_identity(third("U"), cluster));
 }
 
-TEST_CASE("who joins must say at which address, before it is told what to add") {
+TEST_CASE("a joining member with a wildcard address uses the address that the cluster has recorded") {
   Options options = third("T");
   options.peer_listen = Endpoint{"0", 3};
-  const auto nowhere = joining_identity(options, awaiting_third());
-  REQUIRE_FALSE(nowhere);
-  CHECK_THAT(nowhere.error().message, Catch::Contains("--peer-advertise"));
+  CHECK(joining_identity(options, awaiting_third()));
+  options.name = "n9";
+  const auto unknown = joining_identity(options, awaiting_third());
+  REQUIRE_FALSE(unknown);
+  CHECK_THAT(unknown.error().message, Catch::Contains("holdfast member add n9 HOST:3"));
 }
 
 TEST_CASE("who joined keeps who founded the cluster, for its own next start and for whoever joins after it") {

@@ -390,8 +390,9 @@ TEST_CASE("the help lists every option in its group, with its complete descripti
     CHECK_THAT(group.title, Catch::Matches("\\w+"));
     for (const OptionValue& option : group.options) {
       const std::string value = option.placeholder.empty() ? "" : option.placeholder + " ";
+      const char* const separator = option.placeholder == kOptionalName ? "" : " ";
       CHECK_THAT(words_of_section(group.title),
-                 Catch::Contains(" --" + option.name + " " + value + option.help));
+                 Catch::Contains(" --" + option.name + separator + value + option.help));
     }
   }
   CHECK_THAT(words_of_section("Options"), Catch::Contains("--config FILE") && Catch::Contains("--version"));
