@@ -66,7 +66,7 @@ def man_page(name: str, number: int, version: str, page: Help, others: list[str]
 
 
 def option_entry(term: str, description: str) -> str:
-    name, _, placeholder = term.removeprefix("--").partition(" ")
+    name, _, placeholder = term.removeprefix("--").removesuffix("[=NAME]").partition(" ")
     value = f'"{SET_BY_PACKAGE.get(name, placeholder)}"' if placeholder else "true"
     comment = textwrap.fill(description, 100, initial_indent="# ", subsequent_indent="# ", break_on_hyphens=False)
     return f"\n{comment}\n{'' if name in SET_BY_PACKAGE else '#'}{name} = {value}\n"
