@@ -63,8 +63,12 @@ class Automatic(Cluster):
         eventually(lambda: {name: member["role"] for name, member in self.members().items()} == wanted
                    and all(self.page(name, "/readyz")[0] == 200 for name in wanted), f"{count} ready voters", SLOW)
 
-    def resize(self, size):
+    def await_size(self):
+        """The first leader takes the size from its file shortly after the bootstrap."""
         eventually(lambda: self.ok("member", "list")["desired_size"], "the leader has recorded a size")
+
+    def resize(self, size):
+        self.await_size()
         self.ok("member", "resize", size, options=("--timeout", f"{SLOW:g}s"))
 
     def wipe(self, *names):
@@ -80,6 +84,7 @@ class Sizes(unittest.TestCase):
     def test_a_cluster_grows_shrinks_and_takes_back_its_removed_members(self):
         with Automatic() as cluster:
             cluster.ok("put", "k", "v")
+            cluster.await_size()
             cluster.write_count(5, "m0", "m1", "m3", "m4")
             cluster.start("m3")
             cluster.start("m4")
