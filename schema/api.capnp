@@ -332,6 +332,7 @@ interface Config {
     changedMs @6 :UInt64;           # The Unix time of the change in milliseconds, by the leader's clock. 0 if unknown.
     changedBy @7 :Text;             # The user who made the put or deletion. Empty if there was no user, or the user is unknown.
     flags @8 :UInt64;               # The number that Consul's API stores with the value, or 0.
+    session @9 :UInt64;             # The lease of the Consul session that holds the key as a lock, or 0 if no session holds it.
   }
 
   struct Delete {

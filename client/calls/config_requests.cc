@@ -220,7 +220,8 @@ client::KeyValue read_key_value(schema::Config::KeyValue::Reader entry) {
           {entry.getLease()},
           changed,
           string_of(entry.getChangedBy()),
-          entry.getFlags()};
+          entry.getFlags(),
+          {entry.getSession()}};
 }
 
 client::WatchEvent read_event(schema::Config::Change::Reader change) {

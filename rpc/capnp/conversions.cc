@@ -26,7 +26,7 @@ config::KeyValue read_entry(schema::Config::KeyValue::Reader row) {
   return config::KeyValue::put(key, view_of(row.getValue()),
                                {Revision(row.getCreateRevision()), Revision(row.getModRevision()),
                                 row.getVersion(), LeaseId(row.getLease()), time_of(row.getChangedMs())},
-                               view_of(row.getChangedBy()), {row.getFlags(), 0, LeaseId()});
+                               view_of(row.getChangedBy()), {row.getFlags(), 0, LeaseId(row.getSession())});
 }
 
 void write_entry(const config::KeyValue& row, bool keys_only, schema::Config::KeyValue::Builder out) {
@@ -38,7 +38,9 @@ void write_entry(const config::KeyValue& row, bool keys_only, schema::Config::Ke
   out.setLease(row.lease().value());
   out.setChangedMs(count_of(row.time()));
   if (!row.user().empty()) out.setChangedBy(as_text(std::string(row.user())));
-  if (row.has_extras()) out.setFlags(row.extras().flags);
+  if (!row.has_extras()) return;
+  out.setFlags(row.extras().flags);
+  out.setSession(row.extras().holder.value());
 }
 
 config::Change read_change(schema::Config::Change::Reader change) {

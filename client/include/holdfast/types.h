@@ -27,6 +27,7 @@ struct KeyValue {
   std::chrono::sys_time<milliseconds> changed = {};  ///< by the cluster's clock; the epoch: not known
   std::string changed_by = {};  ///< the user who made the put or deletion; empty: not known
   std::uint64_t flags = 0;      ///< the number that Consul's API stores with the value
+  LeaseId session = {};         ///< the lease of the Consul session that holds the key, if any
 };
 
 struct PutOptions {
