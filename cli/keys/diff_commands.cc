@@ -81,7 +81,16 @@ struct RollbackArguments {
   bool prefix = false;
   PointInTime to;
   bool dry_run = false;
+  bool include_held = false;
 };
+
+void skip_held_keys(Difference& difference) {
+  const auto is_held = [](const KeyChange& change) { return change.held != HeldBy::kNothing; };
+  for (const KeyChange& change : difference.changes) {
+    if (is_held(change)) difference.skipped.push_back({change.key, change.held});
+  }
+  std::erase_if(difference.changes, is_held);
+}
 
 /// A key that a lease held is the lease's: it comes back only with it. Takes out the others, and names them.
 client::Result<void> leave_out_ended_leases(client::Client& client, std::vector<KeyChange>& changes) {
@@ -110,6 +119,12 @@ int roll_back(Context& context, const RollbackArguments& arguments) {
     return kRefused;
   }
   Difference difference = difference_between(arguments.key, *present, *then);
+  if (!arguments.include_held) skip_held_keys(difference);
+  if (!arguments.prefix && !difference.skipped.empty()) {
+    complain("cannot roll back " + to_text(difference.skipped.front()) + "; use " + kIncludeHeldOption +
+             " to roll it back anyway");
+    return kRefused;
+  }
   if (auto checked = leave_out_ended_leases(client, difference.changes); !checked)
     return fail(checked.error());
   return write_or_show(context, client, difference, arguments.dry_run);
@@ -138,6 +153,9 @@ void add_rollback_command(CLI::App& app, Chosen& chosen) {
                     "Revision or time to roll back to, such as 42, '2 hours ago' or '2026-05-01 12:00'")
       ->required();
   command->add_flag("--prefix", arguments->prefix, "Roll back all keys that start with KEY");
+  command->add_flag(kIncludeHeldOption, arguments->include_held,
+                    "Also roll back keys that belong to a lease, or to a Consul session, lock or semaphore. "
+                    "This can give a lock two holders");
   command->add_flag("--dry-run", arguments->dry_run, "Show the changes without applying them");
   choose(command, chosen, arguments, roll_back);
 }

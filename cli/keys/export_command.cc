@@ -94,9 +94,16 @@ int export_keys(Context& context, const ExportArguments& arguments) {
   keys.revision = arguments.revision == 0 ? found->revision : arguments.revision;
   if (const auto members = client.members()) keys.cluster_id = members->cluster_id;
   for (client::KeyValue& entry : found->entries) {
-    keys.values.emplace(entry.key.substr(arguments.prefix.size()), std::move(entry.value));
+    std::string name = entry.key.substr(arguments.prefix.size());
+    if (entry.flags != 0) keys.flags.emplace(name, entry.flags);
+    keys.values.emplace(std::move(name), std::move(entry.value));
   }
   if (auto written = write_keys(context, client, arguments, keys); !written) return fail(written.error());
+  if (arguments.format != FileFormat::kJson && !keys.flags.empty()) {
+    complain("warning: this format omits the Consul flags of keys such as " +
+             printable_excerpt(arguments.prefix + keys.flags.begin()->first) +
+             "; use --format json to keep them");
+  }
   if (!arguments.is_to_file()) return kDone;
   const std::size_t count = keys.values.size();
   context.output.show(

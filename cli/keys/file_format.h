@@ -34,6 +34,8 @@ struct KeySet {
   /// As of which they were exported, and from which cluster; 0: not known.
   std::uint64_t revision = 0;
   std::uint64_t cluster_id = 0;
+  /// The flags of Consul's API, for those keys of `values` that specify any. Only JSON files contain flags.
+  std::map<std::string, std::uint64_t> flags = {};
 };
 
 /// Checks the limits of an import before an entry is added to `keys`.

@@ -24,7 +24,8 @@ using Changes = std::span<const KeyChange>;
 /// As many steps as members take unless their options say otherwise.
 constexpr std::size_t kUsualSteps = 128;
 
-/// If a key has changed, the second list of steps tells which.
+/// If a key has changed, the second list of steps tells which. Acquiring a key and attaching it to a lease
+/// both change its revision, so the comparisons also protect a key that became held after it was read.
 client::Transaction guarded(Changes changes) {
   client::Transaction transaction;
   for (const KeyChange& change : changes) {
@@ -143,8 +144,12 @@ void show(Context& context, const Difference& difference, std::uint64_t revision
       [&] {
         Json json = to_json(difference);
         json["revision"] = revision == 0 ? Json() : Json(revision);
+        json["skipped"] = list_json(difference.skipped, [](const SkippedKey& key) { return to_json(key); });
         return json;
       });
+  for (const SkippedKey& key : difference.skipped) complain("skipped " + to_text(key));
+  if (!difference.skipped.empty())
+    complain(std::string("to change the skipped keys too, use ") + kIncludeHeldOption);
 }
 
 }  // namespace

@@ -244,9 +244,12 @@ int import_keys(Context& context, const ImportArguments& arguments) {
     return kRefused;
   }
   const std::string name = file.prefix->empty() ? "keys" : printable(*file.prefix);
-  const Difference difference{name + " at revision " + std::to_string(present.revision), arguments.path,
-                              present.revision, 0,
-                              changes_between(present.entries, std::exchange(plan.result, {}))};
+  const Difference difference{name + " at revision " + std::to_string(present.revision),
+                              arguments.path,
+                              present.revision,
+                              0,
+                              changes_between(present.entries, std::exchange(plan.result, {})),
+                              std::exchange(plan.skipped, {})};
   const int status = write_or_show(context, client, difference, arguments.dry_run);
   if (status != kDone) return status;
   tell_of_plan(plan, arguments, *states);
@@ -277,6 +280,9 @@ void add_import_command(CLI::App& app, Chosen& chosen) {
                     "Revision or time of the export (default: the revision recorded in a JSON file)");
   command->add_flag("--delete", arguments->rules.remove,
                     "Delete keys that have the prefix but are not in the file");
+  command->add_flag(kIncludeHeldOption, arguments->rules.include_held,
+                    "Also write and delete keys that belong to a lease, or to a Consul session, lock or "
+                    "semaphore. This can give a lock two holders");
   command->add_flag("--dry-run", arguments->dry_run, "Show the changes without applying them");
   choose(command, chosen, arguments, import_keys);
 }

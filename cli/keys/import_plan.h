@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cli/keys/file_format.h"
+#include "cli/keys/held_keys.h"
 #include "holdfast/types.h"
 
 /// What import makes of the states of some keys: pure.
@@ -25,6 +26,7 @@ struct ImportStates {
 struct ImportRules {
   bool merge = false;   ///< only what the file changed after its export. Requires: ImportStates::exported
   bool remove = false;  ///< keys that are not in the file go
+  bool include_held = false;  ///< held keys are written and deleted like other keys
 };
 
 /// A key that others changed after the export, and the import changes too.
@@ -40,6 +42,7 @@ struct ImportPlan {
   std::vector<client::KeyValue> result;  ///< the keys after the import, in order
   std::vector<ChangedByBoth> both;    ///< with `merge` they stand against it; without, the file's values win
   std::vector<std::string> left_out;  ///< of a merge without `remove`: taken out of the file, and still there
+  std::vector<SkippedKey> skipped;    ///< held keys that the import would otherwise change, in order
 };
 
 ImportPlan plan_import(const ImportStates& states, ImportRules rules);

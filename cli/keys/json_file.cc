@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <cstdlib>
 #include <optional>
+#include <system_error>
 #include <utility>
 
 #include "base/text.h"
@@ -60,9 +61,11 @@ class JsonFileReader {
     }
     std::optional<std::string> key;
     std::optional<std::string> value;
+    std::optional<std::uint64_t> flags;
     auto done = json_.read_object([&](const std::string& name) {
       if (name == "key" || name == "key_base64") return read_bytes_field(name, key);
       if (name == "value" || name == "value_base64") return read_bytes_field(name, value);
+      if (name == "flags") return read_flags(flags.emplace());
       return skip();
     });
     if (!done) return done;
@@ -71,8 +74,21 @@ class JsonFileReader {
     const std::size_t count = keys_.values.size();
     const auto entry = keys_.values.try_emplace(keys_.values.end(), *std::move(key), *std::move(value));
     if (keys_.values.size() == count) return wrong(printable_excerpt(entry->first) + " appears twice");
+    if (flags) keys_.flags.emplace(entry->first, *flags);
     is_in_entry_ = false;
     return {};
+  }
+
+  /// Accepts a decimal number with or without quotes.
+  client::Result<void> read_flags(std::uint64_t& flags) {
+    const bool is_quoted = json_.peek() == Type::kString;
+    const auto text = json_.skip();
+    if (!text) return tl::unexpected(text.error());
+    const std::string_view digits = is_quoted ? text->substr(1, text->size() - 2) : *text;
+    const char* const end = digits.data() + digits.size();
+    const auto parsed = std::from_chars(digits.data(), end, flags);
+    if (parsed.ec == std::errc() && parsed.ptr == end) return {};
+    return wrong("the field \"flags\" must be an integer from 0 to 18446744073709551615");
   }
 
   /// Reads a field that set_bytes() wrote. If both forms of the field exist, the plain form is used.
@@ -130,6 +146,8 @@ std::string to_json_file(const KeySet& keys) {
     Json entry;
     set_bytes(entry, "key", key);
     set_bytes(entry, "value", value);
+    if (const auto flags = keys.flags.find(key); flags != keys.flags.end())
+      entry["flags"] = std::to_string(flags->second);
     text += separator + entry.dump();
     separator = ",\n";
   }

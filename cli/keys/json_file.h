@@ -9,7 +9,8 @@
 namespace holdfast::cli {
 
 /// {"prefix", "revision", "cluster_id", "entries": [{"key", "value"}, ..]}, an entry a line. What is not
-/// UTF-8 is in fields whose names end with "_base64". Requires: keys.prefix.
+/// UTF-8 is in fields whose names end with "_base64". An entry with flags also has "flags", as a decimal
+/// string, because tools that read numbers as doubles would round them. Requires: keys.prefix.
 std::string to_json_file(const KeySet& keys);
 
 /// Reads that, and what `holdfast -o json get` prints. `text`: as decode_text() returns it.

@@ -173,7 +173,7 @@ std::vector<KeyChange> changes_between(const std::vector<client::KeyValue>& befo
     const client::KeyValue* const was = is_old ? &*old++ : nullptr;
     const client::KeyValue* const is = is_fresh ? &*fresh++ : nullptr;
     KeyChange change{was != nullptr ? was->key : is->key, version_of(was), version_of(is),
-                     was != nullptr ? was->mod_revision : 0};
+                     was != nullptr ? was->mod_revision : 0, std::max(held_by(was), held_by(is))};
     if (change.before != change.after) changes.push_back(std::move(change));
   }
   return changes;

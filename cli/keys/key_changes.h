@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/keys/held_keys.h"
 #include "cli/output.h"
 #include "holdfast/types.h"
 
@@ -22,7 +23,8 @@ struct KeyChange {
   std::string key;
   std::optional<Version> before;  ///< nothing, as of `after`: there is no such key
   std::optional<Version> after;
-  std::uint64_t revision = 0;  ///< mod_revision of what `before` has
+  std::uint64_t revision = 0;      ///< mod_revision of what `before` has
+  HeldBy held = HeldBy::kNothing;  ///< before or after the change
 };
 
 /// Both in order of key, and so is the result.
@@ -36,6 +38,7 @@ struct Difference {
   std::uint64_t from_revision = 0;  ///< this and the next; 0: that state is none of the cluster's
   std::uint64_t to_revision = 0;
   std::vector<KeyChange> changes = {};
+  std::vector<SkippedKey> skipped = {};  ///< held keys that a rollback or an import would otherwise change
 };
 
 /// In a form like that of the diff command; nothing without changes. Texts of several lines show the lines

@@ -87,5 +87,34 @@ TEST_CASE("a file that an editor saved in its own way has changed nothing") {
         Values{{"a", "3"}});
 }
 
+TEST_CASE("a held key is skipped and causes no merge conflict") {
+  const KeySet file{"app/", {{"leader", "edited"}}, 5};
+  const auto then = entries({{"backup", "1"}, {"leader", "1"}}, 5);
+  auto now = entries({{"backup", "2"}, {"leader", "2"}}, 9);
+  for (client::KeyValue& entry : now) entry.session = {7};
+  const ImportPlan merged = plan_import({file, false, now, &then}, kMergeAndDelete);
+  CHECK(merged.both.empty());
+  CHECK(merged.skipped.size() == 2);
+  REQUIRE(merged.result.size() == 2);
+  CHECK(merged.result.back().value == "2");
+}
+
+TEST_CASE("a merge writes flags only if they were edited in the file") {
+  const auto merge = [](const std::string& value, std::uint64_t in_file, std::uint64_t present) {
+    KeySet file{"app/", {{"a", value}}, 5};
+    file.flags = {{"a", in_file}};
+    auto then = entries({{"a", "1"}}, 5);
+    auto now = entries({{"a", "1"}}, 9);
+    then.front().flags = 1;
+    now.front().flags = present;
+    return plan_import({file, false, now, &then}, kMerge);
+  };
+  CHECK(merge("1", 2, 1).result.front().flags == 2);
+  CHECK(merge("1", 2, 1).both.empty());
+  CHECK(merge("edited", 1, 3).result.front().flags == 3);
+  CHECK(merge("edited", 1, 3).both.empty());
+  CHECK(merge("1", 2, 3).both.size() == 1);
+}
+
 }  // namespace
 }  // namespace holdfast::cli

@@ -39,6 +39,24 @@ TEST_CASE("a JSON file keeps every key and value") {
   CHECK(value(read_json(to_json_file(odd))).prefix == kBytes);
 }
 
+TEST_CASE("a JSON file keeps all 64 bits of a key's flags") {
+  KeySet keys{"app/", {{"a", "1"}, {"b", "2"}}};
+  keys.flags = {{"a", 0xffff'ffff'ffff'ffff}};
+  const std::string text = to_json_file(keys);
+  CHECK_THAT(text, Contains(R"({"key":"a","value":"1","flags":"18446744073709551615"})") &&
+                       Contains(R"({"key":"b","value":"2"})"));
+  CHECK(value(read_json(text)).flags == keys.flags);
+  const auto read_flags = [](const std::string& flags) {
+    return read_json(R"({"entries": [{"key": "a", "value": "1", "flags": )" + flags + "}]}");
+  };
+  CHECK(value(read_flags("18446744073709551615")).flags == keys.flags);
+  for (const char* wrong :
+       {"-1", "1.5", "1e19", "18446744073709551616", R"("")", R"("0x1")", "null", "[1]"}) {
+    CAPTURE(wrong);
+    CHECK_THAT(message(read_flags(wrong)), Contains("entry 1") && Contains("must be an integer"));
+  }
+}
+
 TEST_CASE("a JSON file that people wrote is read or refused with the place") {
   CHECK(value(read_json(R"({"entries": [{"key": "a", "value": "1", "version": 3}]})")).values.at("a") == "1");
   CHECK_THAT(message(read_json("{\n\"entries\": [\n{\"key\": \"a\",}]}")), Contains("line 3"));

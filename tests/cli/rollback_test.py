@@ -58,7 +58,7 @@ class Rollback(SingleNode):
         then = self.put("ended", "1", "--lease", ended)
         self.ok("del", f"{self.name}/kept")
         self.ok("lease", "revoke", ended)
-        done = self.run_cli("rollback", f"{self.name}/", "--prefix", "--to", then)
+        done = self.run_cli("rollback", f"{self.name}/", "--prefix", "--to", then, "--include-held")
         self.assertEqual(done.status, 0, done)
         self.assertIn(f"{self.name}/ended is not rolled back", done.err.decode())
         self.assertEqual(self.ok("get", f"{self.name}/kept")["entries"][0]["lease"], kept)

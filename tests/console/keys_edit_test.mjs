@@ -9,6 +9,7 @@ import {
 
 const cluster = await startCluster();
 const dialog = (page) => page.getByRole("dialog");
+const includeHeld = (page) => dialog(page).getByLabel("Change this key anyway");
 
 async function confirm(page, name) {
   await button(dialog(page), name).click();
@@ -114,6 +115,30 @@ test("a rollback restores the flags of Consul's API", async (t) => {
   assert.equal(entries[0].flags, "18446744073709551615");
 });
 
+test("a key that is or was a Consul lock is rolled back only on request", async (t) => {
+  const consul = async (path, body) =>
+    (await fetch(`http://${cluster.members[0].address}/v1/${path}`, { method: "PUT", body })).json();
+  const { ID } = await consul("session/create", JSON.stringify({ TTL: "10m" }));
+  const page = await openPage(t, cluster, "#/keys");
+  for (const [key, first, second, warning] of [
+    ["jobs/held", "", `acquire=${ID}`, "belongs to a Consul session"],
+    ["jobs/released", `acquire=${ID}`, `release=${ID}`, "belonged to a Consul session"],
+    ["jobs/free", "", "flags=3304740253564472344", "belongs to a Consul lock or semaphore"],
+  ]) {
+    await consul(`kv/${key}?${first}`, "old");
+    const { modRevision } = await get(cluster, key);
+    await consul(`kv/${key}?${second}`, "new");
+    await goTo(page, `#/keys/${key}?tab=history`);
+    await button(page, `Roll back to revision ${modRevision}`).click();
+    await dialog(page).getByText(warning).waitFor();
+    await dialog(page).getByText(`holdfast rollback ${key} --to ${modRevision} --include-held`).waitFor();
+    assert.ok(await button(dialog(page), "Roll back").isDisabled());
+    await includeHeld(page).check();
+    await confirm(page, "Roll back");
+    await assertStored(cluster, key, "old");
+  }
+});
+
 test("any two versions are compared, also across pages, and a rollback keeps the lease", async (t) => {
   const { lease } = await cluster.call("leases/grant", { ttlMs: 600_000 });
   const revisions = [];
@@ -139,6 +164,7 @@ test("any two versions are compared, also across pages, and a rollback keeps the
   await runShownCommand(cluster, dialog(page));
   await assertStored(cluster, "app/size", "unit = MB\nsize = 5\n");
   const newer = await put(cluster, "app/size", "newer", { lease });
+  await includeHeld(page).check();
   await button(dialog(page), "Roll back").click();
   await dialog(page).getByText("The key has changed since").waitFor();
   await assertStored(cluster, "app/size", "newer");
@@ -146,6 +172,7 @@ test("any two versions are compared, also across pages, and a rollback keeps the
   await page.keyboard.press("Escape");
   await page.getByRole("row", { name: `revision ${newer}` }).getByText("Current").waitFor();
   await button(page, `Roll back to revision ${revisions[12]}`).click();
+  await includeHeld(page).check();
   await confirm(page, "Roll back");
   await assertStored(cluster, "app/size", "unit = MB\nsize = 12\n");
   assert.equal((await get(cluster, "app/size")).lease, lease);

@@ -2,12 +2,12 @@
 
 import { useState } from "preact/hooks";
 import { call, can, type Int64, type Outcome } from "../api";
-import { ActionDialog, Button, Dialog, Field, Id, navigate, toast } from "../ui";
+import { ActionDialog, Button, Dialog, Field, Id, navigate, Notice, toast } from "../ui";
 import { deleteCommand, rollbackCommand, VALUE_FILE, type WriteCommand } from "./commands";
 import { Comparison } from "./comparison";
 import { useDrafts } from "./drafts";
 import { formatKey, fromKey, type Key, keyHref, toKey } from "./key";
-import { type Change, compareAndSwap, type Entry, leaseOf } from "./store";
+import { type Change, compareAndSwap, type Entry, heldBy, leaseOf } from "./store";
 import { download } from "./value";
 
 export function ValueFile({ command: { file } }: { command: WriteCommand }) {
@@ -102,6 +102,8 @@ export function RollbackDialog({ current, target, onClose }: RollbackProps) {
     const message = "The key has changed since you opened this dialog. Check the history again.";
     return { status: "failed", error: { code: "revision_mismatch", message } };
   };
+  const [includeHeld, setIncludeHeld] = useState(false);
+  const owner = heldBy(current) ?? heldBy(target);
   const lease = leaseOf(current);
   const command = rollbackCommand(current, target, value);
   return (
@@ -109,6 +111,7 @@ export function RollbackDialog({ current, target, onClose }: RollbackProps) {
       title={`Roll back to revision ${target.revision}?`}
       confirm="Roll back"
       wide
+      disabled={owner !== undefined && !includeHeld}
       command={command.text}
       run={run}
       onClose={onClose}
@@ -119,6 +122,21 @@ export function RollbackDialog({ current, target, onClose }: RollbackProps) {
         {lease && [" The key stays attached to the lease ", <Id id={lease} />]}
         {!lease && leaseOf(target) && " The key is not attached to its former lease, so it will not expire."}
       </p>
+      {owner && (
+        <>
+          <Notice tone="warn" title={`This key ${heldBy(current) ? "belongs" : "belonged"} to ${owner}`}>
+            A rollback can break a lock that is in use, or restore the name of a process that has exited.
+          </Notice>
+          <label class="keys-choice">
+            <input
+              type="checkbox"
+              checked={includeHeld}
+              onChange={(event) => setIncludeHeld(event.currentTarget.checked)}
+            />
+            <span>Change this key anyway</span>
+          </label>
+        </>
+      )}
       <Comparison
         before={{ label: "Current value", value: current?.value }}
         after={{ label: `Revision ${target.revision}`, value }}

@@ -3,7 +3,7 @@
 import { fromBytes, type Int64 } from "../api";
 import { formatId, shellQuote } from "../ui";
 import { fromKey, type Key, toKey } from "./key";
-import { type Change, type Entry, leaseOf } from "./store";
+import { type Change, type Entry, heldBy, leaseOf } from "./store";
 
 const MAX_INLINE_BYTES = 2048;
 export const VALUE_FILE = "value.bin";
@@ -57,6 +57,7 @@ export function deleteCommand({ key, revision }: Entry): string {
 /** Uses `put` where `holdfast rollback` would change the key's lease or could not read the revision. */
 export function rollbackCommand(current: Entry | undefined, target: Change, value: Uint8Array): WriteCommand {
   const isEquivalent = !target.compacted && leaseOf(target) === leaseOf(current);
-  const text = isEquivalent && command("rollback", [target.key], ["--to", String(target.revision)]);
+  const held = (heldBy(current) ?? heldBy(target)) ? ["--include-held"] : [];
+  const text = isEquivalent && command("rollback", [target.key], ["--to", String(target.revision), ...held]);
   return text ? { text } : putCommand(target.key, current, value);
 }

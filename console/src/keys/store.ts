@@ -11,6 +11,7 @@ export interface Version {
   revision: Int64;
   lease: Int64;
   flags: Int64;
+  session: Int64;
   changedMs: Int64;
   changedBy: string;
 }
@@ -30,6 +31,8 @@ export interface Change extends Version {
 }
 
 const HISTORY_PAGE = 10;
+/** LockFlagValue and SemaphoreFlagValue in Consul's Go client. */
+const CONSUL_LOCK_FLAGS = [0x2ddccbc058a50c18n, 0xe0f69a2baa414de0n];
 
 function toEntry(stored: Schemas["Config.KeyValue"]): Entry {
   return { ...stored, key: toKey(stored.key), value: toBytes(stored.value), revision: stored.modRevision };
@@ -100,4 +103,12 @@ function toSwap(result: Schemas["Config.Transacted"], value: Uint8Array, flags?:
 
 export function leaseOf(version: Version | undefined): Int64 | undefined {
   return version?.lease === 0 ? undefined : version?.lease;
+}
+
+/** Names the owner of a key that a running program uses for coordination, as `holdfast rollback` does. */
+export function heldBy(version: Version | undefined): string | undefined {
+  if (!version) return undefined;
+  if (version.session !== 0) return "a Consul session";
+  if (CONSUL_LOCK_FLAGS.includes(BigInt(version.flags))) return "a Consul lock or semaphore";
+  return leaseOf(version) ? "a lease" : undefined;
 }
