@@ -6,9 +6,10 @@ find_package(CLI11 CONFIG REQUIRED)
 find_package(tomlplusplus CONFIG REQUIRED)
 find_package(SQLite3 REQUIRED)
 
-# Password hashing, etcd's protocol, metrics, DNS messages, the client for health checks, and the parser of /v1/ requests.
+# Password hashing, etcd's protocol, metrics, DNS messages, the client for health checks, the parser of /v1/ requests,
+# and the regular expressions of Consul's filters.
 find_program(HOLDFAST_PROTOC protoc REQUIRED)
-foreach(library argon2 protobuf nghttp2 prometheus-cpp-core ldns curl simdjson)
+foreach(library argon2 protobuf nghttp2 prometheus-cpp-core ldns curl simdjson re2)
   string(REGEX REPLACE "-.*" "" name ${library})
   find_library(HOLDFAST_${name}_SHARED ${library} REQUIRED)
   add_library(holdfast_${name} INTERFACE)

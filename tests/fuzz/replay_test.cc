@@ -89,6 +89,7 @@ TEST_CASE("no command that can be read harms the machine, or parts two of them")
 TEST_CASE("no rows of a checkpoint harm the machine they are loaded into") { replay("snapshot_rows"); }
 TEST_CASE("no bytes of a write-ahead log harm the scan") { replay("wal_scan"); }
 TEST_CASE("no query of DNS gets a reply that is malformed or too large") { replay("dns_query"); }
+TEST_CASE("every filter is either rejected or can be evaluated") { replay("consul_filter"); }
 
 /// test_fuzz "[write]": writes the seeds anew, after a format has changed.
 TEST_CASE("the targets' own seeds are written to the corpora", "[.write]") {

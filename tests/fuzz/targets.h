@@ -29,6 +29,8 @@ void snapshot_rows(std::string_view bytes);
 void wal_scan(std::string_view bytes);
 /// A query of DNS, read and answered.
 void dns_query(std::string_view bytes);
+/// A filter of Consul's API, parsed for every endpoint and evaluated.
+void consul_filter(std::string_view bytes);
 
 struct Target {
   const char* name;
@@ -47,6 +49,7 @@ std::vector<std::string> apply_seeds();
 std::vector<std::string> snapshot_rows_seeds();
 std::vector<std::string> wal_scan_seeds();
 std::vector<std::string> dns_query_seeds();
+std::vector<std::string> consul_filter_seeds();
 
 inline const std::vector<Target>& targets() {
   static const std::vector<Target> all = {
@@ -60,6 +63,7 @@ inline const std::vector<Target>& targets() {
       {"snapshot_rows", snapshot_rows, snapshot_rows_seeds},
       {"wal_scan", wal_scan, wal_scan_seeds},
       {"dns_query", dns_query, dns_query_seeds},
+      {"consul_filter", consul_filter, consul_filter_seeds},
   };
   return all;
 }

@@ -30,6 +30,7 @@ EDGES = {
     "rpc/http": {"base", "schema", "net", "node", "state", "raft", "tls/sha256.h"} | DOMAINS,
     "rpc/dns": {"base", "registry"},
     "rpc/consul": {"base", "net", "state", "config", "registry"},
+    "rpc/consul/filter": {"base", "registry/catalog/records.h"},
     "client/session": {"base"},
     "client": {"base", "schema", "tls", "net", "holdfast"},
     "client/include": {"holdfast"},
@@ -48,6 +49,7 @@ OWN_MODULE = {
     "rpc/etcd": r"rpc/((etcd|reads|events|auth|methods)/)?[^/]+$|rpc/etcd/api/",
     "rpc/http": r"rpc/(?!consul/)",  # rpc/consul links to rpc/http
     "rpc/dns": r"rpc/((dns|methods)/)?[^/]+$",
+    "rpc/consul/filter": r"rpc/consul/(filter/|record_values.h)",
 }
 # Others' headers, and the folders that may include them.
 THIRD_PARTY = {
@@ -66,6 +68,7 @@ THIRD_PARTY = {
     "prometheus/": {"rpc/http"},
     "ldns/": {"rpc/dns", "server"},
     "curl/": {"server/probes"},
+    "re2/": {"rpc/consul/filter"},
     "openssl/": {"tls"},
 }
 IN_STRING = r'(?:[^"\\]|\\.)*'
