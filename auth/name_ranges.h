@@ -22,6 +22,10 @@ class NameRanges {
   /// Returns the range that contains `name`, or null.
   const Range* find(std::string_view name) const;
   bool contains(std::string_view name) const { return find(name) != nullptr; }
+  bool overlaps(const Range& other) const {
+    const Range* const range = first_ending_after(other.begin);
+    return range != nullptr && (other.end.empty() || range->begin < other.end);
+  }
 
   /// Returns the first entry of a sorted map, from `entry` on, whose name is in the set. Skips a gap in one
   /// step.

@@ -71,6 +71,14 @@ bool PermissionIndex::allows(Roles roles, Right::Kind kind, unsigned access, std
   return true;
 }
 
+bool PermissionIndex::allows_any(Roles roles, Right::Kind kind, unsigned bit, std::string_view begin,
+                                 std::string_view end) const {
+  return includes_root(roles) || std::ranges::any_of(roles, [&](const std::string& role) {
+           const NameRanges* const ranges = ranges_of(role, kind, bit);
+           return ranges != nullptr && ranges->overlaps({begin, end});
+         });
+}
+
 bool PermissionIndex::covers(Roles roles, Right::Kind kind, unsigned bit, std::string_view begin,
                              std::string_view end) const {
   for (int hop = 0; hop < kMaxRangeHops; ++hop) {

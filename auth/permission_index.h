@@ -37,6 +37,9 @@ class PermissionIndex {
   /// Whether the roles together cover [begin, end) for each bit of `access`.
   bool allows(Roles roles, Right::Kind kind, unsigned access, std::string_view begin,
               std::string_view end) const;
+  /// Whether the roles grant one bit of access to at least one name in [begin, end).
+  bool allows_any(Roles roles, Right::Kind kind, unsigned bit, std::string_view begin,
+                  std::string_view end) const;
   /// All names that the roles grant one bit of access to. Valid until the next change of a role.
   NameRanges merged(Roles roles, Right::Kind kind, unsigned bit) const;
   /// In order of id.

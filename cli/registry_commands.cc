@@ -72,22 +72,53 @@ struct MaintenanceArguments {
   std::string service;
   std::string id;
   bool is_on = false;
+  std::string reason;
 };
+
+std::string_view source_name(const client::Maintenance& maintenance) {
+  constexpr std::array<std::string_view, 4> kNames = {"operator", "registration", "consul_service",
+                                                      "consul_node"};
+  const auto index = static_cast<std::size_t>(maintenance.source);
+  return index < kNames.size() ? kNames[index] : "unknown";
+}
+
+Json maintenances_json(const std::vector<client::Maintenance>& maintenances) {
+  return list_json(maintenances, [](const client::Maintenance& one) {
+    return Json{{"source", source_name(one)}, {"reason", one.reason}};
+  });
+}
+
+std::string maintenances_text(const client::Instance& instance) {
+  std::vector<std::string> causes;
+  for (const client::Maintenance& one : instance.maintenances)
+    causes.push_back(std::string(source_name(one)) + (one.reason.empty() ? "" : ": " + one.reason));
+  return joined(causes, "; ");
+}
 
 int set_maintenance(Context& context, const MaintenanceArguments& arguments) {
   client::Client client = context.connect();
-  const bool maintenance = arguments.is_on;
-  const auto done = client.set_maintenance(arguments.service, arguments.id, maintenance);
+  const auto done =
+      client.set_maintenance(arguments.service, arguments.id, arguments.is_on, arguments.reason);
   if (!done) return fail(done.error());
+  // The instance may be absent, and a user may lack the permission to read it.
+  const auto found = client.resolve(arguments.service, {.with_removed = true, .id = arguments.id});
+  client::Instance instance{.maintenance = arguments.is_on};
+  if (found && !found->empty()) instance = found->front();
+  const std::string name = printable(arguments.service + "/" + arguments.id);
+  const bool remains = instance.maintenance && !arguments.is_on;
   context.output.show(
       [&] {
-        return printable(arguments.service + "/" + arguments.id) +
-               (maintenance ? " in maintenance\n" : " in rotation\n");
+        if (!remains) return name + (instance.maintenance ? " in maintenance\n" : " in rotation\n");
+        return name + " is still in maintenance (" + printable(maintenances_text(instance)) +
+               ")\nTo end the maintenance of a node, run on its host: consul maint -disable\n";
       },
       [&] {
-        return Json{{"service", arguments.service}, {"id", arguments.id}, {"maintenance", maintenance}};
+        return Json{{"service", arguments.service},
+                    {"id", arguments.id},
+                    {"maintenance", instance.maintenance},
+                    {"maintenances", maintenances_json(instance.maintenances)}};
       });
-  return kDone;
+  return remains ? kUnavailable : kDone;
 }
 
 struct ServicesArguments {
@@ -249,6 +280,7 @@ Json format_json(const client::Instance& instance) {
   json["has_passed"] = instance.has_passed;
   json["unchecked"] = instance.unchecked;
   json["workers"] = instance.workers;
+  json["maintenances"] = maintenances_json(instance.maintenances);
   return json;
 }
 
@@ -285,6 +317,7 @@ std::string format_text(const std::string& service, const Instances& instances) 
       {"ZONE", [](One one) { return one.zone; }, true},
       {"VERSION", [](One one) { return one.version; }, true},
       {"PORTS", [](One one) { return pairs(one.ports); }, true},
+      {"MAINTENANCE", maintenances_text, true},
       {"NOTE", [](One one) { return one.note; }, true}};
   std::erase_if(shown, [&instances](const Column& column) {
     return column.is_optional && std::ranges::all_of(instances, &std::string::empty, column.cell);
@@ -510,6 +543,8 @@ void add_registry_commands(CLI::App& app, Chosen& chosen) {
     command->add_option("SERVICE", arguments->service)->required();
     command->add_option("ID", arguments->id)->required();
     add_choice(*command, "STATE", arguments->is_on, {{"on", true}, {"off", false}}, "on or off")->required();
+    command->add_option("--reason", arguments->reason, "Why the maintenance starts. resolve shows the reason")
+        ->type_name("TEXT");
     choose(command, chosen, arguments, set_maintenance);
   }
   {

@@ -42,6 +42,17 @@ struct Share {
   friend bool operator==(const Share&, const Share&) = default;
 };
 
+/// One cause of an instance's maintenance.
+struct Maintenance {
+  /// Sent: DO NOT CHANGE THE NUMBERS.
+  enum class Source : std::uint8_t { kOperator = 0, kRegistration = 1, kConsulService = 2, kConsulNode = 3 };
+
+  Source source = Source::kOperator;
+  std::string reason = {};
+
+  friend bool operator==(const Maintenance&, const Maintenance&) = default;
+};
+
 struct Instance {
   std::string id;       ///< unique within its service
   std::string address;  ///< host name or IP address
@@ -77,6 +88,8 @@ struct Instance {
   std::uint32_t workers = 0;  ///< the number of shares, or zero if the instance is not shared
   /// Oldest first, and `lease` is the lease of the first share. Changes for watchers omit this list.
   std::vector<Share> shares = {};
+
+  std::vector<Maintenance> maintenances = {};  ///< set only in responses
 
   friend bool operator==(const Instance&, const Instance&) = default;
 };

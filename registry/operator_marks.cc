@@ -19,8 +19,8 @@ bool is_over(const MaintenanceFlag& flag, ClusterTime now) {
 
 }  // namespace
 
-Result<void> OperatorMarks::set_maintenance(const InstanceKey& instance, bool is_registered,
-                                            ClusterTime now) {
+Result<void> OperatorMarks::set_maintenance(const InstanceKey& instance, bool is_registered, ClusterTime now,
+                                            const std::string& reason) {
   if (flags_.size() >= kMaxMaintenanceFlags && !flags_.contains(instance)) {
     for (auto flag = flags_.begin(); flag != flags_.end();) {
       flag = is_over(flag->second, now) ? erase_flag(flag) : std::next(flag);
@@ -32,7 +32,7 @@ Result<void> OperatorMarks::set_maintenance(const InstanceKey& instance, bool is
               " instances in maintenance mode has been reached; put some of them back into rotation first");
     }
   }
-  put_flag(instance, is_registered ? MaintenanceFlag{} : MaintenanceFlag{now});
+  put_flag(instance, {is_registered ? std::nullopt : std::optional(now), reason});
   return {};
 }
 
@@ -51,13 +51,14 @@ bool OperatorMarks::appear(const InstanceKey& instance, ClusterTime now) {
     erase_flag(flag);
     return false;
   }
-  if (flag->second.absent_since) put_flag(instance, MaintenanceFlag{});
+  if (flag->second.absent_since) put_flag(instance, {std::nullopt, flag->second.reason});
   return true;
 }
 
 void OperatorMarks::disappear(const InstanceKey& instance, Revision deregistered, ClusterTime now,
                               bool is_lost, bool has_passed) {
-  if (flags_.contains(instance)) put_flag(instance, MaintenanceFlag{now});
+  if (const auto flag = flags_.find(instance); flag != flags_.end())
+    put_flag(instance, {now, flag->second.reason});
   Departure departure{now, deregistered, is_lost ? Cause::kLost : Cause::kDeregistered, has_passed};
   const auto before = departures_.find(instance);
   if (before != departures_.end()) {

@@ -22,6 +22,7 @@ namespace holdfast::registry {
 /// An operator's maintenance flag.
 struct MaintenanceFlag {
   std::optional<ClusterTime> absent_since;  ///< none: the instance is registered
+  std::string reason = {};
   friend bool operator==(const MaintenanceFlag&, const MaintenanceFlag&) = default;
 };
 
@@ -55,7 +56,8 @@ class OperatorMarks {
   static constexpr ClusterTime kLostTogether = std::chrono::minutes(1);
 
   /// Errors: kLimitExceeded.
-  Result<void> set_maintenance(const InstanceKey& instance, bool is_registered, ClusterTime now);
+  Result<void> set_maintenance(const InstanceKey& instance, bool is_registered, ClusterTime now,
+                               const std::string& reason = {});
   /// Returns: false if the flag was not set.
   bool clear_maintenance(const InstanceKey& instance, ClusterTime now);
   /// The instance registers. Returns: whether an operator has it in maintenance.

@@ -149,7 +149,8 @@ void RegistryTable::set_removed(const InstanceKey& key, bool is_removed, const M
 }
 
 Result<void> RegistryTable::set_maintenance(std::string_view service, std::string_view id, bool maintenance,
-                                            const Moment& at, std::vector<Change>& changes) {
+                                            const Moment& at, std::vector<Change>& changes,
+                                            const std::string& reason) {
   const InstanceKey key(service, id);
   const auto found = registered(service, id);
   const bool toggles_lost = is_lost(key, at) && marks_.flags().contains(key) != maintenance;
@@ -157,7 +158,7 @@ Result<void> RegistryTable::set_maintenance(std::string_view service, std::strin
   if (!found && !was_flagged && !is_lost(key, at) && !marks_.was_there(key, at.time))
     return fail(found.error());
   if (maintenance && at.is_lasting) {
-    if (auto set = marks_.set_maintenance(key, found.has_value(), at.time); !set) return set;
+    if (auto set = marks_.set_maintenance(key, found.has_value(), at.time, reason); !set) return set;
   }
   if (toggles_lost) changes.push_back(removal_of(key, at.revision));
   if (!found) return {};

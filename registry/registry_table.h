@@ -49,9 +49,11 @@ struct Moment {
   ClusterTime time{0};
   /// What an operator says of an instance outlives its registration: from level::kThirdRelease on.
   bool is_lasting = false;
-  WallTime wall_time{0};     ///< the same
-  bool has_health = false;   ///< from level::kHealth on
-  bool has_routing = false;  ///< from level::kRouting on
+  WallTime wall_time{0};            ///< the same
+  bool has_health = false;          ///< from level::kHealth on
+  bool has_routing = false;         ///< from level::kRouting on
+  bool has_shared_catalog = false;  ///< from level::kSharedCatalog on
+  UserId author = {};               ///< zero if authentication is off
 };
 
 class RegistryTable {
@@ -76,7 +78,8 @@ class RegistryTable {
   /// An operator takes an instance out of rotation, or puts it back; the latter clears its owner's flag, too.
   /// Errors: kServiceNotFound, kInstanceNotFound, if it was not there in the last week; kLimitExceeded.
   Result<void> set_maintenance(std::string_view service, std::string_view id, bool maintenance,
-                               const Moment& at, std::vector<Change>& changes);
+                               const Moment& at, std::vector<Change>& changes,
+                               const std::string& reason = {});
   /// Removes at most `most` instances of the lease. Returns: how many it removed.
   std::size_t end_lease(LeaseId lease, std::size_t most, const Moment& at, std::vector<Change>& changes);
 

@@ -29,7 +29,8 @@ struct Caller {
   mutable std::string last_token = {};
   mutable std::shared_ptr<const Caller> with_last_token = {};  ///< owners: this one and its calls
 
-  std::string dns_client = {};  ///< for the audit log: "host:port" of a DNS client, whose `address` is "dns"
+  /// For the audit log: "host:port" of the client if `address` is "dns" or a trusted proxy.
+  std::string client = {};
 
   friend bool operator==(const Caller&, const Caller&) = default;
 };

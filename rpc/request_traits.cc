@@ -23,6 +23,9 @@ AnsweredBy answered_by(const Request& request) {
 }
 
 IfLost if_lost(const Request& request) {
+  // Consul's clients do not repeat a report that fails, and repeating it is harmless.
+  const auto* const change = std::get_if<state::ChangeCatalog>(&request);
+  if (change != nullptr && std::holds_alternative<catalog::ReportTtl>(change->edit)) return IfLost::kRepeat;
   return is_read_only_transaction(request) ? IfLost::kReadAgain : Methods::kIfLost[request.index()];
 }
 

@@ -539,12 +539,14 @@ interface Registry {
   # - routable: If true, only instances that should receive traffic are listed, and any other instance appears as removed.
   #   It requires a service name.
 
-  setMaintenance @5 (call :Call, service :Text, id :Text, maintenance :Bool) -> (outcome :Outcome(Done));
+  setMaintenance @5 (call :Call, service :Text, id :Text, maintenance :Bool, reason :Text) -> (outcome :Outcome(Done));
   # Takes an instance out of rotation, or returns it to rotation. It does not matter which client registered the instance.
   # The instance need not be registered, and stays in maintenance when it registers again.
   # - service: Required. The name of the service.
   # - id: Required. The ID of the instance.
-  # - maintenance: True starts maintenance, and false ends it.
+  # - maintenance: True starts maintenance, and false ends it. The maintenance of a Consul node continues, and
+  #   `registry/resolve` shows it in `maintenances`.
+  # - reason: Why the maintenance starts, for people.
 
   mark @6 (call :Call, service :Text, id :Text, health :Health, note :Text, lease :UInt64) -> (outcome :Outcome(Done));
   # Sets the health of an instance. Health checkers call this method, and so do programs that report their own health.
@@ -587,6 +589,23 @@ interface Registry {
     workers @21 :UInt32;
     # The number of workers of a shared instance, whose `lease` is that of its oldest worker. 0 if the instance is not shared.
     # Set by the cluster.
+    maintenances @22 :List(Maintenance);  # Every cause that keeps the instance in maintenance. Set by `registry/resolve`.
+  }
+
+  struct Maintenance {
+    # One cause of an instance's maintenance.
+
+    source @0 :MaintenanceSource;   # How the maintenance was started.
+    reason @1 :Text;                # The reason that was given, for people.
+  }
+
+  enum MaintenanceSource {
+    # How a maintenance was started.
+
+    operator @0;                    # With `registry/setMaintenance`.
+    registration @1;                # The instance was registered in maintenance.
+    consulService @2;               # Through Consul's API, for this instance.
+    consulNode @3;                  # Through Consul's API, for all instances of a node. Only that API can end it.
   }
 
   struct Port {

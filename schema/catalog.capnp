@@ -1,6 +1,7 @@
 @0xd3a1c57e9b04f6a2;
 # The catalog and the edits of keys, in the log and in the checkpoint, from feature level 10 on. Durable: fields are only
 # ever added. The fields are explained in registry/catalog/ and state/operations/edit_keys.h.
+# A record must keep its size, because the digest of a checkpoint covers its bytes. A larger field needs a column.
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("holdfast::schema::catalog");
@@ -22,6 +23,7 @@ struct Service {
 struct Probe {
   target @0 :Text; origin @1 :Text; isLocal @2 :Bool; usesHead @3 :Bool; usesTls @4 :Bool; skipsVerify @5 :Bool;
   serverName @6 :Text; headers @7 :List(Text); timeoutMs @8 :UInt64; successes @9 :UInt32 = 1; failures @10 :UInt32 = 1;
+  warnings @11 :UInt32; ignoresRedirects @12 :Bool;  # from feature level 11 on
 }
 
 struct Check {
@@ -44,7 +46,7 @@ struct Edit {
     reportProbes @4 :List(Report);
   }
   struct Register { node @0 :Node; service @1 :Service; checks @2 :List(Check); replacesChecks @3 :Bool; }
-  struct Deregister { node @0 :Text; serviceId @1 :Text; checkId @2 :Text; }
+  struct Deregister { node @0 :Text; serviceId @1 :Text; checkId @2 :Text; isFromAgent @3 :Bool; }
   struct Report { node @0 :Text; checkId @1 :Text; status @2 :UInt8; output @3 :Text; modified @4 :UInt64; unlistAfterMs @5 :UInt64; }
   struct Maintain { node @0 :Node; serviceId @1 :Text; isEnabled @2 :Bool; reason @3 :Text; }
 }

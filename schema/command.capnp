@@ -59,6 +59,7 @@ struct Command {
     editKeys @48 :List(Catalog.KeyEdit);
     correctWallTime @49 :UInt64;   # from feature level 11 on: the right Unix time in milliseconds
     registerShared @50 :RegisterWithRouting;   # from feature level 11 on
+    expireChecksAfterOutage @51 :UInt64;  # from feature level 11 on: the end of the outage in cluster time
   }
   wallTimeMs @23 :UInt64;          # Unix time by the leader's clock, from feature level 5 on: for people only
   byClient @31 :Bool;              # from feature level 7 on: rights are checked. Not set in the members' own commands
@@ -127,7 +128,7 @@ struct HealthCheck {
 }
 struct MarkInstance { service @0 :Text; id @1 :Text; health @2 :UInt8; note @3 :Text; lease @4 :UInt64; }
 struct DeregisterInstance { service @0 :Text; id @1 :Text; lease @2 :UInt64; }
-struct SetMaintenance { service @0 :Text; id @1 :Text; maintenance @2 :Bool; }
+struct SetMaintenance { service @0 :Text; id @1 :Text; maintenance @2 :Bool; reason @3 :Text; }
 struct Acquire {
   lock @0 :Text;
   lease @1 :UInt64;

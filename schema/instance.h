@@ -84,6 +84,12 @@ void write_instance(const Record& instance, auto out) {
     out.setUnchecked(instance.unchecked);
     out.setWorkers(instance.workers);
     if (has_details(instance)) write_details(instance, out);
+    if (instance.maintenances.empty()) return;
+    auto list = out.initMaintenances(static_cast<unsigned>(instance.maintenances.size()));
+    for (unsigned i = 0; i < list.size(); ++i) {
+      list[i].setSource(static_cast<decltype(list[i].getSource())>(instance.maintenances[i].source));
+      list[i].setReason(as_text(instance.maintenances[i].reason));
+    }
   }
 }
 
@@ -111,6 +117,13 @@ Record read_instance(auto in) {
     instance.unchecked = in.getUnchecked();
     instance.workers = in.getWorkers();
     read_details(in, instance);
+    constexpr std::size_t kMaxSources = 8;  // a few bytes can stand for millions of empty structs
+    for (const auto one : in.getMaintenances()) {
+      if (instance.maintenances.size() == kMaxSources) break;
+      auto& added = instance.maintenances.emplace_back();
+      added.source = enum_of<decltype(added.source)>(one.getSource());
+      added.reason = string_of(one.getReason());
+    }
   }
   return instance;
 }

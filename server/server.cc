@@ -253,7 +253,8 @@ void Server::make_api_server() {
   api_server_->context().server.traffic = &transport_->traffic();
   api_server_->context().server.buffer_use = [this] { return buffer_budgets_.use(); };
   api_server_->context().member_pattern = member_pattern(options_);
-  api_server_->context().consul = {.user = options_.consul.user,
+  api_server_->context().consul = {.datacenter = options_.consul.datacenter,
+                                   .user = options_.consul.user,
                                    .trusted_proxies = options_.consul.trusted_proxies};
   std::vector<std::string> host_names;
   if (options_.advertise) host_names.push_back(options_.advertise->host);

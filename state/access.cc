@@ -74,6 +74,12 @@ bool renews_ownerless_leases(const Tables& tables, std::span<const Use> uses) {
 }
 
 bool may_use(const Tables& tables, UserId id, const auth::User& user, const Use& use) {
+  if (use.is_partial) {
+    if (use.how == How::kWrite && tables.feature_level < level::kSharedCatalog) return true;
+    return tables.auth.permissions().allows_any(user.roles, static_cast<Right::Kind>(use.what),
+                                                static_cast<unsigned>(use.how), use.range.begin,
+                                                use.range.end);
+  }
   switch (use.what) {
     case What::kLeases:
     case What::kRenewal:
@@ -104,6 +110,10 @@ std::string why_denied(const Tables& tables, const auth::User& user, Use use) {
     }
     return "user " + user.name + " did not grant " + lease + " and lacks the permission to " +
            (use.how == How::kRead ? "read" : "write") + " everything that is attached to it";
+  }
+  if (use.is_partial && use.how == How::kWrite) {
+    return "user " + user.name + " may not write any " + (use.what == What::kKeys ? "key" : "service") +
+           ", so the user may not change a node";
   }
   if (use.what > What::kCluster) use = {How::kAdminister, What::kCluster};
   const Right missing{static_cast<Right::Kind>(use.what), static_cast<unsigned>(use.how), use.range.begin,
@@ -205,7 +215,7 @@ void Uses::add(const RegisterInstance& wish) {
 void Uses::add(const ChangeCatalog& change) {
   if (std::holds_alternative<catalog::ReportProbes>(change.edit)) return cluster(How::kAdminister);
   const auto* const registration = std::get_if<catalog::Register>(&change.edit);
-  if (registration == nullptr || registration->service.empty()) return login();
+  if (registration == nullptr || registration->service.empty()) return any_of(How::kWrite, What::kServices);
   names(How::kWrite, What::kServices, registration->service.front().name);
 }
 

@@ -36,6 +36,7 @@ struct Use {
   What what;
   config::KeyRange range = {};  ///< of names
   LeaseId lease = {};
+  bool is_partial = false;  ///< the permission for any one name in the range is enough
   friend bool operator==(const Use&, const Use&) = default;
 };
 
@@ -77,6 +78,9 @@ class Uses {
   void keys(How how, config::KeyRange range) { found.push_back({how, What::kKeys, std::move(range)}); }
   /// `name`: empty: all.
   void names(How how, What what, const std::string& name);
+  void any_of(How how, What what, config::KeyRange range = config::KeyRange::prefix("")) {
+    found.push_back({how, what, std::move(range), {}, true});
+  }
   void lease(How how, LeaseId id) { found.push_back({how, What::kLeases, {}, id}); }
   void cluster(How how) { found.push_back({how, What::kCluster}); }
   void login() { found.push_back({How::kRead, What::kLogin}); }

@@ -1,7 +1,9 @@
 #include "state/catalog_codec.h"
 
 #include <algorithm>
+#include <sstream>
 
+#include "base/text.h"
 #include "schema/command.capnp.h"
 #include "schema/fields.h"
 #include "state/message.h"
@@ -121,6 +123,8 @@ void write_record(const catalog::Probe& probe, wire::Probe::Builder to) {
   to.setTimeoutMs(count_of(probe.timeout));
   to.setSuccesses(probe.successes);
   to.setFailures(probe.failures);
+  to.setWarnings(probe.warnings);
+  to.setIgnoresRedirects(probe.ignores_redirects);
 }
 
 catalog::Probe read_record(wire::Probe::Reader from) {
@@ -134,7 +138,9 @@ catalog::Probe read_record(wire::Probe::Reader from) {
           .headers = read_texts(from.getHeaders()),
           .timeout = time_of(from.getTimeoutMs()),
           .successes = from.getSuccesses(),
-          .failures = from.getFailures()};
+          .failures = from.getFailures(),
+          .warnings = from.getWarnings(),
+          .ignores_redirects = from.getIgnoresRedirects()};
 }
 
 void write_record(const catalog::Check& check, wire::Check::Builder to) {
@@ -205,11 +211,11 @@ void add_record_cell(Row& row, const auto& record) {
 }
 
 template <typename Root, typename Record>
-catalog::Shared<Record> read_record_cell(RowReader& row) {
+Record read_record_cell(RowReader& row) {
   Result<Record> record = read_message<Root>(
       row.bytes(), [](typename Root::Reader from) -> Result<Record> { return read_record(from); });
   if (!record) row.fail_with(record.error().message);
-  return std::make_shared<const Record>(record ? *std::move(record) : Record{});
+  return record ? *std::move(record) : Record{};
 }
 
 // --- Edits
@@ -245,6 +251,7 @@ void write_edit(const catalog::Deregister& edit, wire::Edit::Builder to) {
   out.setNode(as_text(edit.node));
   out.setServiceId(as_text(edit.service_id));
   out.setCheckId(as_text(edit.check_id));
+  out.setIsFromAgent(edit.is_from_agent);
 }
 
 void write_edit(const catalog::ReportTtl& edit, wire::Edit::Builder to) {
@@ -276,7 +283,7 @@ Result<catalog::Edit> read_edit(wire::Edit::Reader from) {
     case wire::Edit::DEREGISTER: {
       const auto in = from.getDeregister();
       return catalog::Deregister{string_of(in.getNode()), string_of(in.getServiceId()),
-                                 string_of(in.getCheckId())};
+                                 string_of(in.getCheckId()), in.getIsFromAgent()};
     }
     case wire::Edit::REPORT_TTL: {
       catalog::ProbeResult report = read_report(from.getReportTtl());
@@ -305,25 +312,34 @@ void add_cells(Row& row, const catalog::Shared<catalog::Node>& node) {
 }
 void add_cells(Row& row, const catalog::Shared<catalog::Service>& service) {
   add_record_cell<wire::Service>(row, *service);
+  row.emplace_back(joined(service->other_nodes, "/"));  // no node name contains a slash
 }
 void add_cells(Row& row, const catalog::Shared<catalog::Check>& check) {
   add_record_cell<wire::Check>(row, *check);
+  row.emplace_back(static_cast<std::int64_t>(check->owner.value()));
+  row.emplace_back(std::int64_t{check->grace.count()});
 }
 void add_cells(Row& row, const catalog::Shared<catalog::Session>& session) {
   add_record_cell<wire::Session>(row, *session);
 }
 
 catalog::Shared<catalog::Node> read_catalog_node(RowReader& row) {
-  return read_record_cell<wire::Node, catalog::Node>(row);
+  return std::make_shared<const catalog::Node>(read_record_cell<wire::Node, catalog::Node>(row));
 }
 catalog::Shared<catalog::Service> read_catalog_service(RowReader& row) {
-  return read_record_cell<wire::Service, catalog::Service>(row);
+  auto service = read_record_cell<wire::Service, catalog::Service>(row);
+  std::istringstream nodes(row.text());
+  for (std::string node; std::getline(nodes, node, '/');) service.other_nodes.push_back(node);
+  return std::make_shared<const catalog::Service>(std::move(service));
 }
 catalog::Shared<catalog::Check> read_catalog_check(RowReader& row) {
-  return read_record_cell<wire::Check, catalog::Check>(row);
+  auto check = read_record_cell<wire::Check, catalog::Check>(row);
+  check.owner = UserId(row.number());
+  check.grace = row.time();
+  return std::make_shared<const catalog::Check>(std::move(check));
 }
 catalog::Shared<catalog::Session> read_catalog_session(RowReader& row) {
-  return read_record_cell<wire::Session, catalog::Session>(row);
+  return std::make_shared<const catalog::Session>(read_record_cell<wire::Session, catalog::Session>(row));
 }
 
 // --- Commands and replies

@@ -37,6 +37,9 @@ constexpr std::uint16_t kClaimGroups = kClocks;  ///< all members serve locks/en
 constexpr std::uint16_t kOverloadReports = kClocks;  ///< members understand raft::OverloadReport
 /// The membership records intended voters and the desired size.
 constexpr std::uint16_t kManagedMembership = kClocks;
+/// Owners of node checks, instances that several hosts register, and grace periods of TTL checks.
+constexpr std::uint16_t kSharedCatalog = kClocks;
+constexpr std::uint16_t kMaintenanceReasons = kClocks;
 }  // namespace level
 
 /// The highest level that this version understands.

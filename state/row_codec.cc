@@ -236,7 +236,9 @@ void add_cells(Row& row, const MemberAddress& member) { add(row, member.name, me
 
 void add_cells(Row& row, const HistoryMarks::Mark& mark) { add(row, cell(mark.time), cell(mark.bytes)); }
 
-void add_cells(Row& row, const registry::MaintenanceFlag& flag) { add(row, cell(flag.absent_since)); }
+void add_cells(Row& row, const registry::MaintenanceFlag& flag) {
+  add(row, cell(flag.absent_since), flag.reason);
+}
 
 void add_cells(Row& row, const registry::Departure& departure) {
   add(row, cell(departure.time), cell(departure.deregistered.value()),
@@ -406,7 +408,7 @@ HistoryMarks::Mark read_mark(RowReader& row) {
   return {time, row.number()};
 }
 
-registry::MaintenanceFlag read_flag(RowReader& row) { return {read_optional_time(row)}; }
+registry::MaintenanceFlag read_flag(RowReader& row) { return {read_optional_time(row), row.text()}; }
 
 registry::Departure read_departure(RowReader& row) {
   const ClusterTime time = row.time();

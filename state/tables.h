@@ -59,7 +59,9 @@ struct Tables {
             is_third,
             is_third ? wall_time : WallTime(0),
             feature_level >= level::kHealth,
-            feature_level >= level::kRouting};
+            feature_level >= level::kRouting,
+            feature_level >= level::kSharedCatalog,
+            auth.mode() == auth::Mode::kOff ? UserId() : author};
   }
   config::Moment config_moment() const {
     const auth::User* const user = author && feature_level >= level::kChangedBy ? auth.find(author) : nullptr;

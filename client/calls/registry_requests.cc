@@ -180,15 +180,17 @@ kj::Promise<Result<std::vector<client::Instance>>> resolve(Engine& engine, std::
 namespace {
 
 kj::Promise<Result<void>> set_maintenance(Engine& engine, std::string service, std::string id,
-                                          bool maintenance) {
+                                          bool maintenance, std::string reason) {
   Request about{"set maintenance mode for \"" + service + "/" + id + "\"", Repeat::kNever,
                 engine.call_deadline(), false};
-  auto send = [service = std::move(service), id = std::move(id), maintenance](const Attempt& attempt) {
+  auto send = [service = std::move(service), id = std::move(id), maintenance,
+               reason = std::move(reason)](const Attempt& attempt) {
     auto request = attempt.link.registry().setMaintenanceRequest();
     attempt.fill(request.initCall());
     request.setService(as_text(service));
     request.setId(as_text(id));
     request.setMaintenance(maintenance);
+    request.setReason(as_text(reason));
     return ask_for_outcome<std::uint64_t>(kj::mv(request),
                                           [](schema::Done::Reader done) { return done.getRevision(); });
   };
@@ -231,10 +233,13 @@ Result<void> Client::mark(std::string_view service, std::string_view id, Health 
       holdfast::Errc::kUnknown);
 }
 
-Result<void> Client::set_maintenance(std::string_view service, std::string_view id, bool maintenance) {
+Result<void> Client::set_maintenance(std::string_view service, std::string_view id, bool maintenance,
+                                     std::string_view reason) {
   return impl_->runtime->run<void>(
-      [service = std::string(service), id = std::string(id), maintenance](sdk::Engine& engine) mutable {
-        return sdk::set_maintenance(engine, std::move(service), std::move(id), maintenance);
+      [service = std::string(service), id = std::string(id), maintenance,
+       reason = std::string(reason)](sdk::Engine& engine) mutable {
+        return sdk::set_maintenance(engine, std::move(service), std::move(id), maintenance,
+                                    std::move(reason));
       },
       holdfast::Errc::kUnknown);
 }

@@ -49,6 +49,7 @@ void LeaderDuties::start_leading() {
   time_out_under_way_ = false;
   not_before_ = Instant();
   expiring_checks_ = false;
+  had_outage_ = true;
   announcing_.clear();
   announcements_due_ = true;
   level_due_ = true;
@@ -61,6 +62,7 @@ void LeaderDuties::start_leading() {
 void LeaderDuties::stop_leading() { is_serving_leader_ = false; }
 
 void LeaderDuties::member_reached(MemberId member, std::string client_endpoint, std::uint16_t feature_level) {
+  had_outage_ = true;
   if (client_endpoint.empty()) return;
   reached_[member] = {std::move(client_endpoint), feature_level};
   announcements_due_ = true;
@@ -69,6 +71,7 @@ void LeaderDuties::member_reached(MemberId member, std::string client_endpoint, 
 
 /// What a founder said is announced all the same: the others are not to wait until it comes back.
 void LeaderDuties::member_lost(MemberId member) {
+  had_outage_ = true;
   const auto reached = reached_.find(member);
   if (reached == reached_.end()) return;
   reached->second.is_lost = true;
@@ -106,7 +109,7 @@ void LeaderDuties::run(Instant now) {
 
 Instant LeaderDuties::due() const {
   if (!is_serving_leader_) return kNever;
-  Instant due = announcements_due_ || level_due_ ? Instant::min() : kNever;
+  Instant due = announcements_due_ || level_due_ || had_outage_ ? Instant::min() : kNever;
   if (ends_under_way_ < kMaxEndsUnderWay) due = std::min(due, leases_.next_deadline());
   if (auto deadline = machine_.locks().next_deadline(); deadline && !time_out_under_way_) {
     due = std::min(due, std::max(std::min(clock_.instant_of(*deadline), wall_deadline_), not_before_));
@@ -151,11 +154,14 @@ void LeaderDuties::time_out_waiters(Instant now) {
 }
 
 void LeaderDuties::expire_checks(Instant now) {
+  if (std::exchange(had_outage_, false)) outage_end_ = clock_.at(now);
   const auto deadline = next_check_deadline(machine_);
   if (!deadline || expiring_checks_ || now < expire_checks_from_ || *deadline > clock_.at(now)) return;
   expiring_checks_ = true;
   expire_checks_from_ = now + kBetweenCheckExpiries;
-  propose(state::ExpireChecks{},
+  const bool grants_grace = machine_.feature_level() >= state::level::kSharedCatalog &&
+                            machine_.catalog().next_deadline() != nullptr;
+  propose(state::ExpireChecks{grants_grace ? outage_end_ : ClusterTime(0)},
           [this] { expiring_checks_ = HOLDFAST_SEEDED_BUG(leader_expires_checks_once); });
 }
 

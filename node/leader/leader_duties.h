@@ -139,6 +139,8 @@ class LeaderDuties {
   Instant not_before_;              // of the next look at overdue waiters
   Instant wall_deadline_ = kNever;  // of the next minimum hold time, as of that look
   bool expiring_checks_ = false;
+  bool had_outage_ = false;    // since the last run()
+  ClusterTime outage_end_{0};  // see state::ExpireChecks
   Instant expire_checks_from_ = Instant::min();
   struct Reached {
     std::string client_endpoint;

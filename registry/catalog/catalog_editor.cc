@@ -15,6 +15,13 @@ tl::unexpected<Error> unknown_service(const std::string& id) {
   return fail(Errc::kInstanceNotFound, "Unknown service ID \"" + id + "\"");
 }
 
+tl::unexpected<Error> only_elsewhere(const std::string& what, const Key& key) {
+  return fail(Errc::kInstanceNotFound,
+              "Unknown " + what + " ID \"" + key.second + "\" on node " + key.first +
+                  ". Another node has this ID; deregister it from that host, or name its node in "
+                  "/v1/catalog/deregister");
+}
+
 tl::unexpected<Error> unknown_node(const std::string& name) {
   return fail(Errc::kInstanceNotFound,
               "Missing node registration for \"" + name +
@@ -48,38 +55,6 @@ Node merged_node(const Node& given, const Node* present) {
   return next;
 }
 
-std::vector<std::string> services_changed_by(const Edit& edit, const CatalogTable& table) {
-  std::set<std::string> names;
-  const auto add = [&](const std::string& node, const std::string& service_id) {
-    if (service_id.empty()) {
-      for (const Shared<Service>& service : table.services_on(node)) names.insert(service->name);
-    } else if (const Shared<Service> service = table.service({node, service_id})) {
-      names.insert(service->name);
-    }
-  };
-  const auto add_owner = [&](const Key& key) {
-    if (const Shared<Check> check = table.check(key)) add(key.first, check->service_id);
-  };
-  if (const auto* const registration = std::get_if<Register>(&edit)) {
-    const std::string& node = registration->node.name;
-    const Shared<Node> present = table.node(node);
-    if (present && merged_node(registration->node, present.get()) != *present) add(node, "");
-    for (const Service& service : registration->service) add(node, service.id);
-    for (const Check& check : registration->checks) {
-      add(node, check.service_id);
-      add_owner({node, check.id});
-    }
-  } else if (const auto* const removal = std::get_if<Deregister>(&edit)) {
-    if (!removal->check_id.empty()) add_owner({removal->node, removal->check_id});
-    if (removal->check_id.empty() || !removal->service_id.empty()) add(removal->node, removal->service_id);
-  } else if (const auto* const report = std::get_if<ReportTtl>(&edit)) {
-    add_owner(report->check);
-  } else if (const auto* const maintenance = std::get_if<Maintain>(&edit)) {
-    add(maintenance->node.name, maintenance->service_id);
-  }
-  return {names.begin(), names.end()};
-}
-
 // --- Registration
 
 Result<void> CatalogEditor::check_registration(const Register& registration) const {
@@ -99,6 +74,15 @@ Result<void> CatalogEditor::check_registration(const Register& registration) con
                       ". Deregister it first, or use unique IDs. If clients connect through "
                       "a proxy, start holdfastd with --trusted-proxies");
     }
+  }
+  // A copy would have no lease and no running check, so it would pass after the instance has died.
+  const registry::Instance* const native = service != nullptr && !old && at_.has_shared_catalog
+                                               ? registry_.find(service->name, service->id)
+                                               : nullptr;
+  if (native != nullptr && !registration.node.has_agent && native->address == service->address &&
+      native->port == service->port && !table_.service_of(service->name, service->id)) {
+    return fail(Errc::kInvalidArgument, "instance \"" + service->id + "\" of service \"" + service->name +
+                                            "\" was registered through Holdfast's API; change it there");
   }
   std::map<std::string, std::size_t> counts;  // by service ID
   for (const Check& check : registration.checks) {
@@ -120,7 +104,14 @@ Result<void> CatalogEditor::check_registration(const Register& registration) con
 }
 
 Result<void> CatalogEditor::apply(const Register& registration) {
+  if (const std::optional<Key> record = shared_record(registration)) return merge(registration, *record);
   if (Result<void> valid = check_registration(registration); !valid) return valid;
+  for (const Service& service : registration.service) stop_sharing({registration.node.name, service.id});
+  put_registration(registration);
+  return {};
+}
+
+void CatalogEditor::put_registration(const Register& registration) {
   const std::string& node = registration.node.name;
   put_node(registration.node);
 
@@ -153,7 +144,6 @@ Result<void> CatalogEditor::apply(const Register& registration) {
       take_address(service.address.empty() ? table_.node(node)->address : service.address, service.port);
   }
   remove_node_if_empty(node);
-  return {};
 }
 
 void CatalogEditor::put_node(const Node& given) {
@@ -168,7 +158,12 @@ void CatalogEditor::put_node(const Node& given) {
 }
 
 bool CatalogEditor::put_service(const Key& key, Service next) {
-  const Shared<Service> old = table_.service(key);
+  Shared<Service> old = table_.service(key);
+  if (old && (old->name != next.name || old->address != next.address || old->port != next.port)) {
+    set_other_nodes(key, {});  // they have registered another instance
+    old = table_.service(key);
+  }
+  next.other_nodes = old ? old->other_nodes : std::vector<std::string>();
   next.unlisted_since.reset();
   next.revisions = old ? old->revisions : Revisions{at_.revision, at_.revision};
   if (old && next == *old) return false;
@@ -185,6 +180,18 @@ bool CatalogEditor::put_service(const Key& key, Service next) {
 bool CatalogEditor::put_check(const std::string& node, Check next, bool starts_over) {
   const Key key(node, next.id);
   const Shared<Check> old = table_.check(key);
+  if (!at_.has_shared_catalog) {
+    next.probe.warnings = 0;
+    next.probe.ignores_redirects = false;
+  } else if (next.kind == Check::Kind::kManual) {
+    // A tool has written back a check that it has read. That must neither stop nor renew the check.
+    if (old && old->kind != Check::Kind::kManual) return starts_over && put_check(node, *old, true);
+    if (next.id == kAgentCheckId && next.status == Health::kPassing && !old && table_.node(node)->has_agent)
+      return false;
+  }
+  keep_origin(key, next);
+  next.owner = owner_of(next, old.get());
+  next.grace = {};
   const bool is_same_check = old && old->kind == next.kind && old->service_id == next.service_id;
   if (is_same_check && next.kind != Check::Kind::kManual) {
     next.status = old->status;
@@ -198,6 +205,8 @@ bool CatalogEditor::put_check(const std::string& node, Check next, bool starts_o
     next.revisions = old->revisions;
     Check renewed = *old;
     renewed.reported = next.reported;
+    renewed.grace = next.grace;
+    renewed.owner = next.owner;
     if (next == renewed) {
       if (next != *old) table_.set_check(key, std::make_shared<const Check>(std::move(next)));
       return false;
@@ -209,9 +218,16 @@ bool CatalogEditor::put_check(const std::string& node, Check next, bool starts_o
 
 // --- Checks
 
+/// A check from before authentication was enabled belongs to the first user who registers or reports it.
+UserId CatalogEditor::owner_of(const Check& check, const Check* old) const {
+  if (!at_.has_shared_catalog || !check.service_id.empty()) return {};
+  return old != nullptr && old->owner ? old->owner : at_.author;
+}
+
 void CatalogEditor::write_check(const Key& key, std::optional<Check> next) {
   const bool ends_sessions = !next || next->status == Health::kCritical;
-  if (ends_sessions && !HOLDFAST_SEEDED_BUG(session_outlives_its_check)) end_sessions_of(key);
+  if (ends_sessions && !HOLDFAST_SEEDED_BUG(session_outlives_its_check))
+    end_sessions(dependent_sessions(key));
   touch(Topic::kChecks);
   if (!next) return table_.set_check(key, nullptr);
   const Shared<Check> old = table_.check(key);
@@ -228,18 +244,21 @@ void CatalogEditor::set_status(const Key& key, Check next, Health status) {
 }
 
 Result<void> CatalogEditor::apply(const ReportTtl& report) {
-  const Shared<Check> check = table_.check(report.check);
+  const Key key = table_.stored_check_key(report.check);
+  const Shared<Check> check = table_.check(key);
   if (!check) return fail(Errc::kInstanceNotFound, "Unknown check ID \"" + report.check.second + "\"");
   if (check->kind != Check::Kind::kTtl)
     return fail(Errc::kNotHolder, "CheckID \"" + check->id + "\" does not have associated TTL");
   Check next = *check;
+  next.owner = owner_of(next, check.get());
   next.reported = at_.time;
+  next.grace = {};
   next.output = report.output;
   if (report.status == check->status) {
     // A heartbeat takes no revision, so that it wakes no query.
-    table_.set_check(report.check, std::make_shared<const Check>(std::move(next)));
+    table_.set_check(key, std::make_shared<const Check>(std::move(next)));
   } else {
-    set_status(report.check, std::move(next), report.status);
+    set_status(key, std::move(next), report.status);
   }
   return {};
 }
@@ -262,8 +281,8 @@ Result<void> CatalogEditor::apply(const ReportProbes& report) {
 }
 
 Result<void> CatalogEditor::apply(const Maintain& maintenance) {
-  const std::string& node = maintenance.node.name;
   const std::string& service_id = maintenance.service_id;
+  const std::string node = table_.stored_service_key({maintenance.node.name, service_id}).first;
   const bool is_of_node = service_id.empty();
   if (!is_of_node && !table_.service({node, service_id})) return unknown_service(service_id);
   Check check{.id = maintenance_check_id(service_id),
@@ -272,6 +291,15 @@ Result<void> CatalogEditor::apply(const Maintain& maintenance) {
               .kind = Check::Kind::kMaintenance,
               .notes = maintenance.reason};
   const Shared<Check> old = table_.check({node, check.id});
+  if (at_.has_shared_catalog && !is_of_node && !old && !maintenance.is_enabled) {
+    const registry::InstanceKey instance(table_.service({node, service_id})->name,
+                                         instance_id({node, service_id}));
+    if (registry_.marks().flags().contains(instance)) {
+      return fail(Errc::kNotHolder,
+                  "an operator started this maintenance; end it with: holdfast maintenance " +
+                      instance.first + " " + instance.second + " off");
+    }
+  }
   if (old && (!maintenance.is_enabled || old->service_id != service_id)) remove_check({node, check.id});
   if (maintenance.is_enabled) {
     if (!table_.node(node)) put_node(maintenance.node);
@@ -288,7 +316,7 @@ void CatalogEditor::clear_maintenance(const Key& service) {
   refresh(service);
 }
 
-void CatalogEditor::expire(std::size_t most) {
+void CatalogEditor::expire(std::size_t most, ClusterTime outage_end) {
   for (; most > 0 && table_.next_deadline() != nullptr; --most) {
     const auto [time, due, key] = *table_.next_deadline();
     if (time > at_.time) return;
@@ -298,7 +326,12 @@ void CatalogEditor::expire(std::size_t most) {
       continue;
     }
     Check check = *table_.check(key);
-    if (due == CatalogTable::Due::kTtlExpiry) {
+    const milliseconds grace = std::min(outage_end - check.reported, check.interval);
+    if (due == CatalogTable::Due::kTtlExpiry && grace > check.grace &&
+        time_after(time_after(check.reported, check.interval), grace) > at_.time) {
+      check.grace = grace;
+      table_.set_check(key, std::make_shared<const Check>(std::move(check)));
+    } else if (due == CatalogTable::Due::kTtlExpiry) {
       check.output = expired_output(check.output);
       set_status(key, std::move(check), Health::kCritical);
     } else {
@@ -311,8 +344,20 @@ void CatalogEditor::expire(std::size_t most) {
 // --- Removal
 
 Result<void> CatalogEditor::apply(const Deregister& removal) {
-  if (!removal.check_id.empty()) remove_check({removal.node, removal.check_id});
-  if (!removal.service_id.empty()) remove_service({removal.node, removal.service_id});
+  const Key check = table_.stored_check_key({removal.node, removal.check_id});
+  const Key service = table_.stored_service_key({removal.node, removal.service_id});
+  if (at_.has_shared_catalog && removal.is_from_agent) {
+    if (!table_.check(check) && table_.has_check_id(check.second)) return only_elsewhere("check", check);
+    const Shared<Service> found = table_.service(service);
+    if (!found && table_.has_service_id(service.second)) return only_elsewhere("service", service);
+    for (const Key& copy : found ? table_.copies_of(*found) : std::vector<Key>()) {
+      remove_service(copy);
+      remove_node_if_empty(copy.first);
+    }
+  }
+  if (!check.second.empty()) remove_check(check);
+  if (!service.second.empty()) remove_service(service);
+  remove_node_if_empty(service.first);
   if (removal.check_id.empty() && removal.service_id.empty()) remove_node(removal.node);
   remove_node_if_empty(removal.node);
   return {};
@@ -331,6 +376,7 @@ void CatalogEditor::remove_service(const Key& key) {
   for (const Shared<Check>& check : table_.checks_of(key)) write_check({key.first, check->id}, std::nullopt);
   table_.set_service(key, nullptr);
   remove_mirror(key, *service);
+  if (!service->other_nodes.empty()) touch(Topic::kDepartures);
   touch(Topic::kServiceNames);
   touch(Topic::kNode, key.first);
 }
@@ -340,7 +386,7 @@ void CatalogEditor::remove_node(const std::string& name) {
   for (const Shared<Service>& service : table_.services_on(name)) remove_service({name, service->id});
   for (const Shared<Check>& check : table_.checks_of({name, ""}))
     write_check({name, check->id}, std::nullopt);
-  end_sessions_of({name, ""});
+  end_sessions(table_.sessions_of({name, ""}));
   table_.set_node(name, nullptr);
   for (const Topic topic : {Topic::kNodes, Topic::kChecks, Topic::kDepartures}) touch(topic);
   touch(Topic::kNode, name);
@@ -367,7 +413,7 @@ Result<void> CatalogEditor::add_session(LeaseId id, Session session, const std::
   const bool has_agent = !agent_address.empty() || node->has_agent;
   for (const auto* const checks : {&session.node_checks, &session.service_checks}) {
     for (const std::string& check_id : *checks) {
-      const Shared<Check> check = table_.check({session.node, check_id});
+      const Shared<Check> check = table_.check(table_.stored_check_key({session.node, check_id}));
       if (!check && !(has_agent && check_id == kAgentCheckId))
         return fail(Errc::kInstanceNotFound, "Missing check '" + check_id + "' registration");
       if (check && check->status == Health::kCritical)
@@ -389,8 +435,8 @@ void CatalogEditor::end_session(LeaseId id, bool is_released) {
   remove_node_if_empty(node);
 }
 
-void CatalogEditor::end_sessions_of(const Key& check) {
-  for (const LeaseId id : table_.sessions_of(check)) changes_.push_back({topic_key(Topic::kSessions), id});
+void CatalogEditor::end_sessions(const std::vector<LeaseId>& sessions) {
+  for (const LeaseId id : sessions) changes_.push_back({topic_key(Topic::kSessions), id});
 }
 
 }  // namespace holdfast::catalog

@@ -28,8 +28,9 @@ class CatalogEditor {
   Result<void> apply(const ReportTtl& report);
   Result<void> apply(const Maintain& maintenance);
   Result<void> apply(const ReportProbes& report);
-  /// Handles at most `most` deadlines that have passed.
-  void expire(std::size_t most);
+  /// Handles at most `most` deadlines that have passed. Reports may have been lost until `outage_end`, so a
+  /// TTL counts from that time, but is at most doubled.
+  void expire(std::size_t most, ClusterTime outage_end = {});
 
   /// `agent_address`: see state::CreateSession. Errors: kInstanceNotFound.
   Result<void> add_session(LeaseId id, Session session, const std::string& agent_address);
@@ -47,10 +48,12 @@ class CatalogEditor {
 
  private:
   Result<void> check_registration(const Register& registration) const;
+  void put_registration(const Register& registration);
   void put_node(const Node& given);
   /// Returns: whether anything changed.
   bool put_service(const Key& key, Service next);
   bool put_check(const std::string& node, Check next, bool starts_over);
+  UserId owner_of(const Check& check, const Check* old) const;
   void set_status(const Key& key, Check next, Health status);
   /// Stores a visible change of the check. A null check is removed. refresh() must follow.
   void write_check(const Key& key, std::optional<Check> next);
@@ -59,7 +62,18 @@ class CatalogEditor {
   void remove_node(const std::string& name);
   void remove_node_if_empty(const std::string& name);
   void set_unlisted(const Key& key, bool is_unlisted);
-  void end_sessions_of(const Key& check);
+  void end_sessions(const std::vector<LeaseId>& sessions);
+
+  // Instances that several agents register: catalog_sharing.cc.
+  /// The key of another node's record that the registration updates, if any.
+  std::optional<Key> shared_record(const Register& registration) const;
+  Result<void> merge(const Register& registration, const Key& record);
+  void keep_origin(const Key& key, Check& next) const;
+  /// The sessions that depend on a check, including those of the other nodes that share its service.
+  std::vector<LeaseId> dependent_sessions(const Key& key) const;
+  void set_other_nodes(const Key& key, std::vector<std::string> nodes);
+  /// The node stops sharing the record that it shares under this key, if any.
+  void stop_sharing(const Key& own);
 
   /// Call after a change to a service or its checks. An empty service ID stands for all services of the node.
   void refresh(const Key& service);
@@ -83,7 +97,8 @@ class CatalogEditor {
 };
 
 /// The names of the services that an edit can change. The caller needs write permission on all of them.
-std::vector<std::string> services_changed_by(const Edit& edit, const CatalogTable& table);
+/// An empty name stands for all services. The existing checks that `user` owns need no permission.
+std::vector<std::string> services_changed_by(const Edit& edit, const CatalogTable& table, UserId user);
 
 /// The node that results from registering `given` over `present`, which may be null.
 Node merged_node(const Node& given, const Node* present);

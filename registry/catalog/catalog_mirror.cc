@@ -84,7 +84,7 @@ void CatalogEditor::mirror(const Key& key, const Service& service) {
   const CatalogTable::Failing* const failing = table_.failing(service.name);
   update_visibility(key, service, failing != nullptr && failing->fails_open);
   claim_changes(first);
-  if (!service.unlisted_since) touch(Topic::kService, lower_case(service.name));
+  if (!service.unlisted_since || at_.has_shared_catalog) touch(Topic::kService, lower_case(service.name));
 }
 
 void CatalogEditor::remove_mirror(const Key& key, const Service& service) {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/ip_network.h"
+#include "base/letter_case.h"
 #include "base/seeded_bug.h"
 
 namespace holdfast::catalog {
@@ -9,7 +11,7 @@ namespace holdfast::catalog {
 namespace {
 
 // A row, its entries in the lookups, and its checkpoint record.
-constexpr std::size_t kRecordBytes = 800;
+constexpr std::size_t kRecordBytes = 1000;
 constexpr std::size_t kItemBytes = 112;
 
 template <typename Set>
@@ -33,6 +35,14 @@ std::size_t bytes_of(const Metadata& pairs) {
   return bytes;
 }
 
+/// Whether the address leads to the same instance from every host. URLs and socket paths may not.
+bool is_global(const std::string& address) {
+  if (const auto ip = IpAddress::parse(address)) return !ip->is_loopback();
+  const std::string name = lower_case(address);
+  return !name.empty() && name.find_first_of("/:") == std::string::npos && !name.starts_with("localhost") &&
+         !name.ends_with(".localhost") && name != "host.docker.internal";
+}
+
 }  // namespace
 
 Key service_key(std::string_view instance_id) {
@@ -47,8 +57,9 @@ std::size_t memory_bytes(const Node& node) {
 }
 
 std::size_t memory_bytes(const Service& service) {
-  std::size_t bytes = kRecordBytes + 3 * service.id.size() + service.name.size() + service.address.size() +
-                      bytes_of(service.tags) + bytes_of(service.meta);
+  std::size_t bytes = kRecordBytes + 4 * service.id.size() + service.name.size() +
+                      2 * service.address.size() + bytes_of(service.tags) + bytes_of(service.meta) +
+                      2 * bytes_of(service.other_nodes) + service.other_nodes.size() * service.id.size();
   for (const auto& [tag, tagged] : service.tagged_addresses)
     bytes += kItemBytes + tag.size() + tagged.address.size();
   return bytes;
@@ -56,7 +67,7 @@ std::size_t memory_bytes(const Service& service) {
 
 std::size_t memory_bytes(const Check& check) {
   // The output counts with its limit, so that a report never needs more memory.
-  return kRecordBytes + kMaxOutputBytes + 4 * check.id.size() + 2 * check.service_id.size() +
+  return kRecordBytes + kMaxOutputBytes + 5 * check.id.size() + 2 * check.service_id.size() +
          check.name.size() + check.notes.size() + check.probe.target.size() + bytes_of(check.probe.headers);
 }
 
@@ -71,6 +82,55 @@ Shared<Service> CatalogTable::service_of(std::string_view name, std::string_view
   if (rows_.services.all().empty()) return nullptr;
   Shared<Service> found = service(service_key(instance_id));
   return found && found->name == name ? found : nullptr;
+}
+
+Key CatalogTable::stored_service_key(const Key& key) const {
+  const auto shared = shared_services_.lower_bound({key, ""});
+  return shared != shared_services_.end() && shared->first == key ? Key(shared->second, key.second) : key;
+}
+
+Key CatalogTable::stored_check_key(const Key& key) const {
+  if (shared_services_.empty() || check(key)) return key;
+  for (auto next = checks_by_id_.lower_bound({key.second, ""});
+       next != checks_by_id_.end() && next->first == key.second; ++next) {
+    Key stored(next->second, key.second);
+    if (shared_services_.contains({{key.first, check(stored)->service_id}, stored.first})) return stored;
+  }
+  return key;
+}
+
+std::vector<Key> CatalogTable::shared_with(const std::string& node) const {
+  std::vector<Key> found;
+  for (auto next = shared_services_.lower_bound({{node, ""}, ""});
+       next != shared_services_.end() && next->first.first == node; ++next) {
+    found.emplace_back(next->second, next->first.second);
+  }
+  return found;
+}
+
+std::vector<Key> CatalogTable::copies_of(const Service& service) const {
+  std::vector<Key> found;
+  if (service.port == 0 || !is_global(service.address)) return found;
+  for (auto next = services_by_id_.lower_bound({service.id, service.address, service.port, ""});
+       next != services_by_id_.end(); ++next) {
+    const auto& [id, address, port, name] = *next;
+    if (id != service.id || address != service.address || port != service.port) break;
+    if (node(name)->has_agent && this->service({name, id})->name == service.name)
+      found.emplace_back(name, id);
+  }
+  std::ranges::stable_sort(found, {},
+                           [this](const Key& key) { return this->service(key)->revisions.created; });
+  return found;
+}
+
+bool CatalogTable::has_service_id(const std::string& id) const {
+  const auto first = services_by_id_.lower_bound({id, "", 0, ""});
+  return first != services_by_id_.end() && std::get<0>(*first) == id;
+}
+
+bool CatalogTable::has_check_id(const std::string& id) const {
+  const auto first = checks_by_id_.lower_bound({id, ""});
+  return first != checks_by_id_.end() && first->first == id;
 }
 
 std::vector<Shared<Service>> CatalogTable::services_on(const std::string& node) const {
@@ -161,6 +221,9 @@ void CatalogTable::set_fails_open(const std::string& name, bool fails_open) {
 
 void CatalogTable::track(const Key& key, const Service& service, bool is_added) {
   account(catalog::memory_bytes(service), is_added);
+  set_member(services_by_id_, {service.id, service.address, service.port, key.first}, is_added);
+  for (const std::string& other : service.other_nodes)
+    set_member(shared_services_, {{other, service.id}, key.first}, is_added);
   if (!service.unlisted_since) return;
   const std::string& address = service.address.empty() ? node(key.first)->address : service.address;
   set_member(unlisted_by_address_, {address, service.port, key}, is_added);
@@ -173,9 +236,10 @@ void CatalogTable::track(const Key& key, const Check& check, bool is_added) {
   account(catalog::memory_bytes(check), is_added);
   const Key owner(key.first, check.service_id);
   set_member(checks_by_service_, {owner, key.second}, is_added);
+  set_member(checks_by_id_, {key.second, key.first}, is_added);
   if (check.status != Health::kCritical) {
-    if (check.kind == Check::Kind::kTtl)
-      set_member(deadlines_, {time_after(check.reported, check.interval), Due::kTtlExpiry, key}, is_added);
+    const ClusterTime expiry = time_after(time_after(check.reported, check.interval), check.grace);
+    if (check.kind == Check::Kind::kTtl) set_member(deadlines_, {expiry, Due::kTtlExpiry, key}, is_added);
     return;
   }
   const Shared<Service> checked = service(owner);

@@ -43,6 +43,20 @@ class CatalogTable {
   /// The service that an instance of the registry stands for.
   Shared<Service> service_of(std::string_view name, std::string_view instance_id) const;
 
+  /// The key under which a node's service is stored. It names another node if the node is one of the
+  /// service's Service::other_nodes. Returns: `key` if there is no such service.
+  Key stored_service_key(const Key& key) const;
+  /// The same for a check.
+  Key stored_check_key(const Key& key) const;
+  /// The stored keys of the services that have the node among their Service::other_nodes.
+  std::vector<Key> shared_with(const std::string& node) const;
+  /// The agents' records of the same instance: the same name, ID, address and port, oldest first.
+  /// Empty if the address has a different meaning on each host.
+  std::vector<Key> copies_of(const Service& service) const;
+  // Whether any node has this ID.
+  bool has_service_id(const std::string& id) const;
+  bool has_check_id(const std::string& id) const;
+
   std::vector<Shared<Service>> services_on(const std::string& node) const;
   /// The checks of a service, or the node's own if the service ID is empty. In order of ID.
   std::vector<Shared<Check>> checks_of(const Key& service) const;
@@ -97,6 +111,9 @@ class CatalogTable {
 
   Rows rows_;
   std::set<std::pair<Key, std::string>> checks_by_service_;
+  std::set<std::tuple<std::string, std::string, std::uint16_t, std::string>> services_by_id_;  // see track()
+  std::set<std::pair<std::string, std::string>> checks_by_id_;  // the ID and the node
+  std::set<std::pair<Key, std::string>> shared_services_;  // another node's key, and the node of the record
   std::set<std::pair<Key, LeaseId>> sessions_by_check_;
   std::set<std::tuple<std::string, std::uint16_t, Key>> unlisted_by_address_;
   std::map<std::string, Failing, std::less<>> failing_;

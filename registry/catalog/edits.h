@@ -10,7 +10,8 @@
 namespace holdfast::catalog {
 
 /// Adds or replaces a service and checks on a node, and creates the node if necessary. A check that exists
-/// keeps its status and output, unless it is Check::Kind::kManual.
+/// keeps its status and output, unless it is Check::Kind::kManual. A manual check never replaces another
+/// kind. An agent's registration of an instance that another agent has registered updates that record.
 /// Errors: kInstanceNotFound if a check names a service that does not exist; kLimitExceeded; kNotHolder if an
 /// agent would replace a passing service that has another address.
 struct Register {
@@ -21,10 +22,12 @@ struct Register {
 };
 
 /// Removes a service with its checks, or one check, or the whole node if both IDs are empty. Idempotent.
+/// Errors: kInstanceNotFound if an agent names an ID that only other nodes have.
 struct Deregister {
   std::string node;
   std::string service_id = {};
   std::string check_id = {};
+  bool is_from_agent = false;  ///< the caller did not choose the node
 };
 
 /// Sets the status of a TTL check and restarts its TTL.
@@ -36,7 +39,7 @@ struct ReportTtl {
 };
 
 /// Adds or removes the maintenance check of a service, or of the node if `service_id` is empty.
-/// Errors: kInstanceNotFound.
+/// Errors: kInstanceNotFound; kNotHolder if only an operator's flag keeps the service in maintenance.
 struct Maintain {
   Node node;
   std::string service_id = {};

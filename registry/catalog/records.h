@@ -34,6 +34,8 @@ constexpr milliseconds kUnlistedLifetime = std::chrono::hours(24);
 constexpr std::size_t kMaxOutputBytes = 1024;
 /// Of a service, and of a node without the checks of its services.
 constexpr std::size_t kMaxChecks = 64;
+/// Of Service::other_nodes. Deployment jobs can come from a new address every time.
+constexpr std::size_t kMaxOtherNodes = 64;
 
 /// `service_id`: empty for the maintenance of the whole node.
 inline std::string maintenance_check_id(const std::string& service_id) {
@@ -79,6 +81,8 @@ struct Service {
 
   // Set by the table.
   std::optional<ClusterTime> unlisted_since = {};
+  /// The other agents that have registered this instance, oldest first. They address it by the same ID.
+  std::vector<std::string> other_nodes = {};
   Revisions revisions = {};
   friend bool operator==(const Service&, const Service&) = default;
 };
@@ -96,6 +100,8 @@ struct Probe {
   milliseconds timeout{0};
   std::uint32_t successes = 1;  ///< consecutive results that are needed for passing
   std::uint32_t failures = 1;   ///< the same for critical
+  std::uint32_t warnings = 0;   ///< consecutive failures that turn passing into warning; zero: never
+  bool ignores_redirects = false;
   friend bool operator==(const Probe&, const Probe&) = default;
 };
 
@@ -115,7 +121,9 @@ struct Check {
   Probe probe = {};
 
   // Set by the table.
+  UserId owner = {};        ///< of a check without a service: the user who registered it
   ClusterTime reported{0};  ///< the start of the TTL
+  milliseconds grace{0};    ///< extends the TTL until the next report; at most `interval`
   ClusterTime critical_since{0};
   /// Set while the target does not respond. From this time on, the service is unlisted if another instance
   /// passes.

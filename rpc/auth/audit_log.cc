@@ -57,6 +57,7 @@ std::string lease_text(LeaseId lease) { return hex(lease.value(), 16); }
 
 /// Keys, services and locks have the syntax of a permission's scope.
 std::string resource_text(const Use& use) {
+  if (use.is_partial && use.how == Use::How::kWrite) return {};
   switch (use.what) {
     case Use::What::kKeys:
     case Use::What::kServices:
@@ -219,7 +220,9 @@ void AuditLog::record(WallTime time, const Origin& origin, const Request& reques
   AuditLine line(line_, time);
   line.text("user", user);
   if (!caller.user.empty() && origin.protocol != Protocol::kDns) line.text("certificate", caller.user);
-  line.text("address", origin.protocol == Protocol::kDns ? caller.dns_client : caller.address);
+  const bool is_proxied = !caller.client.empty() && origin.protocol != Protocol::kDns;
+  line.text("address", is_proxied || origin.protocol == Protocol::kDns ? caller.client : caller.address);
+  if (is_proxied) line.text("proxy", caller.address);
   line.text("protocol", name_in(kProtocolNames, origin.protocol));
   line.text("category", name_in(kCategoryNames, category));
   line.text("method", Methods::kNames[request.index()]);

@@ -61,8 +61,14 @@ std::shared_ptr<const Caller> Gate::with_token(const std::shared_ptr<const Calle
   if (!lasts && is_same_secret(token, caller->last_token)) return caller->with_last_token;
   std::uint64_t index = 0;
   std::from_chars(token.data() + (token.find('.') + 1), token.data() + token.size(), index);
-  auto shown = std::make_shared<const Caller>(Caller{
-      caller->address, caller->user, caller->names, caller->connection, hash_of(token), Index(index), lasts});
+  auto shown = std::make_shared<const Caller>(Caller{.address = caller->address,
+                                                     .user = caller->user,
+                                                     .names = caller->names,
+                                                     .connection = caller->connection,
+                                                     .token_hash = hash_of(token),
+                                                     .token_index = Index(index),
+                                                     .lasts = lasts,
+                                                     .client = caller->client});
   if (lasts) return shown;
   caller->last_token = token;
   return caller->with_last_token = shown;

@@ -59,6 +59,14 @@ class HiddenItem {
   Found in(const ServiceList& list) const { return service_in(list.services); }
   Found in(const ListedInstances& list) const { return service_in(list.services); }
   Found in(const CatalogAnswer& answer) const {
+    KeyListing keys;
+    for (const config::KeyValue& key : answer.view->keys) keys.entries.emplace_back().key = key.key();
+    for (const std::string& name : answer.view->key_names) {
+      ListedKey& entry = keys.entries.emplace_back();
+      entry.key = name;
+      entry.is_folder = !tables_.config.all().contains(name);
+    }
+    if (!keys.entries.empty()) return in(keys);
     const auth::NameRanges names = readable(Right::Kind::kServices);
     for (const InstanceView& instance : answer.view->instances) {
       if (!names.contains(instance.service->name)) return "service:" + instance.service->name;

@@ -49,6 +49,7 @@ struct RegisterMethod : AnsweredWithRevision {
     request.instance.has_passed = true;
     request.instance.unchecked = false;
     request.instance.workers = 0;
+    request.instance.maintenances.clear();
     return request;
   }
   static void write(const Request& request, Params::Builder params) {
@@ -81,12 +82,14 @@ struct SetMaintenanceMethod : AnsweredWithRevision {
   using Request = state::SetMaintenance;
 
   static Request read(Params::Reader params) {
-    return {string_of(params.getService()), string_of(params.getId()), params.getMaintenance()};
+    return {string_of(params.getService()), string_of(params.getId()), params.getMaintenance(),
+            string_of(params.getReason())};
   }
   static void write(const Request& request, Params::Builder params) {
     params.setService(as_text(request.service));
     params.setId(as_text(request.id));
     params.setMaintenance(request.maintenance);
+    params.setReason(as_text(request.reason));
   }
 };
 

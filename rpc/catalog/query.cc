@@ -27,9 +27,9 @@ Revision key_index(const QueryCatalog& query, node::Node& node) {
 
 Revision service_index(const std::string& name, const state::Machine& machine) {
   const std::vector<std::string> spellings = machine.registry().spellings(name);
-  if (spellings.empty()) return machine.catalog().index(Topic::kEmptyServices);
   // The stored index covers only the changes that no instance's revision shows.
   Revision index = machine.catalog().index(Topic::kService, lower_case(name));
+  if (spellings.empty()) return std::max(index, machine.catalog().index(Topic::kEmptyServices));
   for (const std::string& spelling : spellings) {
     for (const registry::Instance* const instance : machine.registry().resolve(spelling, {}))
       index = std::max(index, instance->mod_revision);
@@ -45,6 +45,10 @@ Revision node_index(const QueryCatalog& query, const state::Machine& machine) {
   };
   for (const auto& service : table.services_on(query.name))
     add(machine.registry().find(service->name, catalog::instance_id({query.name, service->id})));
+  if (query.kind == QueryCatalog::Kind::kAgent) {
+    for (const catalog::Key& key : table.shared_with(query.name))
+      index = std::max(index, table.index(Topic::kNode, key.first));
+  }
   if (query.kind == QueryCatalog::Kind::kAgent ||
       machine.registry().all().size() == table.rows().services.all().size())
     return index;
@@ -115,9 +119,13 @@ std::string QueryCatalog::topic() const {
 Result<CatalogAnswer> QueryCatalog::read(ServiceContext& context, UserId user) const {
   const state::Machine& machine = context.node.machine();
   ViewCache::Entry unshared;
-  // The permission check covers all keys of a range, so all users share its view.
+  // The users who may read all keys of a range share its view.
+  const bool is_filtered =
+      !reads_keys() ||
+      (machine.auth().mode() == auth::Mode::kOn &&
+       !state::has_access(machine.tables(), user, {Use::How::kRead, Use::What::kKeys, key_range()}));
   ViewCache::Entry& entry = is_worth_sharing(*this)
-                                ? context.views[{kind, name, separator, reads_keys() ? UserId() : user}]
+                                ? context.views[{kind, name, separator, is_filtered ? user : UserId()}]
                                 : unshared;
   const Revision index = entry.view && entry.revision == machine.revision()
                              ? entry.index
@@ -127,9 +135,9 @@ Result<CatalogAnswer> QueryCatalog::read(ServiceContext& context, UserId user) c
   const bool has_old_outputs = shows_outputs && entry.check_changes != machine.catalog().check_changes();
   if (!entry.view || entry.index != index || entry.auth_revision != machine.auth().revision() ||
       (has_old_outputs && !is_blocking)) {
-    Result<CatalogView> view =
-        build_view(*this, machine,
-                   reads_keys() ? auth::NameRanges() : context.gate.readable(user, Right::Kind::kServices));
+    const Right::Kind names = reads_keys() ? Right::Kind::kKeys : Right::Kind::kServices;
+    Result<CatalogView> view = build_view(
+        *this, context.node, is_filtered ? context.gate.readable(user, names) : auth::NameRanges::all());
     if (!view) return fail(std::move(view).error());
     entry = {std::make_shared<const CatalogView>(*std::move(view)),
              index,

@@ -26,6 +26,7 @@ struct InstanceView {
   catalog::Shared<NodeView> node;
   catalog::Shared<catalog::Service> service;
   std::vector<catalog::Shared<catalog::Check>> checks = {};
+  bool is_in_catalog = false;  ///< otherwise it is an instance of Holdfast's own API, or a member
 };
 
 /// A view's text in one format. All responses that need the text take turns to extend it.
@@ -39,6 +40,7 @@ struct ViewEncoding {
 struct CatalogView {
   std::vector<config::KeyValue> keys;
   std::vector<std::string> key_names;
+  bool omits_keys = false;  ///< the range contains keys that the user may not read
   std::vector<std::pair<std::string, std::vector<std::string>>> service_tags;
   std::vector<catalog::Shared<NodeView>> nodes;
   std::vector<InstanceView> instances;
@@ -56,7 +58,7 @@ struct CatalogAnswer {
 
 /// A read of Consul's API. It can be a blocking read. The member that receives it always serves it, and
 /// equal queries share one view. Instances of the registry that are not in the catalog are included, each on
-/// a node that is named after its address.
+/// a node that is named after its address. So are unlisted instances, except in kServiceNames.
 /// Errors: kLimitExceeded for a prefix with too much data.
 struct QueryCatalog {
   static constexpr std::size_t kMaxKeys = 250'000;

@@ -4,7 +4,9 @@
 #include <set>
 
 #include "base/endpoint.h"
+#include "base/letter_case.h"
 #include "base/text.h"
+#include "rpc/methods/services.h"
 
 namespace holdfast::rpc {
 
@@ -23,11 +25,17 @@ tl::unexpected<Error> too_many_keys() {
                   std::to_string(QueryCatalog::kMaxKeyBytes) + " bytes; use a longer prefix");
 }
 
-Result<CatalogView> key_view(const QueryCatalog& query, const config::ConfigTable& config) {
+Result<CatalogView> key_view(const QueryCatalog& query, const config::ConfigTable& config,
+                             const auth::NameRanges& readable) {
   CatalogView view;
   std::size_t bytes = 0;
   const config::KeyRange range = query.key_range();
   for (auto [row, end] = config.range(range); row != end;) {
+    if (!readable.contains(row->first)) {
+      view.omits_keys = true;
+      row = readable.seek(config.all(), row);
+      if (row == config.all().end() || !range.contains(row->first)) break;
+    }
     const auto& [key, stored] = *row++;
     if (query.kind != QueryCatalog::Kind::kKey && !is_utf8(key)) continue;  // JSON cannot name it
     if (query.kind != QueryCatalog::Kind::kKeyNames) {
@@ -66,8 +74,8 @@ CatalogView session_view(const QueryCatalog& query, const state::Machine& machin
 /// Builds the views of nodes, services and checks.
 class DiscoveryView {
  public:
-  DiscoveryView(const state::Machine& machine, const auth::NameRanges& readable)
-      : machine_(machine), table_(machine.catalog()), readable_(readable) {}
+  DiscoveryView(const node::Node& node, const auth::NameRanges& readable)
+      : node_(node), machine_(node.machine()), table_(machine_.catalog()), readable_(readable) {}
 
   CatalogView build(const QueryCatalog& query) {
     using enum QueryCatalog::Kind;
@@ -97,8 +105,50 @@ class DiscoveryView {
     for (const auto& [service, count] : machine_.registry().services()) for_each_instance(service, visit);
   }
 
+  /// Whether DeregisterCriticalServiceAfter has unlisted the service. The user has asked for its removal.
+  bool counts_as_deregistered(const catalog::Key& key) const {
+    const auto asks_for_removal = [](const auto& check) {
+      return check->status == catalog::Health::kCritical && check->deregister_after > milliseconds(0);
+    };
+    return table_.service(key)->unlisted_since &&
+           std::ranges::any_of(table_.checks_of(key), asks_for_removal);
+  }
+
+  void add_record(const catalog::Key& key) {
+    const Shared<catalog::Service> record = table_.service(key);
+    const auto* const instance = machine_.registry().find(record->name, catalog::instance_id(key));
+    if (instance != nullptr && readable_.contains(record->name) && !counts_as_deregistered(key))
+      add_instance(record->name, *instance, record);
+  }
+
+  /// `name`: in any letter case; empty: all services.
+  void add_unlisted(const std::string& name) {
+    for (const auto& [service, failing] : table_.all_failing()) {
+      if (!name.empty() && lower_case(service) != lower_case(name)) continue;
+      for (const catalog::Key& key : failing.unlisted) add_record(key);
+    }
+  }
+
+  /// Adds the members as instances of kMembersService, unless a user has a service of that name.
+  /// `node`: empty for all members.
+  void add_members(const std::string& node) {
+    const std::string name(kMembersService);
+    if (!readable_.contains(name) || !machine_.registry().spellings(name).empty()) return;
+    for (const registry::Instance& member : member_instances(node_)) {
+      if (!node.empty() && member.id != node) continue;
+      InstanceView& added = view_.instances.emplace_back(InstanceView{
+          catalog_node(member.id), share(catalog::Service{.id = name, .name = name, .port = member.port})});
+      if (!is_critical(member)) continue;
+      added.checks.push_back(share(catalog::Check{.id = "service:" + name,
+                                                  .name = "Member is reachable",
+                                                  .service_id = name,
+                                                  .output = member.note}));
+    }
+  }
+
   void add_service_names() {
     std::map<std::string, std::set<std::string>> tags;
+    if (readable_.contains(kMembersService)) tags.try_emplace(std::string(kMembersService));
     for_all_instances([&](const std::string& service, const registry::Instance& instance, const auto&) {
       tags[service].insert(instance.tags.begin(), instance.tags.end());
     });
@@ -108,17 +158,19 @@ class DiscoveryView {
   void add_service(const std::string& name) {
     for (const std::string& spelling : machine_.registry().spellings(name))
       for_each_instance(spelling, [this](const auto&... found) { add_instance(found...); });
+    add_unlisted(name);
+    if (lower_case(name) == kMembersService) add_members("");
   }
 
   void add_node(const std::string& name, bool includes_registry) {
     if (const Shared<NodeView> node = catalog_node(name)) view_.nodes.push_back(node);
-    for (const Shared<catalog::Service>& record : table_.services_on(name)) {
-      const auto* const instance =
-          machine_.registry().find(record->name, catalog::instance_id({name, record->id}));
-      if (instance != nullptr && !record->unlisted_since && readable_.contains(record->name))
-        add_instance(record->name, *instance, record);
+    for (const Shared<catalog::Service>& record : table_.services_on(name)) add_record({name, record->id});
+    if (!includes_registry) {
+      for (const catalog::Key& key : table_.shared_with(name)) add_record(key);
+      return;
     }
-    if (!includes_registry || machine_.registry().all().size() == table_.rows().services.all().size()) return;
+    add_members(name);
+    if (machine_.registry().all().size() == table_.rows().services.all().size()) return;
     for_all_instances(
         [&](const std::string& service, const registry::Instance& instance, const auto& record) {
           if (!record && node_name_of(instance.address) == name) add_instance(service, instance, record);
@@ -132,6 +184,10 @@ class DiscoveryView {
           if (includes_instances) return add_instance(service, instance, record);
           if (!record) address_node(instance.address);
         });
+    if (includes_instances) {
+      add_unlisted("");
+      add_members("");
+    }
     std::map<std::string, Shared<NodeView>> nodes;
     for (const auto& [name, node] : table_.rows().nodes.all()) nodes.emplace(name, catalog_node(name));
     for (const auto& [id, member] : machine_.members()) nodes.emplace(member.name, catalog_node(member.name));
@@ -146,22 +202,23 @@ class DiscoveryView {
     InstanceView& added = view_.instances.emplace_back();
     if (record) {
       const catalog::Key key = catalog::service_key(instance.id);
-      added = {catalog_node(key.first), record, table_.checks_of(key)};
+      added = {catalog_node(key.first), record, table_.checks_of(key), true};
     } else {
       added = registry_instance(service, instance);
     }
     const auto is_maintenance = [](const auto& check) {
       return check->kind == catalog::Check::Kind::kMaintenance;
     };
-    if (!instance.maintenance || std::ranges::any_of(added.checks, is_maintenance) ||
-        std::ranges::any_of(added.node->checks, is_maintenance)) {
-      return;
-    }
+    if (!instance.maintenance || std::ranges::any_of(added.checks, is_maintenance)) return;
+    const std::vector<registry::Maintenance> causes = maintenances_of(machine_, service, instance);
+    if (causes.front().source == registry::Maintenance::Source::kConsulNode) return;
     added.checks.push_back(
         share(catalog::Check{.id = catalog::maintenance_check_id(added.service->id),
                              .name = "Service Maintenance Mode",
                              .service_id = added.service->id,
                              .kind = catalog::Check::Kind::kMaintenance,
+                             .notes = causes.front().reason,
+                             .output = "Started through Holdfast's API",
                              .revisions = {instance.mod_revision, instance.mod_revision}}));
   }
 
@@ -217,6 +274,7 @@ class DiscoveryView {
     return view = share(std::move(made));
   }
 
+  const node::Node& node_;
   const state::Machine& machine_;
   const catalog::CatalogTable& table_;
   const auth::NameRanges& readable_;
@@ -227,12 +285,13 @@ class DiscoveryView {
 
 }  // namespace
 
-Result<CatalogView> build_view(const QueryCatalog& query, const state::Machine& machine,
+Result<CatalogView> build_view(const QueryCatalog& query, const node::Node& node,
                                const auth::NameRanges& readable) {
-  if (query.reads_keys()) return key_view(query, machine.config());
+  const state::Machine& machine = node.machine();
+  if (query.reads_keys()) return key_view(query, machine.config(), readable);
   if (query.kind == QueryCatalog::Kind::kNothing) return CatalogView();
   if (query.kind == QueryCatalog::Kind::kSessions) return session_view(query, machine);
-  return DiscoveryView(machine, readable).build(query);
+  return DiscoveryView(node, readable).build(query);
 }
 
 }  // namespace holdfast::rpc

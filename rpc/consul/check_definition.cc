@@ -15,9 +15,9 @@ namespace {
 
 using CheckKind = catalog::Check::Kind;
 
-constexpr auto kUnsupportedChecks =
-    std::to_array<std::string_view>({"Args", "ScriptArgs", "Script", "DockerContainerID", "AliasNode",
-                                     "AliasService", "UDP", "H2PING", "OSService", "TCPUseTLS"});
+constexpr auto kUnsupportedChecks = std::to_array<std::string_view>(
+    {"Args", "ScriptArgs", "Script", "DockerContainerID", "AliasNode", "AliasService", "UDP", "H2PING",
+     "OSService", "TCPUseTLS", "ProxyHTTP", "ProxyGRPC"});
 constexpr std::array<std::pair<std::string_view, CheckKind>, 3> kProbeFields = {
     {{"HTTP", CheckKind::kHttp}, {"TCP", CheckKind::kTcp}, {"GRPC", CheckKind::kGrpc}}};
 constexpr milliseconds kMinInterval{1000};
@@ -89,7 +89,9 @@ catalog::Probe read_probe(const Fields& fields, CheckKind kind, std::string targ
           .headers = read_headers(fields),
           .timeout = timeout > milliseconds(0) ? timeout : kDefaultProbeTimeout,
           .successes = in_a_row("SuccessBeforePassing"),
-          .failures = in_a_row("FailuresBeforeCritical")};
+          .failures = in_a_row("FailuresBeforeCritical"),
+          .warnings = static_cast<std::uint32_t>(fields.number("FailuresBeforeWarning", kMaxResultsInARow)),
+          .ignores_redirects = fields.boolean("DisableRedirects")};
 }
 
 }  // namespace

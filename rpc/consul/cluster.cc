@@ -30,11 +30,10 @@ std::string leader_address(const MemberList& list) {
   return {};
 }
 
-void write_member(const std::string& name, const Endpoint& endpoint, int status, std::string& out) {
-  const std::map<std::string, std::string> tags = {{"role", "consul"},
-                                                   {"dc", std::string(kDatacenter)},
-                                                   {"vsn", "2"},
-                                                   {"build", std::string(kConsulVersion) + ":"}};
+void write_member(const std::string& name, const std::string& datacenter, const Endpoint& endpoint,
+                  int status, std::string& out) {
+  const std::map<std::string, std::string> tags = {
+      {"role", "consul"}, {"dc", datacenter}, {"vsn", "2"}, {"build", std::string(kConsulVersion) + ":"}};
   ObjectWriter(out)
       .add("Name", name)
       .add("Addr", endpoint.host)
@@ -52,13 +51,14 @@ Sent get_agent(Exchange& exchange) {
     const Identity& member = exchange.client().context.identity;
     ObjectWriter object(out);
     ObjectWriter(object.field("Config"))
-        .add("Datacenter", kDatacenter)
+        .add("Datacenter", exchange.datacenter())
         .add("NodeName", node.name)
         .add("NodeID", node_uuid(node.name))
         .add("Server", true)
         .add("Version", kConsulVersion);
     const std::uint16_t port = parse_endpoint(member.client_endpoint).value_or(Endpoint()).port;
-    write_member(node.name, {node.address, port}, kMemberAlive, object.field("Member"));
+    write_member(node.name, exchange.datacenter(), {node.address, port}, kMemberAlive,
+                 object.field("Member"));
     object.field("Coord") += "null";
     object.field("Meta") += "{}";
     ObjectWriter stats(object.field("Stats"));
@@ -76,12 +76,12 @@ Sent get_members(Exchange& exchange) {
     for (const MemberStatus::Other& other : std::get<MemberStatus>(answer).others) {
       if (!other.reached) failed.insert(other.id);
     }
-    return describe_cluster(exchange, [failed](const MemberList& list, std::string& out) {
+    return describe_cluster(exchange, [&exchange, failed](const MemberList& list, std::string& out) {
       out += '[';
       for (const MemberEntry& entry : list.members) {
         const std::string& address =
             entry.client_endpoint.empty() ? entry.member.peer_address : entry.client_endpoint;
-        write_member(entry.member.name, parse_endpoint(address).value_or(Endpoint()),
+        write_member(entry.member.name, exchange.datacenter(), parse_endpoint(address).value_or(Endpoint()),
                      failed.contains(entry.member.id) ? kMemberFailed : kMemberAlive, next_item(out));
       }
       out += ']';

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "rpc/consul/endpoints.h"
 #include "rpc/consul/json_writer.h"
+#include "rpc/consul/record_values.h"
 #include "rpc/consul/records_json.h"
 
 namespace holdfast::rpc::consul {
@@ -12,10 +13,13 @@ namespace {
 
 using QueryKind = QueryCatalog::Kind;
 
-/// The parameters that select nodes and instances.
+/// The parameters that select items. Copies share the counter of work.
 class Selection {
  public:
-  explicit Selection(Exchange& exchange) : is_passing_only_(exchange.boolean("passing")) {
+  Selection(Exchange& exchange, FilterShape shape)
+      : is_passing_only_(exchange.boolean("passing")),
+        filter_(exchange.filter(shape)),
+        datacenter_(exchange.datacenter()) {
     for (const std::string& tag : exchange.texts("tag")) {
       if (!tag.empty()) tags_.push_back(lower_case(tag));
     }
@@ -25,40 +29,70 @@ class Selection {
     }
   }
 
-  bool selects_nodes() const { return !node_meta_.empty(); }
+  bool needs_instances() const { return !node_meta_.empty() || !filter_.is_empty(); }
+  std::string_view datacenter() const { return datacenter_; }
 
-  bool matches(const NodeView& view) const {
+  bool has_meta(const NodeView& view) const {
     return std::ranges::all_of(node_meta_, [&meta = view.node->meta](const auto& pair) {
       const auto found = meta.find(pair.first);
       return found != meta.end() && found->second == pair.second;
     });
   }
 
-  bool matches(const InstanceView& instance) const {
+  /// `instance` and `check` are null if the item has none.
+  bool passes_filter(const NodeView& node, const InstanceView* instance,
+                     const catalog::Check* check = nullptr) const {
+    if (filter_.is_empty()) return true;
+    FilterSubject subject{datacenter_, node.node.get(), nullptr, check, node.checks};
+    if (instance != nullptr) {
+      subject.service = instance->service.get();
+      subject.service_checks = instance->checks;
+    }
+    return filter_.matches(subject, *work_);
+  }
+
+  /// For the lists from which clients choose where to send traffic.
+  bool routes_to(const InstanceView& instance) const {
+    return !instance.service->unlisted_since && has_meta(*instance.node) &&
+           passes_filter(*instance.node, &instance);
+  }
+
+  bool has_tags_and_health(const InstanceView& instance) const {
     const auto passes = [](const auto& check) { return check->status == catalog::Health::kPassing; };
     const auto has_tag = [&instance](const std::string& wanted) {
       return std::ranges::any_of(instance.service->tags,
                                  [&](const std::string& tag) { return lower_case(tag) == wanted; });
     };
-    return matches(*instance.node) && std::ranges::all_of(tags_, has_tag) &&
+    return std::ranges::all_of(tags_, has_tag) &&
            (!is_passing_only_ || (std::ranges::all_of(instance.checks, passes) &&
                                   std::ranges::all_of(instance.node->checks, passes)));
   }
 
+  Listing listing(std::size_t count, decltype(Listing::write) write, bool is_object = false) const {
+    return {count, std::move(write), is_object ? "{" : "[", is_object ? "}" : "]", work_};
+  }
+
  private:
   bool is_passing_only_;
+  Filter filter_;
+  std::string_view datacenter_;
   std::vector<std::string> tags_;
   std::vector<std::pair<std::string, std::string>> node_meta_;
+  std::shared_ptr<std::size_t> work_ =
+      std::make_shared<std::size_t>(0);  // owners: the copies, and the listing
 };
 
-Sent list_instances(Exchange& exchange, void (*write)(const InstanceView&, std::string&)) {
+Sent list_instances(Exchange& exchange, FilterShape shape,
+                    void (*write)(const InstanceView&, std::string_view, std::string&)) {
+  const Selection selection(exchange, shape);
   return exchange.query(
-      {QueryKind::kService, exchange.subject()},
-      [&exchange, write, selection = Selection(exchange)](const CatalogView& view) {
-        return exchange.send_listing(
-            {view.instances.size(), [&view, write, selection](std::size_t i, std::string& out) {
-               if (selection.matches(view.instances[i])) write(view.instances[i], next_item(out));
-             }});
+      {QueryKind::kService, exchange.subject()}, [&exchange, write, selection](const CatalogView& view) {
+        return exchange.send_listing(selection.listing(
+            view.instances.size(), [&view, write, selection](std::size_t i, std::string& out) {
+              const InstanceView& instance = view.instances[i];
+              if (selection.has_tags_and_health(instance) && selection.routes_to(instance))
+                write(instance, selection.datacenter(), next_item(out));
+            }));
       });
 }
 
@@ -67,16 +101,17 @@ enum class CheckFormat { kList, kById };
 /// Lists the checks of the view's nodes, then those of its instances. `status`: "any" or a status.
 Sent list_checks(Exchange& exchange, QueryCatalog query, CheckFormat format = CheckFormat::kList,
                  const std::string& status = "any") {
-  const auto write = [format, status, selection = Selection(exchange)](const CatalogView& view, std::size_t i,
-                                                                       std::string& out) {
+  const Selection selection(exchange, FilterShape::kCheck);
+  const auto write = [format, status, selection](const CatalogView& view, std::size_t i, std::string& out) {
     const InstanceView* const instance =
         i < view.nodes.size() ? nullptr : &view.instances[i - view.nodes.size()];
     const NodeView& node = instance != nullptr ? *instance->node : *view.nodes[i];
-    if (!selection.matches(node)) return;
+    if (!selection.has_meta(node)) return;
     for (const auto& check : instance != nullptr ? instance->checks : node.checks) {
-      if (status != "any" && status != status_name(check->status)) continue;
+      if (status != "any" && status != shown_status(check->status)) continue;
       // An agent does not list the check of its own membership.
       if (format == CheckFormat::kById && check->id == catalog::kAgentCheckId) continue;
+      if (!selection.passes_filter(node, instance, check.get())) continue;
       next_item(out);
       if (format == CheckFormat::kById) {
         write_value(check->id, out);
@@ -85,47 +120,53 @@ Sent list_checks(Exchange& exchange, QueryCatalog query, CheckFormat format = Ch
       write_check(*check, *node.node, instance != nullptr ? instance->service.get() : nullptr, out);
     }
   };
-  return exchange.query(std::move(query), [&exchange, format, write](const CatalogView& view) {
-    const bool is_list = format == CheckFormat::kList;
-    return exchange.send_listing({view.nodes.size() + view.instances.size(),
-                                  [&view, write](std::size_t i, std::string& out) { write(view, i, out); },
-                                  is_list ? "[" : "{", is_list ? "]" : "}"});
+  return exchange.query(std::move(query), [&exchange, format, write, selection](const CatalogView& view) {
+    return exchange.send_listing(selection.listing(
+        view.nodes.size() + view.instances.size(),
+        [&view, write](std::size_t i, std::string& out) { write(view, i, out); },
+        format == CheckFormat::kById));
   });
 }
 
 /// An object with the view's services, by ID.
-Listing services_by_id(const CatalogView& view) {
-  const auto write = [&view](std::size_t i, std::string& out) {
-    write_value(view.instances[i].service->id, next_item(out));
-    write_service(*view.instances[i].service, out += ':');
+Listing services_by_id(const CatalogView& view, const Selection& selection) {
+  const auto write = [&view, selection](std::size_t i, std::string& out) {
+    const InstanceView& instance = view.instances[i];
+    if (!selection.passes_filter(*instance.node, &instance)) return;
+    write_value(instance.service->id, next_item(out));
+    write_service(*instance.service, selection.datacenter(), out += ':');
   };
-  return {view.instances.size(), write, "{", "}"};
+  return selection.listing(view.instances.size(), write, true);
 }
 
-/// Lists the services that have an instance on a selected node.
+/// Lists the services that have a selected instance, with the tags of those instances.
 Sent list_selected_services(Exchange& exchange, const Selection& selection) {
   return exchange.query({QueryKind::kChecks}, [&exchange, selection](const CatalogView& view) {
-    std::map<std::string, std::set<std::string>> services;
-    for (const InstanceView& instance : view.instances) {
-      const std::vector<std::string>& tags = instance.service->tags;
-      if (selection.matches(*instance.node))
-        services[instance.service->name].insert(tags.begin(), tags.end());
-    }
-    std::string text;
-    {
-      ObjectWriter object(text);
-      for (const auto& [name, tags] : services) object.add(name, std::vector(tags.begin(), tags.end()));
-    }
-    return exchange.send_json(std::move(text));
+    using TagsByService = std::map<std::string_view, std::set<std::string_view>>;
+    auto collect = [&view, selection, services = TagsByService()](std::size_t i, std::string& out) mutable {
+      const catalog::Service& service = *view.instances[i].service;
+      if (selection.routes_to(view.instances[i]))
+        services[service.name].insert(service.tags.begin(), service.tags.end());
+      if (i + 1 < view.instances.size()) return;
+      for (const auto& [name, tags] : services) {
+        write_value(name, next_item(out));
+        write_value(std::vector<std::string>(tags.begin(), tags.end()), out += ':');
+      }
+    };
+    Listing listing = selection.listing(view.instances.size(), std::move(collect), true);
+    listing.is_stateful = true;
+    return exchange.send_listing(std::move(listing));
   });
 }
 
 }  // namespace
 
 Sent get_agent_services(Exchange& exchange) {
-  return exchange.query(
-      {QueryKind::kAgent, exchange.agent_node().name},
-      [&exchange](const CatalogView& view) { return exchange.send_listing(services_by_id(view)); });
+  const Selection selection(exchange, FilterShape::kAgentService);
+  return exchange.query({QueryKind::kAgent, exchange.agent_node().name},
+                        [&exchange, selection](const CatalogView& view) {
+                          return exchange.send_listing(services_by_id(view, selection));
+                        });
 }
 
 Sent get_agent_service(Exchange& exchange) {
@@ -134,7 +175,7 @@ Sent get_agent_service(Exchange& exchange) {
         for (const InstanceView& instance : view.instances) {
           if (instance.service->id != exchange.subject()) continue;
           std::string text;
-          write_service(*instance.service, text);
+          write_service(*instance.service, exchange.datacenter(), text);
           return exchange.send_json(std::move(text));
         }
         return exchange.send_text(404, "unknown service ID: " + abbreviated(exchange.subject()));
@@ -146,7 +187,7 @@ Sent get_agent_checks(Exchange& exchange) {
 }
 
 Sent get_service_names(Exchange& exchange) {
-  if (const Selection selection(exchange); selection.selects_nodes())
+  if (const Selection selection(exchange, FilterShape::kCatalogEntry); selection.needs_instances())
     return list_selected_services(exchange, selection);
   return exchange.query({QueryKind::kServiceNames}, [&exchange](const CatalogView& view) {
     const auto write = [&view](std::size_t i, std::string& out) {
@@ -157,31 +198,39 @@ Sent get_service_names(Exchange& exchange) {
   });
 }
 
-Sent get_catalog_service(Exchange& exchange) { return list_instances(exchange, write_catalog_entry); }
-
-Sent get_nodes(Exchange& exchange) {
-  return exchange.query(
-      {QueryKind::kNodes}, [&exchange, selection = Selection(exchange)](const CatalogView& view) {
-        return exchange.send_listing({view.nodes.size(), [&view, selection](std::size_t i, std::string& out) {
-                                        if (selection.matches(*view.nodes[i]))
-                                          write_node(*view.nodes[i]->node, next_item(out));
-                                      }});
-      });
+Sent get_catalog_service(Exchange& exchange) {
+  return list_instances(exchange, FilterShape::kCatalogEntry, write_catalog_entry);
 }
 
-Sent get_node(Exchange& exchange) {
-  return exchange.query({QueryKind::kNode, exchange.subject()}, [&exchange](const CatalogView& view) {
-    if (view.nodes.empty()) return exchange.send_json("null");
-    Listing listing = services_by_id(view);
-    listing.start = R"({"Node":)";
-    write_node(*view.nodes.front()->node, listing.start);
-    listing.start += R"(,"Services":{)";
-    listing.end = "}}";
-    return exchange.send_listing(std::move(listing));
+Sent get_nodes(Exchange& exchange) {
+  const Selection selection(exchange, FilterShape::kNode);
+  return exchange.query({QueryKind::kNodes}, [&exchange, selection](const CatalogView& view) {
+    return exchange.send_listing(
+        selection.listing(view.nodes.size(), [&view, selection](std::size_t i, std::string& out) {
+          const NodeView& node = *view.nodes[i];
+          if (selection.has_meta(node) && selection.passes_filter(node, nullptr))
+            write_node(*node.node, selection.datacenter(), next_item(out));
+        }));
   });
 }
 
-Sent get_service_health(Exchange& exchange) { return list_instances(exchange, write_health_entry); }
+Sent get_node(Exchange& exchange) {
+  const Selection selection(exchange, FilterShape::kNodeService);
+  return exchange.query({QueryKind::kNode, exchange.subject()},
+                        [&exchange, selection](const CatalogView& view) {
+                          if (view.nodes.empty()) return exchange.send_json("null");
+                          Listing listing = services_by_id(view, selection);
+                          listing.start = R"({"Node":)";
+                          write_node(*view.nodes.front()->node, exchange.datacenter(), listing.start);
+                          listing.start += R"(,"Services":{)";
+                          listing.end = "}}";
+                          return exchange.send_listing(std::move(listing));
+                        });
+}
+
+Sent get_service_health(Exchange& exchange) {
+  return list_instances(exchange, FilterShape::kHealthEntry, write_health_entry);
+}
 Sent get_service_checks(Exchange& exchange) {
   return list_checks(exchange, {QueryKind::kService, exchange.subject()});
 }

@@ -25,9 +25,7 @@ struct EndpointRow {
   Subject subject = path.ends_with('/') ? Subject::kRequired : Subject::kNone;
 };
 
-Sent get_datacenters(Exchange& exchange) {
-  return exchange.send_json("[\"" + std::string(kDatacenter) + "\"]");
-}
+Sent get_datacenters(Exchange& exchange) { return exchange.send_json("[\"" + exchange.datacenter() + "\"]"); }
 
 /// For features that clients poll although they may be unused. A blocking query waits until its time is over.
 Sent get_nothing(Exchange& exchange) {

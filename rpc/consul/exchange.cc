@@ -7,6 +7,7 @@
 #include "base/letter_case.h"
 #include "base/text.h"
 #include "rpc/capnp/api_call.h"
+#include "rpc/forwarded_for.h"
 #include "rpc/http/answer.h"
 #include "rpc/http/json_text.h"
 
@@ -19,11 +20,6 @@ constexpr milliseconds kDefaultWait = std::chrono::minutes(5);
 // fail after this time, which is how a lock's holder learns that it may have lost the lock.
 constexpr milliseconds kBlockingReadTimeout{4000};
 
-std::string_view without_port(std::string_view address) {
-  const bool has_port = address.starts_with('[') || std::count(address.begin(), address.end(), ':') == 1;
-  return has_port && !address.ends_with(']') ? address.substr(0, address.rfind(':')) : address;
-}
-
 }  // namespace
 
 Exchange::Exchange(http::Client& client, const http::HttpRequest& request, http::Response& response)
@@ -35,10 +31,6 @@ Exchange::Exchange(http::Client& client, const http::HttpRequest& request, http:
 // --- The request
 
 void Exchange::read_common_parameters() {
-  if (!text("filter").empty())
-    reject(
-        "filter expressions are not supported; use the parameters tag, passing and node-meta, or filter in "
-        "the client");
   for (const auto& [parameter, header] :
        {std::pair("ns", "X-Consul-Namespace"), std::pair("partition", "X-Consul-Partition")}) {
     const std::string name = has(parameter)
@@ -53,26 +45,11 @@ void Exchange::read_common_parameters() {
 }
 
 void Exchange::find_origin() {
-  origin_ = IpAddress::parse(without_port(client_.caller->address)).value_or(IpAddress());
   const std::vector<IpNetwork>& proxies = client_.context.consul.trusted_proxies;
-  if (!contains(proxies, origin_)) return;
-  std::vector<std::string> hops;
-  request_.headers.forEach([&hops](kj::StringPtr name, kj::StringPtr value) {
-    if (lower_case(name.cStr()) != "x-forwarded-for") return;
-    for (std::string& hop : split_list(value.cStr())) hops.push_back(std::move(hop));
-  });
-  // Each proxy appends an address. The client can forge everything to the left of its own.
-  for (; !hops.empty() && contains(proxies, origin_); hops.pop_back()) {
-    const std::optional<IpAddress> hop = IpAddress::parse(without_port(hops.back()));
-    if (!hop)
-      return reject("X-Forwarded-For contains \"" + abbreviated(hops.back()) +
-                    "\", which is not an IP address");
-    // Such a client is on the proxy's host, and must not get the privileges of a client on this member's
-    // host.
-    if ((hop->is_loopback() && !origin_.is_loopback()) || (hop->is_localhost() && !origin_.is_localhost()))
-      return;
-    origin_ = *hop;
-  }
+  const std::string header = proxies.empty() ? "" : http::forwarded_for(request_.headers);
+  const Result<IpAddress> origin = client_address(*client_.caller, header, proxies);
+  if (!origin) return reject(origin.error().message);
+  origin_ = *origin;
 }
 
 catalog::Node Exchange::agent_node() const {
@@ -121,6 +98,15 @@ bool Exchange::boolean(std::string_view parameter) {
   return true;
 }
 
+Filter Exchange::filter(FilterShape shape) {
+  is_filter_read_ = true;
+  if (texts("filter").size() > 1)
+    reject("Invalid filter: send one filter, and combine its conditions with and");
+  Result<Filter> parsed = Filter::parse(text("filter"), shape);
+  if (!parsed) reject(parsed.error().message);
+  return parsed ? *std::move(parsed) : Filter();
+}
+
 const Json& Exchange::json() {
   if (trimmed(body_).empty()) return json_;
   Result<Json> parsed = http::parse_json(std::exchange(body_, {}));
@@ -136,9 +122,15 @@ void Exchange::reject(std::string problem) {
   if (problem_.empty()) problem_ = std::move(problem);
 }
 
+/// A client must not act on items that it meant to exclude.
+void Exchange::reject_unused_filter() {
+  if (!is_filter_read_ && !text("filter").empty())
+    reject("this endpoint does not support filter; only the lists of the catalog, health and the agent do");
+}
+
 std::optional<Sent> Exchange::refuse_datacenter(const std::string& name) {
-  if (name.empty() || lower_case(name) == kDatacenter) return std::nullopt;
-  return send_text(500, "No path to datacenter; the only datacenter is " + std::string(kDatacenter));
+  if (name.empty() || lower_case(name) == datacenter()) return std::nullopt;
+  return send_text(500, "No path to datacenter; the only datacenter is " + datacenter());
 }
 
 // --- Calls
@@ -153,13 +145,16 @@ CallOptions Exchange::call_options() const {
   if (!token.empty()) {
     options.caller = client_.context.gate.with_token(options.caller, token);
   } else if (!default_user.empty() && caller.user.empty() && caller.names.empty()) {
-    options.caller =
-        std::make_shared<const Caller>(Caller{caller.address, default_user, {}, caller.connection});
+    options.caller = std::make_shared<const Caller>(Caller{.address = caller.address,
+                                                           .user = default_user,
+                                                           .connection = caller.connection,
+                                                           .client = caller.client});
   }
   return options;
 }
 
 Sent Exchange::try_call(Request request, std::function<Sent(const Result<Answer>&)> then) {
+  reject_unused_filter();
   if (!problem_.empty()) return send_text(400, problem_);
   return ask(client_.context, std::move(request), call_options())
       .then([then = std::move(then)](const Result<Answer>& answer) { return then(answer); });
@@ -196,6 +191,7 @@ std::optional<Wait> Exchange::read_wait() {
 Sent Exchange::query(QueryCatalog query, std::function<Sent(const CatalogView&)> then) {
   CallOptions options = call_options();
   options.wait = read_wait();
+  reject_unused_filter();
   if (!problem_.empty()) return send_text(400, problem_);
   query.serializable = query.serializable || has("stale");
   query.is_blocking = options.wait.has_value();
@@ -268,7 +264,7 @@ Sent Exchange::send_error(const Error& error) {
 std::string Exchange::encoding_name() const {
   std::string name(request_.path);
   for (const auto& [parameter, value, is_malformed] : parameters_) {
-    if (parameter == "tag" || parameter == "passing" || parameter == "node-meta")
+    if (parameter == "tag" || parameter == "passing" || parameter == "node-meta" || parameter == "filter")
       name += ' ' + parameter + std::to_string(value.size()) + ':' + value;
   }
   return name;

@@ -8,14 +8,13 @@
 
 #include "base/ip_network.h"
 #include "rpc/consul/fields.h"
+#include "rpc/consul/filter/filter.h"
 #include "rpc/consul/listing.h"
 #include "rpc/http/handlers.h"
 #include "rpc/http/url.h"
 #include "rpc/methods.h"
 
 namespace holdfast::rpc::consul {
-
-constexpr std::string_view kDatacenter = "dc1";
 
 /// Completes when the response was sent.
 using Sent = kj::Promise<void>;
@@ -40,6 +39,7 @@ class Exchange {
   std::optional<std::uint64_t> number(std::string_view parameter);
   /// False if the parameter is missing, and true if it has no value.
   bool boolean(std::string_view parameter);
+  Filter filter(FilterShape shape);
   /// Parses the body. An empty body is null.
   const Json& json();
   Fields fields() { return fields(json()); }
@@ -53,6 +53,7 @@ class Exchange {
   const IpAddress& origin() const { return origin_; }
   /// The node that stands for the client's host.
   catalog::Node agent_node() const;
+  const std::string& datacenter() const { return client_.context.consul.datacenter; }
   const http::Client& client() const { return client_; }
 
   // --- Calls. `then` receives the answer and sends the response. Errors are sent as Consul reports them.
@@ -82,6 +83,7 @@ class Exchange {
   /// Checks the parameters and headers that all endpoints accept.
   void read_common_parameters();
   void find_origin();
+  void reject_unused_filter();
   CallOptions call_options() const;
   std::optional<Wait> read_wait();
   void add_index_headers(const CatalogAnswer& answer, const std::optional<Wait>& wait);
@@ -96,6 +98,7 @@ class Exchange {
   std::string subject_;
   std::string body_;
   Json json_;
+  bool is_filter_read_ = false;
   std::string problem_;  // the first one; empty: the request is valid so far
   std::vector<std::pair<kj::StringPtr, std::string>> extra_headers_;
   catalog::Shared<CatalogView> view_;

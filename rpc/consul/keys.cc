@@ -119,6 +119,7 @@ Sent get_keys(Exchange& exchange) {
   // Consul also accepts this misspelling, which old clients send.
   const std::string separator = exchange.text(exchange.has("separator") ? "separator" : "seperator");
   return exchange.query({kind, exchange.subject(), separator}, [&exchange, kind](const CatalogView& view) {
+    if (view.omits_keys) exchange.add_header("X-Consul-Results-Filtered-By-ACLs", "true");
     if (kind == Kind::kKeyNames) {
       if (view.key_names.empty() && !exchange.subject().empty()) return exchange.send_text(404, "");
       return exchange.send_listing({view.key_names.size(), [&view](std::size_t i, std::string& out) {

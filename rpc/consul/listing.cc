@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::size_t kMaxEncodingsPerView = 16;
 constexpr std::size_t kItemsPerTurn = 2048;
+constexpr std::size_t kFilterWorkPerTurn = 1 << 20;
 constexpr std::size_t kBytesCopiedPerTurn = 64 << 10;
 constexpr std::size_t kAlwaysSharedBytes = 1 << 20;
 constexpr std::size_t kMaxSharedBytes = 64 << 20;
@@ -67,6 +68,11 @@ ListingCursor::ListingCursor(http::Client& client, catalog::Shared<CatalogView> 
       view_(std::move(view)),
       listing_(std::move(listing)),
       charge_(client.accounts.responses) {
+  if (listing_.is_stateful) {
+    encoding_ = std::make_shared<ViewEncoding>(ViewEncoding{listing_.start});
+    is_shared_ = false;
+    return;
+  }
   auto& encodings = view_->encodings;
   if (encodings.size() >= kMaxEncodingsPerView && !encodings.contains(name)) encodings.clear();
   std::shared_ptr<ViewEncoding>& shared = encodings[name];
@@ -82,7 +88,9 @@ kj::Maybe<std::uint64_t> ListingCursor::length() const {
 void ListingCursor::extend(ViewEncoding& encoding) const {
   const std::size_t last = std::min(listing_.count, encoding.next_item + kItemsPerTurn);
   const std::size_t most = encoding.text.size() + kOutputSliceBytes;
-  while (encoding.next_item < last && encoding.text.size() < most)
+  std::size_t no_work = 0;
+  std::size_t& work = listing_.work ? *listing_.work : no_work;
+  for (work = 0; encoding.next_item < last && encoding.text.size() < most && work < kFilterWorkPerTurn;)
     listing_.write(encoding.next_item++, encoding.text);
   encoding.is_complete = encoding.next_item == listing_.count;
   if (encoding.is_complete) encoding.text += listing_.end;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "rpc/catalog/query.h"
@@ -15,6 +16,10 @@ struct Listing {
   std::function<void(std::size_t position, std::string& out)> write;
   std::string start = "[";
   std::string end = "]";
+  /// Optional. write() adds the cost of its filter, in the units of Filter::matches(). Owners: this and
+  /// write.
+  std::shared_ptr<std::size_t> work = {};
+  bool is_stateful = false;  ///< write() must see every position, so no other response can continue the text
 };
 
 /// The response body for a listing. `name` must identify the listing among those of the view.

@@ -1,10 +1,7 @@
 #include "rpc/consul/records_json.h"
 
-#include <array>
-
-#include "rpc/consul/exchange.h"
 #include "rpc/consul/json_writer.h"
-#include "rpc/consul/uuid.h"
+#include "rpc/consul/record_values.h"
 
 namespace holdfast::rpc::consul {
 
@@ -14,13 +11,10 @@ void add_revisions(ObjectWriter& object, const catalog::Revisions& revisions) {
   object.add("CreateIndex", revisions.created.value()).add("ModifyIndex", revisions.modified.value());
 }
 
-void add_node_fields(ObjectWriter& object, const catalog::Node& node) {
-  const bool has_own_id = !node.id.empty() || (node.is_permanent && !node.has_agent);
-  object.add("ID", has_own_id ? node.id : node_uuid(node.name))
-      .add("Node", node.name)
-      .add("Address", node.address);
-  object.add("Datacenter", kDatacenter);
-  if (node.has_agent && node.tagged_addresses.empty()) {
+void add_node_fields(ObjectWriter& object, const catalog::Node& node, std::string_view datacenter) {
+  object.add("ID", shown_node_id(node)).add("Node", node.name).add("Address", node.address);
+  object.add("Datacenter", datacenter);
+  if (has_default_addresses(node)) {
     ObjectWriter(object.field("TaggedAddresses")).add("lan", node.address).add("wan", node.address);
   } else {
     object.add("TaggedAddresses", node.tagged_addresses);
@@ -59,59 +53,53 @@ void write_definition(const catalog::Check& check, std::string& out) {
 
 }  // namespace
 
-std::string_view status_name(catalog::Health status) {
-  constexpr std::array<std::string_view, 3> kNames = {"passing", "warning", "critical"};
-  return kNames.at(static_cast<std::size_t>(status));
-}
-
-void write_node(const catalog::Node& node, std::string& out) {
+void write_node(const catalog::Node& node, std::string_view datacenter, std::string& out) {
   ObjectWriter object(out);
-  add_node_fields(object, node);
+  add_node_fields(object, node, datacenter);
   add_revisions(object.add("Meta", node.meta), node.revisions);
 }
 
-void write_service(const catalog::Service& service, std::string& out) {
+void write_service(const catalog::Service& service, std::string_view datacenter, std::string& out) {
   ObjectWriter object(out);
   object.add("ID", service.id).add("Service", service.name).add("Tags", service.tags);
   object.add("Address", service.address).add("Meta", service.meta).add("Port", service.port);
   add_tagged_addresses(object, "TaggedAddresses", service);
   write_weights(service, object.field("Weights"));
-  object.add("EnableTagOverride", service.enables_tag_override).add("Datacenter", kDatacenter);
+  object.add("EnableTagOverride", service.enables_tag_override).add("Datacenter", datacenter);
   add_revisions(object, service.revisions);
 }
 
 void write_check(const catalog::Check& check, const catalog::Node& node, const catalog::Service* service,
                  std::string& out) {
-  constexpr std::array<std::string_view, 6> kTypes = {"", "ttl", "http", "tcp", "grpc", "maintenance"};
   ObjectWriter object(out);
   object.add("Node", node.name).add("CheckID", check.id).add("Name", check.name);
-  object.add("Status", status_name(check.status)).add("Notes", check.notes).add("Output", check.output);
+  object.add("Status", shown_status(check.status)).add("Notes", check.notes).add("Output", check.output);
   object.add("ServiceID", check.service_id);
   if (service != nullptr) {
     object.add("ServiceName", service->name).add("ServiceTags", service->tags);
   } else {
     object.add("ServiceName", "").field("ServiceTags") += "[]";
   }
-  object.add("Type", kTypes.at(static_cast<std::size_t>(check.kind)));
+  object.add("Type", shown_check_type(check.kind));
   write_definition(check, object.field("Definition"));
   add_revisions(object, check.revisions);
 }
 
-void write_health_entry(const InstanceView& instance, std::string& out) {
+void write_health_entry(const InstanceView& instance, std::string_view datacenter, std::string& out) {
   const catalog::Node& node = *instance.node->node;
   ObjectWriter object(out);
-  write_node(node, object.field("Node"));
-  write_service(*instance.service, object.field("Service"));
+  write_node(node, datacenter, object.field("Node"));
+  write_service(*instance.service, datacenter, object.field("Service"));
   object.field("Checks") += '[';
   for (const auto& check : instance.node->checks) write_check(*check, node, nullptr, next_item(out));
   for (const auto& check : instance.checks) write_check(*check, node, instance.service.get(), next_item(out));
   out += ']';
 }
 
-void write_catalog_entry(const InstanceView& instance, std::string& out) {
+void write_catalog_entry(const InstanceView& instance, std::string_view datacenter, std::string& out) {
   const catalog::Service& service = *instance.service;
   ObjectWriter object(out);
-  add_node_fields(object, *instance.node->node);
+  add_node_fields(object, *instance.node->node, datacenter);
   object.add("NodeMeta", instance.node->node->meta).add("ServiceKind", "").add("ServiceID", service.id);
   object.add("ServiceName", service.name)
       .add("ServiceTags", service.tags)

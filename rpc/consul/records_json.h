@@ -8,16 +8,14 @@
 /// Appends the catalog's records as JSON objects.
 namespace holdfast::rpc::consul {
 
-std::string_view status_name(catalog::Health status);
-
-void write_node(const catalog::Node& node, std::string& out);
-void write_service(const catalog::Service& service, std::string& out);
+void write_node(const catalog::Node& node, std::string_view datacenter, std::string& out);
+void write_service(const catalog::Service& service, std::string_view datacenter, std::string& out);
 /// `service`: null for a check of the node itself.
 void write_check(const catalog::Check& check, const catalog::Node& node, const catalog::Service* service,
                  std::string& out);
 /// An item of health/service: the node, the service, and the checks of both.
-void write_health_entry(const InstanceView& instance, std::string& out);
+void write_health_entry(const InstanceView& instance, std::string_view datacenter, std::string& out);
 /// An item of catalog/service: the fields of the node and the service in one object.
-void write_catalog_entry(const InstanceView& instance, std::string& out);
+void write_catalog_entry(const InstanceView& instance, std::string_view datacenter, std::string& out);
 
 }  // namespace holdfast::rpc::consul

@@ -120,7 +120,8 @@ Sent register_service(Exchange& exchange) {
 }
 
 Sent deregister_service(Exchange& exchange) {
-  return exchange.change_catalog(catalog::Deregister{exchange.agent_node().name, exchange.subject()});
+  return change_existing(exchange,
+                         catalog::Deregister{exchange.agent_node().name, exchange.subject(), {}, true});
 }
 
 Sent maintain_service(Exchange& exchange) { return maintain(exchange, exchange.subject()); }
@@ -136,7 +137,8 @@ Sent register_check(Exchange& exchange) {
 }
 
 Sent deregister_check(Exchange& exchange) {
-  return exchange.change_catalog(catalog::Deregister{exchange.agent_node().name, {}, exchange.subject()});
+  return change_existing(exchange,
+                         catalog::Deregister{exchange.agent_node().name, {}, exchange.subject(), true});
 }
 
 Sent pass_check(Exchange& exchange) {
@@ -188,8 +190,21 @@ Sent deregister_from_catalog(Exchange& exchange) {
   const Fields fields = exchange.fields();
   if (auto refused = exchange.refuse_datacenter(fields.text("Datacenter"))) return *std::move(refused);
   if (!fields.is_set("Node")) fields.reject("Must provide Node");
-  return exchange.change_catalog(
-      catalog::Deregister{fields.text("Node"), fields.text("ServiceID"), fields.text("CheckID")}, true);
+  const catalog::Deregister removal{fields.text("Node"), fields.text("ServiceID"), fields.text("CheckID")};
+  if (removal.service_id.empty()) return exchange.change_catalog(removal, true);
+  return exchange.call(
+      QueryCatalog{.kind = QueryCatalog::Kind::kNode, .name = removal.node, .serializable = true},
+      [&exchange, removal](const Answer& answer) {
+        const InstanceView* found = nullptr;
+        for (const InstanceView& instance : std::get<CatalogAnswer>(answer).view->instances) {
+          if (instance.service->id == removal.service_id && (found == nullptr || instance.is_in_catalog))
+            found = &instance;
+        }
+        if (found == nullptr || found->is_in_catalog) return exchange.change_catalog(removal, true);
+        return exchange.send_text(400, "\"" + removal.service_id +
+                                           "\" was not registered through Consul's API; use \"holdfast "
+                                           "deregister\" or \"holdfast member remove\"");
+      });
 }
 
 }  // namespace holdfast::rpc::consul

@@ -1,3 +1,5 @@
+#include <algorithm>
+
 #include "base/text.h"
 #include "rpc/consul/endpoints.h"
 #include "rpc/consul/json_writer.h"
@@ -45,7 +47,11 @@ catalog::Session read_session(const Fields& fields) {
   if (fields.has("LockDelay") && fields.find("LockDelay")->is_number() &&
       session.lock_delay < kMaxNumberOfSeconds)
     session.lock_delay = seconds(session.lock_delay.count());
-  session.node_checks = fields.texts(fields.has("NodeChecks") ? "NodeChecks" : "Checks");
+  session.node_checks = fields.texts("NodeChecks");
+  for (std::string& check : fields.texts("Checks")) {
+    if (session.node_checks.size() > catalog::kMaxChecks) break;  // the request is rejected
+    if (std::ranges::count(session.node_checks, check) == 0) session.node_checks.push_back(std::move(check));
+  }
   if (!fields.has("NodeChecks") && !fields.has("Checks"))
     session.node_checks.emplace_back(catalog::kAgentCheckId);
   for (const Fields& check : fields.objects("ServiceChecks"))

@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <map>
@@ -27,7 +28,7 @@ constexpr std::chrono::seconds kWaitBeforeServingStale{2};
 std::shared_ptr<const Caller> with_client(Caller caller, const Address& address, std::uint16_t port) {
   std::array<char, INET6_ADDRSTRLEN> host{};
   ::inet_ntop(address.size() == 4 ? AF_INET : AF_INET6, address.data(), host.data(), host.size());
-  caller.dns_client = Endpoint{host.data(), port}.to_string();
+  caller.client = Endpoint{host.data(), port}.to_string();
   return std::make_shared<const Caller>(std::move(caller));
 }
 
@@ -53,7 +54,7 @@ Responder::Responder(ServiceContext& context, Settings settings, LogSink& loggin
 Responder::~Responder() = default;
 
 std::shared_ptr<const Caller> Responder::admit(std::string client) {
-  return context_.admit({.address = "dns", .user = settings_.user, .dns_client = std::move(client)});
+  return context_.admit({.address = "dns", .user = settings_.user, .client = std::move(client)});
 }
 
 void Responder::answer_datagram(std::string_view bytes, const Address& from, std::uint16_t from_port,
@@ -111,6 +112,7 @@ std::optional<ExtendedError> Responder::check_staleness() {
 void Responder::list_services(std::unique_ptr<Pending> pending) {
   Resolution& resolution = pending->resolution;
   resolution.services.clear();
+  if (!resolution.subject.node.empty()) return find_node(std::move(pending));
   // Every query asks, for its rights. No service has the empty name; without any name, all would be listed.
   ListInstances list{.services = {""}, .any_case = true, .serializable = true};
   for (const Subject::Reading& reading : resolution.subject.readings) {
@@ -120,23 +122,51 @@ void Responder::list_services(std::unique_ptr<Pending> pending) {
       list.services.push_back(reading.service);
     }
   }
+  ask(std::move(list), std::move(pending), [this](const Answer& listed, Resolution& asked) {
+    add_services(std::get<ListedInstances>(listed), asked.services);
+  });
+}
+
+/// A node is resolved like a service with one instance, so that its address can be a host name.
+void Responder::find_node(std::unique_ptr<Pending> pending) {
+  const QueryCatalog nodes{.kind = QueryCatalog::Kind::kNodes, .serializable = true};
+  ask(nodes, std::move(pending), [](const Answer& answer, Resolution& resolution) {
+    const std::string& name = resolution.subject.node;
+    const auto& all = std::get<CatalogAnswer>(answer).view->nodes;
+    auto found = std::ranges::lower_bound(
+        all, name, {}, [](const auto& view) -> const std::string& { return view->node->name; });
+    if (found == all.end() || (*found)->node->name != name)
+      found = std::ranges::find(all, name, [](const auto& view) { return lower_case(view->node->name); });
+    if (found == all.end()) return;
+    registry::Instance instance;
+    instance.address = (*found)->node->address;
+    const Instances instances = std::make_shared<Instances::element_type>(
+        1, std::make_shared<const registry::Instance>(std::move(instance)));
+    resolution.subject.readings = {{.service = name}};
+    resolution.services[name] = std::make_shared<const ServiceRecords>(std::vector{instances});
+  });
+}
+
+void Responder::ask(Request request, std::unique_ptr<Pending> pending,
+                    std::function<void(const Answer&, Resolution&)> use) {
   CallOptions options;
   options.caller = pending->caller;
   options.at_once = true;
   options.protocol = Protocol::kDns;
   ++waiting_;
-  calls_->ask(std::move(list), options,
-              [this, pending = std::move(pending)](const Result<Answer>& listed) mutable {
-                --waiting_;
-                if (!listed) {
-                  const Query& query = pending->resolution.query;
-                  return pending->send(is_access_refusal(listed.error().code)
-                                           ? refuse(query)
-                                           : Reply(query, Code::kServerFailure).bytes());
-                }
-                add_services(std::get<ListedInstances>(*listed), pending->resolution.services);
-                follow_alias(std::move(pending));
-              });
+  calls_->ask(
+      std::move(request), options,
+      [this, pending = std::move(pending), use = std::move(use)](const Result<Answer>& answer) mutable {
+        --waiting_;
+        if (!answer) {
+          const Query& query = pending->resolution.query;
+          return pending->send(is_access_refusal(answer.error().code)
+                                   ? refuse(query)
+                                   : Reply(query, Code::kServerFailure).bytes());
+        }
+        use(*answer, pending->resolution);
+        follow_alias(std::move(pending));
+      });
 }
 
 void Responder::follow_alias(std::unique_ptr<Pending> pending) {
@@ -159,8 +189,16 @@ void Responder::finish(Pending& pending) {
 void Responder::add_services(const ListedInstances& listed, Services& services) {
   std::map<std::string, std::vector<Instances>> spellings;
   for (const auto& [name, instances] : listed.services) spellings[lower_case(name)].push_back(instances);
+  // Tags such as "active" and "primary" name a role, which a dead instance has lost.
+  const HasStrictTags has_strict_tags = [this, &listed](const registry::Instance& instance) {
+    const auto is_in_catalog = [&](const auto& service) {
+      return listed.is_in_catalog(service.first, instance);
+    };
+    return zone_.is_consul() && std::ranges::any_of(listed.services, is_in_catalog);
+  };
   for (const auto& [name, instances] : spellings) {
-    const auto& records = services[name] = cache_.records_of(name, instances, context_.loop.recent());
+    const auto& records = services[name] =
+        cache_.records_of(name, instances, context_.loop.recent(), has_strict_tags);
     if (!records->ignores_health() || !is_warning_due("dns_ignores_health " + name)) continue;
     logging_.write(LogLevel::kWarn, "dns_ignores_health",
                    {{"service", name},

@@ -72,6 +72,10 @@ class Responder {
   /// Returns: the reason why the member's state must not be served now, if there is one.
   std::optional<ExtendedError> check_staleness();
   void list_services(std::unique_ptr<Pending> pending);
+  void find_node(std::unique_ptr<Pending> pending);
+  /// Passes the result to `use`, and continues with follow_alias().
+  void ask(Request request, std::unique_ptr<Pending> pending,
+           std::function<void(const Answer&, Resolution&)> use);
   void follow_alias(std::unique_ptr<Pending> pending);
   void finish(Pending& pending);
   /// Adds the records of what is listed.

@@ -51,7 +51,8 @@ void drop_duplicates(std::vector<Target>& targets) {
 
 }  // namespace
 
-ServiceRecords::ServiceRecords(const std::vector<Instances>& spellings) {
+ServiceRecords::ServiceRecords(const std::vector<Instances>& spellings,
+                               const HasStrictTags& has_strict_tags) {
   std::vector<std::pair<Host, const registry::Instance*>> in_use;
   for (const Instances& instances : spellings) {
     HealthCount health;
@@ -73,16 +74,18 @@ ServiceRecords::ServiceRecords(const std::vector<Instances>& spellings) {
   hosts_.reserve(in_use.size());
   for (auto& [host, instance] : in_use) {
     if (hosts_.empty() || hosts_.back() != host) hosts_.push_back(std::move(host));
-    add(*instance, &hosts_.back());
+    add(*instance, &hosts_.back(),
+        !is_critical(*instance) || !has_strict_tags || !has_strict_tags(*instance));
   }
   for (auto& [tag, records] : by_tag_) drop_duplicates(records.targets);
   for (auto& [name, records] : by_port_) drop_duplicates(records.targets);
 }
 
-void ServiceRecords::add(const registry::Instance& instance, const Host* host) {
+void ServiceRecords::add(const registry::Instance& instance, const Host* host, bool is_in_tags) {
   add_instance(by_tag_[""], host, instance.port, instance.weight);
   for (const std::string& tag : instance.tags) {
-    if (tag.size() <= kLongestTag) add_instance(records_of_tag(tag), host, instance.port, instance.weight);
+    if (tag.size() <= kLongestTag)
+      add_instance(records_of_tag(tag), is_in_tags ? host : nullptr, instance.port, instance.weight);
   }
   for (const auto& [name, port] : instance.ports) {
     add_instance(by_port_[lower_case(name)], host, port, instance.weight);
@@ -109,7 +112,8 @@ std::shared_ptr<const ServiceRecords> RecordCache::held(const std::string& servi
 
 std::shared_ptr<const ServiceRecords> RecordCache::records_of(const std::string& service,
                                                               const std::vector<Instances>& spellings,
-                                                              Instant now) {
+                                                              Instant now,
+                                                              const HasStrictTags& has_strict_tags) {
   drop_outdated(now);
   Entry& entry = entries_[service];
   const auto is_same = [](const Instances& one, const auto& source) { return one == source.lock(); };
@@ -120,7 +124,7 @@ std::shared_ptr<const ServiceRecords> RecordCache::records_of(const std::string&
   std::size_t count = 0;
   for (const Instances& instances : spellings) count += instances->size();
   entry.sources.assign(spellings.begin(), spellings.end());
-  entry.records = std::make_shared<const ServiceRecords>(spellings);
+  entry.records = std::make_shared<const ServiceRecords>(spellings, has_strict_tags);
   entry.held_until = count > kLargeService ? now + kHoldTime : now;
   return entry.records;
 }

@@ -41,11 +41,14 @@ struct Records {
   bool has_weight = false;
 };
 
+/// Whether a critical instance is left out of the records of its tags although the service fails open.
+using HasStrictTags = std::function<bool(const registry::Instance&)>;
+
 /// The instances of a service that get calls, arranged so that a query costs only what its reply holds.
 class ServiceRecords {
  public:
   /// `spellings`: the services whose names differ in letter case alone. Health is counted for each by itself.
-  explicit ServiceRecords(const std::vector<Instances>& spellings);
+  explicit ServiceRecords(const std::vector<Instances>& spellings, const HasStrictTags& has_strict_tags = {});
   ServiceRecords(const ServiceRecords&) = delete;
   ServiceRecords& operator=(const ServiceRecords&) = delete;
 
@@ -60,7 +63,7 @@ class ServiceRecords {
 
   static const Records* find(const Index& index, std::string_view key);
   /// `host` null: the instance gets no calls, and its names exist without it.
-  void add(const registry::Instance& instance, const Host* host);
+  void add(const registry::Instance& instance, const Host* host, bool is_in_tags = true);
   Records& records_of_tag(const std::string& tag);
 
   std::vector<Host> hosts_;  // never moved: records point at them
@@ -83,7 +86,8 @@ class RecordCache {
   /// Returns: records that are to be used without asking whether the service has changed, or null.
   std::shared_ptr<const ServiceRecords> held(const std::string& service, Instant now) const;
   std::shared_ptr<const ServiceRecords> records_of(const std::string& service,
-                                                   const std::vector<Instances>& spellings, Instant now);
+                                                   const std::vector<Instances>& spellings, Instant now,
+                                                   const HasStrictTags& has_strict_tags = {});
   std::size_t size() const { return entries_.size(); }
 
  private:

@@ -73,7 +73,9 @@ Match match_service(const Subject& subject, const Services& services) {
     const ServiceRecords& service = *found->second;
     const Records* const records =
         reading.port.empty() ? service.with_tag(reading.tag) : service.with_port(reading.port);
-    if (records != nullptr) return {records, service.ignores_health()};
+    if (records == nullptr) continue;
+    const bool has_hosts = !records->ipv4.empty() || !records->ipv6.empty() || !records->named.empty();
+    return {records, has_hosts && service.ignores_health()};
   }
   return {};
 }
@@ -120,6 +122,12 @@ std::optional<Subject> Zone::subject_of(const Name& name) const {
   // Consul's SERVICE.service.DC. A cluster is one data center, whatever its name.
   if (labels[labels.size() - 2] == "service")
     return subject_of_service(Labels(labels).first(labels.size() - 2));
+  // Each of Consul's other names can also end with a data center.
+  for (const Labels rest : {Labels(labels), Labels(labels).first(labels.size() - 1)}) {
+    if (rest.back() == "node")
+      return Subject{.node = dotted(rest.first(rest.size() - 1)), .has_names_below = rest.size() == 1};
+    if (rest.front().starts_with('_') && rest.back().starts_with('_')) return subject_of_service(rest);
+  }
   return Subject();
 }
 

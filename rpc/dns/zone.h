@@ -28,6 +28,7 @@ struct Subject {
   std::vector<Reading> readings = {};   ///< the first that exists counts
   std::vector<Address> addresses = {};  ///< of HEX.addr.DOMAIN, or of a host name outside the domain
   bool is_srv_style = false;            ///< like _db._tcp.service.DOMAIN
+  std::string node = {};                ///< of NODE.node.DOMAIN, in lower case; the caller looks it up
   bool is_apex = false;
   bool has_names_below = false;  ///< or may have: it exists without records. Ref: RFC 8020
 };
@@ -71,6 +72,8 @@ class Zone {
 
   /// Returns: nothing for a name outside the domain.
   std::optional<Subject> subject_of(const Name& name) const;
+  /// Whether the domain is Consul's.
+  bool is_consul() const { return settings_.domain == std::string_view("\6consul\0", 8); }
   /// If the subject is an alias, chooses one of its host names and makes that name the subject.
   Next follow_alias(Resolution& resolution);
   std::string answer(const Resolution& resolution);

@@ -11,6 +11,7 @@
 
 #include "rpc/etcd/grpc_call.h"
 #include "rpc/events/cluster_monitor.h"
+#include "rpc/forwarded_for.h"
 
 namespace holdfast::rpc::etcd {
 namespace {
@@ -50,6 +51,15 @@ std::string_view token_in(const net::HttpHead& head) {
 
 }  // namespace
 
+std::shared_ptr<const Caller> GrpcService::caller_of(const net::HttpHead& head) const {
+  if (context_.audit == nullptr || context_.consul.trusted_proxies.empty()) return caller_;
+  std::string header;
+  for (const net::HttpField& field : head.fields()) {
+    if (field.name == "x-forwarded-for") header.append(header.empty() ? "" : ",").append(field.value);
+  }
+  return caller_behind_proxy(caller_, header, context_.consul.trusted_proxies);
+}
+
 std::unique_ptr<net::Http2Exchange> GrpcService::open(net::Http2Stream& stream, const net::HttpHead& head) {
   if (!head.find("content-type").starts_with("application/grpc")) {
     if (other_) return other_->open(stream, head);
@@ -64,7 +74,7 @@ std::unique_ptr<net::Http2Exchange> GrpcService::open(net::Http2Stream& stream, 
     return std::make_unique<Answered>(stream);
   }
   const Invocation invocation{
-      context_, context_.gate.with_token(caller_, token_in(head), method->outlasts_token()),
+      context_, context_.gate.with_token(caller_of(head), token_in(head), method->outlasts_token()),
       parse_grpc_timeout(head.find("grpc-timeout")), head.find("hasleader") == "true", is_encrypted_};
   // A stream waits for a leader as long as one that is there may: etcd's clients take this answer for final.
   if (invocation.needs_leader && !method->is_stream() && lacks_leader(context_)) {

@@ -45,6 +45,8 @@ class GrpcService final : public net::Http2Service {
   std::set<GrpcCall*>& waiting() { return waiting_; }
 
  private:
+  std::shared_ptr<const Caller> caller_of(const net::HttpHead& head) const;
+
   ServiceContext& context_;
   const std::shared_ptr<const Caller> caller_;
   const bool is_encrypted_;

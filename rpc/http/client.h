@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "net/socket.h"
 #include "rpc/call_options.h"
+#include "rpc/capnp/api_method.h"
 #include "rpc/capnp/client_connection.h"
 #include "rpc/http/origin.h"
 #include "rpc/service_context.h"
@@ -77,6 +78,14 @@ struct Client {
   CallOptions options() const {
     CallOptions options;
     options.caller = caller;
+    options.protocol = Protocol::kHttp;
+    return options;
+  }
+
+  /// The same for a call of Holdfast's own API, which can carry a token.
+  CallOptions options(schema::Call::Reader call) const {
+    CallOptions options = read_options(call);
+    options.caller = call.hasToken() ? context.gate.with_token(caller, call.getToken().cStr()) : caller;
     options.protocol = Protocol::kHttp;
     return options;
   }

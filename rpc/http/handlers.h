@@ -28,6 +28,9 @@ struct HttpRequest {
 /// JSON may need three bytes where a message has one, for example in text from Python's json module.
 inline std::size_t max_body_bytes(const Client& client) { return 3 * client.context.limits.frame_bytes(); }
 
+/// The values of all X-Forwarded-For headers, separated by commas.
+std::string forwarded_for(const kj::HttpHeaders& headers);
+
 /// Responds to a request. The arguments outlive the promise. Handlers keep no state between requests.
 using Handler = kj::Promise<void>(Client& client, const HttpRequest& request, Response& response);
 

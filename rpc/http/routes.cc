@@ -6,7 +6,9 @@
 #include <string>
 #include <utility>
 
+#include "base/letter_case.h"
 #include "base/text.h"
+#include "rpc/forwarded_for.h"
 #include "rpc/http/answer.h"
 #include "rpc/http/gateway/etcd_exchange.h"
 #include "rpc/http/gateway/etcd_paths.h"
@@ -142,6 +144,15 @@ struct RoutedRequest {
 
 }  // namespace
 
+std::string forwarded_for(const kj::HttpHeaders& headers) {
+  std::string values;
+  headers.forEach([&values](kj::StringPtr name, kj::StringPtr value) {
+    if (lower_case(name.cStr()) == "x-forwarded-for")
+      values.append(values.empty() ? "" : ",").append(value.cStr());
+  });
+  return values;
+}
+
 const kj::HttpHeaderTable& Routes::headers() { return *table().table; }
 
 bool Routes::asks_to_continue(const kj::HttpHeaders& headers) {
@@ -152,6 +163,11 @@ kj::Promise<void> Routes::serve(kj::HttpMethod verb, kj::StringPtr url, const kj
                                 kj::AsyncInputStream& body, std::optional<std::string_view> complete_body,
                                 Response& response) {
   is_body_late_ = false;
+  // A proxy sends the requests of many clients over one connection.
+  if (const ServiceContext& context = client_.context;
+      context.audit != nullptr && !context.consul.trusted_proxies.empty())
+    client_.caller = caller_behind_proxy(client_.connection->caller, forwarded_for(headers),
+                                         context.consul.trusted_proxies);
   auto routed = kj::heap<RoutedRequest>(client_, verb, url, headers, body, complete_body, is_body_late_);
   if (find_header(headers, "X-Holdfast-Console")) routed->filter = kj::heap<WithoutBasicChallenge>(response);
   Response& out = routed->filter ? *routed->filter : response;

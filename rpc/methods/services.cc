@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/endpoint.h"
 #include "base/instance_choice.h"
 #include "rpc/auth/gate.h"
 #include "rpc/wire_size.h"
@@ -15,6 +16,7 @@ namespace {
 // In a list of services, without the name. The counts by health are left out, so that a list without pages
 // has the same capacity as in earlier releases. Such a list still fits in limits::kMaxAnswerFrameBytes.
 constexpr std::size_t kServiceBytes = 16;
+constexpr std::size_t kMaintenanceBytes = 24;
 
 InstanceCounts instance_counts(const registry::ServiceIndex::Service& service) {
   const HealthCount& health = service.health;
@@ -50,6 +52,42 @@ bool has_check_daemon(const node::Node& node, const std::string& service) {
   return lock != nullptr && !lock->holders.empty();
 }
 
+std::vector<registry::Maintenance> maintenances_of(const state::Machine& machine, const std::string& service,
+                                                   const registry::Instance& instance) {
+  using Source = registry::Maintenance::Source;
+  std::vector<registry::Maintenance> found;
+  if (!instance.maintenance) return found;
+  const auto& flags = machine.registry().marks().flags();
+  if (const auto flag = flags.find(registry::InstanceKey(service, instance.id)); flag != flags.end())
+    found.push_back({Source::kOperator, flag->second.reason});
+  if (machine.catalog().service_of(service, instance.id)) {
+    const catalog::Key key = catalog::service_key(instance.id);
+    for (const auto& [source, id] :
+         {std::pair(Source::kConsulService, key.second), std::pair(Source::kConsulNode, std::string())}) {
+      const auto check = machine.catalog().check({key.first, catalog::maintenance_check_id(id)});
+      if (check && check->kind == catalog::Check::Kind::kMaintenance) found.push_back({source, check->notes});
+    }
+  }
+  if (found.empty()) found.push_back({Source::kRegistration});
+  return found;
+}
+
+std::vector<registry::Instance> member_instances(const node::Node& node) {
+  std::vector<registry::Instance> instances;
+  for (const auto& [id, member] : node.machine().members()) {
+    const Result<Endpoint> endpoint = parse_endpoint(member.client_endpoint);
+    if (!endpoint) continue;
+    registry::Instance& instance = instances.emplace_back();
+    instance.id = member.name;
+    instance.address = endpoint->host;
+    instance.port = endpoint->port;
+    if (id == node.id() || node.reaches(id)) continue;
+    instance.health = registry::Health::kCritical;
+    instance.note = "The member that served this request cannot reach this member";
+  }
+  return instances;
+}
+
 Result<InstanceList> ResolveService::read(const node::Node& node) const {
   auto pager = Pager::open(page);
   if (!pager) return fail(pager.error());
@@ -64,12 +102,17 @@ Result<InstanceList> ResolveService::read(const node::Node& node) const {
     if (!filter.id.empty() && instance.id != filter.id) break;
     const bool matches =
         filter.matches(instance) && (!routable || (!instance.removed && health.is_in_use(instance)));
-    if (!pager->take(matches ? wire_bytes(instance) : 0)) {
+    auto maintenances = maintenances_of(machine, service, instance);
+    std::size_t bytes = wire_bytes(instance);
+    for (const registry::Maintenance& one : maintenances) bytes += kMaintenanceBytes + wire_bytes(one.reason);
+    if (!pager->take(matches ? bytes : 0)) {
       pager->stop_at({.name = instance.id});
       break;
     }
-    if (matches)
-      list.instances.emplace_back(instance).unchecked = !has_daemon && needs_check_daemon(instance);
+    if (!matches) continue;
+    registry::Instance& listed = list.instances.emplace_back(instance);
+    listed.unchecked = !has_daemon && needs_check_daemon(instance);
+    listed.maintenances = std::move(maintenances);
   }
   sort_nearest_first(list.instances, filter.near);
   return pager->finish(std::move(list), "the service's instances");
@@ -89,6 +132,17 @@ Result<ListedInstances> ListInstances::read(const node::Node& node) const {
   }
   ListedInstances listed{{}, machine.revision()};
   for (const std::string& name : names) listed.services.emplace_back(name, table.listed(name));
+  if (any_case && std::ranges::count(services, kMembersService) > 0) {
+    auto members = std::make_shared<std::vector<std::shared_ptr<const registry::Instance>>>();
+    for (registry::Instance& member : member_instances(node))
+      members->push_back(std::make_shared<const registry::Instance>(std::move(member)));
+    // A user's own service of this name is not mixed with the members.
+    if (!members->empty() && table.spellings(kMembersService).empty())
+      listed.services.emplace_back(kMembersService, std::move(members));
+  }
+  listed.is_in_catalog = [&node](const std::string& service, const registry::Instance& instance) {
+    return node.machine().catalog().service_of(service, instance.id) != nullptr;
+  };
   return listed;
 }
 

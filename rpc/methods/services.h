@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -42,6 +43,15 @@ struct ListServices {
 /// Whether a `holdfast check` daemon holds the service's lock.
 bool has_check_daemon(const node::Node& node, const std::string& service);
 
+/// Every cause that keeps the instance in maintenance. Its node's maintenance comes last.
+std::vector<registry::Maintenance> maintenances_of(const state::Machine& machine, const std::string& service,
+                                                   const registry::Instance& instance);
+
+/// The service under which Consul's API and DNS list the members.
+constexpr std::string_view kMembersService = "consul";
+/// The members with their names as IDs, at their client addresses. An unreachable member is critical.
+std::vector<registry::Instance> member_instances(const node::Node& node);
+
 struct InstanceList {
   std::vector<registry::Instance> instances;
   Revision revision;
@@ -64,12 +74,14 @@ struct ListedInstances {
   /// By name. None is empty, and none is one that the caller may not read.
   std::vector<std::pair<std::string, registry::RegistryTable::Snapshot>> services;
   Revision revision;
+  /// Whether an instance of a service was registered through Consul's API.
+  std::function<bool(const std::string&, const registry::Instance&)> is_in_catalog = {};
 };
 /// For what a member answers in a form of its own: DNS, Prometheus's targets. Nothing is copied for it.
 struct ListInstances {
   std::vector<std::string> services;  ///< empty: all
   /// Also those whose names differ in letter case. What the caller may not read is then left out, not
-  /// refused.
+  /// refused. kMembersService is listed too.
   bool any_case = false;
   bool serializable = false;
 

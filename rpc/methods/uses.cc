@@ -59,9 +59,11 @@ class RequestUses : public state::Uses {
   void add(const WatchService& watch) { names(How::kRead, What::kServices, watch.service); }
 
   // --- Consul's API
-  /// A read of one service or of a range is rejected, so that a missing permission is not an empty list.
+  /// A read of a service, or of a range without readable names, is rejected, so that a missing permission is
+  /// not an empty list.
   void add(const QueryCatalog& query) {
-    if (query.reads_keys()) return keys(How::kRead, query.key_range());
+    if (query.kind == QueryCatalog::Kind::kKey) return keys(How::kRead, query.key_range());
+    if (query.reads_keys()) return any_of(How::kRead, What::kKeys, query.key_range());
     if (query.kind == QueryCatalog::Kind::kService) return names(How::kRead, What::kServices, query.name);
     login();
   }

@@ -24,7 +24,13 @@ std::optional<catalog::ProbeResult> CheckResults::add(const catalog::Check& stor
   const bool was_not_run = is_not_run(outcome.kind);
   const bool is_settled =
       has_failed ? failures_ >= stored.probe.failures : successes_ >= stored.probe.successes;
-  if (outcome.status != stored.status && !is_settled && !was_not_run) return std::nullopt;
+  if (outcome.status != stored.status && !is_settled && !was_not_run) {
+    const bool warns = has_failed && stored.status == catalog::Health::kPassing &&
+                       stored.probe.warnings > 0 && failures_ >= stored.probe.warnings;
+    if (!warns) return std::nullopt;
+    return catalog::ProbeResult{
+        {}, stored.revisions.modified, catalog::Health::kWarning, std::move(outcome.output)};
+  }
 
   const milliseconds unlist_after = leads_to_unlisting(outcome.kind) ? unreachable_after : milliseconds(0);
   const bool is_first = !std::exchange(has_compared_output_, true);

@@ -22,7 +22,6 @@ constexpr Duration kFirstRunSpacing{500};
 constexpr milliseconds kRunGranularity{10};
 constexpr milliseconds kMinCheckInterval{1000};
 constexpr milliseconds kMaxCheckInterval = std::chrono::days(365);
-constexpr milliseconds kUnlistedInterval = std::chrono::minutes(1);
 constexpr milliseconds kProbeRetryDelay{2000};
 constexpr milliseconds kMaxAbsence{30'000};
 constexpr milliseconds kSecondOpinionMargin{3000};
@@ -192,12 +191,6 @@ void ProbeScheduler::run(Task& task) {
     task.last_run = now;
     return conclude(task, ProbeOutcome::member_away(node, kMaxAbsence));
   }
-  // The check keeps its own interval, so that it runs soon if the service is registered again.
-  const auto service = context_.node.machine().catalog().service({node, check.service_id});
-  const bool is_unlisted = service && service->unlisted_since;
-  if (is_unlisted && task.last_run && now < *task.last_run + kUnlistedInterval)
-    return schedule(task, std::min<Instant>(now + interval_of(check), *task.last_run + kUnlistedInterval));
-
   task.last_run = now;
   executor_->run(
       task.check, member_endpoints(), task.lifetime.guard([this, &task](std::optional<ProbeOutcome> outcome) {

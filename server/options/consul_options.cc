@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/ip_network.h"
+#include "base/letter_case.h"
 #include "base/text.h"
 
 namespace holdfast::server {
@@ -36,17 +37,33 @@ Result<void> apply_unreachable_after(const std::string& text, Options& options) 
   return {};
 }
 
+/// The name must also be valid as a label in DNS.
+Result<void> apply_datacenter(const std::string& text, Options& options) {
+  constexpr std::size_t kMaxBytes = 63;
+  std::string name = lower_case(trimmed(text));
+  if (name.empty() || name.size() > kMaxBytes ||
+      name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_") != std::string::npos) {
+    return fail(Errc::kInvalidArgument,
+                "\"" + abbreviated(text) + "\" must have 1 to 63 letters, digits, hyphens or underscores");
+  }
+  options.consul.datacenter = std::move(name);
+  return {};
+}
+
 }  // namespace
 
 std::vector<OptionValue> options_of_consul() {
   return {
+      {"datacenter", "NAME",
+       "The name of this cluster in Consul's API. Use the same value on every member [dc1]",
+       apply_datacenter},
       {"consul-user", "USER",
        "When authentication is enabled, requests to Consul's API without a token have this user's "
        "permissions. Without this option, they have none",
        [](const std::string& text, Options& options) { return options.consul.user = text, Result<void>(); }},
       {"trusted-proxies", "CIDR,...",
-       "Networks of reverse proxies. For a request to Consul's API from these networks, the client's address "
-       "is taken from X-Forwarded-For [none]",
+       "Networks of reverse proxies. For a request from these networks, Consul's API and the audit log take "
+       "the client's address from X-Forwarded-For [none]",
        [](const std::string& text, Options& options) {
          return apply_networks(text, options.consul.trusted_proxies);
        }},

@@ -55,6 +55,7 @@ struct DnsOptions {
 /// docs/compatibility/consul.md
 struct ConsulOptions {
   std::string user = {};  ///< whose permissions requests without a token have; empty: nobody's
+  std::string datacenter = "dc1";
   std::vector<IpNetwork> trusted_proxies = {};
   CheckNetworks check_networks = {};
   milliseconds unreachable_after = std::chrono::minutes(1);  ///< zero: never

@@ -70,8 +70,14 @@ class CurlClient::CurlTransfer final : public Transfer {
   void finish(CURLcode code) {
     curl_easy_getinfo(handle_, CURLINFO_RESPONSE_CODE, &response_.status);
     // The status decides an HTTP check, even if the body is too long or never ends.
-    const bool has_status = response_.status >= 200 && request_.method != Method::kGrpc;
-    if (code != CURLE_OK && !has_status) describe_failure(code);
+    const bool is_http = request_.method == Method::kGet || request_.method == Method::kHead;
+    const bool has_head = is_http && response_.status >= 200 && has_all_headers_;
+    if (code != CURLE_OK && !has_head) describe_failure(code);
+    // curl reports success if the connection closes between two headers.
+    if (is_http && !has_head && response_.status != 0 && response_.failure != Failure::kLocal) {
+      response_.failure = Failure::kInvalidResponse;
+      response_.error = "the headers of the response are incomplete or too long";
+    }
     std::exchange(done_, {})(std::move(response_));
   }
 
@@ -173,7 +179,9 @@ class CurlClient::CurlTransfer final : public Transfer {
     Response& response = transfer.response_;
     const std::string_view line = trimmed({data, size});
     const std::size_t colon = line.find(':');
+    if (line.empty()) transfer.has_all_headers_ = true;
     if (line.starts_with("HTTP/")) {
+      transfer.has_all_headers_ = false;  // an interim response may have come first
       const std::size_t reason = line.find(' ', line.find(' ') + 1);
       response.reason = reason == std::string_view::npos ? "" : line.substr(reason + 1);
     } else if (colon != std::string_view::npos) {
@@ -207,6 +215,7 @@ class CurlClient::CurlTransfer final : public Transfer {
   bool is_configured_ = true;
   bool is_added_ = false;
   bool is_out_of_sockets_ = false;
+  bool has_all_headers_ = false;
   std::size_t received_bytes_ = 0;
   std::array<char, CURL_ERROR_SIZE> error_ = {};
   Response response_;

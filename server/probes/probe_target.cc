@@ -150,7 +150,7 @@ std::optional<ProbeTarget> redirect_target(const ProbeTarget& from, const std::s
 
 bool is_redirect(const catalog::Check& check, const CurlClient::Response& response) {
   const long status = response.status;
-  return check.kind == CheckKind::kHttp && !response.location.empty() &&
+  return check.kind == CheckKind::kHttp && !check.probe.ignores_redirects && !response.location.empty() &&
          (status == 301 || status == 302 || status == 303 || status == 307 || status == 308);
 }
 

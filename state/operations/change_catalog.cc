@@ -147,12 +147,13 @@ Result<void> check_edit(const catalog::ReportProbes& edit) {
 }
 
 /// The sessions that the edit can end by removing their node, or by changing or removing a check that
-/// belongs to no service. A node without services has no other protection.
-std::vector<LeaseId> sessions_at_risk(const catalog::Edit& edit, const catalog::CatalogTable& table) {
+/// belongs to no service and that `user` does not own.
+std::vector<LeaseId> sessions_at_risk(const catalog::Edit& edit, const catalog::CatalogTable& table,
+                                      UserId user) {
   std::vector<LeaseId> sessions;
   const auto add = [&](const catalog::Key& key) {
     const catalog::Shared<catalog::Check> check = table.check(key);
-    if (check && !check->service_id.empty()) return;
+    if (check && (!check->service_id.empty() || check->owner == user)) return;
     for (const LeaseId session : table.sessions_of(key)) sessions.push_back(session);
   };
   if (const auto* const registration = std::get_if<catalog::Register>(&edit)) {
@@ -181,9 +182,21 @@ Result<void> check_permissions(const catalog::Edit& edit, const Tables& tables) 
   if (tables.auth.mode() != auth::Mode::kOn || !tables.author) return {};
   Uses uses;
   if (adds_check_to_any_node(edit)) uses.names(Use::How::kWrite, Use::What::kServices, "");
-  for (const std::string& service : catalog::services_changed_by(edit, tables.catalog))
+  for (const std::string& service : catalog::services_changed_by(edit, tables.catalog, tables.author))
     uses.names(Use::How::kWrite, Use::What::kServices, service);
-  for (const LeaseId session : sessions_at_risk(edit, tables.catalog)) uses.lease(Use::How::kWrite, session);
+  for (const LeaseId session : sessions_at_risk(edit, tables.catalog, tables.author))
+    uses.lease(Use::How::kWrite, session);
+  return check_access(tables, tables.author, uses.found);
+}
+
+/// A session can add its node to the catalog. It is useful only to a user who may write keys or services.
+Result<void> check_may_add_node(const CreateSession& create, const Tables& tables) {
+  if (tables.auth.mode() != auth::Mode::kOn || !tables.author || tables.catalog.node(create.session.node))
+    return {};
+  Uses uses;
+  uses.any_of(Use::How::kWrite, Use::What::kServices);
+  if (has_access(tables, tables.author, uses.found.front())) return {};
+  uses.found.front().what = Use::What::kKeys;
   return check_access(tables, tables.author, uses.found);
 }
 
@@ -221,6 +234,7 @@ Result<void> OperationTraits<CreateSession>::validate(const CreateSession& creat
 }
 
 Reply OperationTraits<CreateSession>::apply(const CreateSession& create, Tables& tables) {
+  if (Result<void> allowed = check_may_add_node(create, tables); !allowed) return fail(allowed.error());
   const LeaseId id = tables.new_lease_id();
   if (Result<void> added = tables.catalog_editor().add_session(id, create.session, create.agent_address);
       !added)

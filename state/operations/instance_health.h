@@ -57,18 +57,29 @@ struct OperationTraits<MarkInstance> {
 
 /// Carries the time at which marks are overdue and critical instances are removed. Which these are is decided
 /// when it is applied, so a mark that was logged before it counts. Proposed only by the leader.
-struct ExpireChecks {};
+struct ExpireChecks {
+  /// The last election, or the last time that a member disconnected or connected. Consul's clients do not
+  /// repeat a report that fails then, so the catalog's TTL checks get a grace period. Zero: none.
+  ClusterTime outage_end{0};
+};
 
 template <>
 struct OperationTraits<ExpireChecks> {
-  static std::uint16_t level_of(const ExpireChecks&) { return level::kHealth; }
+  static std::uint16_t level_of(const ExpireChecks& expire) {
+    return expire.outage_end == ClusterTime(0) ? level::kHealth : level::kSharedCatalog;
+  }
   static Result<void> validate(const ExpireChecks&) { return {}; }
-  static void encode(const ExpireChecks&, auto to) { to.setExpireChecks(); }
-  static bool is_in(auto from) { return from.isExpireChecks(); }
-  static Result<ExpireChecks> decode(auto, const Blob&) { return ExpireChecks{}; }
-  static Reply apply(const ExpireChecks&, Tables& tables) {
+  static void encode(const ExpireChecks& expire, auto to) {
+    expire.outage_end == ClusterTime(0) ? to.setExpireChecks()
+                                        : to.setExpireChecksAfterOutage(count_of(expire.outage_end));
+  }
+  static bool is_in(auto from) { return from.isExpireChecks() || from.isExpireChecksAfterOutage(); }
+  static Result<ExpireChecks> decode(auto from, const Blob&) {
+    return ExpireChecks{time_of(from.isExpireChecks() ? 0 : from.getExpireChecksAfterOutage())};
+  }
+  static Reply apply(const ExpireChecks& expire, Tables& tables) {
     tables.registry.expire_checks(limits::kExpiryBatch, tables.registry_moment(), tables.registry_changes);
-    tables.catalog_editor().expire(limits::kExpiryBatch);
+    tables.catalog_editor().expire(limits::kExpiryBatch, expire.outage_end);
     return Done{tables.left_at()};
   }
 };

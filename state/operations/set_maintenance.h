@@ -13,6 +13,7 @@ struct SetMaintenance {
   std::string service;
   std::string id;
   bool maintenance = false;
+  std::string reason = {};  ///< ignored below level::kMaintenanceReasons
 };
 
 template <>
@@ -20,7 +21,8 @@ struct OperationTraits<SetMaintenance> {
   static std::uint16_t level_of(const SetMaintenance&) { return level::kSecondRelease; }
 
   static Result<void> validate(const SetMaintenance& wish) {
-    return all_of(check_name("the service's name", wish.service), check_name("the instance's id", wish.id));
+    return all_of(check_name("the service's name", wish.service), check_name("the instance's id", wish.id),
+                  check_text("the reason", wish.reason, limits::kMaxNameBytes));
   }
 
   static void encode(const SetMaintenance& wish, auto to) {
@@ -28,16 +30,20 @@ struct OperationTraits<SetMaintenance> {
     out.setService(wish.service);
     out.setId(wish.id);
     out.setMaintenance(wish.maintenance);
+    if (!wish.reason.empty()) out.setReason(as_text(wish.reason));
   }
   static bool is_in(auto from) { return from.isSetMaintenance(); }
   static Result<SetMaintenance> decode(auto from, const Blob&) {
     const auto in = from.getSetMaintenance();
-    return SetMaintenance{string_of(in.getService()), string_of(in.getId()), in.getMaintenance()};
+    return SetMaintenance{string_of(in.getService()), string_of(in.getId()), in.getMaintenance(),
+                          string_of(in.getReason())};
   }
 
   static Reply apply(const SetMaintenance& wish, Tables& tables) {
-    auto done = tables.registry.set_maintenance(wish.service, wish.id, wish.maintenance,
-                                                tables.registry_moment(), tables.registry_changes);
+    const bool has_reasons = tables.feature_level >= level::kMaintenanceReasons;
+    auto done =
+        tables.registry.set_maintenance(wish.service, wish.id, wish.maintenance, tables.registry_moment(),
+                                        tables.registry_changes, has_reasons ? wish.reason : "");
     if (!done) return fail(std::move(done).error());
     if (!wish.maintenance && tables.catalog.service_of(wish.service, wish.id))
       tables.catalog_editor().clear_maintenance(catalog::service_key(wish.id));

@@ -178,14 +178,14 @@ class Registry(SingleNode):
         first, second = sorted(found["instances"], key=lambda one: one["id"])
         self.assert_keys(first, "id", "address", "port", "tags", "metadata", "weight", "health", "maintenance", "lease",
                          "since", "ports", "zone", "version", "note", "health_since", "removed", "check",
-                         "strict_health", "has_passed", "unchecked", "workers")
+                         "strict_health", "has_passed", "unchecked", "workers", "maintenances")
         for moment in ("since", "health_since"):
             self.assertLess(abs(first.pop(moment) - time.time()), 600)
         self.assertEqual(first, {"id": "web-1", "address": "10.0.0.1", "port": 8080, "tags": ["blue", "eu"],
                                  "metadata": {"zone": "a", "note": "x=y"}, "weight": 1, "health": "passing",
                                  "maintenance": False, "lease": registered["lease"], "ports": {}, "zone": "", "version": "",
                                  "note": "", "removed": False, "check": None, "strict_health": False, "has_passed": True,
-                                 "unchecked": False, "workers": 0})
+                                 "unchecked": False, "workers": 0, "maintenances": []})
         self.assertEqual((second["tags"], second["metadata"]), (["green"], {}))
         for words, expected in ((["--tag", "blue"], ["web-1"]), (["--tag", "blue", "--tag", "green"], []),
                                 (["--healthy"], ["web-1", "web-2"])):
@@ -196,7 +196,8 @@ class Registry(SingleNode):
         self.assertIn({"name": "shape-web", "instances": 2}, services["services"])
 
         self.assertEqual(self.ok("maintenance", "shape-web", "web-2", "on"),
-                         {"service": "shape-web", "id": "web-2", "maintenance": True})
+                         {"service": "shape-web", "id": "web-2", "maintenance": True,
+                          "maintenances": [{"source": "operator", "reason": ""}]})
         self.assertEqual([one["id"] for one in self.ok("resolve", "shape-web", "--healthy")["instances"]], ["web-1"])
         self.assertTrue(sorted(self.ok("resolve", "shape-web")["instances"], key=lambda one: one["id"])[1]["maintenance"])
         self.ok("maintenance", "shape-web", "web-2", "off")

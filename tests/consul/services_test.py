@@ -103,7 +103,7 @@ class Services(WithServices):
         self.api.register(self.name, FieldOfANewerClient=1, Kind="", Locality={"Region": "eu"})
         self.assertEqual(self.api.ids(self.name), [self.name])
         self.assert_error(self.api.put("agent/service/register", {"Name": self.name, "Kind": "mesh-gateway", "Port": 1}), 400)
-        self.assert_error(self.api.get(f"health/service/{self.name}", filter="Service.Port == 1"), 400, "filter")
+        self.assert_error(self.api.get(f"health/service/{self.name}", filter="Service.Port = 1"), 400, "filter")
 
     def test_an_id_is_unique_among_all_services_of_a_node(self):
         self.api.register(self.name + "-old", ID=self.name)

@@ -196,7 +196,7 @@ class Keys(ClusterTest):
         self.api.write("kv/setting", "1", acquire=session, flags=7)
         revision = self.api.entry("setting")["ModifyIndex"]
         self.api.write("kv/setting", "2", release=session, flags=8)
-        self.cluster.ok("rollback", "setting", "--to", revision)
+        self.cluster.ok("rollback", "--include-held", "setting", "--to", revision)
         entry = self.api.entry("setting")
         self.assertEqual([decoded(entry), entry["Flags"], entry.get("Session")], ["1", 7, None])
 
@@ -209,7 +209,7 @@ class Keys(ClusterTest):
             revision = self.api.entry(prefix + "held")["ModifyIndex"]
             self.api.delete(f"kv/{prefix}deleted")
             self.api.write(f"kv/{prefix}held", "1", acquire=session, flags=7)
-            done = self.cluster.run("rollback", prefix, "--prefix", "--to", revision, endpoints=endpoint, text=True)
+            done = self.cluster.run("rollback", "--include-held", prefix, "--prefix", "--to", revision, endpoints=endpoint, text=True)
             self.assertIn(f"- {prefix}held = 1  (flags 7)\n+ {prefix}held = 1  (flags 0)", done.out.decode(), done)
             self.assertEqual([(entry["Flags"], entry.get("Session")) for entry in self.api.read(f"kv/{prefix}?recurse")],
                              [(2**64 - 1, None), (0, session)])

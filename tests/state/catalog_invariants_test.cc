@@ -22,6 +22,11 @@ void check_mirror(const Machine& machine, const catalog::Key& key, Coverage& cov
   const registry::Instance* const instance =
       machine.registry().find(service->name, catalog::instance_id(key));
   REQUIRE(instance != nullptr);
+  for (const std::string& node : service->other_nodes) {
+    REQUIRE_FALSE(table.service({node, key.second}));
+    REQUIRE(table.stored_service_key({node, key.second}) == key);
+    ++coverage["shared instance"];
+  }
   Health worst = Health::kPassing;
   bool is_in_maintenance = machine.registry().marks().flags().contains({service->name, instance->id});
   for (const auto& [check_key, check] : table.rows().checks.all()) {
@@ -51,7 +56,7 @@ void check_sessions(const Machine& machine, Coverage& coverage) {
     REQUIRE(machine.leases().is_live(id));
     REQUIRE(table.node(session->node));
     for (const std::string& check_id : session->service_checks) {
-      const auto check = table.check({session->node, check_id});
+      const auto check = table.check(table.stored_check_key({session->node, check_id}));
       REQUIRE((check && check->status != Health::kCritical));
       ++coverage["session with a check"];
     }
@@ -108,6 +113,7 @@ TEST_CASE("random operations keep the catalog, the registry, the sessions and th
   Coverage coverage;
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     CatalogCluster cluster;
+    if (seed % 2 == 0) cluster.apply(RaiseFeatureLevel{level::kSharedCatalog});
     const Machine& machine = cluster.machine;
     Random random(seed);
     RandomCatalogOperations operations(random, machine, false);
@@ -127,7 +133,8 @@ TEST_CASE("random operations keep the catalog, the registry, the sessions and th
       if (step % 25 == 0) cluster.check_checkpoint();
     }
   }
-  for (const char* state : {"unlisted", "failing open", "session with a check", "held key", "lock delay"}) {
+  for (const char* state :
+       {"unlisted", "failing open", "shared instance", "session with a check", "held key", "lock delay"}) {
     INFO(state);
     CHECK(coverage[state] > 100);
   }

@@ -20,7 +20,7 @@ class RandomCatalogOperations {
   Operation next() {
     if (random_.chance(25)) return any_key_edits();
     if (random_.chance(12)) return any_session();
-    if (random_.chance(15)) return ExpireChecks{};
+    if (random_.chance(15)) return ExpireChecks{random_.chance(30) ? machine_.time() : ClusterTime(0)};
     if (random_.chance(10)) return any_registry_operation();
     return ChangeCatalog{any_edit()};
   }
@@ -38,7 +38,8 @@ class RandomCatalogOperations {
   /// Usually the key of an existing row.
   catalog::Key any_key_of(const auto& table, const char* prefix) {
     if (table.all().empty() || random_.chance(10)) return {any_name("node-", 3), any_name(prefix, 4)};
-    return std::next(table.all().begin(), random_.below(table.all().size()))->first;
+    const catalog::Key& key = std::next(table.all().begin(), random_.below(table.all().size()))->first;
+    return random_.chance(10) ? catalog::Key(any_name("node-", 3), key.second) : key;
   }
   catalog::Key any_service_key() { return any_key_of(machine_.catalog().rows().services, "id-"); }
   catalog::Key any_check_key() { return any_key_of(machine_.catalog().rows().checks, "check-"); }
@@ -85,6 +86,9 @@ class RandomCatalogOperations {
       return {any_node(node), {}, {any_check(any_name("check-", 4), random_.chance(70) ? service_id : "")}};
     }
     catalog::Register registration{any_node(any_name("node-", 3)), {any_service()}, {}, random_.chance(30)};
+    if (const auto other = machine_.catalog().service(any_service_key()); other && random_.chance(20))
+      registration.service = {
+          {.id = other->id, .name = other->name, .address = other->address, .port = other->port}};
     if (random_.chance(5)) registration.node.address.clear();
     const std::string& id = registration.service.front().id;
     if (random_.chance(80)) registration.checks.push_back(any_check("service:" + id, id));
@@ -110,7 +114,8 @@ class RandomCatalogOperations {
     const auto [node, id] = any_service_key();
     if (random_.chance(50))
       return catalog::Maintain{any_node(node), random_.chance(80) ? id : "", random_.chance(30), "reason"};
-    if (random_.chance(60)) return catalog::Deregister{node, random_.chance(80) ? id : ""};
+    if (random_.chance(60))
+      return catalog::Deregister{node, random_.chance(80) ? id : "", {}, random_.chance(50)};
     const catalog::Key check = any_check_key();
     return catalog::Deregister{check.first, "", check.second};
   }

@@ -88,7 +88,8 @@ class Client {
   /// Takes an instance out of rotation, or puts it back. Needs no lease. It stays out when its owner
   /// registers again, until it was away for a week. Errors: kServiceNotFound, kInstanceNotFound if it was not
   /// registered in the last week; kNotEnabled.
-  Result<void> set_maintenance(std::string_view service, std::string_view id, bool maintenance);
+  Result<void> set_maintenance(std::string_view service, std::string_view id, bool maintenance,
+                               std::string_view reason = {});
   Result<std::vector<ServiceInfo>> services();
   Result<std::vector<Instance>> resolve(std::string_view service, ResolveOptions options = {});
   Result<ServiceWatch> watch_service(std::string service, ResolveOptions options = {});

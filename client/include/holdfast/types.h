@@ -122,6 +122,16 @@ struct HealthCheck {
   friend bool operator==(const HealthCheck&, const HealthCheck&) = default;
 };
 
+/// One cause of an instance's maintenance.
+struct Maintenance {
+  enum class Source : std::uint8_t { kOperator = 0, kRegistration = 1, kConsulService = 2, kConsulNode = 3 };
+
+  Source source = Source::kOperator;
+  std::string reason = {};
+
+  friend bool operator==(const Maintenance&, const Maintenance&) = default;
+};
+
 struct Instance {
   std::string id = {};
   std::string address = {};
@@ -145,6 +155,7 @@ struct Instance {
   bool unchecked = false;      ///< set by resolve(): it has no lease, and no `holdfast check` is running
   std::uint32_t workers =
       0;  ///< set by the service: the number of workers of a shared instance, otherwise zero
+  std::vector<Maintenance> maintenances = {};  ///< set by resolve(): why `maintenance` is true
   friend bool operator==(const Instance&, const Instance&) = default;
 };
 struct ResolveOptions {

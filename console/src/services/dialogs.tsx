@@ -44,6 +44,18 @@ function describeCheck({ check }: Instance): string {
     .join(", ");
 }
 
+const MAINTENANCE_SOURCES = {
+  operator: "Started by an operator",
+  registration: "Set by the instance's registration",
+  consulService: "Started through Consul's API",
+  consulNode: "Started through Consul's API for the whole node",
+};
+
+function maintenanceLines({ maintenances }: Instance): string[] {
+  const lines = maintenances.map(({ source, reason }) => MAINTENANCE_SOURCES[source] + (reason && `: ${reason}`));
+  return lines.length > 0 ? lines : ["On"];
+}
+
 export function InstanceDialog({ service, instance, onClose }: Props) {
   const time = (unixMs: number | string) => (Number(unixMs) > 0 ? formatTime(unixMs) : "");
   const since = time(instance.healthSinceMs);
@@ -53,7 +65,7 @@ export function InstanceDialog({ service, instance, onClose }: Props) {
     ["Health", STATE_STATUS[instance.health].label + (since && ` since ${since}`)],
     ["Check", describeCheck(instance)],
     ["Check output", instance.note],
-    ["Maintenance", instance.maintenance ? "On" : "Off"],
+    ["Maintenance", ...(instance.maintenance ? maintenanceLines(instance) : ["Off"])],
     ["Strict health", instance.strictHealth ? "On" : "Off"],
     ["Zone", instance.zone],
     ["Version", instance.version],
@@ -91,6 +103,7 @@ export function MaintenanceDialog({
 }: Props & { listing: InstanceListing; onDone: () => void }) {
   const maintenance = !instance.maintenance;
   const verb = maintenance ? "Start" : "End";
+  const remains = instance.maintenances.some(({ source }) => source === "consulNode");
   const name = (
     <strong class="wrap">
       <bdi>{formatName(instance.id)}</bdi>
@@ -103,7 +116,11 @@ export function MaintenanceDialog({
       command={commandLine("maintenance", [service, instance.id, maintenance ? "on" : "off"])}
       run={() => call("registry/setMaintenance", { service, id: instance.id, maintenance })}
       onDone={() => {
-        toast(`Maintenance has ${maintenance ? "started" : "ended"}.`);
+        toast(
+          remains
+            ? "The instance is still in maintenance, because its node is."
+            : `Maintenance has ${maintenance ? "started" : "ended"}.`,
+        );
         onDone();
       }}
       onClose={onClose}
@@ -118,6 +135,11 @@ export function MaintenanceDialog({
             <RemainingInstances others={listing.items.filter(({ id }) => id !== instance.id)} />
           )}
         </>
+      ) : remains ? (
+        <Notice tone="warn" title="The instance stays out of rotation">
+          The node of {name} is in maintenance. To end that maintenance, run <code>consul maint -disable</code> on
+          the node's host.
+        </Notice>
       ) : (
         <p>
           The instance {name} returns to rotation. Its health is <strong>{instance.health}</strong>.

@@ -48,7 +48,7 @@ kj::Promise<void> send_backup(const Client& client, std::shared_ptr<const Backup
 
 kj::Promise<void> serve_backup(Client& client, schema::Cluster::BackupParams::Reader params,
                                Response& response) {
-  const CallOptions options = options_of(*client.connection, params.getCall());
+  const CallOptions options = client.options(params.getCall());
   return ask(client.context, MakeBackup{params.getSerializable()}, options)
       .then([&client, &response](Result<Answer> answer) {
         if (!answer) return send_error(response, client.headers, answer.error());

@@ -189,7 +189,7 @@ kj::Promise<void> serve_call(Client& client, const NativeMethod& method, std::st
   try {
     Result<Request> request = method.api->read(root.asReader());
     if (!request) return responder.respond(fail(std::move(request.error())));
-    const CallOptions options = options_of(*client.connection, method.api->read_call(root.asReader()));
+    const CallOptions options = client.options(method.api->read_call(root.asReader()));
     return kj::newAdaptedPromise<kj::Promise<void>, NativeCall>(responder, *std::move(request), options);
   } catch (const kj::Exception& exception) {
     return responder.send_exception(exception);

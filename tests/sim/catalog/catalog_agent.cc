@@ -43,10 +43,13 @@ void CatalogAgent::register_service() {
     }
     return edit(std::move(registration));
   }
+  // Nodes share an address and port only under different IDs, because the checker does not model merging.
+  const bool is_shared = random().chance(30);
+  const std::uint64_t port = is_shared ? 80 + number_ + (id == "a" ? 0 : 1) : random().between(80, 81);
   registration.service.push_back({.id = id,
                                   .name = draw_service_name(),
-                                  .address = random().chance(30) ? kSharedAddress : "",
-                                  .port = static_cast<std::uint16_t>(random().between(80, 81))});
+                                  .address = is_shared ? kSharedAddress : "",
+                                  .port = static_cast<std::uint16_t>(port)});
   if (random().chance(92)) registration.checks.push_back(draw_check("service:" + id, id));
   if (random().chance(12)) registration.checks.push_back(draw_check(kMovingCheckId, id));
   edit(std::move(registration));

@@ -52,6 +52,7 @@ void CatalogChecker::check(const state::Command& command, const state::Applied& 
                            const state::Machine& machine) {
   if (!applied.fresh) return;
   now_ = machine.time();
+  has_shared_catalog_ = machine.feature_level() >= state::level::kSharedCatalog;
   follow(command.operation, applied.reply, machine);
   update_entries();
   available_ = available_names(machine);
@@ -83,7 +84,8 @@ void CatalogChecker::follow(const state::Operation& operation, const state::Repl
   if (const auto* const change = std::get_if<state::ChangeCatalog>(&operation))
     return follow_edit(change->edit, reply, machine);
   if (!reply) return;
-  if (std::holds_alternative<state::ExpireChecks>(operation)) return expired(machine);
+  if (const auto* const expiry = std::get_if<state::ExpireChecks>(&operation))
+    return expired(expiry->outage_end, machine);
   if (const auto* const other = std::get_if<state::RegisterInstance>(&operation))
     return take_address(other->instance.address, other->instance.port, true, machine);
 
@@ -103,7 +105,7 @@ void CatalogChecker::follow_edit(const catalog::Edit& edit, const state::Reply& 
   // Any other error means that the command did not run, for example because of the feature level.
   if (!reply && reply.error().code != Errc::kInstanceNotFound && reply.error().code != Errc::kNotHolder)
     return;
-  if (is_acceptable(edit) != reply.has_value()) {
+  if (is_acceptable(edit, machine) != reply.has_value()) {
     verdict_.fail(Invariant::kCatalog, reply ? "an invalid edit is accepted"
                                              : "a valid edit is rejected: " + reply.error().message);
   }
@@ -116,6 +118,7 @@ void CatalogChecker::follow_edit(const catalog::Edit& edit, const state::Reply& 
   } else if (const auto* const report = std::get_if<catalog::ReportTtl>(&edit)) {
     catalog::Check& reported = checks_.at(report->check);
     reported.reported = now_;
+    reported.grace = {};
     set_status(reported, report->status);
   } else if (const auto* const maintenance = std::get_if<catalog::Maintain>(&edit)) {
     maintained(maintenance->node.name, maintenance->service_id, maintenance->is_enabled);
@@ -124,14 +127,19 @@ void CatalogChecker::follow_edit(const catalog::Edit& edit, const state::Reply& 
   }
 }
 
-bool CatalogChecker::is_acceptable(const catalog::Edit& edit) const {
+bool CatalogChecker::is_acceptable(const catalog::Edit& edit, const state::Machine& machine) const {
   if (const auto* const registration = std::get_if<catalog::Register>(&edit))
     return is_acceptable(*registration);
   if (const auto* const report = std::get_if<catalog::ReportTtl>(&edit))
     return checks_.contains(report->check) && checks_.at(report->check).kind == CheckKind::kTtl;
   const auto* const maintenance = std::get_if<catalog::Maintain>(&edit);
-  return maintenance == nullptr || maintenance->service_id.empty() ||
-         services_.contains({maintenance->node.name, maintenance->service_id});
+  if (maintenance == nullptr || maintenance->service_id.empty()) return true;
+  const catalog::Key key(maintenance->node.name, maintenance->service_id);
+  if (!services_.contains(key)) return false;
+  const registry::InstanceKey mirror(services_.at(key).service.name, mirror_id(key));
+  return !has_shared_catalog_ || maintenance->is_enabled ||
+         !machine.registry().marks().flags().contains(mirror) ||
+         checks_.contains({key.first, "_service_maintenance:" + key.second});
 }
 
 bool CatalogChecker::is_acceptable(const catalog::Register& registration) const {
@@ -186,6 +194,13 @@ void CatalogChecker::registered(const catalog::Register& registration, const sta
 }
 
 void CatalogChecker::put_check(const std::string& node, catalog::Check next, bool starts_over) {
+  const auto running = checks_.find({node, next.id});
+  if (has_shared_catalog_ && next.kind == CheckKind::kManual && running != checks_.end() &&
+      running->second.kind != CheckKind::kManual) {
+    if (!starts_over) return;
+    next = running->second;
+  }
+  next.grace = {};
   next.reported = next.critical_since = now_;
   next.unreachable_at.reset();
   const auto [row, is_new] = checks_.try_emplace({node, next.id});
@@ -242,9 +257,11 @@ void CatalogChecker::set_status(catalog::Check& check, Health status) const {
 }
 
 /// There are far fewer deadlines than one command may handle.
-void CatalogChecker::expired(const state::Machine& machine) {
+void CatalogChecker::expired(ClusterTime outage_end, const state::Machine& machine) {
   for (auto& [key, one] : checks_) {
-    if (!awaits_report(&one) || now_ - one.reported < one.interval) continue;
+    if (!awaits_report(&one) || now_ - one.reported < one.interval + one.grace) continue;
+    one.grace = std::clamp(outage_end - one.reported, one.grace, one.interval);
+    if (now_ - one.reported < one.interval + one.grace) continue;
     set_status(one, Health::kCritical);
     verdict_.count(Figure::kCheckExpired);
   }

@@ -46,7 +46,7 @@ class CatalogChecker {
 
   void follow(const state::Operation& operation, const state::Reply& reply, const state::Machine& machine);
   void follow_edit(const catalog::Edit& edit, const state::Reply& reply, const state::Machine& machine);
-  bool is_acceptable(const catalog::Edit& edit) const;
+  bool is_acceptable(const catalog::Edit& edit, const state::Machine& machine) const;
   bool is_acceptable(const catalog::Register& registration) const;
   void registered(const catalog::Register& registration, const state::Machine& machine);
   void put_check(const std::string& node, catalog::Check next, bool starts_over);
@@ -54,7 +54,7 @@ class CatalogChecker {
   void maintained(const std::string& node, const std::string& service_id, bool is_enabled);
   void probed(const catalog::ProbeResult& result);
   void set_status(catalog::Check& check, catalog::Health status) const;
-  void expired(const state::Machine& machine);
+  void expired(ClusterTime outage_end, const state::Machine& machine);
   /// Removes the unlisted instances at the address. Unless `is_required`, only those that the machine
   /// removed.
   void take_address(const std::string& address, std::uint16_t port, bool is_required,
@@ -78,6 +78,7 @@ class CatalogChecker {
 
   Verdict& verdict_;
   ClusterTime now_{0};
+  bool has_shared_catalog_ = false;
   std::map<catalog::Key, Entry> services_;
   std::map<catalog::Key, catalog::Check> checks_;
   // Both describe the state after the previous command until the current one has been checked.
