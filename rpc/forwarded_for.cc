@@ -21,7 +21,7 @@ std::optional<IpAddress> parse_hop(std::string_view address) {
 Result<IpAddress> client_address(const Caller& connection, std::string_view header,
                                  std::span<const IpNetwork> trusted_proxies) {
   IpAddress origin = parse_hop(connection.address).value_or(IpAddress());
-  if (!contains(trusted_proxies, origin)) return origin;
+  if (header.empty() || !contains(trusted_proxies, origin)) return origin;
   // Each proxy appends an address. The client can forge everything to the left of its own.
   for (auto hops = split_list(header); !hops.empty() && contains(trusted_proxies, origin); hops.pop_back()) {
     const std::optional<IpAddress> hop = parse_hop(hops.back());

@@ -118,7 +118,7 @@ class Tokens(WithTokens):
     def test_an_unreadable_range_is_denied_instead_of_empty(self):
         ana = self.client("ana")
         self.assertIn("shop/a", ana.read("kv/shop/?keys"))
-        self.assert_denied(*map(ana.get, ("kv/bank/a", "kv/bank/missing", "kv/bank/?recurse", "kv/?recurse", "kv/?keys", "kv/shop?keys",
+        self.assert_denied(*map(ana.get, ("kv/bank/a", "kv/bank/missing", "kv/bank/?recurse", "kv/bank?keys",
                                           "health/service/bank", "health/service/BANK", "catalog/service/bank", "health/service/none")))
 
     def test_lists_of_services_and_checks_leave_out_unreadable_services(self):

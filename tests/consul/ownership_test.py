@@ -139,7 +139,7 @@ class Audit(unittest.TestCase):
         log = cluster.dir / "audit"
         cluster.options = (*cluster.options, "--audit-log", str(log), "--trusted-proxies", "127.0.0.2")
         self.enterContext(cluster)
-        requests = (("PUT", "/v1/kv/a", ""), ("POST", "/v1/config/put", '{"key": "a"}'), ("POST", "/v3/kv/put", '{"key": "YQ=="}'))
+        requests = (("PUT", "/v1/kv/a", ""), ("POST", "/v1/config/put", '{"put": {"key": "a"}}'), ("POST", "/v3/kv/put", '{"key": "YQ=="}'))
         expected = []
         for source in ("127.0.0.2", "127.0.0.3"):
             connection = cluster.api(source=source).connect()
@@ -151,7 +151,7 @@ class Audit(unittest.TestCase):
                 self.assertEqual(response.status, 200, response.read())
                 response.read()
                 expected.append((client, source) if source == "127.0.0.2" and number < 3 else (source, ""))
-        with request(cluster.endpoint("n1"), "/v1/config/put", {"key": "last"}):
+        with request(cluster.endpoint("n1"), "/v1/config/put", {"put": {"key": "last"}}):
             eventually(lambda: "key:last" in log.read_text(), "the log is complete")
         lines = [line for line in map(json.loads, log.read_text().splitlines()) if line["resource"] == "key:a"]
         self.assertEqual([(line["address"].split(":")[0], line.get("proxy", "").split(":")[0]) for line in lines], expected)

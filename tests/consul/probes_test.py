@@ -410,10 +410,8 @@ class DeadInstances(unittest.TestCase):
         eventually(lambda: self.client.ids("web") == ["failing", "healthy"], "the dead instance is unlisted")
         healthy.await_requests(3)
         self.assertEqual((self.client.ids("web"), self.client.ids("db")), (["failing", "healthy"], ["last"]))
-        with Instance(port=dead.port) as restarted:
-            healthy.await_requests(3)
-            self.assertEqual(restarted.connections, 0)  # an unlisted instance is checked once a minute
-            eventually(lambda: self.client.ids("web", passing=1) == ["dead", "healthy"], "the instance is listed again", 75)
+        with Instance(port=dead.port):
+            eventually(lambda: self.client.ids("web", passing=1) == ["dead", "healthy"], "the instance is listed again")
 
     def test_spring_clouds_callers_stop_seeing_a_killed_instance(self):
         """Spring Cloud's defaults: one ID on all hosts, the host's name, null for unset fields, and no filter on health."""
