@@ -110,6 +110,9 @@ interface Holdfast {
 
   auth @6 () -> (auth :Auth);
   # Returns the methods for authentication.
+
+  events @7 () -> (events :Events);
+  # Returns the methods for the timeline of events.
 }
 
 # ---------------------------------------------------------------------------------------------------------------
@@ -131,12 +134,14 @@ interface Leases {
   # Ends a lease and removes everything that is attached to it.
   # - lease: Required. The ID of the lease.
 
-  show @3 (call :Call, lease :UInt64, page :Page) -> (outcome :Outcome(Lease));
+  show @3 (call :Call, lease :UInt64, page :Page, serializable :Bool) -> (outcome :Outcome(Lease));
   # Returns a lease with its attachments.
   # - lease: Required. The ID of the lease.
+  # - serializable: If true, the member reads its own state, which may be stale. Only the leader knows `remainingMs`.
 
-  list @4 (call :Call, page :Page) -> (outcome :Outcome(LeaseList));
+  list @4 (call :Call, page :Page, serializable :Bool) -> (outcome :Outcome(LeaseList));
   # Lists the leases, without their attachments.
+  # - serializable: If true, the member reads its own state, which may be stale. Only the leader knows `remainingMs`.
 
   struct Granted {
     # A new lease.
@@ -211,13 +216,15 @@ interface Config {
   # Runs a transaction. All of its changes are applied atomically at one revision, or none is applied.
   # - transaction: Required. The comparisons and the steps.
 
-  changes @6 (call :Call, range :Range0, before :UInt64, limit :UInt64, after :Data) -> (outcome :Outcome(ChangeList));
+  changes @6 (call :Call, range :Range0, before :UInt64, limit :UInt64, after :Data, serializable :Bool)
+      -> (outcome :Outcome(ChangeList));
   # Lists past changes of a range of keys. The newest revision comes first, and the changes of one revision are in key order.
   # Each change includes the entry that it replaced. The last change of a response gives `before` and `after` for the next page.
   # - range: Required. The keys whose changes to list.
   # - before: Lists only changes at lower revisions. 0 starts with the newest change.
   # - limit: The largest number of changes to return. 0 returns as many as fit in a page.
   # - after: If not empty, also lists the changes at revision `before` whose keys come after this key.
+  # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
 
   revisionAt @7 (call :Call, timeMs :UInt64) -> (outcome :Outcome(Done));
   # Finds the revision that was current at a given time. This is the newest revision that was created at that time or
@@ -517,9 +524,11 @@ interface Registry {
   # - lease: Removes the instance only if it is registered under this lease. 0 removes it regardless of its lease.
   #   A worker's lease removes only that worker from a shared instance.
 
-  services @2 (call :Call, serializable :Bool, page :Page) -> (outcome :Outcome(ServiceList));
+  services @2 (call :Call, serializable :Bool, page :Page, search :Text) -> (outcome :Outcome(ServiceList));
   # Lists the services with their numbers of instances.
   # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
+  # - search: Lists only the services whose name, or any of whose instances' tags or "address:port", contains this text in
+  #   any case of ASCII letters.
 
   resolve @3 (call :Call, service :Text, filter :Filter, serializable :Bool, page :Page, routable :Bool)
       -> (outcome :Outcome(InstanceList));
@@ -590,6 +599,18 @@ interface Registry {
     # The number of workers of a shared instance, whose `lease` is that of its oldest worker. 0 if the instance is not shared.
     # Set by the cluster.
     maintenances @22 :List(Maintenance);  # Every cause that keeps the instance in maintenance. Set by `registry/resolve`.
+    checks @23 :List(NamedCheck);
+    # The checks of an instance that was registered through Consul's API. Set by `registry/resolve` with a `filter.id`.
+  }
+
+  struct NamedCheck {
+    # One of the checks that determine the health of an instance of Consul's API.
+
+    id @0 :Text;                    # The ID of the check.
+    name @1 :Text;                  # The name of the check.
+    health @2 :Health;              # The status of the check.
+    output @3 :Text;                # The output of the check. It can have several lines.
+    ofNode @4 :Bool;                # True if the check applies to all instances of the node.
   }
 
   struct Maintenance {
@@ -777,8 +798,8 @@ interface Locks {
   # - lock: Required. The name of the lock.
   # - token: Required. The fencing token.
 
-  inspect @5 (call :Call, lock :Text, holdersOnly :Bool, past :Bool, cycles :Bool, seen :UInt64, waitMs :UInt64, page :Page)
-      -> (outcome :Outcome(Report));
+  inspect @5 (call :Call, lock :Text, holdersOnly :Bool, past :Bool, cycles :Bool, seen :UInt64, waitMs :UInt64, page :Page,
+              serializable :Bool) -> (outcome :Outcome(Report));
   # Lists locks with their past holders and deadlocks. It extends `locks/show`, and can wait for a change. Only the first
   # page contains `past` and `cycles`.
   # - lock: The name of the lock. Empty lists all locks that have a holder or a waiter.
@@ -787,6 +808,7 @@ interface Locks {
   # - cycles: If true, deadlocks are included.
   # - seen: The `digest` of the previous response. The request waits while the report has this digest.
   # - waitMs: The longest wait for a different digest in milliseconds, limited to half of the request's timeout. 0 does not wait.
+  # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
 
   proclaim @6 (call :Call, lock :Text, token :UInt64, value :Text) -> (outcome :Outcome(Done));
   # Changes the value of an election's leader.
@@ -820,6 +842,30 @@ interface Locks {
   # Requests a lock without waiting for it. The request returns as soon as the claim is granted or queued, and otherwise
   # behaves as `locks/acquire`. The token is 0 if the claim waits. A claims watch of `streams/watch` reports its outcome.
   # - acquire: Required. The lock request. Set `queue` to join the queue of a busy lock.
+
+  heldKeys @11 (call :Call, prefix :Data, serializable :Bool, page :Page) -> (outcome :Outcome(HeldKeyList));
+  # Lists the locks of Consul's API, which are keys that a session holds. Omits the keys that the caller may not read.
+  # - prefix: Lists only the keys that start with this prefix. Empty lists all.
+  # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
+
+  struct HeldKeyList {
+    # The locks of Consul's API.
+
+    keys @0 :List(HeldKey);         # The keys in order of session, and then of key.
+    revision @1 :UInt64;            # The revision at which the list was read.
+    page @2 :PageEnd;               # The cursor of the next page.
+  }
+
+  struct HeldKey {
+    # A key that a session of Consul's API holds.
+
+    key @0 :Data;                   # The key.
+    session @1 :UInt64;             # The ID of the session's lease.
+    sessionName @2 :Text;           # The name of the session.
+    node @3 :Text;                  # The node of the session.
+    lockIndex @4 :UInt64;           # How often the key has been acquired.
+    changedMs @5 :UInt64;           # The Unix time in milliseconds of the key's last change, which is normally its acquisition.
+  }
 
   struct Acquire {
     # A request for a lock.
@@ -1288,10 +1334,11 @@ interface Auth {
   # - rights: The permissions that the action grants, sets or revokes.
   # - password: The password for `addUser` and `setPassword`. Empty sets no password.
 
-  show @4 (call :Call, subject :Subject, name :Text, page :Page) -> (outcome :Outcome(View));
+  show @4 (call :Call, subject :Subject, name :Text, page :Page, serializable :Bool) -> (outcome :Outcome(View));
   # Returns users and roles.
   # - subject: Selects the users or roles. The default is `caller`.
   # - name: The name of the user or role, with the subject `user` or `role`.
+  # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
 
   check @5 (call :Call, user :Text, right :Right) -> (outcome :Outcome(Verdict));
   # Checks whether a user has a permission.
@@ -1426,5 +1473,131 @@ interface Auth {
 
     allowed @0 :Bool;               # True if the user has the permission.
     reason @1 :Text;                # An explanation for people.
+  }
+}
+
+# ---------------------------------------------------------------------------------------------------------------
+
+interface Events {
+  # One timeline of instances, locks, keys and members. See docs/guides/events.md.
+
+  list @0 (call :Call, filter :Filter, after :Text, serializable :Bool, page :Page) -> (outcome :Outcome(EventList));
+  # Lists events, newest first. The response is always a page, and omits the events that the caller may not read.
+  # - filter: Selects the events. Absent selects all.
+  # - after: The `newest` of an earlier response. Lists only the events that have happened since.
+  # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
+
+  losses @1 (call :Call, serializable :Bool, page :Page) -> (outcome :Outcome(LossList));
+  # Lists the services with instances that expired or were unlisted in the last 24 hours, and that have neither returned nor
+  # been deregistered since.
+  # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
+
+  struct Filter {
+    # Selects events. Without `kinds`, the events of `service`, `lock` and `prefix` are selected, or all events if none is set.
+
+    kinds @0 :List(Kind);           # Selects these kinds. `service`, `lock` and `prefix` narrow their own kinds.
+    service @1 :Text;               # The name of a service.
+    lock @2 :Text;                  # The name of a lock or an election, or the key of a lock of Consul's API.
+    prefix @3 :Data;                # A prefix of keys. It also selects the lost locks of Consul's API with this prefix.
+    user @4 :Text;                  # Only the events that this user caused.
+    sinceMs @5 :UInt64;             # Only the events at or after this Unix time in milliseconds.
+    untilMs @6 :UInt64;             # Only the events at or before this Unix time in milliseconds. 0 sets no limit.
+  }
+
+  enum Kind {
+    # A group of events with its own retention.
+
+    service @0;                     # Events of instances.
+    lock @1;                        # Events of locks and elections.
+    key @2;                         # Changes of keys.
+    cluster @3;                     # Changes of the cluster's leader and members.
+  }
+
+  enum Type {
+    # What has happened.
+
+    instanceRegistered @0;          # An instance registered, or another process took its ID. `detail` is its address.
+    instancePassing @1;             # An instance became passing. `detail` is its note.
+    instanceWarning @2;             # An instance got a warning. `detail` is its note.
+    instanceCritical @3;            # An instance became critical. `detail` is its note.
+    maintenanceStarted @4;          # An instance entered maintenance. `detail` is the reason.
+    maintenanceEnded @5;            # An instance left maintenance.
+    instanceUnlisted @6;            # An instance was critical or unreachable for too long. `detail` is its address.
+    instanceDeregistered @7;        # An instance was removed on request. `detail` is its address.
+    instanceExpired @8;             # The lease of an instance expired. `detail` is its address.
+    lockLost @9;                    # The lease of a holder ended before the holder released the lock.
+    lockUnlocked @10;               # An operator unlocked a lock. `detail` has the operator's label and reason.
+    leaderElected @11;              # A candidate won an election.
+    leaderResigned @12;             # The leader of an election released it.
+    keyLockLost @13;                # A session of Consul's API ended while it held `key`. `detail` is the session's node.
+    clusterLeaderElected @14;       # A member became the cluster's leader.
+    memberAdded @15;                # A member was added.
+    memberPromoted @16;             # A learner became a voter.
+    memberRemoved @17;              # A member was removed.
+    clusterRestored @18;            # The cluster started from a backup.
+    keyPut @19;                     # A key was written.
+    keyDeleted @20;                 # A key was deleted.
+  }
+
+  enum Cause {
+    # Why an event has happened.
+
+    unknown @0;                     # The cause was not recorded, as for the deletion of a key that had a lease.
+    request @1;                     # A client's request.
+    operator @2;                    # A request that needs no lease, such as `holdfast unlock` or `holdfast maintenance`.
+    leaseExpired @3;                # A lease was not renewed in time.
+    leaseRevoked @4;                # A lease was revoked, or a session of Consul's API was destroyed.
+    sessionInvalidated @5;          # A check of the session failed or was removed, or its node was removed.
+    check @6;                       # The result of a health check, or the instance's own report.
+    deadline @7;                    # A report did not arrive in time, or an instance was critical for too long.
+    cluster @8;                     # An election or another action of the members.
+  }
+
+  struct Event {
+    # One entry of the timeline.
+
+    type @0 :Type;                  # What has happened.
+    cause @1 :Cause;                # Why it has happened.
+    timeMs @2 :UInt64;              # The Unix time in milliseconds, by the leader's clock.
+    revision @3 :UInt64;            # The cluster's revision after the event.
+    user @4 :Text;                  # The user whose request caused the event. Empty if there is none.
+    name @5 :Text;                  # The name of the service, lock, election or member. Empty if the event has a `key`.
+    key @6 :Data;                   # The key of `keyPut`, `keyDeleted` and `keyLockLost`.
+    id @7 :Text;                    # The ID of the instance, the owner of the lock, or the name of the session.
+    detail @8 :Text;                # Further text for people. It can have several lines.
+  }
+
+  struct Retention {
+    # How far back the events of one kind are complete.
+
+    kind @0 :Kind;                  # The kind of events.
+    sinceMs @1 :UInt64;
+    # No event that matches the filter is missing after this Unix time in milliseconds. 0 means that none is missing.
+  }
+
+  struct EventList {
+    # A page of the timeline.
+
+    events @0 :List(Event);         # The events, newest first.
+    complete @1 :List(Retention);   # One entry for each selected kind.
+    newest @2 :Text;                # The end of the timeline when this page was read. Pass the first page's value as `after`.
+    page @3 :PageEnd;               # The cursor of the next page, which has older events.
+  }
+
+  struct LossList {
+    # The services that have lost instances.
+
+    services @0 :List(Loss);        # The services in order of name.
+    page @1 :PageEnd;               # The cursor of the next page.
+  }
+
+  struct Loss {
+    # The lost instances of one service.
+
+    service @0 :Text;               # The name of the service.
+    lost @1 :UInt64;                # The number of lost instances.
+    instances @2 :UInt64;           # The number of instances that the service has now.
+    lastId @3 :Text;                # The ID of the instance that was lost last.
+    lastMs @4 :UInt64;              # The Unix time in milliseconds of that loss.
   }
 }
