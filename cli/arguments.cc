@@ -105,6 +105,14 @@ CLI::Option* add_endpoints(CLI::App& app, const std::string& name, std::vector<s
                   });
 }
 
+CLI::Option* add_filter(CLI::App& app, const std::string& name, std::string& target,
+                        const std::string& description) {
+  return add_read(app, name, target, description, "TEXT", [](const std::string& at, const std::string& text) {
+    if (text.empty()) throw CLI::ValidationError(at, "the value must not be empty");
+    return text;
+  });
+}
+
 CLI::Option* add_list(CLI::App& app, const std::string& name, std::vector<std::string>& target,
                       const std::string& description) {
   return app.add_option(name, target, description)->allow_extra_args(false)->type_name("TEXT");

@@ -41,6 +41,9 @@ CLI::Option* add_host_port(CLI::App& app, const std::string& name, Endpoint& tar
 /// A comma-separated list of addresses, kept as they were pasted.
 CLI::Option* add_endpoints(CLI::App& app, const std::string& name, std::vector<std::string>& target,
                            const std::string& description);
+/// Rejects an empty value, so that an unset shell variable does not select everything.
+CLI::Option* add_filter(CLI::App& app, const std::string& name, std::string& target,
+                        const std::string& description);
 /// May be given several times, each with one value.
 CLI::Option* add_list(CLI::App& app, const std::string& name, std::vector<std::string>& target,
                       const std::string& description);

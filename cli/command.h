@@ -74,6 +74,7 @@ void add_member_commands(CLI::App& app, Chosen& chosen);
 void add_leader_commands(CLI::App& app, Chosen& chosen);
 void add_status_command(CLI::App& app, Chosen& chosen);
 void add_health_command(CLI::App& app, Chosen& chosen);
+void add_events_command(CLI::App& app, Chosen& chosen);
 void add_usage_command(CLI::App& app, Chosen& chosen);
 void add_snapshot_commands(CLI::App& app, Chosen& chosen);
 void add_cert_commands(CLI::App& app, Chosen& chosen);

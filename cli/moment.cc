@@ -238,6 +238,13 @@ Moment read_time(const std::string& name, const std::string& text) {
   return *moment;
 }
 
+Moment read_start_time(const std::string& name, const std::string& text) {
+  const Moment moment = read_time(name, text);
+  const std::string read = normalized(text);
+  const bool is_exact = read == "now" || read_age(read) || read.find('.') != std::string::npos;
+  return is_exact ? moment : Moment(std::chrono::floor<seconds>(moment));
+}
+
 PointInTime read_point(const std::string& name, const std::string& text) {
   const bool is_number = !text.empty() && text.find_first_not_of("0123456789") == std::string::npos;
   if (!is_number) return {0, read_time(name, text)};
@@ -253,6 +260,15 @@ CLI::Option* add_time(CLI::App& app, const std::string& name, std::optional<Mome
   return app
       .add_option_function<std::string>(
           name, [&target, name](const std::string& text) { target = read_time(name, text); }, description)
+      ->type_name("TIME");
+}
+
+CLI::Option* add_start_time(CLI::App& app, const std::string& name, std::optional<Moment>& target,
+                            const std::string& description) {
+  return app
+      .add_option_function<std::string>(
+          name, [&target, name](const std::string& text) { target = read_start_time(name, text); },
+          description)
       ->type_name("TIME");
 }
 

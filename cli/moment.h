@@ -40,6 +40,9 @@ struct PointInTime {
 
 CLI::Option* add_time(CLI::App& app, const std::string& name, std::optional<Moment>& target,
                       const std::string& description);
+/// Like add_time(), for the start of a period: a time in whole seconds means the start of that second.
+CLI::Option* add_start_time(CLI::App& app, const std::string& name, std::optional<Moment>& target,
+                            const std::string& description);
 /// REVISION or TIME: a number alone is a revision.
 CLI::Option* add_point_in_time(CLI::App& app, const std::string& name, PointInTime& target,
                                const std::string& description);

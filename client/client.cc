@@ -115,8 +115,8 @@ Result<TransactionResult> Client::transact(const Transaction& transaction) {
 
 Result<std::vector<WatchEvent>> Client::history(std::string_view key, HistoryOptions options) {
   return impl_->runtime->run<std::vector<WatchEvent>>(
-      [key = std::string(key), options](sdk::Engine& engine) mutable {
-        return sdk::history(engine, std::move(key), options);
+      [key = std::string(key), options = std::move(options)](sdk::Engine& engine) mutable {
+        return sdk::history(engine, std::move(key), std::move(options));
       });
 }
 

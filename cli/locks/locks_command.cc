@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <memory>
 #include <optional>
 #include <string>
@@ -178,6 +179,7 @@ struct LocksArguments {
   std::string name;
   bool watch = false;
   bool past = false;
+  bool consul = false;
   std::optional<std::uint64_t> holds;
 
   client::InspectOptions options() const { return {.holders_only = past, .past = past, .cycles = !past}; }
@@ -208,6 +210,40 @@ int check_token(Context& context, const std::string& name, std::uint64_t token) 
   return *holds ? kDone : kRefused;
 }
 
+std::string consul_locks_text(const std::vector<client::HeldKey>& keys) {
+  const auto now = std::chrono::floor<milliseconds>(std::chrono::system_clock::now());
+  const auto cell = [](const std::string& text) { return text.empty() ? "-" : exact(text); };
+  Table table({"KEY", "SESSION", "NODE", "SINCE", "LEASE"});
+  for (const client::HeldKey& held : keys) {
+    table.add({cell(held.key), cell(held.session_name), cell(held.node),
+               held.changed == Moment() ? "-" : about(std::max(now - held.changed, milliseconds(0))),
+               lease_text(held.session)});
+  }
+  return table.text();
+}
+
+Json consul_lock_json(const client::HeldKey& held) {
+  Json json;
+  set_bytes(json, "key", held.key);
+  json["lease"] = lease_text(held.session);
+  json["session_name"] = held.session_name;
+  json["node"] = held.node;
+  json["lock_index"] = held.lock_index;
+  json["changed"] = time_json(held.changed);
+  return json;
+}
+
+int list_consul_locks(Context& context, const std::string& prefix) {
+  auto keys = context.connect().held_keys({.prefix = prefix});
+  if (!keys) return fail(keys.error());
+  std::ranges::sort(*keys, {}, &client::HeldKey::key);
+  context.output.show([&] { return consul_locks_text(*keys); },
+                      [&] {
+                        return Json{{"keys", list_json(*keys, consul_lock_json)}};
+                      });
+  return kDone;
+}
+
 /// A terminal has one picture, which is drawn again; elsewhere each follows the last after an empty line.
 int watch_locks(Context& context, const LocksArguments& arguments) {
   client::Client client = context.connect_for_watch();
@@ -231,6 +267,7 @@ int run_locks(Context& context, const LocksArguments& arguments) {
   if (arguments.name.empty() && (arguments.past || arguments.holds)) {
     return wrong_usage(std::string(arguments.past ? "--past" : "--holds") + " needs the NAME of a lock");
   }
+  if (arguments.consul) return list_consul_locks(context, arguments.name);
   if (arguments.holds) return check_token(context, arguments.name, *arguments.holds);
   if (arguments.watch) return watch_locks(context, arguments);
   client::Client client = context.connect();
@@ -241,8 +278,15 @@ int run_locks(Context& context, const LocksArguments& arguments) {
     });
   }
   if (!report) return fail(report.error());
+  // Scripts poll a single lock in a loop, where the hint would fill their logs.
+  const bool wants_hint =
+      context.output.format() == Format::kText && (arguments.name.empty() || context.output.is_terminal());
   if (report->locks.empty() && !arguments.past && (arguments.name == "list" || arguments.name == "ls")) {
     complain("no client holds a lock named \"" + arguments.name + "\"; run holdfast locks to list all locks");
+  } else if (report->locks.empty() && !arguments.past && wants_hint) {
+    complain(
+        "no native locks found; holdfast locks --consul lists Consul's locks, and etcd's mutexes are leased "
+        "keys (see holdfast lease list)");
   }
   context.output.show([&] { return report_text(arguments, *report); },
                       [&] { return report_json(arguments, *report); });
@@ -301,11 +345,16 @@ void add_locks_commands(CLI::App& app, Chosen& chosen) {
       command->add_flag("--watch", arguments->watch, "Print the state again whenever it changes");
   CLI::Option* past = command->add_flag(
       "--past", arguments->past, "Show the last 20 holders, with how long each waited for and held the lock");
+  CLI::Option* consul =
+      command->add_flag("--consul", arguments->consul,
+                        "List the keys that Consul sessions hold instead. NAME is then a key prefix");
+  consul->excludes(watch)->excludes(past);
   add_number(*command, "--holds", arguments->holds,
              "Exit with status 0 if this fencing token currently holds the lock, otherwise 1")
       ->type_name("TOKEN")
       ->excludes(watch)
-      ->excludes(past);
+      ->excludes(past)
+      ->excludes(consul);
   choose(command, chosen, arguments, run_locks);
   add_unlock_command(app, chosen);
 }

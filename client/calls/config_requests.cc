@@ -300,23 +300,22 @@ class PagedHistory {
   PagedHistory(Engine& engine, std::string key, client::HistoryOptions options)
       : engine_(engine),
         what_("history of \"" + abbreviated(key) + "\""),
-        options_(options),
-        range_(KeyRange::of(key, options.prefix)),
+        options_(std::move(options)),
+        range_(KeyRange::of(key, options_.prefix)),
         deadline_(engine.call_deadline()) {}
 
   kj::Promise<Result<Events>> run() {
     return page().then([this](Result<Page> page) -> kj::Promise<Result<Events>> {
-      if (!page && page.error().code == Errc::kCompacted && !events_.empty()) {
+      if (!page && page.error().code == Errc::kCompacted && last_) {
         return Result<Events>(std::move(events_));  // the history was compacted up to here meanwhile
       }
       if (!page) {
         return Result<Events>(fail(std::move(page.error())));
       }
-      const bool is_last = !page->more || page->events.empty();
-      std::move(page->events.begin(), page->events.end(), std::back_inserter(events_));
-      if (is_last || (options_.limit != 0 && events_.size() >= options_.limit)) {
-        return Result<Events>(std::move(events_));
-      }
+      if (page->events.empty()) return Result<Events>(std::move(events_));
+      last_ = Position{page->events.back().entry.mod_revision, page->events.back().entry.key};
+      if (!collect(std::move(page->events)) || !page->more) return Result<Events>(std::move(events_));
+      if (!options_.by.empty()) deadline_ = engine_.call_deadline();
       return run();
     });
   }
@@ -326,17 +325,35 @@ class PagedHistory {
     Events events;
     bool more = false;
   };
+  struct Position {
+    std::uint64_t revision = 0;
+    std::string key;
+  };
+
+  /// Keeps the changes that match. Returns false once the limit or `since` is reached.
+  bool collect(Events changes) {
+    for (client::WatchEvent& change : changes) {
+      if (options_.since) {
+        if (count_of(change.entry.changed) == 0) continue;  // its time is unknown
+        if (change.entry.changed < *options_.since) return false;
+      }
+      if (!options_.by.empty() && change.entry.changed_by != options_.by) continue;
+      events_.push_back(std::move(change));
+      if (events_.size() == options_.limit) return false;
+    }
+    return true;
+  }
 
   kj::Promise<Result<Page>> page() {
     return engine_.caller().call<Page>({what_, Repeat::kRead, deadline_}, [this](const Attempt& attempt) {
       auto request = attempt.link.config().changesRequest();
       attempt.fill(request.initCall());
       range_.fill(request.initRange());
-      request.setLimit(options_.limit == 0 ? 0 : options_.limit - events_.size());
+      request.setLimit(options_.limit == 0 || !options_.by.empty() ? 0 : options_.limit - events_.size());
       request.setBefore(options_.before);
-      if (!events_.empty()) {
-        request.setBefore(events_.back().entry.mod_revision);
-        request.setAfter(as_data(events_.back().entry.key));
+      if (last_) {
+        request.setBefore(last_->revision);
+        request.setAfter(as_data(last_->key));
       }
       return ask_for_outcome<Page>(kj::mv(request), [](schema::Config::ChangeList::Reader list) {
         Page page{{}, list.getMore()};
@@ -352,14 +369,15 @@ class PagedHistory {
   const std::string what_;
   const client::HistoryOptions options_;
   const KeyRange range_;
-  const Instant deadline_;
+  Instant deadline_;
+  std::optional<Position> last_;  ///< the last change that was read, whether it matched or not
   Events events_;
 };
 
 }  // namespace
 
 kj::Promise<Result<Events>> history(Engine& engine, std::string key, client::HistoryOptions options) {
-  auto paged = kj::heap<PagedHistory>(engine, std::move(key), options);
+  auto paged = kj::heap<PagedHistory>(engine, std::move(key), std::move(options));
   auto& running = *paged;
   return running.run().attach(kj::mv(paged));
 }

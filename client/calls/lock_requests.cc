@@ -186,6 +186,30 @@ kj::Promise<Result<client::LockReport>> await_locks(Engine& engine, LockQuery qu
       });
 }
 
+kj::Promise<Result<std::vector<client::HeldKey>>> list_held_keys(Engine& engine,
+                                                                 client::HeldKeyOptions options) {
+  using HeldKeys = std::vector<client::HeldKey>;
+  auto ask = [options = std::move(options)](const Attempt& attempt, const std::string& cursor) {
+    auto request = attempt.link.locks().heldKeysRequest();
+    attempt.fill(request.initCall());
+    request.setPrefix(as_data(options.prefix));
+    request.setSerializable(options.serializable);
+    return ask_for_page<HeldKeys>(kj::mv(request), cursor, [](Locks::HeldKeyList::Reader list) {
+      HeldKeys keys;
+      for (const auto held : list.getKeys()) {
+        keys.push_back({string_of(held.getKey()),
+                        {held.getSession()},
+                        string_of(held.getSessionName()),
+                        string_of(held.getNode()),
+                        held.getLockIndex(),
+                        std::chrono::sys_time<milliseconds>(time_of(held.getChangedMs()))});
+      }
+      return keys;
+    });
+  };
+  return read_pages<HeldKeys>(engine, {"list Consul's locks", std::move(ask), append_items<client::HeldKey>});
+}
+
 kj::Promise<Result<bool>> check_lock(Engine& engine, std::string name, Token token) {
   Request about{"check lock \"" + name + "\"", session::Repeat::kRead, engine.call_deadline()};
   return engine.caller().call<bool>(

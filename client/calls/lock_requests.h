@@ -26,6 +26,8 @@ kj::Promise<Result<client::LockReport>> inspect_locks(Engine& engine, LockQuery 
 /// Errors: what no waiting mends; kCancelled.
 kj::Promise<Result<client::LockReport>> await_locks(Engine& engine, LockQuery query, std::uint64_t seen,
                                                     std::function<bool()> is_wanted);
+kj::Promise<Result<std::vector<client::HeldKey>>> list_held_keys(Engine& engine,
+                                                                 client::HeldKeyOptions options);
 kj::Promise<Result<bool>> check_lock(Engine& engine, std::string name, Token token);
 
 // These return the revision.

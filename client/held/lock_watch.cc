@@ -118,6 +118,13 @@ Result<LockWatch> Client::watch_locks(std::string_view name, InspectOptions opti
   });
 }
 
+Result<std::vector<HeldKey>> Client::held_keys(HeldKeyOptions options) {
+  return impl_->runtime->run<std::vector<HeldKey>>(
+      [options = std::move(options)](sdk::Engine& engine) mutable {
+        return sdk::list_held_keys(engine, std::move(options));
+      });
+}
+
 Result<bool> Client::check_lock(std::string_view name, std::uint64_t token) {
   return impl_->runtime->run<bool>([name = std::string(name), token](sdk::Engine& engine) {
     return sdk::check_lock(engine, name, Token(token));

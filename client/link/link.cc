@@ -43,6 +43,11 @@ schema::Auth::Client& Link::auth() {
   return *auth_;
 }
 
+schema::Events::Client& Link::events() {
+  if (!events_) events_.emplace(service<schema::Events>("events"));
+  return *events_;
+}
+
 void Link::ask_if_there() {
   if (asked_if_there_) return;
   asked_if_there_ = loop_.now();

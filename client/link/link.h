@@ -32,6 +32,7 @@ class Link final : public kj::Refcounted {
   schema::Locks::Client& locks() { return locks_; }
   schema::Cluster::Client& cluster() { return cluster_; }
   schema::Auth::Client& auth();
+  schema::Events::Client& events();
 
   /// Done when the connection has ended.
   kj::Promise<void> ended() { return ended_.addBranch(); }
@@ -88,7 +89,8 @@ class Link final : public kj::Refcounted {
   schema::Registry::Client registry_;
   schema::Locks::Client locks_;
   schema::Cluster::Client cluster_;
-  std::optional<schema::Auth::Client> auth_;  ///< once it is wanted: older members have none
+  std::optional<schema::Auth::Client> auth_;      ///< once it is wanted: older members have none
+  std::optional<schema::Events::Client> events_;  ///< requested on first use, like `auth_`
   kj::ForkedPromise<void> ended_;
   std::optional<kj::ForkedPromise<ClusterId>> cluster_id_;  ///< once it was asked
   std::uint64_t max_message_bytes_ = limits::kMaxClientFrameBytes;

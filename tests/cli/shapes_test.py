@@ -221,7 +221,23 @@ class EmptyCluster(SingleNode):
     def test_lists_of_an_empty_cluster_are_empty(self):
         self.assertEqual(self.ok("services"), {"services": []})
         self.assertEqual(self.ok("locks"), {"locks": []})
+        self.assertEqual(self.ok("locks", "--consul"), {"keys": []})
         self.assertEqual(self.ok("lease", "list"), {"leases": []})
+
+
+class Events(SingleNode):
+    def test_events(self):
+        revision = self.ok("put", "shape/event", "x")["revision"]
+        found = self.ok("events")
+        self.assert_keys(found, "events", "more", "complete_since")
+        self.assert_keys(found["complete_since"], "service", "lock", "key", "cluster")
+        self.assertIs(found["more"], False)
+        event = self.ok("events", "--prefix", "shape/")["events"][0]
+        self.assert_keys(event, "time", "type", "cause", "user", "name", "key", "id", "detail", "revision")
+        self.assertEqual(event, {"time": event["time"], "type": "key_put", "cause": "request", "user": "", "name": "",
+                                 "key": "shape/event", "id": "", "detail": "", "revision": revision})
+        self.assertLess(abs(event["time"] - time.time()), 600)
+        self.assertEqual(self.spawn("events", "--prefix", "shape/", "--watch").json(), event)
 
 
 class Members(SingleNode):

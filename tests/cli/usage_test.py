@@ -186,6 +186,7 @@ class Unreachable(unittest.TestCase):
                       ["services"], ["resolve", "web"], ["resolve", "web", "--watch"], ["lock", "x"], ["lock", "x", "--try"],
                       ["lock", "x", "--wait", "1m"], ["locks"], ["status"], ["member", "list"], ["member", "add", "n4", "h:1"], ["member", "promote", "n4"],
                       ["member", "remove", "n4"], ["member", "replace", "n1", "n4", "h:1"], ["leader", "transfer", "n1"],
+                      ["events"], ["events", "--watch"], ["locks", "--consul"],
                       ["whoami"], ["user", "list"], ["role", "add", "shop"], ["auth", "enable"], ["auth", "status"]):
             began = time.monotonic()
             done = cluster.run(*words, options=("--timeout", "300ms"))

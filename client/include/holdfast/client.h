@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "holdfast/election.h"
+#include "holdfast/events.h"
 #include "holdfast/fence.h"
 #include "holdfast/lock.h"
 #include "holdfast/lock_report.h"
@@ -104,6 +105,8 @@ class Client {
   /// As locks(), with more. An empty name: all.
   Result<LockReport> inspect_locks(std::string_view name, InspectOptions options = {});
   Result<LockWatch> watch_locks(std::string_view name, InspectOptions options = {});
+  /// The locks of Consul's API, in order of session. Errors: kNotEnabled (a member older than 0.5.0).
+  Result<std::vector<HeldKey>> held_keys(HeldKeyOptions options = {});
   /// Whether that token holds the lock. True only for its moment: Fence, or a transaction, protects a write.
   Result<bool> check_lock(std::string_view name, std::uint64_t token);
   /// For operators: the holder is told, and its lease is renewed no more. Errors: kNotHolder.
@@ -178,6 +181,8 @@ class Client {
   Result<BackupInfo> backup(const TakeBackup& take, BackupOptions options = {});
   /// The largest key prefixes, services and locks, and the leases by user. Needs no quorum.
   Result<Usage> usage(UsageOptions options = {});
+  /// One page of the timeline, newest first. Errors: kNotEnabled (a member older than 0.5.0).
+  Result<TimelinePage> events(TimelineOptions options = {});
   /// This process's address as the cluster sees it: "host:port".
   Result<std::string> who_am_i();
 

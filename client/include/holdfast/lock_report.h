@@ -74,6 +74,21 @@ class [[nodiscard]] LockWatch {
   std::unique_ptr<Impl> impl_;
 };
 
+/// A lock of Consul's API, which is a key that a session holds.
+struct HeldKey {
+  std::string key;
+  LeaseId session;  ///< the session's lease
+  std::string session_name;
+  std::string node;
+  std::uint64_t lock_index = 0;                      ///< how often the key has been acquired
+  std::chrono::sys_time<milliseconds> changed = {};  ///< the key's last change, normally its acquisition
+};
+
+struct HeldKeyOptions {
+  std::string prefix = {};
+  bool serializable = false;  ///< reads the member's own state, which needs no quorum and may be stale
+};
+
 struct UnlockOptions {
   std::uint64_t token = 0;  ///< of one holder; zero: all
   /// Frees the lock, and ends a delay, although the holder may still be at work. Otherwise the lock is free

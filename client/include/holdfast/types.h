@@ -85,8 +85,12 @@ struct WatchEvent {
 };
 struct HistoryOptions {
   bool prefix = false;
-  std::uint64_t limit = 0;   ///< 0: none
-  std::uint64_t before = 0;  ///< only changes of lower revisions; 0: all
+  std::uint64_t limit = 0;                                        ///< 0: none
+  std::uint64_t before = 0;                                       ///< only changes of lower revisions; 0: all
+  std::optional<std::chrono::sys_time<milliseconds>> since = {};  ///< only changes at or after this time
+  /// Only changes by this user. The library filters the pages, and the call timeout then applies to each
+  /// page.
+  std::string by = {};
 };
 
 // --- Leases
