@@ -81,6 +81,20 @@ groups:
           summary: "more than 1% of the requests to {{ $labels.instance }} are slow"
           description: "The member's log lines with event=slow break down the latency."
 
+      - alert: HoldfastInstancesExpired
+        expr: sum by (job) (increase(holdfast_instances_expired_total{job="holdfast"}[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Service instances have expired without deregistering"
+          description: "holdfast events --since 1h --kind service lists them."
+
+      - alert: HoldfastLocksLost
+        expr: sum by (job) (increase(holdfast_locks_lost_total{job="holdfast"}[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Holders have lost their locks without releasing them"
+          description: "holdfast events --since 1h --kind lock lists them."
+
       - alert: HoldfastAuditLinesDropped
         expr: increase(holdfast_audit_dropped_lines_total{job="holdfast"}[10m]) > 0
         labels: {severity: warning}

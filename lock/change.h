@@ -105,7 +105,9 @@ struct Change {
   std::string by = {};     ///< kUnlocked: the operator; kAlreadyRun: who made the run
   std::string text = {};   ///< kUnlocked: why; kAlreadyRun: the run's name
   bool ends_wait = false;  ///< the attempt was in the queue, and is granted or has failed
-  UserId user = {};        ///< if `ends_wait`: Waiter::user
+  bool is_lost = false;    ///< kReleased: the lease has ended, and no operator has unlocked the lock
+  bool is_election = false;
+  UserId user = {};  ///< if `ends_wait`: Waiter::user
   friend bool operator==(const Change&, const Change&) = default;
 };
 

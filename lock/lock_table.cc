@@ -52,6 +52,7 @@ Change change_of_waiter(ChangeType type, const std::string& lock, const Waiter& 
   Change change{type,    lock,         waiter.lease,    waiter.attempt,
                 Token(), waiter.owner, moment.revision, age_of(waiter, moment.now, moment.wall)};
   change.ends_wait = type != ChangeType::kQueued;
+  change.is_election = waiter.mode == Mode::kCandidate;
   change.user = waiter.user;
   return change;
 }
@@ -358,6 +359,8 @@ LockTable::Names LockTable::end_wait(std::string_view of, Ticket ticket, ChangeT
 void LockTable::record_end(const std::string& name, const Holder& holder, Ending ending, const Moment& moment,
                            std::vector<Change>& changes) {
   changes.push_back(change_of(ChangeType::kReleased, name, holder, moment));
+  changes.back().is_lost = ending == Ending::kLost && holder.eviction.by.empty();
+  changes.back().is_election = holder.mode == Mode::kCandidate;
   if (!moment.keeps_past) return;
   past_.add({name, holder.token, holder.mode, holder.owner, holder.waited, changes.back().lasted, moment.wall,
              ending, holder.eviction, moment.has_nesting ? holder.terms.once : std::string()});

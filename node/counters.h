@@ -20,6 +20,8 @@ struct Counters {
   // Of leases that this member led for.
   Counter leases_expired;  ///< their time was over
   Counter leases_renewed;
+  Counter instances_expired;
+  Counter locks_lost;  ///< not by a revocation, which is a request
   Counter locks_granted;
   LongDurations lock_waits;  ///< from joining the queue to the grant
   LongDurations lock_holds;  ///< from the grant to its end

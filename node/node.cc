@@ -40,8 +40,9 @@ void Node::when_leader_known(Duration timeout, Callback<void(Result<LeaderInfo>)
   impl_->when_leader_known(timeout, std::move(done));
 }
 
-void Node::change_membership(raft::Membership target, Duration timeout, Callback<void(Result<Index>)> done) {
-  impl_->change_membership(std::move(target), timeout, std::move(done));
+void Node::change_membership(raft::Membership target, Duration timeout, Callback<void(Result<Index>)> done,
+                             std::string user) {
+  impl_->change_membership(std::move(target), timeout, std::move(done), std::move(user));
 }
 
 void Node::transfer_leadership(MemberId to, Duration timeout, Callback<void(Result<void>)> done) {

@@ -98,10 +98,11 @@ class Node {
   void when_leader_known(Duration timeout, Callback<void(Result<LeaderInfo>)> done);
 
   /// Makes `target` the membership; `done` runs when it is committed and no longer joint, with the index of
-  /// the entry that says so. Only on the leader.
+  /// the entry that says so. Only on the leader. The timeline names `user` as the author.
   /// Errors: kNotLeader, kStopping, kChangeInProgress, kNotCaughtUp, kWouldLoseQuorum, kLimitExceeded,
   /// kInvalidArgument (nothing changed); kNotCommitted (another entry took its place); kUnknown.
-  void change_membership(raft::Membership target, Duration timeout, Callback<void(Result<Index>)> done);
+  void change_membership(raft::Membership target, Duration timeout, Callback<void(Result<Index>)> done,
+                         std::string user = {});
   /// Hands leadership to that voter; `done` runs when this member knows that it leads. Only on the leader.
   /// Errors: kNotLeader, kStopping, kChangeInProgress (being handed over already), kMemberNotFound (no
   /// voter), kUnavailable (it did not take over in time).

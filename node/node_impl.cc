@@ -320,6 +320,7 @@ void Node::Impl::apply(const raft::Entry& entry) {
   if (entry.membership) {
     ports_.transport.set_members(driver_.everybody(entry.index), driver_.membership_index());
     duties_.membership_changed();  // whoever was removed and added again is forgotten by now
+    timeline_.membership_changed();
   }
   // The first entry of its own term is the no-op: all that earlier leaders committed is applied now.
   if (!is_serving_leader_ && role_ == raft::Role::kLeader && entry.term == term_) start_leading();
@@ -401,7 +402,11 @@ void Node::Impl::settle() {
   membership_calls_.look(status);
   const Instant at = now();
   backlog_.look(machine_->applied(), is_leader() ? status.last : machine_->applied(), at);
-  if (may_do_duties()) duties_.run(at);
+  if (may_do_duties()) {
+    duties_.run(at);
+    if (auto record = timeline_.run(at, driver_.membership(), memory_.quota_bytes()))
+      propose_duty(*std::move(record), [] {});
+  }
   past_reads_.index().run();
   if (answering_until_ != kNever && !proposals_.anybody_waits()) finish_stopping();
   Instant due = driver_.deadline();
@@ -409,7 +414,8 @@ void Node::Impl::settle() {
        {proposals_.due(), reads_.due(), keep_alives_.due(), leader_waiters_.due(), watches_.due(),
         membership_calls_.due(), sender_.due(), hand_over_again_, handing_over_until_, answering_until_,
         founding_wait_.due(), next_probe(), wall_clock_.due(), stopping_ ? kNever : checkpointer_.due(),
-        may_do_duties() ? duties_.due() : kNever, retries_flush() ? now() + kAgain : kNever}) {
+        may_do_duties() ? std::min(duties_.due(), timeline_.due()) : kNever,
+        retries_flush() ? now() + kAgain : kNever}) {
     due = std::min(due, other);
   }
   // A deadline that moved further away is met by the alarm that is already set, and set anew then.
@@ -448,6 +454,7 @@ void Node::Impl::start_leading() {
   lease_clock_.start(machine_->leases(), now());
   for (LeaseId lease : proposals_.waiting_ends()) lease_clock_.end_proposed(lease);
   duties_.start_leading();
+  timeline_.start_leading();
   founding_wait_.start_leading(now() + kFoundingTimeouts * options_.raft.election_timeout);
   ports_.logging.write(LogLevel::kInfo, "office", {{"term", term_}, {"index", machine_->applied()}});
   post_flush();

@@ -7,6 +7,7 @@
 #include "node/history/history_compaction.h"
 #include "node/leader/first_commands.h"
 #include "node/leader/leader_duties.h"
+#include "node/leader/timeline_duty.h"
 #include "node/lifetime.h"
 #include "node/membership_calls.h"
 #include "node/memory/memory_quota.h"
@@ -18,11 +19,8 @@
 
 namespace holdfast::node {
 
-/// Joins the parts; each decides its own matter.
-///
-///     follower --elected--> leader --its own no-op applied--> in leadership --deposed--> follower
-///
-/// Only in leadership are commands proposed, renewals answered, and leases counted.
+/// Connects the parts of a node. Only a leader that has applied its own no-op proposes commands, answers
+/// renewals and expires leases.
 class Node::Impl final : public DriverListener {
  public:
   Impl(Options options, Ports ports, raft::Restored restored, std::unique_ptr<state::Machine> machine);
@@ -41,7 +39,8 @@ class Node::Impl final : public DriverListener {
   void linearizable_read(Duration timeout, Reads::Ready ready);
   void keep_alive(std::vector<LeaseId> leases, Duration timeout, KeepAlives::Done done);
   void when_leader_known(Duration timeout, LeaderWaiters::Done done);
-  void change_membership(raft::Membership target, Duration timeout, MembershipCalls::Changed done);
+  void change_membership(raft::Membership target, Duration timeout, MembershipCalls::Changed done,
+                         std::string user);
   void transfer_leadership(MemberId to, Duration timeout, MembershipCalls::Transferred done);
   void write_checkpoint(Callback<void()> durable);
   void stop(Callback<void()> done);
@@ -165,6 +164,7 @@ class Node::Impl final : public DriverListener {
   Grants grants_;
   LeaderWaiters leader_waiters_;
   LeaderDuties duties_;
+  TimelineDuty timeline_{options_.name, *machine_, counters_, ports_.logging};
   FoundingWait founding_wait_;
   WatchHub watches_;
   ChangeTracker changes_{*machine_};

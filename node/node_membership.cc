@@ -89,11 +89,13 @@ void Node::Impl::tell_why_it_waits() {
   }
 }
 
-void Node::Impl::change_membership(raft::Membership target, Duration timeout, MembershipCalls::Changed done) {
+void Node::Impl::change_membership(raft::Membership target, Duration timeout, MembershipCalls::Changed done,
+                                   std::string user) {
   if (stopping_) return done(fail(stopping_error()));
   if (!is_leader()) return done(fail(not_leader()));
   const Instant deadline = deadline_of(timeout);
   Result<raft::Accepted> accepted = driver_.change_membership(std::move(target));
+  if (accepted) timeline_.membership_requested(std::move(user));
   if (!accepted) {
     done(fail(accepted.error()));
   } else if (driver_.membership().is_joint() || machine_->applied() < accepted->first) {

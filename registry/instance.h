@@ -53,6 +53,17 @@ struct Maintenance {
   friend bool operator==(const Maintenance&, const Maintenance&) = default;
 };
 
+/// A check of the catalog, as a response shows it.
+struct NamedCheck {
+  std::string id;
+  std::string name;
+  Health health = Health::kPassing;
+  std::string output = {};
+  bool is_of_node = false;
+
+  friend bool operator==(const NamedCheck&, const NamedCheck&) = default;
+};
+
 struct Instance {
   std::string id;       ///< unique within its service
   std::string address;  ///< host name or IP address
@@ -89,7 +100,9 @@ struct Instance {
   /// Oldest first, and `lease` is the lease of the first share. Changes for watchers omit this list.
   std::vector<Share> shares = {};
 
-  std::vector<Maintenance> maintenances = {};  ///< set only in responses
+  // Set only in responses.
+  std::vector<Maintenance> maintenances = {};
+  std::vector<NamedCheck> checks = {};
 
   friend bool operator==(const Instance&, const Instance&) = default;
 };

@@ -92,6 +92,7 @@ void RegistryTable::put(std::string_view service, Instance instance, const Momen
   }
 
   last_listed_ = at.revision;
+  keep_former(key, is_new ? nullptr : &present->second, at);
   changes_.touch(key, is_new ? nullptr : &present->second);
   if (!is_new) unindex(*present);
   const auto row = is_new ? instances_.try_emplace(key).first : present;
@@ -125,6 +126,7 @@ Result<void> RegistryTable::remove(std::string_view service, std::string_view id
   const bool was_flagged = by_operator && marks_.clear_maintenance(key, at.time);
   if (by_operator && is_lost(key, at)) {
     marks_.deregister_lost(key, at.revision);
+    keep_former(key, nullptr, at);
     changes.push_back(removal_of(key, at.revision));
     return {};
   }
@@ -298,6 +300,7 @@ void RegistryTable::leave(Table::iterator row, LeaseId lease, Ending ending, con
 
 void RegistryTable::erase(Table::iterator instance, Ending ending, const Moment& at,
                           std::vector<Change>& changes) {
+  keep_former(instance->first, &instance->second, at);
   changes_.touch_erased(instance->first, instance->second);
   unindex(*instance);
   if (at.is_lasting) {
@@ -318,6 +321,7 @@ void RegistryTable::replace(Table::iterator row, Instance next, const Moment& at
   changes_.touch(row->first, &present);
   if (present.removed && !next.removed) last_listed_ = at.revision;
   if (is_news) {
+    keep_former(row->first, &present, at);
     next.mod_revision = at.revision;
     invalidate_snapshot(row->first);
     changes.push_back(next.removed ? removal_of(row->first, at.revision) : update_of(row->first, next));
@@ -327,6 +331,13 @@ void RegistryTable::replace(Table::iterator row, Instance next, const Moment& at
   index_.remove(row->first.first, present);
   row->second = std::move(next);
   index_.add(row->first.first, row->second);
+}
+
+void RegistryTable::keep_former(const InstanceKey& key, const Instance* instance, const Moment& at) {
+  if (!at.keeps_former) return;
+  if (instance == nullptr) return former_.push_back({key});
+  former_.push_back({key, true, instance->address, instance->port, instance->lease, instance->health,
+                     instance->maintenance, instance->removed});
 }
 
 void RegistryTable::invalidate_snapshot(const InstanceKey& key) {

@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/changed_rows.h"
@@ -54,6 +55,19 @@ struct Moment {
   bool has_routing = false;         ///< from level::kRouting on
   bool has_shared_catalog = false;  ///< from level::kSharedCatalog on
   UserId author = {};               ///< zero if authentication is off
+  bool keeps_former = false;        ///< see RegistryTable::take_former()
+};
+
+/// An instance before a change.
+struct Former {
+  InstanceKey key;
+  bool existed = false;
+  std::string address = {};
+  std::uint16_t port = 0;
+  LeaseId lease = {};
+  Health health = Health::kPassing;
+  bool maintenance = false;
+  bool removed = false;
 };
 
 class RegistryTable {
@@ -93,6 +107,9 @@ class RegistryTable {
   // For instances that mirror the catalog. Both do nothing if there is no such instance.
   void remove_as_owner(const InstanceKey& key, const Moment& at, std::vector<Change>& changes);
   void set_removed(const InstanceKey& key, bool is_removed, const Moment& at, std::vector<Change>& changes);
+  /// The instances before each change since the last call, for the timeline.
+  std::vector<Former> take_former() { return std::exchange(former_, {}); }
+  bool has_former() const { return !former_.empty(); }
   /// The last revision at which this process saw an instance register, or be listed again.
   Revision last_listed() const { return last_listed_; }
   /// When expire_checks() has something to do.
@@ -145,6 +162,7 @@ class RegistryTable {
   /// Every change of a row that stays. It is one for watchers unless only the time of a mark or a worker's
   /// report differs.
   void replace(Table::iterator row, Instance next, const Moment& at, std::vector<Change>& changes);
+  void keep_former(const InstanceKey& key, const Instance* instance, const Moment& at);
   void index(const Table::value_type& row);
   void unindex(const Table::value_type& row);
   void detach(const InstanceKey& key, LeaseId lease);
@@ -159,6 +177,7 @@ class RegistryTable {
   OperatorMarks marks_;
   std::size_t instance_bytes_ = 0;
   Revision last_listed_;
+  std::vector<Former> former_;
 };
 
 }  // namespace holdfast::registry

@@ -18,6 +18,7 @@
 #include "rpc/method_row.h"
 #include "rpc/methods/browse.h"
 #include "rpc/methods/cluster.h"
+#include "rpc/methods/events.h"
 #include "rpc/methods/keys.h"
 #include "rpc/methods/leases.h"
 #include "rpc/methods/locks.h"
@@ -72,6 +73,7 @@ using Methods = Table<
     Row<"unlock", lock::Unlock, state::Done, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
     Row<"downgrade_lock", DowngradeLock, node::Grant, Filter::kNone, AnsweredBy::kLeader, IfLost::kRepeat>,
     Row<"watch_claims", WatchClaims, OpenedWatch, Filter::kNone, AnsweredBy::kThisMember>,
+    Row<"list_held_keys", ListHeldKeys, HeldKeyList, Filter::kInRead, AnsweredBy::kAnyMember>,
     // Services
     Row<"register_instance", state::RegisterInstance, state::Done, Filter::kNone, AnsweredBy::kLeader,
         IfLost::kUnknown>,
@@ -94,6 +96,9 @@ using Methods = Table<
         IfLost::kUnknown>,
     Row<"query_catalog", QueryCatalog, CatalogAnswer, Filter::kInRead, AnsweredBy::kThisMember>,
     Row<"run_probe", RunProbe, ProbeOutcome, Filter::kNone, AnsweredBy::kThisMember>,
+    // The timeline
+    Row<"list_events", ListEvents, EventList, Filter::kInRead, AnsweredBy::kAnyMember>,
+    Row<"list_losses", ListLosses, LossList, Filter::kInRead, AnsweredBy::kAnyMember>,
     // The cluster
     Row<"newest_revision", NewestRevision, Position, Filter::kNone, AnsweredBy::kAnyMember>,
     Row<"list_members", ListMembers, MemberList, Filter::kNone, AnsweredBy::kLeader>,
@@ -138,7 +143,7 @@ using Answer =
                  ClusterStatus, OpenedWatch, KeysHash, LeaseIds, AttachedKeys, Endpoints, Health, Admitted,
                  StateDigest, std::shared_ptr<const Backup>, Caller, IssuedToken, AuthView, RightVerdict,
                  LockChecked, LockReport, ListedInstances, Usage, TokenList, KeyListing, state::KeysEdited,
-                 CatalogAnswer, ProbeOutcome>;
+                 CatalogAnswer, ProbeOutcome, HeldKeyList, EventList, LossList>;
 
 using state::Use;
 /// Errors: of the request itself. Nothing was tried.

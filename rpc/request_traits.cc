@@ -17,7 +17,7 @@ AnsweredBy answered_by(const Request& request) {
   if (is_read_only_transaction(request)) return AnsweredBy::kAnyMember;
   // Any member serves the many observers of a lock's holders. Only the leader knows the ages of the waiters.
   const auto* const inspect = std::get_if<InspectLocks>(&request);
-  if (inspect != nullptr && !inspect->holders_only) return AnsweredBy::kLeader;
+  if (inspect != nullptr && !inspect->holders_only && !inspect->serializable) return AnsweredBy::kLeader;
   const AnsweredBy by = Methods::kAnsweredBy[request.index()];
   return by == AnsweredBy::kLeader && is_serializable(request) ? AnsweredBy::kAnyMember : by;
 }

@@ -60,6 +60,7 @@ struct Command {
     correctWallTime @49 :UInt64;   # from feature level 11 on: the right Unix time in milliseconds
     registerShared @50 :RegisterWithRouting;   # from feature level 11 on
     expireChecksAfterOutage @51 :UInt64;  # from feature level 11 on: the end of the outage in cluster time
+    recordCluster @52 :RecordCluster;     # from feature level 11 on
   }
   wallTimeMs @23 :UInt64;          # Unix time by the leader's clock, from feature level 5 on: for people only
   byClient @31 :Bool;              # from feature level 7 on: rights are checked. Not set in the members' own commands
@@ -128,6 +129,10 @@ struct HealthCheck {
 }
 struct MarkInstance { service @0 :Text; id @1 :Text; health @2 :UInt8; note @3 :Text; lease @4 :UInt64; }
 struct DeregisterInstance { service @0 :Text; id @1 :Text; lease @2 :UInt64; }
+struct RecordCluster {
+  newLeader @0 :Text; members @1 :List(Member); user @2 :Text; maxBytes @3 :UInt64;
+  struct Member { id @0 :UInt64; name @1 :Text; isVoter @2 :Bool; }
+}
 struct SetMaintenance { service @0 :Text; id @1 :Text; maintenance @2 :Bool; reason @3 :Text; }
 struct Acquire {
   lock @0 :Text;

@@ -29,7 +29,8 @@ Result<bool> BackupRows::take(std::size_t table, const Row& row) {
     read.view();
     return !read_token(read).lease;  // logins are left out
   }
-  return table != kMembersTable && table != kMemberLevelsTable && table != kHistoryMarksTable;
+  return table != kMembersTable && table != kMemberLevelsTable && table != kHistoryMarksTable &&
+         table != kEventMembersTable;
 }
 
 std::uint64_t BackupRows::number(const char* name, std::uint64_t if_absent) const {

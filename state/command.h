@@ -27,6 +27,7 @@
 #include "state/operations/instance_health.h"
 #include "state/operations/put.h"
 #include "state/operations/raise_feature_level.h"
+#include "state/operations/record_cluster.h"
 #include "state/operations/register_instance.h"
 #include "state/operations/release_lock.h"
 #include "state/operations/replace_password.h"
@@ -50,7 +51,7 @@ using Operation =
                  AnnounceMember, RaiseFeatureLevel, CompareStates, BeginEpoch, CompactHistory, BeginRestored,
                  SetMaintenance, Transaction, auth::Change, AddToken, EndToken, Proclaim, AskToResign,
                  lock::Unlock, MarkInstance, ExpireChecks, lock::Downgrade, RevokeToken, ReplacePassword,
-                 ChangeCatalog, CreateSession, EditKeys, CorrectWallTime>;
+                 ChangeCatalog, CreateSession, EditKeys, CorrectWallTime, RecordCluster>;
 
 /// The client who asks for a command, from level::kUsers on. Its rights are checked when the command is
 /// applied.

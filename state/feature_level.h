@@ -40,6 +40,7 @@ constexpr std::uint16_t kManagedMembership = kClocks;
 /// Owners of node checks, instances that several hosts register, and grace periods of TTL checks.
 constexpr std::uint16_t kSharedCatalog = kClocks;
 constexpr std::uint16_t kMaintenanceReasons = kClocks;
+constexpr std::uint16_t kTimeline = kClocks;  ///< events of instances, locks and members are recorded
 }  // namespace level
 
 /// The highest level that this version understands.

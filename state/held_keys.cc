@@ -15,6 +15,7 @@ constexpr std::size_t kReleaseBytes = 256;
 
 void release_key(Tables& tables, const config::KeyValue& held, const catalog::Session& session) {
   const std::string key(held.key());
+  tables.lost_key_locks.push_back({timeline::Type::kKeyLockLost, {}, key, session.name, session.node});
   if (session.lock_delay.count() > 0) {
     const auto delay = std::chrono::ceil<milliseconds>(std::min(session.lock_delay, kMaxLockDelay));
     tables.lock_delays.delay(key, catalog::time_after(tables.time, delay));

@@ -9,6 +9,7 @@
 #include "base/seeded_bug.h"
 #include "state/access.h"
 #include "state/machine_impl.h"
+#include "state/timeline/recorder.h"
 
 namespace holdfast::state {
 
@@ -18,6 +19,11 @@ Reply Machine::Impl::run(Command& command) {
       std::visit([this]<typename T>(T& operation) { return OperationTraits<T>::apply(operation, *this); },
                  command.operation);
   if (!catalog.rows().indexes.all().empty()) settle_catalog();
+  const auto is_notable = [](const lock::Change& change) {
+    return change.is_lost || change.is_election || change.type == lock::ChangeType::kUnlocked;
+  };
+  if (registry.has_former() || !lost_key_locks.empty() || std::ranges::any_of(lock_changes, is_notable))
+    record_changes(*this, cause_of(command.operation));
   // The command may have ended its own session.
   if (stamp.session && leases.is_live(stamp.session)) sessions.remember(stamp, reply);
   return reply;

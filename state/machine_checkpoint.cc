@@ -111,8 +111,17 @@ void load_catalog(Tables& tables, std::size_t table, RowReader& read) {
   rows.checks.load(key, read_catalog_check(read));
 }
 
-/// Calls `visit` with the position and the rows of each table that Consul's API needs.
-void for_each_catalog_table(Tables& tables, const auto& visit) {
+void load_timeline(timeline::Timeline::Rows& rows, std::size_t table, RowReader& read) {
+  const std::uint64_t number = read.number();
+  if (table == kEventsTable) return rows.events.load(number, read_event(read));
+  std::string name = read.text();
+  if (table == kEventMembersTable)
+    return rows.members.load(MemberId(number), {std::move(name), read.number() != 0});
+  rows.gaps.load({static_cast<timeline::Group>(number), std::move(name)}, read.time());
+}
+
+/// Calls `visit` with the position and the rows of each TrackedTable.
+void for_each_tracked_table(Tables& tables, const auto& visit) {
   catalog::CatalogTable::Rows& rows = tables.catalog.rows();
   visit(kCatalogNodesTable, rows.nodes);
   visit(kCatalogServicesTable, rows.services);
@@ -120,6 +129,9 @@ void for_each_catalog_table(Tables& tables, const auto& visit) {
   visit(kCatalogSessionsTable, rows.sessions);
   visit(kCatalogIndexesTable, rows.indexes);
   visit(kLockDelaysTable, tables.lock_delays.rows());
+  visit(kEventsTable, tables.timeline.rows().events);
+  visit(kEventGapsTable, tables.timeline.rows().gaps);
+  visit(kEventMembersTable, tables.timeline.rows().members);
 }
 
 void load_outcome(Sessions& sessions, RowReader& read) {
@@ -155,6 +167,7 @@ Machine::Impl::Meta Machine::Impl::meta() const {
   if (feature_level >= level::kUsers) {
     meta.insert({{"auth_mode", static_cast<std::uint64_t>(auth.mode())}, {"auth_revision", auth.revision()}});
   }
+  if (feature_level >= level::kTimeline) meta.emplace("event_bytes", timeline.max_bytes());
   if (wall_corrections.revision) {
     meta.insert({{"corrected_revision", wall_corrections.revision.value()},
                  {"corrected_newest_ms", count_of(wall_corrections.newest)},
@@ -212,7 +225,7 @@ Index Machine::Impl::freeze() {
   member_level_changes.freeze();
   epochs.changes().freeze();
   history_marks.changes().freeze();
-  for_each_catalog_table(*this, [](std::size_t, auto& table) { table.freeze(); });
+  for_each_tracked_table(*this, [](std::size_t, auto& table) { table.freeze(); });
   history.freeze();
   history_needed = std::min(first_watchable, config.stale_rows().through().next());
   return applied;
@@ -241,7 +254,7 @@ std::vector<RowChange> Machine::Impl::take_rows(std::size_t most) {
   append(rows, kTokensTable, auth.changes().tokens.take(auth.tokens(), left()));
   append(rows, kLockRunsTable, locks.runs().changes().take(locks.runs().all(), left()));
   append(rows, kPastHoldersTable, locks.past().take(left()));
-  for_each_catalog_table(*this, [&](std::size_t id, auto& table) { append(rows, id, table.take(left())); });
+  for_each_tracked_table(*this, [&](std::size_t id, auto& table) { append(rows, id, table.take(left())); });
   return rows;
 }
 
@@ -309,9 +322,9 @@ Result<void> Machine::Impl::load(std::size_t table, const Row& row) {
       break;
     }
     default:
-      if (table > kLockDelaysTable)
+      if (table > kEventMembersTable)
         return fail(Errc::kCorrupt, "the checkpoint has a table that this version does not know");
-      load_catalog(*this, table, read);
+      table < kEventsTable ? load_catalog(*this, table, read) : load_timeline(timeline.rows(), table, read);
   }
   return read.complete(table);
 }
@@ -393,10 +406,13 @@ Result<void> Machine::Impl::finish_loading() {
   digest = RollingDigest(loaded_meta_["digest"]);
   locks.load_last_token(Token(loaded_meta_["last_token"]));
   history.start_at(revision.next());
+  if (loaded_meta_.contains("event_bytes")) timeline.set_max_bytes(loaded_meta_["event_bytes"]);
+  timeline.rebuild();
   loaded_meta_.clear();
   if (!catalog.rebuild()) return fail(Errc::kCorrupt, "the checkpoint's catalog refers to a missing row");
   catalog_editor().finish_loading();
   registry_changes.clear();
+  registry.take_former();
   return {};
 }
 

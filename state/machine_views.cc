@@ -61,7 +61,8 @@ std::size_t Machine::rows_pending() const {
   return impl_->leases.pending() + impl_->config.stale_rows().lag() + impl_->registry.pending() +
          impl_->locks.pending() + impl_->sessions.pending() + impl_->member_changes.pending() +
          impl_->member_level_changes.pending() + impl_->epochs.pending() + impl_->history_marks.pending() +
-         impl_->auth.pending() + impl_->catalog.pending() + impl_->lock_delays.rows().pending();
+         impl_->auth.pending() + impl_->catalog.pending() + impl_->lock_delays.rows().pending() +
+         impl_->timeline.pending();
 }
 
 Result<void> Machine::load(std::size_t table, const Row& row) { return impl_->load(table, row); }

@@ -178,6 +178,19 @@ void add_key(Row& row, MemberId id) { add(row, cell(id.value())); }
 void add_key(Row& row, UserId id) { add(row, cell(id.value())); }
 void add_key(Row& row, Revision revision) { add(row, cell(revision.value())); }
 void add_key(Row& row, std::uint64_t number) { add(row, cell(number)); }
+void add_key(Row& row, timeline::Timeline::Subject subject) {
+  add(row, cell(static_cast<std::uint64_t>(subject.first)), Blob(std::move(subject.second)));
+}
+
+void add_cells(Row& row, const timeline::Event& event) {
+  add(row, cell(static_cast<std::uint64_t>(event.type)), cell(static_cast<std::uint64_t>(event.cause)),
+      Blob(event.subject), event.id, event.detail, event.user, cell(event.time), cell(event.recorded),
+      cell(event.revision.value()));
+}
+
+void add_cells(Row& row, const timeline::Member& member) {
+  add(row, member.name, cell(std::uint64_t{member.is_voter}));
+}
 
 void add_cells(Row& row, std::uint64_t meta) { add(row, cell(meta)); }
 
@@ -406,6 +419,23 @@ HistoryMarks::Mark read_mark(RowReader& row) {
   const ClusterTime time = row.time();
   if (time < ClusterTime(0)) row.fail_with("its time is negative");
   return {time, row.number()};
+}
+
+timeline::Event read_event(RowReader& row) {
+  const std::uint64_t type = row.number();
+  const std::uint64_t cause = row.number();
+  if (type >= static_cast<std::uint64_t>(timeline::Type::kKeyPut) ||
+      cause > static_cast<std::uint64_t>(timeline::Cause::kCluster))
+    row.fail_with("its type or its cause is unknown");
+  return {static_cast<timeline::Type>(type),
+          static_cast<timeline::Cause>(cause),
+          row.text(),
+          row.text(),
+          row.text(),
+          row.text(),
+          row.time(),
+          row.time(),
+          Revision(row.number())};
 }
 
 registry::MaintenanceFlag read_flag(RowReader& row) { return {read_optional_time(row), row.text()}; }

@@ -45,6 +45,9 @@ enum TableId : std::size_t {
   kCatalogSessionsTable,
   kCatalogIndexesTable,
   kLockDelaysTable,
+  kEventsTable,
+  kEventGapsTable,
+  kEventMembersTable,
 };
 
 // Appends the cells of the key: what a removal carries.
@@ -57,6 +60,7 @@ void add_key(Row& row, MemberId id);
 void add_key(Row& row, UserId id);
 void add_key(Row& row, Revision revision);
 void add_key(Row& row, std::uint64_t number);
+void add_key(Row& row, timeline::Timeline::Subject subject);
 
 // Appends the other cells of the row.
 void add_cells(Row& row, std::uint64_t meta);
@@ -78,6 +82,8 @@ void add_cells(Row& row, const registry::Departure& departure);
 void add_cells(Row& row, const auth::User& user);
 void add_cells(Row& row, const auth::Rights& rights);
 void add_cells(Row& row, const auth::AccessToken& token);
+void add_cells(Row& row, const timeline::Event& event);
+void add_cells(Row& row, const timeline::Member& member);
 
 /// Reads the cells of one row; after the first that does not fit, everything read is empty and complete()
 /// fails.
@@ -119,5 +125,6 @@ registry::Departure read_departure(RowReader& row);
 auth::User read_user(RowReader& row);
 auth::Rights read_role(RowReader& row);
 auth::AccessToken read_token(RowReader& row);
+timeline::Event read_event(RowReader& row);
 
 }  // namespace holdfast::state

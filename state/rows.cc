@@ -203,6 +203,28 @@ std::vector<TableDescription> catalog_tables() {
   };
 }
 
+std::vector<TableDescription> timeline_tables() {
+  using enum ColumnType;
+  using level::kTimeline;
+  return {
+      {"events",
+       {{"number", kInteger},
+        {"type", kInteger},
+        {"cause", kInteger},
+        {"subject", kBytes},
+        {"id", kText},
+        {"detail", kText},
+        {"user", kText},
+        {"unix_ms", kInteger},
+        {"time_ms", kInteger},
+        {"revision", kInteger}},
+       1,
+       kTimeline},
+      {"event_gaps", {{"event_group", kInteger}, {"subject", kBytes}, {"unix_ms", kInteger}}, 2, kTimeline},
+      {"event_members", {{"id", kInteger}, {"name", kText}, {"is_voter", kInteger}}, 1, kTimeline},
+  };
+}
+
 }  // namespace
 
 const std::vector<TableDescription>& table_descriptions() {
@@ -210,6 +232,7 @@ const std::vector<TableDescription>& table_descriptions() {
     std::vector<TableDescription> all = first_tables();
     for (TableDescription& later : tables_of_later_levels()) all.push_back(std::move(later));
     for (TableDescription& later : catalog_tables()) all.push_back(std::move(later));
+    for (TableDescription& later : timeline_tables()) all.push_back(std::move(later));
     return all;
   }();
   return descriptions;

@@ -53,6 +53,15 @@ Revision Tables::left_at() const {
              : at();
 }
 
+void Tables::record(timeline::Event event) {
+  if (feature_level < level::kTimeline) return;
+  if (const auth::User* const user = auth.find(author)) event.user = user->name;
+  event.time = wall_time;
+  event.recorded = time;
+  event.revision = left_at();
+  timeline.add(std::move(event));
+}
+
 Revision Tables::first_readable() const {
   if (feature_level < level::kSecondRelease) return revision;
   return std::min(revision, std::max(first_watchable, first_with_values.previous()));

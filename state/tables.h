@@ -21,6 +21,7 @@
 #include "state/feature_level.h"
 #include "state/history_marks.h"
 #include "state/sessions.h"
+#include "state/timeline/timeline.h"
 #include "state/wall_corrections.h"
 
 namespace holdfast::state {
@@ -61,7 +62,8 @@ struct Tables {
             feature_level >= level::kHealth,
             feature_level >= level::kRouting,
             feature_level >= level::kSharedCatalog,
-            auth.mode() == auth::Mode::kOff ? UserId() : author};
+            auth.mode() == auth::Mode::kOff ? UserId() : author,
+            feature_level >= level::kTimeline};
   }
   config::Moment config_moment() const {
     const auth::User* const user = author && feature_level >= level::kChangedBy ? auth.find(author) : nullptr;
@@ -72,6 +74,9 @@ struct Tables {
   }
   /// Ends the sessions that the running command has invalidated, and updates the catalog's indexes.
   void settle_catalog();
+
+  /// Adds an event of the running command to the timeline, with the command's time, revision and author.
+  void record(timeline::Event event);
 
   /// The lowest revision as of which the configuration can be read.
   Revision first_readable() const;
@@ -97,6 +102,7 @@ struct Tables {
   lock::LockTable locks;
   auth::AuthTable auth;
   Sessions sessions;
+  timeline::Timeline timeline;
 
   std::map<MemberId, MemberAddress, std::less<>> members;
   ChangedRows<MemberId, MemberAddress> member_changes;
@@ -119,6 +125,7 @@ struct Tables {
   std::vector<registry::Change> registry_changes;
   std::vector<lock::Change> lock_changes;
   std::vector<catalog::Change> catalog_changes;
+  std::vector<timeline::Event> lost_key_locks;  ///< without their causes
 
   const lock::LockTable::IsLive is_live = [this](LeaseId lease) { return leases.is_live(lease); };
 };

@@ -26,6 +26,7 @@ FirstCommands::FirstCommands(const state::Machine& machine, Proposals& proposals
 void FirstCommands::queued(const state::Operation& operation) {
   needs_epoch_ |= !std::holds_alternative<state::CompareStates>(operation) &&
                   !std::holds_alternative<state::CorrectWallTime>(operation) &&
+                  !std::holds_alternative<state::RecordCluster>(operation) &&
                   !std::holds_alternative<state::CompactHistory>(operation);
 }
 

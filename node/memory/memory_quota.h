@@ -38,6 +38,8 @@ class MemoryQuota {
 
   /// Notices large deletes, and logs when the warning begins and ends.
   void review();
+  /// The smallest quota of all members. Zero: no limit.
+  std::uint64_t quota_bytes() const { return smallest_.quota_bytes; }
   bool is_low() const { return is_low_; }
   /// The history takes more than half of the memory that the rest of the state leaves free. The history of
   /// a delete that has relieved the memory is spared until new data needs the room.

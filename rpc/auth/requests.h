@@ -86,6 +86,7 @@ struct ShowAuth {
   Subject subject = Subject::kCaller;
   std::string name = {};
   std::optional<Page> page = {};  ///< of users, of roles, or of one user's roles
+  bool serializable = false;
 
   std::size_t cost() const { return kCostOfPage; }
   Result<AuthView> read(const node::Node& node, const Gate& gate, UserId caller) const;

@@ -73,6 +73,31 @@ class HiddenItem {
     }
     return service_in(answer.view->service_tags);
   }
+  Found in(const HeldKeyList& list) const {
+    const auth::NameRanges names = readable(Right::Kind::kKeys);
+    const auto hidden =
+        std::ranges::find_if(list.keys, [&](const auto& held) { return !names.contains(held.key); });
+    return hidden != list.keys.end() ? Found("key:" + hidden->key) : std::nullopt;
+  }
+  Found in(const LossList& list) const {
+    const auth::NameRanges names = readable(Right::Kind::kServices);
+    const auto hidden =
+        std::ranges::find_if(list.services, [&](const auto& loss) { return !names.contains(loss.service); });
+    return hidden != list.services.end() ? Found("service:" + hidden->service) : std::nullopt;
+  }
+  Found in(const EventList& list) const {
+    for (const timeline::Event& event : list.events) {
+      const auto group =
+          event.type >= timeline::Type::kKeyPut ? timeline::Group::kKeyLocks : timeline::group_of(event.type);
+      constexpr std::array kSubjects = {Use::What::kServices, Use::What::kLocks, Use::What::kKeys,
+                                        Use::What::kCluster};
+      Use use{Use::How::kRead, kSubjects.at(static_cast<std::size_t>(group))};
+      if (use.what != Use::What::kCluster) use.range = config::KeyRange::one(event.subject);
+      if (!state::has_access(tables_, user_, use))
+        return scope_text(static_cast<Right::Kind>(use.what), use.range.begin, use.range.end);
+    }
+    return std::nullopt;
+  }
   Found in(const LockList& list) const { return lock_in(list.locks); }
   Found in(const LockReport& report) const {
     Found found = lock_in(report.locks);

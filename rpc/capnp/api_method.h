@@ -78,6 +78,7 @@ std::vector<ApiMethod> lock_methods();
 std::vector<ApiMethod> registry_methods();
 std::vector<ApiMethod> cluster_methods();
 std::vector<ApiMethod> auth_methods();
+std::vector<ApiMethod> event_methods();
 /// Only members call these methods: schema/member_call.capnp.
 std::vector<ApiMethod> internal_methods();
 

@@ -48,6 +48,10 @@ class Bootstrap final : public schema::Holdfast::Server {
     context.getResults().setAuth(service<schema::Auth>(*connection_, reach_));
     return kj::READY_NOW;
   }
+  kj::Promise<void> events(EventsContext context) override {
+    context.getResults().setEvents(service<schema::Events>(*connection_, reach_));
+    return kj::READY_NOW;
+  }
   kj::Promise<void> here(HereContext context) override {
     context.getResults().setHoldfast(kj::heap<Bootstrap>(kj::addRef(*connection_), Reach::kThisMember));
     return kj::READY_NOW;
@@ -66,7 +70,8 @@ const std::map<std::uint16_t, std::uint64_t>& interfaces() {
       {schema::method_number<Holdfast>("registry"), capnp::typeId<schema::Registry>()},
       {schema::method_number<Holdfast>("locks"), capnp::typeId<schema::Locks>()},
       {schema::method_number<Holdfast>("cluster"), capnp::typeId<schema::Cluster>()},
-      {schema::method_number<Holdfast>("auth"), capnp::typeId<schema::Auth>()}};
+      {schema::method_number<Holdfast>("auth"), capnp::typeId<schema::Auth>()},
+      {schema::method_number<Holdfast>("events"), capnp::typeId<schema::Events>()}};
   return all;
 }
 

@@ -78,10 +78,11 @@ struct ShowAuthMethod {
   using Request = ShowAuth;
 
   static ShowAuth read(Params::Reader in) {
-    return {read_enum<ShowAuth::Subject>(in.getSubject()), string_of(in.getName())};
+    return {read_enum<ShowAuth::Subject>(in.getSubject()), string_of(in.getName()), {}, in.getSerializable()};
   }
   static void write(const ShowAuth& asked, Params::Builder out) {
     out.setSubject(static_cast<Auth::Subject>(asked.subject));
+    out.setSerializable(asked.serializable);
     out.setName(as_text(asked.name));
   }
   static void fill(const AuthView& view, Auth::View::Builder ok) { write_auth_view(view, ok); }

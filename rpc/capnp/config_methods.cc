@@ -110,13 +110,14 @@ struct ChangesMethod {
 
   static ListChanges read(Params::Reader params) {
     return {read_range(params.getRange()), Revision(params.getBefore()), params.getLimit(),
-            string_of(params.getAfter())};
+            string_of(params.getAfter()), params.getSerializable()};
   }
   static void write(const ListChanges& request, Params::Builder params) {
     write_range(request.range, params.initRange());
     params.setBefore(request.before.value());
     params.setLimit(request.limit);
     params.setAfter(as_data(request.after));
+    params.setSerializable(request.serializable);
   }
   static std::size_t words(const node::ChangesPage& page) {
     std::size_t bytes = 0;

@@ -80,8 +80,13 @@ struct ShowLeaseMethod {
   using Results = Leases::ShowResults;
   using Request = ShowLease;
 
-  static ShowLease read(Params::Reader params) { return {LeaseId(params.getLease())}; }
-  static void write(const ShowLease& show, Params::Builder params) { params.setLease(show.lease.value()); }
+  static ShowLease read(Params::Reader params) {
+    return {LeaseId(params.getLease()), {}, params.getSerializable()};
+  }
+  static void write(const ShowLease& show, Params::Builder params) {
+    params.setLease(show.lease.value());
+    params.setSerializable(show.serializable);
+  }
   static void fill(const LeaseDetails& lease, Leases::Lease::Builder ok) { write_lease(lease, ok); }
   static LeaseDetails parse(Leases::Lease::Reader ok) { return read_lease<LeaseDetails>(ok); }
 };
@@ -91,8 +96,10 @@ struct ListMethod {
   using Results = Leases::ListResults;
   using Request = ListLeases;
 
-  static ListLeases read(Params::Reader) { return {}; }
-  static void write(const ListLeases&, Params::Builder) {}
+  static ListLeases read(Params::Reader params) { return {{}, params.getSerializable()}; }
+  static void write(const ListLeases& list, Params::Builder params) {
+    params.setSerializable(list.serializable);
+  }
   static void fill(const LeaseList& list, Leases::LeaseList::Builder ok) {
     ok.setRevision(list.revision.value());
     auto leases = ok.initLeases(static_cast<unsigned>(list.leases.size()));

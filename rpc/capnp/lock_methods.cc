@@ -273,8 +273,14 @@ struct InspectLocksMethod {
   using Request = InspectLocks;
 
   static InspectLocks read(Params::Reader params) {
-    return {string_of(params.getLock()), params.getHoldersOnly(), params.getPast(),
-            params.getCycles(),          params.getSeen(),        time_of(params.getWaitMs())};
+    return {string_of(params.getLock()),
+            params.getHoldersOnly(),
+            params.getPast(),
+            params.getCycles(),
+            params.getSeen(),
+            time_of(params.getWaitMs()),
+            {},
+            params.getSerializable()};
   }
   static void write(const InspectLocks& inspect, Params::Builder params) {
     params.setLock(as_text(inspect.lock));
@@ -283,6 +289,7 @@ struct InspectLocksMethod {
     params.setCycles(inspect.cycles);
     params.setSeen(inspect.seen);
     params.setWaitMs(count_of(inspect.wait));
+    params.setSerializable(inspect.serializable);
   }
   static void fill(const LockReport& report, Locks::Report::Builder ok) {
     ok.setRevision(report.revision.value());
@@ -301,15 +308,50 @@ struct InspectLocksMethod {
   }
 };
 
+struct HeldKeysMethod {
+  using Params = Locks::HeldKeysParams;
+  using Results = Locks::HeldKeysResults;
+  using Request = ListHeldKeys;
+
+  static ListHeldKeys read(Params::Reader params) {
+    return {string_of(params.getPrefix()), params.getSerializable()};
+  }
+  static void write(const ListHeldKeys& request, Params::Builder params) {
+    params.setPrefix(as_data(request.prefix));
+    params.setSerializable(request.serializable);
+  }
+  static void fill(const HeldKeyList& list, Locks::HeldKeyList::Builder ok) {
+    ok.setRevision(list.revision.value());
+    auto keys = ok.initKeys(static_cast<unsigned>(list.keys.size()));
+    for (unsigned i = 0; i < keys.size(); ++i) {
+      const HeldKeyList::Held& held = list.keys[i];
+      keys[i].setKey(as_data(held.key));
+      keys[i].setSession(held.session.value());
+      keys[i].setSessionName(as_text(held.session_name));
+      keys[i].setNode(as_text(held.node));
+      keys[i].setLockIndex(held.lock_index);
+      keys[i].setChangedMs(count_of(held.changed));
+    }
+  }
+  static HeldKeyList parse(Locks::HeldKeyList::Reader ok) {
+    HeldKeyList list{{}, Revision(ok.getRevision())};
+    for (const auto in : ok.getKeys()) {
+      list.keys.push_back({string_of(in.getKey()), LeaseId(in.getSession()), string_of(in.getSessionName()),
+                           string_of(in.getNode()), in.getLockIndex(), time_of(in.getChangedMs())});
+    }
+    return list;
+  }
+};
+
 }  // namespace
 
 std::vector<ApiMethod> lock_methods() {
-  return {api_method<Locks, AcquireMethod>("acquire"),   api_method<Locks, CancelMethod>("cancel"),
-          api_method<Locks, ReleaseMethod>("release"),   api_method<Locks, ShowLocksMethod>("show"),
-          api_method<Locks, CheckLockMethod>("check"),   api_method<Locks, InspectLocksMethod>("inspect"),
-          api_method<Locks, ProclaimMethod>("proclaim"), api_method<Locks, AskToResignMethod>("askToResign"),
-          api_method<Locks, UnlockMethod>("unlock"),     api_method<Locks, DowngradeMethod>("downgrade"),
-          api_method<Locks, EnqueueMethod>("enqueue")};
+  return {api_method<Locks, HeldKeysMethod>("heldKeys"),       api_method<Locks, AcquireMethod>("acquire"),
+          api_method<Locks, CancelMethod>("cancel"),           api_method<Locks, ReleaseMethod>("release"),
+          api_method<Locks, ShowLocksMethod>("show"),          api_method<Locks, CheckLockMethod>("check"),
+          api_method<Locks, InspectLocksMethod>("inspect"),    api_method<Locks, ProclaimMethod>("proclaim"),
+          api_method<Locks, AskToResignMethod>("askToResign"), api_method<Locks, UnlockMethod>("unlock"),
+          api_method<Locks, DowngradeMethod>("downgrade"),     api_method<Locks, EnqueueMethod>("enqueue")};
 }
 
 }  // namespace holdfast::rpc

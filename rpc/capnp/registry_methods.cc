@@ -27,6 +27,17 @@ Result<void> check_counts(Labels labels) {
                                         " metadata pairs are allowed");
 }
 
+void write_checks(const std::vector<registry::NamedCheck>& checks, Registry::Instance::Builder instance) {
+  auto out = instance.initChecks(static_cast<unsigned>(checks.size()));
+  for (unsigned i = 0; i < out.size(); ++i) {
+    out[i].setId(as_text(checks[i].id));
+    out[i].setName(as_text(checks[i].name));
+    out[i].setHealth(static_cast<Registry::Health>(checks[i].health));
+    out[i].setOutput(as_text(checks[i].output));
+    out[i].setOfNode(checks[i].is_of_node);
+  }
+}
+
 struct RegisterMethod : AnsweredWithRevision {
   using Params = Registry::RegisterParams;
   using Results = Registry::RegisterResults;
@@ -117,8 +128,11 @@ struct ServicesMethod {
   using Results = Registry::ServicesResults;
   using Request = ListServices;
 
-  static ListServices read(Params::Reader params) { return {params.getSerializable()}; }
+  static ListServices read(Params::Reader params) {
+    return {params.getSerializable(), {}, string_of(params.getSearch())};
+  }
   static void write(const ListServices& request, Params::Builder params) {
+    params.setSearch(as_text(request.search));
     params.setSerializable(request.serializable);
   }
   static void fill(const ServiceList& list, Registry::ServiceList::Builder ok) {
@@ -174,12 +188,21 @@ struct ResolveMethod {
     ok.setRevision(list.revision.value());
     ok.setRouting(routing_to_wire(list.routing));
     auto out = ok.initInstances(static_cast<unsigned>(list.instances.size()));
-    for (unsigned i = 0; i < out.size(); ++i) write_instance(list.instances[i], out[i]);
+    for (unsigned i = 0; i < out.size(); ++i) {
+      write_instance(list.instances[i], out[i]);
+      if (!list.instances[i].checks.empty()) write_checks(list.instances[i].checks, out[i]);
+    }
   }
   static InstanceList parse(Registry::InstanceList::Reader ok) {
     InstanceList list{{}, Revision(ok.getRevision()), {}, routing_from_wire(ok.getRouting())};
-    for (const auto instance : ok.getInstances())
-      list.instances.push_back(read_instance<registry::Instance>(instance));
+    for (const auto instance : ok.getInstances()) {
+      auto& checks = list.instances.emplace_back(read_instance<registry::Instance>(instance)).checks;
+      for (const auto in : instance.getChecks()) {
+        checks.push_back({string_of(in.getId()), string_of(in.getName()),
+                          enum_of<registry::Health>(in.getHealth()), string_of(in.getOutput()),
+                          in.getOfNode()});
+      }
+    }
     return list;
   }
 };

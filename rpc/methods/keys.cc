@@ -136,22 +136,23 @@ void GetRange::start(ServiceContext& context, const CallOptions&, Duration withi
 }
 
 void ListChanges::start(node::Node& node, const CallOptions&, Duration within, Pending pending) const {
-  confirm(node, false, within, [this, &node, pending = std::move(pending)](Result<void> confirmed) mutable {
-    if (!pending.is_wanted()) return;
-    if (!confirmed) return pending.end(fail(std::move(confirmed.error())));
-    read_past<node::ChangesPage>(std::move(pending), [this, &node](auto done) {
-      const std::uint64_t most = limit == 0 ? limits::kMaxReadPageEntries : limit;
-      const Revision newest = node.machine().revision();
-      auto found = [newest, done = std::move(done)](Result<node::ChangesPage> page) mutable {
-        if (page) page->revision = newest;
-        done(std::move(page));
-      };
-      return node.past_reads().read(
-          node::PastChanges{range, before, std::min<std::uint64_t>(most, limits::kMaxReadPageEntries),
-                            limits::kMaxReadPageBytes, after},
-          std::move(found));
-    });
-  });
+  confirm(node, serializable, within,
+          [this, &node, pending = std::move(pending)](Result<void> confirmed) mutable {
+            if (!pending.is_wanted()) return;
+            if (!confirmed) return pending.end(fail(std::move(confirmed.error())));
+            read_past<node::ChangesPage>(std::move(pending), [this, &node](auto done) {
+              const std::uint64_t most = limit == 0 ? limits::kMaxReadPageEntries : limit;
+              const Revision newest = node.machine().revision();
+              auto found = [newest, done = std::move(done)](Result<node::ChangesPage> page) mutable {
+                if (page) page->revision = newest;
+                done(std::move(page));
+              };
+              return node.past_reads().read(
+                  node::PastChanges{range, before, std::min<std::uint64_t>(most, limits::kMaxReadPageEntries),
+                                    limits::kMaxReadPageBytes, after},
+                  std::move(found));
+            });
+          });
 }
 
 void FindRevision::start(node::Node& node, const CallOptions&, Duration within, Pending pending) const {

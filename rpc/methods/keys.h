@@ -69,6 +69,7 @@ struct ListChanges {
   std::uint64_t limit = 0;
   /// If not empty: and those of revision `before` whose keys come after this one, where the last page ended.
   std::string after = {};
+  bool serializable = false;
 
   void start(node::Node& node, const CallOptions& options, Duration within, Pending pending) const;
 };

@@ -40,6 +40,7 @@ struct LeaseDetails {
 struct ShowLease {
   LeaseId lease;
   std::optional<Page> page = {};
+  bool serializable = false;
 
   Result<LeaseDetails> read(const node::Node& node) const;
 };
@@ -51,6 +52,7 @@ struct LeaseList {
 };
 struct ListLeases {
   std::optional<Page> page = {};
+  bool serializable = false;
 
   std::size_t cost() const { return kCostOfPage; }
   Result<LeaseList> read(const node::Node& node) const;

@@ -200,6 +200,34 @@ Result<void> InspectLocks::validate() const {
   return {};
 }
 
+Result<HeldKeyList> ListHeldKeys::read(const node::Node& node, const Gate& gate, UserId user) const {
+  constexpr std::size_t kHeldKeyBytes = 64;
+  auto pager = Pager::open(page);
+  if (!pager) return fail(pager.error());
+  const state::Machine& machine = node.machine();
+  const auth::NameRanges readable = gate.readable(user, Right::Kind::kKeys);
+  const auto& sessions = machine.catalog().rows().sessions.all();
+  const LeaseId first(pager->start().number);
+  HeldKeyList list{{}, machine.revision()};
+  for (auto row = sessions.lower_bound(first); row != sessions.end() && !pager->has_more(); ++row) {
+    const auto& [id, session] = *row;
+    const auto* const keys = machine.config().held_by(id);
+    if (keys == nullptr) continue;
+    for (auto key = keys->lower_bound(std::max(prefix, id == first ? pager->start().name : ""));
+         key != keys->end() && key->starts_with(prefix); ++key) {
+      if (!readable.contains(*key)) continue;
+      if (!pager->take(kHeldKeyBytes + wire_bytes(*key) + wire_bytes(session->name) +
+                       wire_bytes(session->node))) {
+        pager->stop_at({.number = id.value(), .name = *key});
+        break;
+      }
+      const config::KeyValue& held = *machine.config().find(*key);
+      list.keys.push_back({*key, id, session->name, session->node, held.extras().lock_index, held.time()});
+    }
+  }
+  return pager->finish(std::move(list), "the held keys");
+}
+
 void InspectLocks::start(ServiceContext& context, const CallOptions& options, Duration within,
                          Pending pending) const {
   if (Result<void> valid = validate(); !valid) return pending.end(fail(std::move(valid).error()));
@@ -217,6 +245,7 @@ void InspectLocks::start(ServiceContext& context, const CallOptions& options, Du
       woken.end(as_answer(report_of(*this, context.node, context.gate, woken.user())));
     });
   };
+  if (serializable) return pending.schedule(cost_of(*this), read);
   context.node.linearizable_read(
       within, [read, cost = cost_of(*this), pending = std::move(pending)](Result<void> confirmed) mutable {
         if (!confirmed) return pending.end(fail(std::move(confirmed).error()));

@@ -96,9 +96,33 @@ struct InspectLocks {
   std::uint64_t seen = 0;  ///< it waits while the report has this digest
   milliseconds wait{0};    ///< at most, and half of the call's timeout at most
   std::optional<Page> page = {};
+  bool serializable = false;
 
   Result<void> validate() const;
   void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+};
+
+struct HeldKeyList {
+  struct Held {
+    std::string key;
+    LeaseId session;
+    std::string session_name = {};
+    std::string node = {};
+    std::uint64_t lock_index = 0;
+    WallTime changed{0};
+  };
+  std::vector<Held> keys;
+  Revision revision;
+  PageEnd page = {};
+};
+/// The locks of Consul's API.
+struct ListHeldKeys {
+  std::string prefix = {};
+  bool serializable = false;
+  std::optional<Page> page = {};
+
+  std::size_t cost() const { return kCostOfPage; }
+  Result<HeldKeyList> read(const node::Node& node, const Gate& gate, UserId user) const;
 };
 
 struct LockChecked {

@@ -270,8 +270,10 @@ class MembershipChange {
     if (!target) return settle(fail(std::move(target.error())));
     const Duration left = std::max<Duration>(deadline_ - loop_.now(), Duration(0));
     if (*target == now) return confirm_unchanged(left);
+    const auth::User* const user = node_.machine().auth().find(pending_.user());
     node_.change_membership(*std::move(target), left,
-                            lifetime_.guard([this](Result<Index> changed) { settle(std::move(changed)); }));
+                            lifetime_.guard([this](Result<Index> changed) { settle(std::move(changed)); }),
+                            user != nullptr ? user->name : "");
   }
 
   /// The requested membership is already in force, but it may not be committed.

@@ -1,11 +1,13 @@
 #include "rpc/methods/services.h"
 
 #include <algorithm>
+#include <cstring>
 #include <set>
 #include <utility>
 
 #include "base/endpoint.h"
 #include "base/instance_choice.h"
+#include "base/letter_case.h"
 #include "rpc/auth/gate.h"
 #include "rpc/wire_size.h"
 
@@ -27,6 +29,35 @@ InstanceCounts instance_counts(const registry::ServiceIndex::Service& service) {
           .maintenance = health.all() - health.in_rotation()};
 }
 
+/// `wanted` is in lower case. Adds the number of examined instances to `examined`.
+bool is_found(const registry::RegistryTable& table, const std::string& service, const std::string& wanted,
+              std::size_t& examined) {
+  const auto has_text = [&wanted](const std::string& text) {
+    const std::string lower = lower_case(text);
+    return memmem(lower.data(), lower.size(), wanted.data(), wanted.size()) != nullptr;  // in linear time
+  };
+  return wanted.empty() || has_text(service) ||
+         std::ranges::any_of(table.resolve(service, {}), [&](const registry::Instance* instance) {
+           ++examined;
+           return has_text(Endpoint{instance->address, instance->port}.to_string()) ||
+                  std::ranges::any_of(instance->tags, has_text);
+         });
+}
+
+std::vector<registry::NamedCheck> named_checks(const catalog::CatalogTable& table, const std::string& service,
+                                               const std::string& id) {
+  std::vector<registry::NamedCheck> checks;
+  if (!table.service_of(service, id)) return checks;
+  const catalog::Key key = catalog::service_key(id);
+  for (const catalog::Key& owner : {key, catalog::Key(key.first, "")}) {
+    for (const auto& check : table.checks_of(owner)) {
+      if (check->kind != catalog::Check::Kind::kMaintenance)
+        checks.push_back({check->id, check->name, check->status, check->output, check->service_id.empty()});
+    }
+  }
+  return checks;
+}
+
 }  // namespace
 
 Result<ServiceList> ListServices::read(const node::Node& node, const Gate& gate, UserId user) const {
@@ -36,13 +67,17 @@ Result<ServiceList> ListServices::read(const node::Node& node, const Gate& gate,
   const auto& services = machine.registry().summaries();
   const auth::NameRanges readable = gate.readable(user, Right::Kind::kServices);
   ServiceList list{{}, machine.revision()};
+  const std::string wanted = lower_case(search);
+  std::size_t examined = 0;
   for (auto next = services.lower_bound(pager->start().name);
        (next = readable.seek(services, next)) != services.end(); ++next) {
-    if (!pager->take(kServiceBytes + wire_bytes(next->first))) {
+    const bool has_time = !page || examined < limits::kMaxListPageItems;
+    const bool matches = has_time && is_found(machine.registry(), next->first, wanted, examined);
+    if (!has_time || !pager->take(matches ? kServiceBytes + wire_bytes(next->first) : 0)) {
       pager->stop_at({.name = next->first});
       break;
     }
-    list.services.emplace_back(next->first, instance_counts(next->second));
+    if (matches) list.services.emplace_back(next->first, instance_counts(next->second));
   }
   return pager->finish(std::move(list), "the services");
 }
@@ -113,6 +148,7 @@ Result<InstanceList> ResolveService::read(const node::Node& node) const {
     registry::Instance& listed = list.instances.emplace_back(instance);
     listed.unchecked = !has_daemon && needs_check_daemon(instance);
     listed.maintenances = std::move(maintenances);
+    if (!filter.id.empty()) listed.checks = named_checks(machine.catalog(), service, instance.id);
   }
   sort_nearest_first(list.instances, filter.near);
   return pager->finish(std::move(list), "the service's instances");

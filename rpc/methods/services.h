@@ -35,6 +35,7 @@ struct ServiceList {
 struct ListServices {
   bool serializable = false;
   std::optional<Page> page = {};
+  std::string search = {};  ///< a part of the name, or of an instance's tag or address, in any letter case
 
   std::size_t cost() const { return kCostOfPage; }
   Result<ServiceList> read(const node::Node& node, const Gate& gate, UserId user) const;

@@ -48,6 +48,11 @@ class RequestUses : public state::Uses {
   void add(const CheckLock& check) { names(How::kRead, What::kLocks, check.lock); }
   /// Watch::take_claims() filters the claims.
   void add(const WatchClaims&) { login(); }
+  void add(const ListHeldKeys&) { login(); }
+
+  // --- The timeline
+  void add(const ListEvents&) { login(); }
+  void add(const ListLosses&) { login(); }
 
   // --- Services
   void add(const ListServices&) { login(); }

@@ -50,6 +50,12 @@ std::uint16_t level_of_request(const Transact& request) {
 }
 
 std::uint16_t level_of_request(const ResizeCluster&) { return state::level::kManagedMembership; }
+std::uint16_t level_of_request(const ListEvents&) { return state::level::kTimeline; }
+std::uint16_t level_of_request(const ListLosses&) { return state::level::kTimeline; }
+std::uint16_t level_of_request(const ListHeldKeys&) { return state::level::kTimeline; }
+std::uint16_t level_of_request(const ListServices& list) {
+  return list.search.empty() ? state::level::kFirst : state::level::kTimeline;
+}
 std::uint16_t level_of_request(const BrowseKeys&) { return state::level::kRouting; }
 std::uint16_t level_of_request(const SearchKeys&) { return state::level::kRouting; }
 

@@ -28,6 +28,7 @@ Reply OperationTraits<BeginRestored>::apply(const BeginRestored& begin, Tables& 
   }
   tables.first_watchable = tables.first_with_values = tables.at();
   tables.history_marks.begin(tables.at(), tables.time);
+  tables.record({timeline::Type::kClusterRestored, timeline::Cause::kOperator});
   return Done{tables.revision};
 }
 

@@ -109,6 +109,7 @@ std::vector<state::Operation> invalid_operations() {
       state::CreateSession{{}, milliseconds(1000)},
       state::EditKeys{{{static_cast<state::KeyEdit::Verb>(250), "k"}}},
       state::RaiseFeatureLevel{0},
+      state::RecordCluster{std::string(5000, 'n')},
       state::RaiseFeatureLevel{std::numeric_limits<std::uint16_t>::max()}};
   for (const auto& more : {invalid_instances(), invalid_claims()})
     all.insert(all.end(), more.begin(), more.end());

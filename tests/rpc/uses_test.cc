@@ -68,6 +68,7 @@ ask_to_resign: write locks l;
 unlock: administer locks l;
 downgrade_lock: write locks l;
 watch_claims: login;
+list_held_keys: login;
 register_instance: write services web; write leases 9;
 deregister_instance: write services web;
 set_maintenance: write services web;
@@ -81,6 +82,8 @@ create_session: login;
 edit_keys: write keys k; write session 5; read keys x..y;
 query_catalog: read services web;
 run_probe: administer cluster;
+list_events: login;
+list_losses: login;
 newest_revision:
 list_members:
 add_member: administer cluster;

@@ -112,6 +112,9 @@ TEST_CASE_METHOD(Gates, "warn mode lists a user whose list would be shorter") {
       {ListLeaseIds{}, lease},
       {BrowseKeys{}, "key:b/"},
       {SearchKeys{}, "key:b/k"},
+      {ListEvents{{.service = "b/s"}}, "service:b/s"},
+      {ListEvents{{.prefix = "b/"}}, "key:b/k"},
+      {QueryCatalog{QueryCatalog::Kind::kKeys}, "key:b/k"},
       {QueryCatalog{QueryCatalog::Kind::kServiceNames}, "service:b/s"},
       {QueryCatalog{QueryCatalog::Kind::kChecks}, "service:b/s"}};
   for (const auto& [request, hidden] : lists) {

@@ -146,6 +146,7 @@ TEST_CASE_METHOD(EnabledTeams, "each operation asks for its right when it is app
                                                     RaiseFeatureLevel{level::kUsers},
                                                     CompareStates{},
                                                     CorrectWallTime{},
+                                                    RecordCluster{},
                                                     BeginEpoch{1},
                                                     CompactHistory{Revision(1)},
                                                     BeginRestored{1},

@@ -104,6 +104,11 @@ inline void check_equal(const Machine& a, const Machine& b) {
   check_equal(a.auth(), b.auth());
   check_equal(a.catalog(), b.catalog());
   CHECK(a.tables().lock_delays.rows().all() == b.tables().lock_delays.rows().all());
+  CHECK(a.tables().timeline.rows().events.all() == b.tables().timeline.rows().events.all());
+  CHECK(a.tables().timeline.rows().gaps.all() == b.tables().timeline.rows().gaps.all());
+  CHECK(a.tables().timeline.rows().members.all() == b.tables().timeline.rows().members.all());
+  CHECK(a.tables().timeline.lost() == b.tables().timeline.lost());
+  CHECK(a.tables().timeline.max_bytes() == b.tables().timeline.max_bytes());
   for (const auto& [id, session] : a.catalog().rows().sessions.all()) {
     const auto* const first = a.config().held_by(id);
     const auto* const second = b.config().held_by(id);

@@ -106,7 +106,8 @@ std::vector<Operation> one_of_each() {
           ChangeCatalog{full_registration()},
           full_session(),
           full_key_edit(),
-          CorrectWallTime{WallTime(7)}};
+          CorrectWallTime{WallTime(7)},
+          RecordCluster{"n1", {{MemberId(1), {"n1", true}}}, "alice", 1 << 20}};
 }
 
 std::string hex(std::string_view bytes) {

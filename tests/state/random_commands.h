@@ -231,6 +231,9 @@ class RandomCommands {
       case 13:
         if (random_.chance(10)) return RaiseFeatureLevel{kSupportedLevel};
         if (random_.chance(10)) return CompareStates{};
+        if (random_.chance(10))
+          return RecordCluster{
+              "n1", {{MemberId(random_.below(3)), {"n2", random_.chance(50)}}}, {}, random_.below(100'000)};
         if (random_.chance(10)) return CorrectWallTime{WallTime(random_.below(1000))};
         if (random_.chance(10)) return BeginEpoch{any_number(1000)};
         if (random_.chance(10)) return BeginRestored{any_number(1000)};

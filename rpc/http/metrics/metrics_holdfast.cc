@@ -70,6 +70,12 @@ void add_applied(const node::Counters& counters, Metrics& out) {
               number(counters.leases_ended));
   out.counter("holdfast_leases_expired_total", "Leases that expired while this member was the leader.",
               number(counters.leases_expired));
+  out.counter("holdfast_instances_expired_total",
+              "Instances whose leases expired while this member was the leader.",
+              number(counters.instances_expired));
+  out.counter("holdfast_locks_lost_total",
+              "Locks that were lost with a lease or session while this member was the leader.",
+              number(counters.locks_lost));
   out.counter("holdfast_leases_renewed_total", "Renewals of leases by this member as the leader.",
               number(counters.leases_renewed));
   out.counter("holdfast_locks_granted_total", "Locks granted.", number(counters.locks_granted));

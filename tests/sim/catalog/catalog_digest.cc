@@ -48,7 +48,7 @@ std::uint64_t catalog_digest(const state::Machine& machine) {
   for (const auto& [key, check] : rows.checks.all()) {
     digest.add(key, check->service_id, check->kind, check->status, check->output, check->interval,
                check->deregister_after, check->probe.target, check->reported, check->critical_since,
-               check->unreachable_at, check->revisions, table.sessions_of(key).size());
+               check->grace, check->unreachable_at, check->revisions, table.sessions_of(key).size());
   }
   for (const auto& [id, session] : rows.sessions.all()) {
     const auto* const held = machine.config().held_by(id);

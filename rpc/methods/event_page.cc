@@ -1,0 +1,226 @@
+#include "rpc/methods/event_page.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "rpc/service_context.h"
+#include "rpc/wire_size.h"
+
+namespace holdfast::rpc {
+
+namespace {
+
+using timeline::Group;
+
+constexpr std::size_t kListedEventBytes = 160;
+constexpr std::uint32_t kDefaultEventLimit = 1000;
+constexpr std::ptrdiff_t kMaxRecentChanges = 5000;
+
+/// Reads a number that is followed by a dot, or by the end of the text.
+std::optional<std::uint64_t> take_number(std::string_view& text) {
+  std::uint64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  text.remove_prefix(static_cast<std::size_t>(end - text.data()));
+  if (error != std::errc() || (!text.empty() && text.front() != '.')) return std::nullopt;
+  text.remove_prefix(text.empty() ? 0 : 1);
+  return number;
+}
+
+/// The time after which the key history is complete. The history's marks have only cluster time, which can
+/// fall behind, so the result can be too late but not too early.
+WallTime keys_complete_since(const state::Machine& machine) {
+  const Revision first = std::max(machine.first_watchable(), machine.first_known_change());
+  if (first <= Revision(2)) return WallTime(0);  // the first write of a cluster has revision 2
+  const state::HistoryMarks& marks = machine.history_marks();
+  const auto mark = marks.all().lower_bound(first);
+  return machine.wall_time() -
+         (machine.time() - (mark != marks.all().end() ? mark->second : marks.end()).time);
+}
+
+WallTime complete_since(const node::Node& node, const EventSelection& selection, EventKind kind) {
+  const WallTime now = node.wall_time();
+  if (kind == EventKind::kKey) return std::clamp(keys_complete_since(node.machine()), WallTime(0), now);
+  const auto& gaps = node.machine().tables().timeline.rows().gaps.all();
+  WallTime since = gaps.empty() ? now : now - timeline::Timeline::kMaxAge;
+  for (const auto& [subject, time] : gaps) {
+    const auto& [group, name] = subject;
+    const EventKind own = group == Group::kServices  ? EventKind::kService
+                          : group == Group::kCluster ? EventKind::kCluster
+                                                     : EventKind::kLock;
+    if (own == kind && (name.empty() || selection.has(group, name))) since = std::max(since, time);
+  }
+  return std::clamp(since, WallTime(0), now);
+}
+
+timeline::Event key_event(const config::Change& change) {
+  // The history does not record whether a request or the end of a lease deleted a key.
+  const bool may_have_expired =
+      change.before && change.user().empty() &&
+      ((change.before.lease() && !change.is_put()) || change.before.extras().holder);
+  return {.type = change.is_put() ? timeline::Type::kKeyPut : timeline::Type::kKeyDeleted,
+          .cause = may_have_expired ? timeline::Cause::kUnknown : timeline::Cause::kRequest,
+          .subject = std::string(change.key()),
+          .user = std::string(change.user()),
+          .time = change.time(),
+          .revision = change.revision()};
+}
+
+/// Moves the cursor past a change. The cursor must not reveal the name of a key that the user may not read.
+void pass_change(const config::Change& change, const auth::NameRanges& readable, EventCursor& cursor) {
+  cursor.before = change.revision();
+  cursor.after_key = change.key();
+  if (readable.contains(change.key())) return;
+  const auto next =
+      std::ranges::upper_bound(readable.ranges(), change.key(), {}, &auth::NameRanges::Range::begin);
+  cursor.after_key = next != readable.ranges().end() ? next->begin : "";
+  if (cursor.after_key.empty()) return;
+  // A name just below the start of the next readable range.
+  if (cursor.after_key.back() == 0) return cursor.after_key.pop_back();
+  --cursor.after_key.back();
+  cursor.after_key.append(8, '\xff');
+}
+
+}  // namespace
+
+Result<EventCursor> EventCursor::open(const state::Machine& machine, const Page& page,
+                                      const std::string& after) {
+  const auto pager = Pager::open(page);
+  if (!pager) return fail(pager.error());
+  EventCursor cursor;
+  cursor.below = machine.tables().timeline.last_number() + 1;
+  cursor.newest = machine.revision();
+  cursor.before = cursor.newest.next();
+  if (!after.empty()) {
+    std::string_view rest = after;
+    const auto number = take_number(rest);
+    const auto revision = take_number(rest);
+    if (!number || !revision || !rest.empty())
+      return fail(Errc::kInvalidArgument, "after is malformed; use \"newest\" of an earlier response");
+    cursor.above = *number;
+    cursor.after = Revision(*revision);
+  }
+  if (page.cursor.empty()) return cursor;
+  std::string_view rest = pager->start().name;
+  const auto before = take_number(rest);
+  if (!before) return fail(Errc::kInvalidArgument, "the page cursor is not from a list of events");
+  cursor.below = pager->start().number;
+  cursor.before = Revision(*before);
+  cursor.after_key = rest;
+  cursor.is_first_page = false;
+  return cursor;
+}
+
+EventSelection::EventSelection(const ServiceContext& context, const EventFilter& filter, UserId user)
+    : filter_(filter),
+      services_(context.gate.readable(user, Right::Kind::kServices)),
+      locks_(context.gate.readable(user, Right::Kind::kLocks)),
+      keys_(context.gate.readable(user, Right::Kind::kKeys)) {
+  if (filter.kinds.empty())
+    kinds_ = {!filter.service.empty(), !filter.lock.empty(), !filter.prefix.empty(), false};
+  for (const EventKind kind : filter.kinds) kinds_.at(static_cast<std::size_t>(kind)) = true;
+  if (kinds_ == std::array<bool, 4>()) kinds_.fill(true);
+  const state::Tables& tables = context.node.machine().tables();
+  if (tables.auth.mode() == auth::Mode::kOn &&
+      !state::has_access(tables, user, {Use::How::kRead, Use::What::kCluster}))
+    kinds_.at(static_cast<std::size_t>(EventKind::kCluster)) = false;
+
+  config::KeyRange range = config::KeyRange::prefix(filter.prefix);
+  if (!has(EventKind::kKey) || !keys_.overlaps({range.begin, range.end})) return;
+  range.begin = std::max<std::string_view>(range.begin, keys_.ranges().front().begin);
+  if (const std::string_view end = keys_.ranges().back().end;
+      !end.empty() && (range.end.empty() || end < range.end))
+    range.end = end;
+  key_range_ = std::move(range);
+}
+
+bool EventSelection::has(Group group, const std::string& subject) const {
+  const bool has_lock = has(EventKind::kLock) && (filter_.lock.empty() || filter_.lock == subject);
+  switch (group) {
+    case Group::kServices:
+      return has(EventKind::kService) && (filter_.service.empty() || filter_.service == subject) &&
+             services_.contains(subject);
+    case Group::kLocks:
+      return has_lock && locks_.contains(subject);
+    case Group::kKeyLocks:
+      return (has_lock ||
+              (has(EventKind::kKey) && !filter_.prefix.empty() && subject.starts_with(filter_.prefix))) &&
+             keys_.contains(subject);
+    case Group::kCluster:
+      break;
+  }
+  return has(EventKind::kCluster);
+}
+
+bool EventSelection::matches(WallTime time, std::string_view user) const {
+  return time >= filter_.since && (filter_.until == WallTime(0) || time <= filter_.until) &&
+         (filter_.user.empty() || filter_.user == user);
+}
+
+std::optional<node::ChangesPage> recent_changes(const state::Machine& machine, const config::KeyRange& range,
+                                                const EventCursor& cursor) {
+  const Revision first = std::max(cursor.after.next(), machine.first_watchable());
+  if (first < machine.history().first_in_memory()) return std::nullopt;
+  const auto [begin, end] = machine.history().since(first);
+  if (end - begin > kMaxRecentChanges) return std::nullopt;
+  node::ChangesPage page;
+  for (auto change = begin; change != end && change->revision() <= cursor.before; ++change) {
+    const bool is_left =
+        change->revision() < cursor.before || (!cursor.after_key.empty() && change->key() > cursor.after_key);
+    if (is_left && range.contains(change->key())) page.changes.push_back(*change);
+  }
+  std::ranges::sort(page.changes, [](const config::Change& a, const config::Change& b) {
+    return a.revision() != b.revision() ? a.revision() > b.revision() : a.key() < b.key();
+  });
+  return page;
+}
+
+EventList event_page(const node::Node& node, const EventSelection& selection, std::uint32_t limit,
+                     EventCursor cursor, const node::ChangesPage& keys) {
+  const auto& stored = node.machine().tables().timeline.rows().events.all();
+  EventList list;
+  list.newest = std::to_string(std::max(cursor.below, cursor.above + 1) - 1) + "." +
+                std::to_string(std::max(cursor.newest, cursor.after).value());
+  for (const EventKind kind : {EventKind::kService, EventKind::kLock, EventKind::kKey, EventKind::kCluster}) {
+    if (selection.has(kind)) list.complete_since.emplace_back(kind, complete_since(node, selection, kind));
+  }
+  Pager pager = *Pager::open(Page{{}, limit == 0 ? kDefaultEventLimit : limit});
+  const auto add = [&](const timeline::Event& event) {
+    if (!pager.take(kListedEventBytes + event.subject.size() + event.id.size() + event.detail.size() +
+                    event.user.size()))
+      return false;
+    list.events.push_back(event);
+    return true;
+  };
+
+  const WallTime oldest = std::max(selection.filter().since, node.wall_time() - timeline::Timeline::kMaxAge);
+  auto event = std::make_reverse_iterator(stored.lower_bound(cursor.below));
+  auto change = keys.changes.begin();
+  for (bool has_room = true; has_room;) {
+    const bool has_event =
+        event != stored.rend() && event->first > cursor.above && event->second.time >= oldest;
+    const bool is_past_end = change != keys.changes.end() && (change->revision() <= cursor.after ||
+                                                              change->time() < selection.filter().since);
+    const bool has_change = change != keys.changes.end() && !is_past_end;
+    if (!has_change && keys.more && !is_past_end) break;  // the next event may be older than unread changes
+    if (!has_change) cursor.before = {};
+    if (has_event && (!has_change || event->second.revision >= change->revision())) {
+      const timeline::Event& one = event->second;
+      has_room = !selection.has(timeline::group_of(one.type), one.subject) ||
+                 !selection.matches(one.time, one.user) || add(one);
+      if (has_room) cursor.below = (event++)->first;
+    } else if (has_change) {
+      has_room = !selection.readable_keys().contains(change->key()) ||
+                 !selection.matches(change->time(), change->user()) || add(key_event(*change));
+      if (has_room) pass_change(*change++, selection.readable_keys(), cursor);
+    } else {
+      list.page = pager.end();
+      return list;
+    }
+  }
+  pager.stop_at(
+      {.number = cursor.below, .name = std::to_string(cursor.before.value()) + "." + cursor.after_key});
+  list.page = pager.end();
+  return list;
+}
+
+}  // namespace holdfast::rpc

@@ -1,0 +1,64 @@
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "auth/name_ranges.h"
+#include "rpc/methods/events.h"
+
+/// Builds one page of ListEvents.
+namespace holdfast::rpc {
+
+/// The part of the timeline that is still to be listed. A page moves its upper end down.
+struct EventCursor {
+  std::uint64_t below = 0;  ///< the stored events with lower numbers
+  Revision before;          ///< the key changes of lower revisions; zero: none
+  std::string after_key;    ///< if not empty, also the changes of revision `before` whose keys come after it
+  // The lower end, from ListEvents::after. Exclusive.
+  std::uint64_t above = 0;
+  Revision after;
+  Revision newest;  ///< the machine's revision when the cursor was opened
+  bool is_first_page = true;
+
+  /// Errors: kInvalidArgument.
+  static Result<EventCursor> open(const state::Machine& machine, const Page& page, const std::string& after);
+  bool has_keys() const { return before > (after_key.empty() ? after.next() : after); }
+};
+
+/// Combines a filter with the permissions of a user. Valid until the next change of a role.
+class EventSelection {
+ public:
+  EventSelection(const ServiceContext& context, const EventFilter& filter, UserId user);
+
+  const EventFilter& filter() const { return filter_; }
+  bool has(EventKind kind) const { return kinds_.at(static_cast<std::size_t>(kind)); }
+  /// Whether the subject's events are selected.
+  bool has(timeline::Group group, const std::string& subject) const;
+  /// Tests the time and the user.
+  bool matches(WallTime time, std::string_view user) const;
+
+  /// Contains all selected keys. None if no key is selected.
+  const std::optional<config::KeyRange>& key_range() const { return key_range_; }
+  const auth::NameRanges& readable_keys() const { return keys_; }
+  /// Whether every change in key_range() is listed, as far as the period allows.
+  bool takes_all_keys() const { return filter_.user.empty() && keys_.ranges().size() == 1; }
+
+ private:
+  const EventFilter& filter_;
+  const auth::NameRanges services_, locks_, keys_;
+  std::array<bool, 4> kinds_ = {};
+  std::optional<config::KeyRange> key_range_;
+};
+
+/// The cursor's changes in the range, newest first, if they are few and in memory. Reading the history
+/// instead would examine every key of the range, which is too slow for a client that polls.
+std::optional<node::ChangesPage> recent_changes(const state::Machine& machine, const config::KeyRange& range,
+                                                const EventCursor& cursor);
+
+/// `keys`: the newest changes that the cursor selects, and possibly older changes.
+EventList event_page(const node::Node& node, const EventSelection& selection, std::uint32_t limit,
+                     EventCursor cursor, const node::ChangesPage& keys);
+
+}  // namespace holdfast::rpc

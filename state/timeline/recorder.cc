@@ -1,0 +1,111 @@
+#include "state/timeline/recorder.h"
+
+#include <algorithm>
+#include <set>
+
+#include "base/endpoint.h"
+
+namespace holdfast::state {
+
+namespace {
+
+using timeline::Cause;
+using timeline::Type;
+
+/// The cause of the end of a lease. A command that names no lease can end only the sessions of the catalog.
+Cause lease_cause(Cause cause) {
+  return cause == Cause::kLeaseExpired || cause == Cause::kLeaseRevoked ? cause : Cause::kSessionInvalidated;
+}
+
+std::string maintenance_reason(const Tables& tables, const registry::InstanceKey& key) {
+  const auto& flags = tables.registry.marks().flags();
+  if (const auto flag = flags.find(key); flag != flags.end()) return flag->second.reason;
+  if (!tables.catalog.service_of(key.first, key.second)) return {};
+  const auto [node, id] = catalog::service_key(key.second);
+  for (const std::string& service_id : {id, std::string()}) {
+    if (const auto check = tables.catalog.check({node, catalog::maintenance_check_id(service_id)}))
+      return check->notes;
+  }
+  return {};
+}
+
+/// Compares the instance before and after the command, because the catalog can change it several times.
+void record_instance(Tables& tables, const registry::Former& former, Cause cause) {
+  const auto add = [&](Type type, std::string detail = {}) {
+    tables.record({type, cause, former.key.first, former.key.second, std::move(detail)});
+  };
+  const registry::Instance* const now = tables.registry.find(former.key.first, former.key.second);
+  if (now == nullptr) {
+    return add(cause == Cause::kLeaseExpired ? Type::kInstanceExpired : Type::kInstanceDeregistered,
+               former.existed ? Endpoint{former.address, former.port}.to_string() : "");
+  }
+  const std::string endpoint = Endpoint{now->address, now->port}.to_string();
+  const bool is_new = !former.existed || former.address != now->address || former.port != now->port ||
+                      (former.lease != now->lease && now->workers == 0);
+  if (is_new) add(Type::kInstanceRegistered, endpoint);
+  if (now->health != (is_new ? registry::Health::kPassing : former.health)) {
+    constexpr std::array kTypes = {Type::kInstancePassing, Type::kInstanceWarning, Type::kInstanceCritical};
+    add(kTypes.at(static_cast<std::size_t>(now->health)), now->note);
+  }
+  if (now->maintenance && !former.maintenance)
+    add(Type::kMaintenanceStarted, maintenance_reason(tables, former.key));
+  if (!now->maintenance && former.maintenance) add(Type::kMaintenanceEnded);
+  // Failing open also lists an instance again, and hides it again later.
+  const auto record = tables.catalog.service_of(former.key.first, former.key.second);
+  if (now->removed && !former.removed && (!record || record->unlisted_since == tables.time))
+    add(Type::kInstanceUnlisted, endpoint);
+}
+
+void record_lock(Tables& tables, const lock::Change& change, Cause cause) {
+  const auto add = [&](Type type, Cause why, std::string detail = {}) {
+    tables.record({type, why, change.lock, change.owner, std::move(detail)});
+  };
+  if (change.type == lock::ChangeType::kUnlocked) {
+    add(Type::kLockUnlocked, Cause::kOperator,
+        change.text.empty() ? change.by : change.by + ": " + change.text);
+  } else if (change.is_lost) {
+    add(Type::kLockLost, lease_cause(cause));
+  } else if (change.is_election && change.type == lock::ChangeType::kGranted) {
+    add(Type::kLeaderElected, cause);
+  } else if (change.is_election && change.type == lock::ChangeType::kReleased && cause == Cause::kRequest) {
+    add(Type::kLeaderResigned, cause);
+  }
+}
+
+}  // namespace
+
+Cause cause_of(const Operation& operation) {
+  return std::visit(
+      []<typename T>(const T& typed) {
+        if constexpr (std::is_same_v<T, EndLeases>) return Cause::kLeaseExpired;
+        if constexpr (std::is_same_v<T, RevokeLease>) return Cause::kLeaseRevoked;
+        if constexpr (std::is_same_v<T, MarkInstance>) return Cause::kCheck;
+        if constexpr (std::is_same_v<T, ExpireChecks> || std::is_same_v<T, TimeOutWaiters>)
+          return Cause::kDeadline;
+        if constexpr (std::is_same_v<T, SetMaintenance> || std::is_same_v<T, lock::Unlock>)
+          return Cause::kOperator;
+        if constexpr (std::is_same_v<T, DeregisterInstance>)
+          return typed.lease ? Cause::kRequest : Cause::kOperator;
+        if constexpr (std::is_same_v<T, ChangeCatalog>) {
+          if (std::holds_alternative<catalog::ReportTtl>(typed.edit) ||
+              std::holds_alternative<catalog::ReportProbes>(typed.edit))
+            return Cause::kCheck;
+        }
+        return Cause::kRequest;
+      },
+      operation);
+}
+
+void record_changes(Tables& tables, Cause cause) {
+  std::set<registry::InstanceKey> seen;
+  for (const registry::Former& former : tables.registry.take_former()) {
+    if (seen.insert(former.key).second) record_instance(tables, former, cause);
+  }
+  for (const lock::Change& change : tables.lock_changes) record_lock(tables, change, cause);
+  for (timeline::Event& lost : std::exchange(tables.lost_key_locks, {})) {
+    lost.cause = lease_cause(cause);
+    tables.record(std::move(lost));
+  }
+}
+
+}  // namespace holdfast::state

@@ -1,0 +1,137 @@
+#include "tests/catch.h"
+#include "tests/state/catalog_cluster.h"
+
+namespace holdfast::state {
+namespace {
+
+using timeline::Timeline;
+
+/// A machine that records events, with shortcuts for the instances of Holdfast's own API.
+struct RecordingCluster : CatalogCluster {
+  using Type = timeline::Type;
+  using Types = std::vector<Type>;
+
+  RecordingCluster() { apply(RaiseFeatureLevel{level::kTimeline}); }
+
+  const Timeline& recorded() const { return machine.tables().timeline; }
+  const timeline::Event& last() const { return recorded().rows().events.all().rbegin()->second; }
+  /// Applies the operation. Returns: the types of its events.
+  Types events_of(Operation operation) {
+    const std::uint64_t before = recorded().last_number();
+    REQUIRE(apply(std::move(operation)).reply);
+    Types types;
+    const auto& all = recorded().rows().events.all();
+    for (auto row = all.upper_bound(before); row != all.end(); ++row) types.push_back(row->second.type);
+    return types;
+  }
+  LeaseId new_lease() {
+    return std::get<LeaseGranted>(*apply(GrantLease{std::chrono::seconds(10)}).reply).lease;
+  }
+  static RegisterInstance native(const std::string& service, const std::string& id, LeaseId lease = {}) {
+    RegisterInstance registration{service, {}};
+    registration.instance.id = id;
+    registration.instance.address = "10.0.0.1";
+    registration.instance.lease = lease;
+    registration.is_without_lease = !lease;
+    return registration;
+  }
+  std::size_t count_of(const std::string& subject) const {
+    return static_cast<std::size_t>(std::ranges::count(recorded().rows().events.all(), subject,
+                                                       [](const auto& row) { return row.second.subject; }));
+  }
+};
+
+TEST_CASE("the timeline records the life of an instance, and tells an expiry from a deregistration") {
+  using enum timeline::Type;
+  using Types = RecordingCluster::Types;
+  RecordingCluster cluster;
+  const LeaseId lease = cluster.new_lease();
+  CHECK(cluster.events_of(RecordingCluster::native("web", "a", lease)) == Types{kInstanceRegistered});
+  CHECK(cluster.events_of(RecordingCluster::native("web", "a", lease)).empty());
+  CHECK(cluster.events_of(MarkInstance{"web", "a", registry::Health::kCritical, "no disk"}) ==
+        Types{kInstanceCritical});
+  CHECK(cluster.last().detail == "no disk");
+  CHECK(cluster.events_of(MarkInstance{"web", "a", registry::Health::kCritical, "still no disk"}).empty());
+  CHECK(cluster.events_of(SetMaintenance{"web", "a", true, "repair"}) == Types{kMaintenanceStarted});
+  CHECK(cluster.last().detail == "repair");
+  CHECK(cluster.events_of(EndLeases{{lease}}) == Types{kInstanceExpired});
+  CHECK(cluster.recorded().lost().size() == 1);
+  cluster.check_checkpoint();
+  CHECK(cluster.events_of(DeregisterInstance{"web", "a", {}}) == Types{kInstanceDeregistered});
+  CHECK(cluster.recorded().lost().empty());
+
+  const LeaseId revoked = cluster.new_lease();
+  cluster.apply(RecordingCluster::native("web", "b", revoked));
+  CHECK(cluster.events_of(RevokeLease{revoked}) == Types{kInstanceDeregistered});
+  CHECK(cluster.last().cause == timeline::Cause::kLeaseRevoked);
+  CHECK(cluster.recorded().lost().empty());
+}
+
+TEST_CASE("the timeline records lost locks and elections, but no ordinary lock cycle") {
+  using enum timeline::Type;
+  using Types = RecordingCluster::Types;
+  RecordingCluster cluster;
+  const LeaseId first = cluster.new_lease();
+  const LeaseId second = cluster.new_lease();
+  const auto acquire = [](LeaseId lease, lock::Mode mode) {
+    return lock::Acquire{"job", lease, mode, "me", true, {}};
+  };
+  CHECK(cluster.events_of(acquire(first, lock::Mode::kExclusive)).empty());
+  CHECK(cluster.events_of(ReleaseLock{"job", cluster.machine.locks().last_token()}).empty());
+  CHECK(cluster.events_of(acquire(first, lock::Mode::kCandidate)) == Types{kLeaderElected});
+  CHECK(cluster.events_of(acquire(second, lock::Mode::kCandidate)).empty());
+  CHECK(cluster.events_of(EndLeases{{first}}) == Types{kLockLost, kLeaderElected});
+  CHECK(cluster.events_of(lock::Unlock{"job", {}, false, {"ops", "stuck"}}) == Types{kLockUnlocked});
+  CHECK(cluster.events_of(EndLeases{{second}}).empty());
+
+  cluster.commit(CatalogCluster::web("a", {CatalogCluster::check_for("a")}));
+  const LeaseId session = cluster.open_session({.service_checks = {"service:a"}});
+  cluster.edit_keys({{.verb = KeyEdit::Verb::kLock, .key = "leader", .session = session}});
+  CHECK(cluster.events_of(ChangeCatalog{catalog::ReportTtl{
+            {"n1", "service:a"}, catalog::Health::kCritical}}) == Types{kInstanceCritical, kKeyLockLost});
+  CHECK(cluster.last().cause == timeline::Cause::kSessionInvalidated);
+}
+
+TEST_CASE("a flapping instance or service displaces only its own events") {
+  RecordingCluster cluster;
+  cluster.apply(RecordCluster{.members = {{MemberId(1), {"n1", true}}}, .max_bytes = 1 << 20});
+  cluster.apply(RecordingCluster::native("quiet", "a"));
+  cluster.apply(RecordingCluster::native("flapping", "steady"));
+  cluster.apply(RecordingCluster::native("flapping", "a"));
+  for (int i = 0; i < 3000; ++i) {
+    cluster.apply(
+        MarkInstance{"flapping", "a", i % 2 == 0 ? registry::Health::kCritical : registry::Health::kPassing});
+    cluster.apply(RecordingCluster::native("restarting", std::to_string(i)));
+  }
+  CHECK(cluster.count_of("quiet") == 1);
+  CHECK(cluster.count_of("flapping") == Timeline::kMaxEventsPerId + 1);
+  CHECK(cluster.count_of("restarting") > 1000);
+  CHECK(cluster.count_of("restarting") < 1500);
+  const auto& gaps = cluster.recorded().rows().gaps.all();
+  CHECK(gaps.contains(Timeline::Subject(timeline::Group::kServices, "flapping")));
+  CHECK_FALSE(gaps.contains(Timeline::Subject(timeline::Group::kServices, "quiet")));
+  cluster.check_checkpoint();
+
+  cluster.now += Timeline::kMaxAge + milliseconds(1);
+  for (int i = 0; i < 200; ++i) cluster.apply(RecordingCluster::native("later", std::to_string(i)));
+  CHECK(cluster.recorded().rows().events.all().size() == 200);
+  CHECK(gaps.size() == 4);
+}
+
+TEST_CASE("the timeline records the changes of the membership after its first record") {
+  using enum timeline::Type;
+  using Types = RecordingCluster::Types;
+  RecordingCluster cluster;
+  RecordCluster record{"n1", {{MemberId(1), {"n1", true}}}};
+  CHECK(cluster.events_of(record) == Types{kClusterLeaderElected});
+  record = {"", {{MemberId(1), {"n1", true}}, {MemberId(2), {"n2", false}}}, "alice"};
+  CHECK(cluster.events_of(record) == Types{kMemberAdded});
+  CHECK(cluster.last().user == "alice");
+  record.members = {{MemberId(2), {"n2", true}}};
+  CHECK(cluster.events_of(record) == Types{kMemberRemoved, kMemberPromoted});
+  CHECK(cluster.events_of(record).empty());
+  cluster.check_checkpoint();
+}
+
+}  // namespace
+}  // namespace holdfast::state
