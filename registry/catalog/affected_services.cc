@@ -42,6 +42,10 @@ class AffectedServices {
   void operator()(const Maintain& maintenance) {
     const Key check(maintenance.node.name, maintenance_check_id(""));
     if (!maintenance.service_id.empty()) return add_service({check.first, maintenance.service_id});
+    for (const Key& shared : table_.shared_with(check.first)) {
+      const bool is_unchanged = is_own(check) && !maintenance.is_enabled;
+      if (!is_unchanged && table_.service(shared)->address == maintenance.node.address) add_service(shared);
+    }
     if (is_own(check)) return;
     add_node(check.first);
     if (const Shared<Check> old = table_.check(check); old && old->owner) add_check(check);

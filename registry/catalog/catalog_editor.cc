@@ -305,6 +305,21 @@ Result<void> CatalogEditor::apply(const Maintain& maintenance) {
     if (!table_.node(node)) put_node(maintenance.node);
     if (put_check(node, std::move(check), false)) refresh({node, service_id});
   }
+  // An instance runs on this host, although its record is on the node that registered it first.
+  for (const Key& shared : is_of_node ? table_.shared_with(node) : std::vector<Key>()) {
+    const Key key(shared.first, maintenance_check_id("") + ":" + shared.second);
+    const Shared<Check> copy = table_.check(key);
+    if (table_.service(shared)->address != maintenance.node.address ||
+        (copy && copy->service_id != shared.second))
+      continue;
+    const Check next{.id = key.second,
+                     .name = "Node Maintenance Mode",
+                     .service_id = shared.second,
+                     .kind = Check::Kind::kMaintenance,
+                     .notes = maintenance.reason};
+    if (!maintenance.is_enabled) remove_check(key);
+    if (maintenance.is_enabled && put_check(key.first, next, false)) refresh(shared);
+  }
   remove_node_if_empty(node);
   return {};
 }

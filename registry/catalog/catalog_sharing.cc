@@ -27,6 +27,15 @@ std::string only_service_id(const Register& registration) {
   return std::ranges::all_of(registration.checks, is_of_service) ? id : std::string();
 }
 
+/// Whether a host that shares the instance gives it another port or IP address that is valid on every host.
+bool is_move(const Service& stored, const Register& registration) {
+  const Service& given = registration.service.front();
+  const auto address = IpAddress::parse(given.address);
+  return given.name == stored.name && given.port != 0 &&
+         (given.address == stored.address || (address && !address->is_loopback())) &&
+         std::ranges::none_of(registration.checks, [](const Check& check) { return check.probe.is_local; });
+}
+
 }  // namespace
 
 std::optional<Key> CatalogEditor::shared_record(const Register& registration) const {
@@ -35,7 +44,8 @@ std::optional<Key> CatalogEditor::shared_record(const Register& registration) co
   Key record = table_.stored_service_key(own);
   if (!registration.service.empty()) {
     const std::vector<Key> copies = table_.copies_of(registration.service.front());
-    if (std::ranges::count(copies, record) == 0 || record == own)
+    const bool moves = record != own && copies.empty() && is_move(*table_.service(record), registration);
+    if (!moves && (std::ranges::count(copies, record) == 0 || record == own))
       record = copies.empty() ? own : copies.front();
   }
   // A node keeps its own record while other state refers to that record.
@@ -63,22 +73,33 @@ std::optional<Key> CatalogEditor::shared_record(const Register& registration) co
 Result<void> CatalogEditor::merge(const Register& registration, const Key& record) {
   const Key own(registration.node.name, record.second);
   Register merged = registration;
-  merged.node = {.name = record.first};
+  merged.node = *table_.node(record.first);
   if (Result<void> valid = check_registration(merged); !valid) return valid;
   if (table_.service(own)) {
     if (Result<void> valid = check_registration(registration); !valid) return valid;
     remove_service(own);
     remove_node_if_empty(own.first);
   }
-  if (table_.stored_service_key(own) != record) {
+  const auto share = [&] {
+    if (table_.stored_service_key(own) == record) return;
     stop_sharing(own);
     std::vector<std::string> nodes = table_.service(record)->other_nodes;
-    if (nodes.size() >= kMaxOtherNodes) nodes.erase(nodes.begin());
+    if (nodes.size() >= kMaxOtherNodes) {
+      // A node exists while it has sessions, checks or services. The hosts of finished jobs have none.
+      const auto idle =
+          std::ranges::find_if(nodes, [this](const std::string& name) { return !table_.node(name); });
+      nodes.erase(idle != nodes.end() ? idle : nodes.begin());
+    }
     nodes.push_back(own.first);
     set_other_nodes(record, std::move(nodes));
-  }
+  };
+  share();
   put_registration(merged);
-  return {};
+  share();  // a move has cleared the list
+  const Shared<Check> maintenance = table_.check({own.first, maintenance_check_id("")});
+  if (!maintenance || maintenance->kind != Check::Kind::kMaintenance || !maintenance->service_id.empty())
+    return {};
+  return apply(Maintain{registration.node, {}, true, maintenance->notes});
 }
 
 /// Members may call only the address that a check was registered from. A changed check therefore always gets

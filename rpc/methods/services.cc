@@ -97,9 +97,12 @@ std::vector<registry::Maintenance> maintenances_of(const state::Machine& machine
     found.push_back({Source::kOperator, flag->second.reason});
   if (machine.catalog().service_of(service, instance.id)) {
     const catalog::Key key = catalog::service_key(instance.id);
+    const std::string of_node = catalog::maintenance_check_id("");
     for (const auto& [source, id] :
-         {std::pair(Source::kConsulService, key.second), std::pair(Source::kConsulNode, std::string())}) {
-      const auto check = machine.catalog().check({key.first, catalog::maintenance_check_id(id)});
+         {std::pair(Source::kConsulService, catalog::maintenance_check_id(key.second)),
+          std::pair(Source::kConsulNode, of_node + ":" + key.second),
+          std::pair(Source::kConsulNode, of_node)}) {
+      const auto check = machine.catalog().check({key.first, id});
       if (check && check->kind == catalog::Check::Kind::kMaintenance) found.push_back({source, check->notes});
     }
   }

@@ -170,18 +170,34 @@ std::vector<LeaseId> sessions_at_risk(const catalog::Edit& edit, const catalog::
 
 /// A node's check also applies to the services that are registered there later. An agent reaches only its own
 /// node, but a direct registration can name the node of any host.
-bool adds_check_to_any_node(const catalog::Edit& edit) {
+bool adds_check_to_any_node(const catalog::Edit& edit, const Tables& tables) {
   const auto* const registration = std::get_if<catalog::Register>(&edit);
-  return registration != nullptr && !registration->node.has_agent &&
-         std::any_of(registration->checks.begin(), registration->checks.end(),
-                     [](const catalog::Check& check) { return check.service_id.empty(); });
+  if (registration == nullptr || registration->node.has_agent) return false;
+  const auto node = tables.catalog.node(registration->node.name);
+  return std::ranges::any_of(registration->checks, [&](const catalog::Check& check) {
+    // The editor ignores an agent's own check if a tool writes it back.
+    const bool is_ignored =
+        tables.feature_level >= level::kSharedCatalog && node && node->has_agent &&
+        check.id == catalog::kAgentCheckId && check.kind == catalog::Check::Kind::kManual &&
+        check.status == catalog::Health::kPassing && !tables.catalog.check({node->name, check.id});
+    return check.service_id.empty() && !is_ignored;
+  });
+}
+
+/// Ending the maintenance of a node is idempotent, also for a user who could not start it.
+bool ends_no_maintenance(const catalog::Edit& edit, const Tables& tables) {
+  const auto* const maintenance = std::get_if<catalog::Maintain>(&edit);
+  return tables.feature_level >= level::kSharedCatalog && maintenance != nullptr &&
+         !maintenance->is_enabled && maintenance->service_id.empty() &&
+         tables.catalog.shared_with(maintenance->node.name).empty() &&
+         !tables.catalog.check({maintenance->node.name, catalog::maintenance_check_id("")});
 }
 
 Result<void> check_permissions(const catalog::Edit& edit, const Tables& tables) {
   // Without an author, this is a member's own command: an anonymous client was rejected earlier.
-  if (tables.auth.mode() != auth::Mode::kOn || !tables.author) return {};
+  if (tables.auth.mode() != auth::Mode::kOn || !tables.author || ends_no_maintenance(edit, tables)) return {};
   Uses uses;
-  if (adds_check_to_any_node(edit)) uses.names(Use::How::kWrite, Use::What::kServices, "");
+  if (adds_check_to_any_node(edit, tables)) uses.names(Use::How::kWrite, Use::What::kServices, "");
   for (const std::string& service : catalog::services_changed_by(edit, tables.catalog, tables.author))
     uses.names(Use::How::kWrite, Use::What::kServices, service);
   for (const LeaseId session : sessions_at_risk(edit, tables.catalog, tables.author))

@@ -47,7 +47,8 @@ class OneMember(unittest.TestCase):
     def test_only_complete_headers_pass(self):
         start = b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n"
         cases = {"hangs": (start, True, "critical"), "closes": (start, False, "critical"),
-                 "interim": (b"HTTP/1.1 103 Early Hints\r\n\r\n" + start, True, "critical"), "slow-body": (start + b"\r\n", True, "passing")}
+                 "interim": (b"HTTP/1.1 103 Early Hints\r\n\r\n" + start, True, "critical"),
+                 "slow-body": (start + b"\r\n", True, "passing")}
         for name, (response, keeps_open, _) in cases.items():
             self.api.register(name, Check={"HTTP": self.serve(response, keeps_open), "Interval": "1s", "Timeout": "500ms"})
         for name, (*_, status) in cases.items():
@@ -116,7 +117,8 @@ class OneMember(unittest.TestCase):
         self.api.write("catalog/register", {"Node": "Db-1.example", "Address": "192.0.2.5", "Service": {"Service": "pg", "Port": 5432}})
         for name in ("db-1.example.node.consul", "DB-1.example.node.berlin.consul"):
             self.assertEqual(self.cluster.short(name), ["192.0.2.5"])
-        self.assertEqual([self.cluster.status(f"{name}.consul") for name in ("none.node", "node", "_tcp")], ["NXDOMAIN", "NOERROR", "NOERROR"])
+        self.assertEqual([self.cluster.status(f"{name}.consul") for name in ("none.node", "node", "_tcp")],
+                         ["NXDOMAIN", "NOERROR", "NOERROR"])
         for name in ("_pg._tcp.consul", "_pg._tcp.berlin.consul"):
             self.assertEqual(self.cluster.short(name, "SRV"), ["1 1 5432 c0000205.addr.consul."])
         self.assertEqual(self.cluster.short("consul.service.consul"), ["127.0.0.1"])
@@ -181,6 +183,17 @@ class Faults(unittest.TestCase):
                 self.assertEqual({query.result(PATIENCE).json[0]["Session"] for query in queries}, {session})
                 cluster.start(name)
                 cluster.await_ready(name)
+
+            # A lock's holder must not wait for a member that hangs, or it cannot notice the loss of its lock.
+            index = api.get("kv/leader").index
+            eventually(lambda: len({api.read("agent/self")["Member"]["Port"] for _ in cluster.names}) == 3, "HAProxy uses all members")
+            queries = [in_background(if_reachable, api.get, f"kv/leader?index={index}") for _ in cluster.names]
+            time.sleep(0.5)
+            hung = cluster.servers[cluster.follower()]
+            hung.send_signal(signal.SIGSTOP)
+            stack.callback(hung.send_signal, signal.SIGCONT)
+            eventually(lambda: any(query.done() for query in queries), "the query on the hung member ends")
+            api.write(f"session/renew/{session}")
             self.assertEqual([entry["Node"]["Node"] for entry in api.instances("web", passing=1)], ["127-0-0-5"])
 
 

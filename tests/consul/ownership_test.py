@@ -34,6 +34,7 @@ class Teams(unittest.TestCase):
         for api, status in ((pay, 403), (shop, 200)):
             for path, body in (("agent/check/pass/disk", None), ("agent/check/register", disk), ("agent/maintenance?enable=false", None)):
                 self.assertEqual(api.put(path, body).status, status, path)
+        shop.write("agent/maintenance", enable="false")
         self.assertEqual(pay.ids("pay-api", passing=1), ["pay-api"])
         self.assertEqual(shop.put("agent/check/register", {"Name": "load", "TTL": "10m"}).status, 403, "a new check affects pay")
 
@@ -47,6 +48,13 @@ class Teams(unittest.TestCase):
                            ("catalog/deregister", {"Node": "127-0-0-3"})):
             self.assertEqual(pay.put(path, body).status, 403, path)
         self.api("root").write("catalog/deregister", {"Node": "127-0-0-3"})
+
+    def test_a_team_writes_back_its_own_instance(self):
+        shop = self.api("shop", "127.0.0.7")
+        shop.register("shop-cart", Check=PASSING)
+        entry, = shop.instances("shop-cart")
+        shop.write("catalog/register", entry["Node"] | {"Service": entry["Service"], "Checks": entry["Checks"]})
+        self.assertEqual(shop.instances("shop-cart")[0]["Checks"][1]["Type"], "ttl")
 
     def test_a_reader_changes_no_node(self):
         self.api("root").write("catalog/register", {"Node": "storage", "Address": "127.0.0.9"})
@@ -65,7 +73,8 @@ class Teams(unittest.TestCase):
         for host in ("127.0.0.5", "127.0.0.6"):
             self.api("shop", host).register("shop-db", **fields)
         pay = self.api("pay", "127.0.0.6")
-        for path in ("agent/check/fail/service:shop-db", "agent/service/deregister/shop-db", "agent/service/maintenance/shop-db?enable=true"):
+        for path in ("agent/check/fail/service:shop-db", "agent/service/deregister/shop-db",
+                     "agent/service/maintenance/shop-db?enable=true"):
             self.assertEqual(pay.put(path).status, 403, path)
         self.assertEqual(pay.put("agent/service/register", {"Name": "pay-db", "ID": "shop-db", **fields}).status, 403)
         self.assertEqual(self.api("shop").ids("shop-db", passing=1), ["shop-db"])

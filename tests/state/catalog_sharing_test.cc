@@ -48,6 +48,42 @@ TEST_CASE("an instance that three agents register is stored once, and each agent
   CHECK(cluster.table().rows().nodes.all().empty());
 }
 
+TEST_CASE("a host that shares an instance can move it") {
+  SharedCatalog cluster;
+  cluster.upgrade();
+  for (const char* node : {"n1", "n2"}) cluster.commit(SharedCatalog::db(node));
+  CHECK(cluster.edit(SharedCatalog::db("n2", {}, "10.1.0.8")).reply.error().code == Errc::kNotHolder);
+  catalog::Register moved = SharedCatalog::db("n2");
+  moved.service.front().port = 5433;
+  cluster.commit(moved);
+  CHECK(cluster.instances() == 1);
+  CHECK(cluster.mirror("n1/db-1").port == 5433);
+  cluster.commit(catalog::Deregister{"n2", "db-1", {}, true});
+  CHECK(cluster.instances() == 0);
+}
+
+TEST_CASE("the maintenance of an instance's own host applies although another host registered it first") {
+  SharedCatalog cluster;
+  cluster.upgrade();
+  for (const char* node : {"n1", "n2", "n3"}) cluster.commit(SharedCatalog::db(node, {}, "10.0.0.2"));
+  cluster.commit(catalog::Maintain{CatalogCluster::agent("n3"), {}, true});
+  CHECK_FALSE(cluster.mirror("n1/db-1").maintenance);
+  for (const bool is_enabled : {true, false}) {
+    cluster.commit(catalog::Maintain{CatalogCluster::agent("n2"), {}, is_enabled});
+    CHECK(cluster.mirror("n1/db-1").maintenance == is_enabled);
+  }
+}
+
+TEST_CASE("the hosts of finished jobs do not displace a host with a session") {
+  SharedCatalog cluster;
+  cluster.upgrade();
+  for (const char* node : {"n1", "n2"}) cluster.commit(SharedCatalog::db(node));
+  const LeaseId session = cluster.open_session({.node = "n2", .service_checks = {"service:db-1"}});
+  for (int host = 3; host < 100; ++host) cluster.commit(SharedCatalog::db("n" + std::to_string(host)));
+  CHECK(cluster.machine.leases().is_live(session));
+  CHECK(cluster.table().service({"n1", "db-1"})->other_nodes.size() == catalog::kMaxOtherNodes);
+}
+
 TEST_CASE("equal IDs stay separate if their addresses differ or belong to each host") {
   for (const std::string address : {"", "127.0.0.1", "::1", "localhost", "/run/db.sock", "10.1.0.8"}) {
     SharedCatalog cluster;
