@@ -14,8 +14,9 @@ const VIEWS = [
   { name: "locks", hash: "#/locks", text: "refund-job" },
   { name: "lock", hash: "#/locks/deploy", text: "ci-runner-5" },
   { name: "keys", hash: "#/keys/checkout/limits", text: "GBP" },
+  { name: "activity", hash: "#/activity", text: "reports/last-run" },
   { name: "usage", hash: "#/usage", text: "checkout/" },
-  { name: "overview", hash: "#/", text: "n3" },
+  { name: "overview", hash: "#/", text: "Possible deadlock" },
 ];
 
 // The demo needs six consecutive ports. These are below the range that the kernel assigns to other tests.

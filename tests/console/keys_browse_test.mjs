@@ -88,9 +88,9 @@ test("a folder of 100,000 keys is paged and searched without reading or watching
   assert.equal(await tree(page).getByText(/^job-/).count(), 100);
   await checkView(page, "keys-folder");
 
-  assert.ok(!requests.some(({ url }) => url.endsWith("config/changes")));
+  assert.ok(!requests.some(({ url, body }) => url.endsWith("events/list") && body.filter.prefix === "big/"));
   await button(page, "Show changes").click();
-  await page.getByRole("row", { name: "Created" }).first().waitFor();
+  await page.getByRole("row", { name: "Written" }).first().waitFor();
 
   await button(page, "Next").click();
   await treeItem(page, name(100)).waitFor();

@@ -35,7 +35,8 @@ test("a wrong password is explained, and opens no password dialog of the browser
 test("the token travels in Authorization, survives a reload, and is revoked by logging out", async (t) => {
   const page = await openPage(t, cluster, "#/locks", { login: root });
   await page.getByRole("heading", { level: 1, name: /Locks/ }).waitFor();
-  assert.deepEqual(await offeredViews(page), ["Overview", "Services", "Locks", "Keys", "Usage"]);
+  const all = ["Overview", "Activity", "Services", "Locks", "Keys", "Leases", "Usage"];
+  assert.deepEqual(await offeredViews(page), all);
 
   const request = page.waitForRequest(/auth\/show/);
   await page.reload();
@@ -52,7 +53,7 @@ test("the token travels in Authorization, survives a reload, and is revoked by l
 test("a restricted user starts at the permitted prefix and sees no errors", async (t) => {
   const page = await openPage(t, cluster, "#/", { login: ana });
   await page.getByRole("main").getByText("color").first().waitFor();
-  assert.deepEqual(await offeredViews(page), ["Overview", "Keys"]);
+  assert.deepEqual(await offeredViews(page), ["Overview", "Activity", "Locks", "Keys", "Leases"]);
   assert.doesNotMatch(await page.getByRole("main").innerText(), /bank|permission|could not/);
 
   await page.evaluate(() => (location.hash = "#/usage"));

@@ -16,6 +16,9 @@ export const temporaryCodes = new Set([
   "disk_full",
 ]);
 
+/** The console's own code for an action of several requests that has failed after some of them succeeded. */
+export const PARTLY_APPLIED = "partly_applied";
+
 export class RequestError extends Error {
   constructor(readonly error: ApiError) {
     super(error.message);
@@ -64,17 +67,6 @@ export async function call<M extends Method>(
     clearTimeout(timer);
     signal?.removeEventListener("abort", abort);
   }
-}
-
-/** Sends a request that changes nothing. Throws RequestError unless it succeeds. */
-export async function read<M extends Method>(
-  method: M,
-  request: Request<M>,
-  signal?: AbortSignal,
-): Promise<Response<M>> {
-  const outcome = await call(method, request, signal);
-  if (outcome.status !== "ok") throw new RequestError(outcome.error);
-  return outcome.value;
 }
 
 export function toApiError(thrown: unknown): ApiError {

@@ -31,6 +31,11 @@ export function isStale({ state }: Connection): boolean {
   return state === "noLeader" || state === "unreachable";
 }
 
+/** Whether the page's data may be out of date. Writes are disabled while it is. */
+export function useStale(): boolean {
+  return isStale(useConnection());
+}
+
 let silentSince = performance.now();
 let currentAt = 0;
 

@@ -1,5 +1,6 @@
-import { call, read, toApiError, watchEvents } from "./client";
+import { call, toApiError, watchEvents } from "./client";
 import { connection, reconnections } from "./connection";
+import { read } from "./read";
 import { Store, useStore } from "./store";
 import { visible } from "./tabs";
 import { rejections, token } from "./token";
@@ -7,6 +8,9 @@ import type { ApiError, Schemas } from "./types";
 
 /** Each refresh notices changed permissions, and keeps the login of a visible tab from expiring. */
 const refreshEveryMs = 15_000;
+
+/** Marks a token that the user entered. Logging out does not revoke it, because other programs may use it. */
+const enteredKey = `holdfast.tokenEntered:${location.pathname}`;
 
 export interface Session {
   /** In "expired", the view stays mounted behind the login form, so that no draft is lost. */
@@ -105,13 +109,30 @@ export async function logIn(user: string, password: string): Promise<ApiError | 
   const outcome = await call("auth/logIn", { user, password });
   if (outcome.status !== "ok") return outcome.error;
   token.set(outcome.value.token);
+  sessionStorage.removeItem(enteredKey);
+  await refresh();
+  return session.value.error;
+}
+
+/** Unlike a password, a token needs no quorum. Returns the error if the member rejects the token. */
+export async function logInWithToken(text: string): Promise<ApiError | undefined> {
+  // Other characters cannot be sent in a header.
+  if (!/^[!-~]+$/.test(text)) return { code: "invalid_token", message: "this text is not a token" };
+  token.set(text);
+  try {
+    await read("auth/show", {});
+  } catch (thrown) {
+    token.set(undefined);
+    return toApiError(thrown);
+  }
+  sessionStorage.setItem(enteredKey, "1");
   await refresh();
   return session.value.error;
 }
 
 /** Reloads the page, so that the next user finds no data or draft of this user. */
 export async function logOut(): Promise<void> {
-  await call("auth/logOut", { call: { timeoutMs: 1000 } });
+  if (!sessionStorage.getItem(enteredKey)) await call("auth/logOut", { call: { timeoutMs: 1000 } });
   sessionStorage.clear();
   location.replace(location.pathname);
 }

@@ -6,6 +6,7 @@ import { ActionDialog, Button, Dialog, Field, Id, navigate, Notice, toast } from
 import { deleteCommand, rollbackCommand, VALUE_FILE, type WriteCommand } from "./commands";
 import { Comparison } from "./comparison";
 import { useDrafts } from "./drafts";
+import { HeldWarning } from "./holder";
 import { formatKey, fromKey, type Key, keyHref, toKey } from "./key";
 import { type Change, compareAndSwap, type Entry, heldBy, leaseOf } from "./store";
 import { download } from "./value";
@@ -78,6 +79,7 @@ export function DeleteDialog({ entry, onClose }: { entry: Entry; onClose: () => 
       onDone={({ revision }) => toast(`Deleted at revision ${revision}`)}
     >
       <p class="mono wrap">{formatKey(entry.key)}</p>
+      <HeldWarning entry={entry} change="delete" />
       <p>
         The key is deleted only if it is still at revision {entry.revision}. You can restore its value from
         the history until the history is compacted.

@@ -57,7 +57,7 @@ export function deleteCommand({ key, revision }: Entry): string {
 /** Uses `put` where `holdfast rollback` would change the key's lease or could not read the revision. */
 export function rollbackCommand(current: Entry | undefined, target: Change, value: Uint8Array): WriteCommand {
   const isEquivalent = !target.compacted && leaseOf(target) === leaseOf(current);
-  const held = (heldBy(current) ?? heldBy(target)) ? ["--include-held"] : [];
+  const held = heldBy(current, target) ? ["--include-held"] : [];
   const text = isEquivalent && command("rollback", [target.key], ["--to", String(target.revision), ...held]);
   return text ? { text } : putCommand(target.key, current, value);
 }

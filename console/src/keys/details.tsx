@@ -11,11 +11,12 @@ import {
   Facts,
   formatCount,
   formatSize,
-  Id,
+  LeaseLink,
   Loaded,
   Segmented,
   Tabs,
   useRoute,
+  WriteButton,
 } from "../ui";
 import { DeleteDialog } from "./actions";
 import { command, VALUE_FILE } from "./commands";
@@ -23,6 +24,7 @@ import { useDrafts } from "./drafts";
 import { Editor } from "./editor";
 import { decodeText } from "./encoding";
 import { Author, History, When } from "./history";
+import { Holder } from "./holder";
 import { fromKey, type Key, keyHref, type Query } from "./key";
 import { type Entry, readEntry } from "./store";
 import { download, type Format, FORMAT_LABELS, formatsOf, Value } from "./value";
@@ -81,9 +83,9 @@ function MissingKey({ onCreate }: { onCreate: (() => void) | undefined }) {
     <Empty icon="file" title="This key does not exist">
       <p>If the key was deleted, its history has the earlier values.</p>
       {onCreate && (
-        <Button id={EDIT_BUTTON} icon="plus" onClick={onCreate}>
+        <WriteButton id={EDIT_BUTTON} icon="plus" onClick={onCreate}>
           Create this key
-        </Button>
+        </WriteButton>
       )}
     </Empty>
   );
@@ -99,6 +101,7 @@ function CurrentValue({ entry, onEdit }: { entry: Entry; onEdit: (() => void) | 
   const get = command("get", [entry.key], ["--raw"]);
   return (
     <>
+      <Holder entry={entry} />
       <Card>
         <div class="stack">
           <div class="spread">
@@ -110,12 +113,12 @@ function CurrentValue({ entry, onEdit }: { entry: Entry; onEdit: (() => void) | 
               </Button>
               {onEdit && (
                 <>
-                  <Button icon="trash" onClick={() => setDeleting(entry)}>
+                  <WriteButton icon="trash" onClick={() => setDeleting(entry)}>
                     Delete
-                  </Button>
-                  <Button id={EDIT_BUTTON} kind="primary" icon="edit" onClick={onEdit}>
+                  </WriteButton>
+                  <WriteButton id={EDIT_BUTTON} kind="primary" icon="edit" onClick={onEdit}>
                     Edit
-                  </Button>
+                  </WriteButton>
                 </>
               )}
             </div>
@@ -128,7 +131,7 @@ function CurrentValue({ entry, onEdit }: { entry: Entry; onEdit: (() => void) | 
               ["Revision", `${entry.revision} (created at ${entry.createRevision})`],
               ["Version", formatCount(entry.version)],
               ["Size", formatSize(entry.value.length)],
-              ["Lease", entry.lease === 0 ? <span class="muted">None</span> : <Id id={entry.lease} />],
+              ["Lease", entry.lease === 0 ? <span class="muted">None</span> : <LeaseLink id={entry.lease} />],
             ]}
           />
         </div>

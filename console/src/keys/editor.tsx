@@ -2,13 +2,14 @@
 
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { can } from "../api";
-import { Button, Card, Command, Id, Notice, Segmented } from "../ui";
+import { Button, Card, Command, Id, Notice, Segmented, WriteButton } from "../ui";
 import { ValueFile } from "./actions";
 import { putCommand } from "./commands";
 import { Comparison } from "./comparison";
 import { type Draft, useDrafts } from "./drafts";
 import { fromEditable, toEditable } from "./editable";
 import { decodeText, isBinary, isJson, isJsonDocument, sameBytes } from "./encoding";
+import { HeldWarning } from "./holder";
 import { fromKey, type Key } from "./key";
 import { type Entry, leaseOf } from "./store";
 import { FORMAT_LABELS, Value } from "./value";
@@ -176,6 +177,7 @@ function Review({ name, draft: { base, editable, step } }: StepProps) {
   return (
     <Card title="Review changes">
       <div class="stack keys-review" ref={top} tabIndex={-1}>
+        <HeldWarning entry={base} change="edit" />
         {breaksJson && <Notice tone="warn">The stored value is valid JSON, but your draft is not.</Notice>}
         <Comparison
           before={{ label: base ? `Revision ${base.revision}` : "Before", value: base?.value }}
@@ -196,9 +198,9 @@ function Review({ name, draft: { base, editable, step } }: StepProps) {
             Back to editing
           </Button>
           {can("write", "keys", fromKey(name)) && (
-            <Button kind="primary" disabled={isSaving} onClick={() => void drafts.save(name, value)}>
+            <WriteButton kind="primary" disabled={isSaving} onClick={() => void drafts.save(name, value)}>
               {isSaving ? "Saving…" : "Save"}
-            </Button>
+            </WriteButton>
           )}
         </div>
       </div>

@@ -3,13 +3,13 @@
 import { useRef, useState } from "preact/hooks";
 import { can, useLive } from "../api";
 import {
-  Age, Badge, Button, Card, Command, Empty, formatSize, Loaded, navigate, Table, useRoute,
+  Age, Badge, Card, Command, Empty, formatSize, Loaded, navigate, Pager, Table, usePages, useRoute,
+  WriteButton,
 } from "../ui";
 import { RollbackDialog } from "./actions";
 import { command } from "./commands";
 import { Comparison } from "./comparison";
 import { fromKey, type Key, keyHref, type Query } from "./key";
-import { Pager, usePages } from "./pager";
 import { type Change, type Entry, readChange, readHistory, type Version } from "./store";
 
 interface HistoryProps {
@@ -50,13 +50,13 @@ export function History({ name, current, search }: HistoryProps) {
     if (change.revision === current?.revision) return <Badge tone="ok">Current</Badge>;
     if (!change.value || !can("write", "keys", fromKey(name))) return null;
     return (
-      <Button
+      <WriteButton
         small
         aria-label={`Roll back to revision ${change.revision}`}
         onClick={() => setRollback({ current, target: change })}
       >
         Roll back
-      </Button>
+      </WriteButton>
     );
   };
 
@@ -145,7 +145,7 @@ export function When({ version }: { version: Version }) {
   return <Age sinceMs={version.changedMs} suffix=" ago" />;
 }
 
-export function ChangeBadge({ change }: { change: Change }) {
+function ChangeBadge({ change }: { change: Change }) {
   if (!change.value) return <Badge tone="warn" icon="trash">Deleted</Badge>;
   if (change.compacted) return <Badge icon="history">Oldest retained</Badge>;
   if (change.previous) return <Badge icon="edit">Changed</Badge>;

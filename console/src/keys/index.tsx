@@ -2,7 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { can, scopes } from "../api";
-import { Button, decodeName, Empty, encodeName, Icon, navigate, Page, SearchBox, useRoute } from "../ui";
+import { decodeName, Empty, encodeName, Icon, navigate, Page, SearchBox, useRoute, WriteButton } from "../ui";
 import { CreateDialog } from "./actions";
 import { KeyDetails } from "./details";
 import { useDrafts } from "./drafts";
@@ -68,9 +68,9 @@ export function KeysView() {
   }));
   const subtitle = crumbs.length === 0 && "Browse, edit and roll back your configuration.";
   const create = can("write", "keys") && (
-    <Button icon="plus" onClick={() => setCreating(true)}>
+    <WriteButton icon="plus" onClick={() => setCreating(true)}>
       New key
-    </Button>
+    </WriteButton>
   );
   return (
     <div class={selection.folder ? "keys" : "keys keys-with-key"}>

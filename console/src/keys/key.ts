@@ -1,7 +1,7 @@
 // Key names, their place in the tree, and their URLs.
 
 import { type Bytes, fromBytes, toBytes } from "../api";
-import { formatName, href } from "../ui";
+import { formatName, href, hrefOfKey } from "../ui";
 
 /** A key or a prefix with one character per byte, so that string operations follow the cluster's order. */
 export type Key = string;
@@ -49,10 +49,8 @@ export function commonFolder(names: Key[]): Key {
   return folder;
 }
 
-/** A URL that ends with a slash selects a folder, so the final slash of a key is percent-encoded. */
 export function selectionHref({ name, folder }: Selection, query?: Query): string {
-  const url = href("keys", fromKey(name), query);
-  return folder ? url : url.replace(/^([^?]*)\/(?=\?|$)/, "$1%2F");
+  return folder ? href("keys", fromKey(name), query) : hrefOfKey(fromKey(name), query);
 }
 
 export function keyHref(name: Key, query?: Query): string {

@@ -2,9 +2,8 @@
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { read, useLive } from "../api";
-import { Button, formatCount, Loaded } from "../ui";
+import { Button, formatCount, Loaded, Pager, usePages } from "../ui";
 import { folderHref, formatKey, fromKey, type Key, keyHref, type Query, type Selection } from "./key";
-import { Pager, usePages } from "./pager";
 import { isSame, type Item, ItemLink, PAGE_SIZE, POLL_MS, toItem } from "./tree";
 
 /** A search that needs more requests is too expensive to repeat automatically. */

@@ -34,7 +34,7 @@ const HISTORY_PAGE = 10;
 /** LockFlagValue and SemaphoreFlagValue in Consul's Go client. */
 const CONSUL_LOCK_FLAGS = [0x2ddccbc058a50c18n, 0xe0f69a2baa414de0n];
 
-function toEntry(stored: Schemas["Config.KeyValue"]): Entry {
+export function toEntry(stored: Schemas["Config.KeyValue"]): Entry {
   return { ...stored, key: toKey(stored.key), value: toBytes(stored.value), revision: stored.modRevision };
 }
 
@@ -56,11 +56,6 @@ export async function readHistory(key: Key, before: Int64, signal: AbortSignal, 
   const oldest = changes.at(-1)?.previous;
   if (oldest && !page.more) changes.push({ ...oldest, previous: undefined, compacted: true });
   return { changes, more: page.more };
-}
-
-export async function readRecentChanges(prefix: Key, signal: AbortSignal): Promise<Change[]> {
-  const request = { range: { prefix: fromKey(prefix) }, limit: HISTORY_PAGE };
-  return (await read("config/changes", request, signal)).changes.map(toChange);
 }
 
 /** Returns undefined if the history has no change of the key at this revision. */
@@ -105,10 +100,14 @@ export function leaseOf(version: Version | undefined): Int64 | undefined {
   return version?.lease === 0 ? undefined : version?.lease;
 }
 
-/** Names the owner of a key that a running program uses for coordination, as `holdfast rollback` does. */
-export function heldBy(version: Version | undefined): string | undefined {
-  if (!version) return undefined;
-  if (version.session !== 0) return "a Consul session";
-  if (CONSUL_LOCK_FLAGS.includes(BigInt(version.flags))) return "a Consul lock or semaphore";
-  return leaseOf(version) ? "a lease" : undefined;
+/**
+ * Names the owner of a key that a running program uses for coordination in any of the given versions, as
+ * `holdfast rollback` does.
+ */
+export function heldBy(...given: (Version | undefined)[]): string | undefined {
+  const versions = given.filter((version) => version !== undefined);
+  if (versions.some(({ session }) => session !== 0)) return "a Consul session";
+  if (versions.some(({ flags }) => CONSUL_LOCK_FLAGS.includes(BigInt(flags))))
+    return "a Consul lock or semaphore";
+  return versions.some(leaseOf) ? "a lease" : undefined;
 }

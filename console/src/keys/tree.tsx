@@ -3,9 +3,8 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { type Int64, read, type Schemas, useLive } from "../api";
-import { formatSize, Icon, Loaded } from "../ui";
+import { formatSize, Icon, Loaded, Pager, usePages } from "../ui";
 import { folderHref, formatKey, fromKey, type Key, keyHref, type Selection, toKey } from "./key";
-import { Pager, usePages } from "./pager";
 
 export const PAGE_SIZE = 100;
 

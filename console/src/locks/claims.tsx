@@ -4,11 +4,11 @@ import { useState } from "preact/hooks";
 import { can } from "../api";
 import {
   Badge,
-  Button,
   Card,
-  Id,
+  LeaseLink,
   SearchBox,
   Table,
+  WriteButton,
   formatCount,
   formatDuration,
   formatId,
@@ -77,14 +77,14 @@ export function HolderCard({ lock, report, onAction }: Props & { onAction: (acti
   const actions = (holder: Holder) => (
     <div class="row locks-actions">
       {mayResign && (
-        <Button small onClick={() => onAction({ kind: "resign", holder })}>
+        <WriteButton small onClick={() => onAction({ kind: "resign", holder })}>
           Ask to resign
-        </Button>
+        </WriteButton>
       )}
       {mayUnlock && (
-        <Button small icon="unlock" onClick={() => onAction({ kind: "unlock", holder })}>
+        <WriteButton small icon="unlock" onClick={() => onAction({ kind: "unlock", holder })}>
           Unlock
-        </Button>
+        </WriteButton>
       )}
     </div>
   );
@@ -108,7 +108,7 @@ export function HolderCard({ lock, report, onAction }: Props & { onAction: (acti
             ),
           },
           { header: "Mode", secondary: true, cell: (holder) => modeName(holder.mode) },
-          { header: "Lease", secondary: true, cell: (holder) => <Id id={holder.lease} /> },
+          { header: "Lease", secondary: true, cell: (holder) => <LeaseLink id={holder.lease} /> },
           {
             header: "Held for",
             numeric: true,
@@ -187,7 +187,7 @@ export function QueueCard({ lock, report }: Props) {
           { header: "Position", cell: (waiter) => <span class="mono">{waiter.position}</span> },
           { header: "Owner", cell: owner },
           { header: "Mode", secondary: true, cell: (waiter) => modeName(waiter.mode) },
-          { header: "Lease", secondary: true, cell: (waiter) => <Id id={waiter.lease} /> },
+          { header: "Lease", secondary: true, cell: (waiter) => <LeaseLink id={waiter.lease} /> },
           { header: "Waiting for", numeric: true, cell: waiting },
         ]}
       />

@@ -1,6 +1,8 @@
 // The past holders of a lock, as a timeline and as a table.
 
-import { Age, Badge, Card, Table, type Tone, formatDuration, formatName, formatTime, useNow } from "../ui";
+import {
+  Age, Badge, Card, Table, type Tone, formatDuration, formatName, formatTime, formatZone, useNow,
+} from "../ui";
 import { Owner, Unlocked, ownerName } from "./parts";
 import type { Lock, PastHolder, Report } from "./report";
 import { modeName } from "./summary";
@@ -151,6 +153,7 @@ function Timeline({ lock, report }: Props) {
         <span>
           <i class="locks-held locks-current" /> Still held
         </span>
+        <span>Times are in {formatZone(start + length)}</span>
       </div>
     </div>
   );

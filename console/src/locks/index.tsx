@@ -6,14 +6,13 @@ import "./locks.css";
 
 export function LocksView() {
   const { name } = useRoute();
-  if (typeof name === "string" && can("read", "locks", name === "" ? undefined : name)) {
-    return name === "" ? <LockList /> : <LockPage key={name} name={name} />;
-  }
+  if (name === "") return <LockList />;
+  if (typeof name === "string" && can("read", "locks", name)) return <LockPage key={name} name={name} />;
   return (
     <Page title="Locks and elections">
       {typeof name === "string" ? (
         <Empty icon="locks" title="No permission">
-          <p>Your user may not read {name === "" ? "any lock" : "this lock"}.</p>
+          <p>Your user may not read this lock.</p>
         </Empty>
       ) : (
         <Empty icon="locks" title="Invalid lock name">

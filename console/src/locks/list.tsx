@@ -1,13 +1,14 @@
 // The list of all locks and elections.
 
 import { useMemo } from "preact/hooks";
-import { can, scopes } from "../api";
+import { type Collected, can, scopes } from "../api";
 import {
   Badge,
   Card,
   Command,
   Empty,
   Loaded,
+  Notice,
   Page,
   SearchBox,
   Segmented,
@@ -20,6 +21,7 @@ import {
   plural,
   useRoute,
 } from "../ui";
+import { ConsulLocks, type HeldKey, matchesHeldKey, useHeldKeys } from "./consul";
 import { Deadlocks } from "./deadlocks";
 import { Elapsed, LockLink, Owner, TruncationNotice } from "./parts";
 import { type Lock, POLL_MS, type Report, isPolled, useReport } from "./report";
@@ -45,9 +47,13 @@ const FILTERS = [
 
 export function LockList() {
   const live = useReport("");
+  const held = useHeldKeys();
   return (
     <Page title="Locks and elections" subtitle="Who holds each lock, who is waiting, and for how long">
-      <Loaded live={live}>{(report) => <Contents report={report} />}</Loaded>
+      {held.error && !live.error && <Loaded live={held}>{() => null}</Loaded>}
+      <Loaded live={live}>
+        {(report) => !held.loading && <Contents report={report} held={held.data} />}
+      </Loaded>
     </Page>
   );
 }
@@ -58,7 +64,7 @@ function matches(lock: Lock, text: string): boolean {
   return contains(lock.lock) || lock.holders.some(isClaim) || lock.queue.some(isClaim);
 }
 
-function Contents({ report }: { report: Report }) {
+function Contents({ report, held }: { report: Report; held: Collected<HeldKey> | undefined }) {
   const { query } = useRoute();
   const text = query.get("q") ?? "";
   const show = query.get("show") ?? "";
@@ -71,32 +77,45 @@ function Contents({ report }: { report: Report }) {
   }, [report]);
   const filter = FILTERS.find(({ value }) => value === show);
   const rows = all.filter(({ lock }) => (filter?.accepts(lock) ?? true) && matches(lock, text.toLowerCase()));
+  const heldKeys = held?.items ?? [];
+  const heldRows = show === "" ? heldKeys.filter((key) => matchesHeldKey(key, text.toLowerCase())) : [];
+  const isEmpty = all.length + heldKeys.length === 0;
   const isUnlisted = text !== "" && can("read", "locks", text) && !all.some(({ lock }) => lock.lock === text);
   return (
     <div class="stack">
-      {all.length > 0 && <Totals all={all} report={report} />}
+      {!isEmpty && <Totals all={all} report={report} heldKeys={heldKeys.length} />}
       <Deadlocks report={report} />
       <TruncationNotice report={report} />
       <div class="toolbar">
         <SearchBox label="Filter by lock or owner" value={text} onInput={(q) => setFilter(q, show)} />
         <Segmented label="Show" value={show} options={FILTERS} onChange={(value) => setFilter(text, value)} />
       </div>
-      <Card flush>
-        {rows.length > 0 ? (
+      {rows.length > 0 && (
+        <Card flush>
           <LockTable rows={rows} report={report} />
-        ) : all.length === 0 && text === "" ? (
-          <GettingStarted />
-        ) : (
-          <Empty icon="search" title="No matching locks">
-            <p>The list contains only locks that are in use.</p>
-            {isUnlisted && (
-              <p>
-                Show the past holders of <LockLink name={text} />
-              </p>
-            )}
-          </Empty>
-        )}
-      </Card>
+        </Card>
+      )}
+      {heldRows.length > 0 && <ConsulLocks rows={heldRows} truncated={held?.next !== ""} />}
+      <Notice tone="info">
+        The locks and elections of etcd's clients are not listed here, because they are ordinary keys with a
+        lease. <a href={href("leases")}>Find them in the list of leases.</a>
+      </Notice>
+      {rows.length + heldRows.length === 0 && (
+        <Card flush>
+          {isEmpty && text === "" ? (
+            <GettingStarted />
+          ) : (
+            <Empty icon="search" title="No matching locks">
+              <p>The list contains only locks that are in use.</p>
+              {isUnlisted && (
+                <p>
+                  Show the past holders of <LockLink name={text} />
+                </p>
+              )}
+            </Empty>
+          )}
+        </Card>
+      )}
       {isPolled(report) && (
         <p class="muted small">A list of this size is refreshed every {POLL_MS / 1000} s.</p>
       )}
@@ -105,7 +124,7 @@ function Contents({ report }: { report: Report }) {
   );
 }
 
-function Totals({ all, report }: { all: Summary[]; report: Report }) {
+function Totals({ all, report, heldKeys }: { all: Summary[]; report: Report; heldKeys: number }) {
   const elections = all.filter(({ lock }) => isElection(lock)).length;
   const contended = all.filter(({ lock }) => lock.queue.length > 0 && !isElection(lock));
   const waiters = contended.reduce((sum, { lock }) => sum + lock.queue.length, 0);
@@ -114,12 +133,16 @@ function Totals({ all, report }: { all: Summary[]; report: Report }) {
     undefined,
   );
   const deadlocks = report.cycles.length;
+  const included = [
+    elections > 0 && plural(elections, "election"),
+    heldKeys > 0 && plural(heldKeys, "Consul lock"),
+  ];
   return (
     <div class="stats">
       <Stat
         label="In use"
-        value={formatCount(all.length)}
-        hint={elections > 0 ? `including ${plural(elections, "election")}` : undefined}
+        value={formatCount(all.length + heldKeys)}
+        hint={included.some(Boolean) && `including ${included.filter(Boolean).join(" and ")}`}
       />
       <Stat
         label="Waiters"
@@ -200,7 +223,7 @@ function GettingStarted() {
   const [scope] = scopes("write", "locks");
   const prefix = scope && "prefix" in scope && typeof scope.prefix === "string" ? scope.prefix : "";
   return (
-    <Empty icon="locks" title="No locks are in use">
+    <Empty icon="locks" title="No locks are in use through Holdfast's or Consul's API">
       <p>
         A distributed lock lets one process at a time do a job. Run this command in two terminals to see a
         queue:

@@ -2,6 +2,7 @@
 
 import { useMemo, useState } from "preact/hooks";
 import type { Int64 } from "../api";
+import { Timeline } from "../events";
 import {
   Card,
   Command,
@@ -54,6 +55,7 @@ export function LockPage({ name }: { name: string }) {
             <HolderCard lock={lock} report={report} onAction={setAction} />
             {lock.queue.length > 0 && <QueueCard lock={lock} report={report} />}
             <History lock={lock} report={report} />
+            <Timeline filter={{ lock: name }} subject="Owner" own={name} />
             <Card title="On the command line">
               <div class="stack">
                 <Command args={commandLine("locks", [name], ["--watch"])} />

@@ -1,7 +1,7 @@
 // Reads locks with their queues, past holders and deadlocks, and keeps the result current.
 
 import { useState } from "preact/hooks";
-import { type Live, type Schemas, read, useLive } from "../api";
+import { type Live, type Schemas, can, read, useLive } from "../api";
 
 export type Lock = Schemas["Locks.Lock"];
 export type Holder = Schemas["Locks.Holder"];
@@ -40,6 +40,7 @@ function append(locks: Lock[], part: Lock): void {
 
 async function readReport(name: string, signal: AbortSignal): Promise<Report> {
   const report: Report = { locks: [], past: [], cycles: [], readAt: 0, claims: 0, truncated: false };
+  if (!can("read", "locks")) return report;
   let cursor = "";
   do {
     const request = { lock: name, past: name !== "", cycles: true, page: { cursor } };
@@ -68,7 +69,7 @@ export function useReport(name: string): Live<Report> {
   const [watched, setWatched] = useState(false);
   const load = async (signal: AbortSignal) => {
     const report = await readReport(name, signal);
-    setWatched(!isPolled(report));
+    setWatched(can("read", "locks") && !isPolled(report));
     return report;
   };
   return useLive(load, [name], { watches: watched ? [{ locks: { lock: name } }] : [], everyMs: POLL_MS });

@@ -1,6 +1,8 @@
 // Derives a verdict and a list of problems from the members' conditions.
+import type { Live } from "../api";
 import { plural, type Tone } from "../ui";
 import { NO_QUORUM, adviceFor, type Advice } from "./advice";
+import type { Incidents } from "./incidents";
 import { hasCondition, type Member, type Snapshot } from "./snapshot";
 
 export interface Verdict {
@@ -51,12 +53,21 @@ export function toleranceBadgeOf(snapshot: Snapshot): { tone: Tone; text: string
   return { tone: countVoters(snapshot).total > 2 ? "warn" : "neutral", text };
 }
 
+/** Describes a cluster that has a quorum, but could survive more failures if all voters were available. */
+export function reducedToleranceOf(snapshot: Snapshot): string | undefined {
+  const { total, quorum } = countVoters(snapshot);
+  const tolerance = toleranceOf(snapshot);
+  if (tolerance < 0 || tolerance >= total - quorum) return undefined;
+  const failures = `${plural(tolerance, "more failure")} instead of ${total - quorum}`;
+  return `The cluster can survive ${failures}. Restore the missing voters before you stop another member.`;
+}
+
 function isOutOfMemory({ status }: Member): boolean {
   const quota = Number(status?.memory?.quota ?? 0);
   return quota > 0 && Number(status?.memory?.state) >= quota;
 }
 
-export function verdictOf(snapshot: Snapshot): Verdict {
+function verdictOnMembers(snapshot: Snapshot): Verdict {
   const { members, leader } = snapshot;
   const anyHas = (name: string) => members.some((member) => hasCondition(member, name));
   const bad = (title: string, detail: string): Verdict => ({ tone: "bad", title, detail });
@@ -75,10 +86,26 @@ export function verdictOf(snapshot: Snapshot): Verdict {
   }
   if (members.some(isOutOfMemory)) return bad("The cluster rejects new data", "The memory quota is used up.");
   const detail = describeTolerance(snapshot);
-  if (members.some((member) => member.conditions.length > 0)) {
+  if (members.some((member) => member.conditions.length > 0) || reducedToleranceOf(snapshot)) {
     return { tone: "warn", title: "The cluster works, but needs attention", detail };
   }
   return { tone: "ok", title: "The cluster is healthy", detail };
+}
+
+/** The verdict is "healthy" only if the locks and services have been checked too. */
+export function verdictOf(snapshot: Snapshot, { data, error }: Live<Incidents>): Verdict {
+  const verdict = verdictOnMembers(snapshot);
+  if (verdict.tone !== "ok") return verdict;
+  const detail = `The members are healthy. ${verdict.detail}`;
+  if (error) {
+    const title = "Locks and services could not be checked";
+    return { tone: "warn", title, detail: `${detail} The error was: ${error.message}` };
+  }
+  if (!data) return { tone: "neutral", title: "Checking locks and services…", detail };
+  const count = data.deadlocks.length + data.services.length;
+  if (count === 0) return verdict;
+  const tone = data.deadlocks.length > 0 || data.services.some(({ down }) => down) ? "bad" : "warn";
+  return { tone, title: `${plural(count, "problem needs", "problems need")} attention`, detail };
 }
 
 /** Returns the member's conditions, without those that only follow from its being unreachable. */

@@ -1,6 +1,11 @@
 // The verdict on the cluster's health, followed by each problem and its fix.
+import type { Live } from "../api";
 import { Badge, Command, Icon } from "../ui";
-import { problemsOf, toleranceBadgeOf, verdictOf, type Problem, type Verdict } from "./diagnosis";
+import {
+  problemsOf, reducedToleranceOf, toleranceBadgeOf, verdictOf, type Problem, type Verdict,
+} from "./diagnosis";
+import { IncidentItems, Item } from "./incident_items";
+import type { Incidents } from "./incidents";
 import type { Snapshot } from "./snapshot";
 
 function ProblemItem({ problem }: { problem: Problem }) {
@@ -23,15 +28,21 @@ function ProblemItem({ problem }: { problem: Problem }) {
   );
 }
 
+interface Props {
+  snapshot: Snapshot;
+  incidents: Live<Incidents>;
+  stale: boolean;
+}
+
 /** A `stale` snapshot gets no verdict, because "healthy" on a disconnected page would mislead. */
-export function Health({ snapshot, stale }: { snapshot: Snapshot; stale: boolean }) {
+export function Health({ snapshot, incidents, stale }: Props) {
   const unknown: Verdict = {
     tone: "neutral",
     title: "The cluster's health is unknown",
     detail: "The status cannot be read from this member. The page shows the last known values.",
   };
-  const { tone, title, detail } = stale ? unknown : verdictOf(snapshot);
-  const problems = stale ? [] : problemsOf(snapshot);
+  const { tone, title, detail } = stale ? unknown : verdictOf(snapshot, incidents);
+  const reduced = reducedToleranceOf(snapshot);
   const tolerance = toleranceBadgeOf(snapshot);
   return (
     <section class={`overview-health tone-${tone}`} aria-label="Health">
@@ -45,11 +56,13 @@ export function Health({ snapshot, stale }: { snapshot: Snapshot; stale: boolean
           <p>{detail}</p>
         </div>
       </div>
-      {problems.length > 0 && (
-        <ul>
-          {problems.map((problem) => (
+      {!stale && (
+        <ul aria-label="Problems">
+          {reduced && <Item tone="warn" title="Reduced failure tolerance">{reduced}</Item>}
+          {problemsOf(snapshot).map((problem) => (
             <ProblemItem key={problem.condition} problem={problem} />
           ))}
+          {incidents.data && <IncidentItems incidents={incidents.data} />}
         </ul>
       )}
     </section>

@@ -1,12 +1,13 @@
 // The Overview view: whether the cluster is healthy, and what to do if it is not.
 import { useState } from "preact/hooks";
 import { can, useConnection, useLive } from "../api";
-import { Button, Card, Id, Loaded, Notice, Page } from "../ui";
-import { Totals, Traffic, useActivity } from "./activity";
+import { Card, Id, Loaded, Notice, Page, WriteButton } from "../ui";
 import { remarksOf } from "./diagnosis";
 import { Health } from "./health";
+import { useIncidents } from "./incidents";
 import { Members } from "./members";
 import { readFullSnapshot, readLocalSnapshot, type Snapshot } from "./snapshot";
+import { Totals, Traffic, useMetrics } from "./traffic";
 import { TransferDialog, successorsOf } from "./transfer";
 import "./overview.css";
 
@@ -16,14 +17,14 @@ const STATUS_INTERVAL_MS = 2000;
 function MembersCard({ snapshot, stale }: { snapshot: Snapshot; stale: boolean }) {
   const [transferring, setTransferring] = useState(false);
   const transfer = can("administer", "cluster") && snapshot.members.length > 1 && (
-    <Button
+    <WriteButton
       small
       icon="leader"
       disabled={stale || successorsOf(snapshot).length === 0}
       onClick={() => setTransferring(true)}
     >
       Transfer leadership
-    </Button>
+    </WriteButton>
   );
   return (
     <>
@@ -43,7 +44,8 @@ export function OverviewView() {
     watches: [{ cluster: {} }],
     everyMs: STATUS_INTERVAL_MS,
   });
-  const activity = useActivity();
+  const metrics = useMetrics();
+  const incidents = useIncidents();
   const stale = useConnection().state === "unreachable" || live.error !== undefined;
   const subtitle = live.data && (
     <>
@@ -55,14 +57,14 @@ export function OverviewView() {
       <Loaded live={live}>
         {(snapshot) => (
           <>
-            <Health snapshot={snapshot} stale={stale} />
+            <Health snapshot={snapshot} incidents={incidents} stale={stale} />
             {seesAllMembers &&
               remarksOf(snapshot).map((remark) => (
                 <Notice key={remark} tone="warn">
                   {remark}
                 </Notice>
               ))}
-            <Totals live={activity} />
+            <Totals live={metrics} />
             <MembersCard snapshot={snapshot} stale={stale} />
             {!seesAllMembers && (
               <p class="muted small">
@@ -70,7 +72,7 @@ export function OverviewView() {
                 permission <code>read cluster</code>.
               </p>
             )}
-            <Traffic live={activity} />
+            <Traffic live={metrics} />
           </>
         )}
       </Loaded>

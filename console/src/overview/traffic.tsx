@@ -1,12 +1,12 @@
 // The cluster's totals and traffic, from the serving member's Prometheus metrics.
 import { can, useLive, useSession, type Live } from "../api";
-import { Card, Stat, formatCount, href, plural } from "../ui";
+import { Card, Stat, formatCount, formatZone, href, plural } from "../ui";
 import { Chart, type Series } from "./chart";
 import {
   HISTORY_MS, SCRAPE_INTERVAL_MS, parseScrape, pointBetween, type Point, type Scrape,
 } from "./metrics";
 
-interface Activity {
+interface Metrics {
   latest: Scrape;
   points: Point[];
 }
@@ -14,24 +14,24 @@ interface Activity {
 const SCRAPE_TIMEOUT_MS = 5000;
 
 /** Outlives the view, so that a visit to another view does not empty the charts. */
-let activity: Activity | undefined;
+let metrics: Metrics | undefined;
 
-async function scrape(): Promise<Activity> {
+async function scrape(): Promise<Metrics> {
   const response = await fetch("../metrics", { signal: AbortSignal.timeout(SCRAPE_TIMEOUT_MS) });
   if (!response.ok) throw new Error(`/metrics returned status ${response.status}`);
   const latest = parseScrape(await response.text(), Date.now());
   // An early reload, for example after a reconnection, would yield a rate from very few requests.
-  if (activity && Math.abs(latest.atMs - activity.latest.atMs) < SCRAPE_INTERVAL_MS / 2) return activity;
-  const points = activity ? [...activity.points, pointBetween(activity.latest, latest)] : [];
-  activity = { latest, points: points.filter((point) => point.atMs > latest.atMs - HISTORY_MS) };
-  return activity;
+  if (metrics && Math.abs(latest.atMs - metrics.latest.atMs) < SCRAPE_INTERVAL_MS / 2) return metrics;
+  const points = metrics ? [...metrics.points, pointBetween(metrics.latest, latest)] : [];
+  metrics = { latest, points: points.filter((point) => point.atMs > latest.atMs - HISTORY_MS) };
+  return metrics;
 }
 
-export function useActivity(): Live<Activity> {
+export function useMetrics(): Live<Metrics> {
   return useLive(scrape, [], { everyMs: SCRAPE_INTERVAL_MS });
 }
 
-export function Totals({ live }: { live: Live<Activity> }) {
+export function Totals({ live }: { live: Live<Metrics> }) {
   const total = (name: string) => live.data?.latest.totals.get(`holdfast_${name}`) ?? 0;
   const count = (name: string) => (live.data ? formatCount(total(name)) : "–");
   const failing = total("services_failing_open") + total("services_unavailable");
@@ -67,10 +67,12 @@ const formatRate = (perSecond: number) => `${compact.format(Math.round(perSecond
 const formatLatency = (ms: number) =>
   ms < 1000 ? `${compact.format(Math.round(ms * 100) / 100)} ms` : `${compact.format(ms / 1000)} s`;
 
-export function Traffic({ live }: { live: Live<Activity> }) {
+export function Traffic({ live }: { live: Live<Metrics> }) {
   const { member } = useSession();
   const points = live.data?.points ?? [];
-  const note = live.error ? "Paused: /metrics cannot be read" : "Excludes health checks and monitoring";
+  const note = live.error
+    ? "Paused: /metrics cannot be read"
+    : `Excludes health checks and monitoring. Times are in ${formatZone(Date.now())}.`;
   return (
     <Card title="Traffic" actions={<span class="muted small">{note}</span>}>
       <div class="overview-charts">

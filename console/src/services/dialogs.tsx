@@ -7,7 +7,7 @@ import {
   Command,
   Dialog,
   Facts,
-  Id,
+  LeaseLink,
   Notice,
   commandLine,
   formatDuration,
@@ -16,6 +16,7 @@ import {
   plural,
   toast,
 } from "../ui";
+import { Checks } from "./checks";
 import { STATE_STATUS, isFallback, isRoutable } from "./health";
 import type { Instance, InstanceListing } from "./registry";
 
@@ -52,7 +53,9 @@ const MAINTENANCE_SOURCES = {
 };
 
 function maintenanceLines({ maintenances }: Instance): string[] {
-  const lines = maintenances.map(({ source, reason }) => MAINTENANCE_SOURCES[source] + (reason && `: ${reason}`));
+  const lines = maintenances.map(
+    ({ source, reason }) => MAINTENANCE_SOURCES[source] + (reason && `: ${reason}`),
+  );
   return lines.length > 0 ? lines : ["On"];
 }
 
@@ -64,7 +67,6 @@ export function InstanceDialog({ service, instance, onClose }: Props) {
     ["Named ports", ...instance.ports.map(({ name, port }) => `${name}=${port}`)],
     ["Health", STATE_STATUS[instance.health].label + (since && ` since ${since}`)],
     ["Check", describeCheck(instance)],
-    ["Check output", instance.note],
     ["Maintenance", ...(instance.maintenance ? maintenanceLines(instance) : ["Off"])],
     ["Strict health", instance.strictHealth ? "On" : "Off"],
     ["Zone", instance.zone],
@@ -87,8 +89,12 @@ export function InstanceDialog({ service, instance, onClose }: Props) {
   return (
     <Dialog title={`Instance ${formatName(instance.id)}`} onClose={onClose}>
       <Facts
-        items={[...facts, ["Lease", Number(instance.lease) === 0 ? "None" : <Id id={instance.lease} />]]}
+        items={[
+          ...facts,
+          ["Lease", Number(instance.lease) === 0 ? "None" : <LeaseLink id={instance.lease} />],
+        ]}
       />
+      <Checks service={service} instance={instance} />
       <Command args={commandLine("resolve", [service], ["--id", instance.id])} />
     </Dialog>
   );
@@ -137,8 +143,8 @@ export function MaintenanceDialog({
         </>
       ) : remains ? (
         <Notice tone="warn" title="The instance stays out of rotation">
-          The node of {name} is in maintenance. To end that maintenance, run <code>consul maint -disable</code> on
-          the node's host.
+          The node of {name} is in maintenance. To end that maintenance, run{" "}
+          <code>consul maint -disable</code> on the node's host.
         </Notice>
       ) : (
         <p>

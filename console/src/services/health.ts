@@ -1,6 +1,7 @@
 // Describes the health of services and instances in words. The rules are in docs/guides/services.md.
 
 import type { Response, Schemas } from "../api";
+import type { Loss } from "../events";
 import { type Tone, formatCount } from "../ui";
 
 type Instance = Schemas["Registry.Instance"];
@@ -27,17 +28,20 @@ export const STATE_STATUS: Record<State, Status> = {
 const SERVICE_STATUS = {
   healthy: { label: "Healthy", tone: "ok" },
   warning: { label: "Warning", tone: "warn" },
+  lostSome: { label: "Lost instances", tone: "warn" },
   degraded: { label: "Degraded", tone: "warn" },
   maintenance: { label: "In maintenance", tone: "warn" },
   failingOpen: { label: "Failing open", tone: "bad" },
   critical: { label: "Critical", tone: "bad" },
   unavailable: { label: "Unavailable", tone: "bad" },
+  lostAll: { label: "All instances lost", tone: "bad" },
 } satisfies Record<string, Status>;
 const SEVERITIES: Status[] = Object.values(SERVICE_STATUS);
 
 interface Health {
   counts: Counts;
   routing: Routing;
+  loss?: Loss | undefined;
 }
 
 export function stateOf(instance: Instance): State {
@@ -62,11 +66,13 @@ export function isHealthy(counts: Counts): boolean {
   return counts.passing + counts.warning > 0;
 }
 
-export function serviceStatus({ counts, routing }: Health): Status {
+export function serviceStatus({ counts, routing, loss }: Health): Status {
+  if (loss && Number(loss.instances) === 0) return SERVICE_STATUS.lostAll;
   if (routing === "failingOpen") return SERVICE_STATUS.failingOpen;
   if (routing === "unavailable")
     return counts.critical > 0 ? SERVICE_STATUS.unavailable : SERVICE_STATUS.maintenance;
   if (counts.critical > 0) return routing === "healthy" ? SERVICE_STATUS.degraded : SERVICE_STATUS.critical;
+  if (loss) return SERVICE_STATUS.lostSome;
   return counts.warning > 0 ? SERVICE_STATUS.warning : SERVICE_STATUS.healthy;
 }
 

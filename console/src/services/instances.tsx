@@ -1,7 +1,7 @@
 // The table of a service's instances.
 
 import { can } from "../api";
-import { Age, Badge, Button, Table, formatName, useRoute } from "../ui";
+import { Age, Badge, Table, WriteButton, formatName, formatText, useRoute } from "../ui";
 import { endpointOf } from "./dialogs";
 import { type Routing, STATE_STATUS, isFallback, stateOf } from "./health";
 import { withQuery } from "./parts";
@@ -28,14 +28,14 @@ export function InstanceTable({ name, rows, routing, onToggle }: Props) {
     </>
   );
   const toggle = (instance: Instance) => (
-    <Button
+    <WriteButton
       small
       icon="wrench"
       aria-label={`${instance.maintenance ? "End" : "Start"} maintenance of ${formatName(instance.id)}`}
       onClick={() => onToggle(instance)}
     >
       {instance.maintenance ? "End" : "Start"}
-    </Button>
+    </WriteButton>
   );
   return (
     <Table
@@ -53,7 +53,7 @@ export function InstanceTable({ name, rows, routing, onToggle }: Props) {
           header: "Check output",
           secondary: true,
           cell: ({ note }) =>
-            note === "" ? none : <bdi class="services-output small">{formatName(note)}</bdi>,
+            note === "" ? none : <bdi class="services-output small">{formatText(note)}</bdi>,
         },
         { header: "Zone", secondary: true, cell: ({ zone }) => text(zone) },
         { header: "Version", secondary: true, cell: ({ version }) => text(version) },

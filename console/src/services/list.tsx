@@ -14,14 +14,16 @@ import {
   Table,
   formatCount,
   formatName,
+  formatText,
   href,
   navigate,
   plural,
   useRoute,
 } from "../ui";
 import { type State, serviceStatus, severity } from "./health";
+import { LossSummary } from "./losses";
 import { HealthBar, SizeNotice } from "./parts";
-import { type Listing, type Service, useServices } from "./registry";
+import { type Listing, type Service, useSearch, useServices } from "./registry";
 
 const FILTERS = [
   { value: "", label: "All", accepts: () => true },
@@ -52,29 +54,32 @@ function Contents({ listing }: { listing: Listing<Service> }) {
     navigate(href("services", undefined, { q: q || undefined, show: shown || undefined }), { replace: true });
   };
   const filter = FILTERS.find(({ value }) => value === show);
+  const found = useSearch(text);
+  const hasName = (name: string) => name.toLowerCase().includes(text.toLowerCase());
   const rows = listing.items.filter(
     (service) =>
-      (filter?.accepts(service) ?? true) && service.name.toLowerCase().includes(text.toLowerCase()),
+      (filter?.accepts(service) ?? true) && (hasName(service.name) || found.data?.has(service.name)),
   );
   return (
     <div class="stack">
       <Totals listing={listing} />
       <div class="toolbar">
-        <SearchBox label="Filter by name" value={text} onInput={(q) => setFilter(q, show)} />
+        <SearchBox label="Filter by name, tag or address" value={text} onInput={(q) => setFilter(q, show)} />
         <Segmented label="Show" value={show} options={FILTERS} onChange={(value) => setFilter(text, value)} />
       </div>
+      {found.error && <Loaded live={found}>{() => null}</Loaded>}
       <Card flush>
         <Table
           label="Services"
           rows={rows}
           rowKey={(service) => service.name}
           rowTone={(service) => (severity(service) > 0 ? serviceStatus(service).tone : undefined)}
-          empty="No service matches the filter."
+          empty={found.loading ? "Searching…" : "No service matches the filter."}
           columns={[
             {
               header: "Service",
               cell: ({ name }) => (
-                <a class="mono wrap" href={href("services", name)}>
+                <a class="mono wrap" href={href("services", name, { q: hasName(name) ? undefined : text })}>
                   <bdi>{formatName(name)}</bdi>
                 </a>
               ),
@@ -85,7 +90,15 @@ function Contents({ listing }: { listing: Listing<Service> }) {
                 <Badge tone={serviceStatus(service).tone}>{serviceStatus(service).label}</Badge>
               ),
             },
-            { header: "Instances", cell: ({ counts }) => <HealthBar counts={counts} /> },
+            {
+              header: "Instances",
+              cell: ({ counts, loss }) => (
+                <>
+                  <HealthBar counts={counts} />
+                  {loss && <LossSummary loss={loss} />}
+                </>
+              ),
+            },
             { header: "Check output", secondary: true, cell: (service) => <Example service={service} /> },
           ]}
         />
@@ -101,7 +114,7 @@ function Example({ service: { example } }: { service: Service }) {
   return (
     <span class="services-output small">
       <bdi class="muted">{formatName(example.id)}:</bdi>{" "}
-      <bdi>{formatName(example.note) || example.health}</bdi>
+      <bdi>{formatText(example.note) || example.health}</bdi>
     </span>
   );
 }

@@ -13,6 +13,7 @@ export function withQuery(name: string, query: URLSearchParams, changes: Record<
 /** The shares of the instances by state, with the same numbers as text. */
 export function HealthBar({ counts }: { counts: Counts }) {
   const states = STATES.filter((state) => counts[state] > 0);
+  if (states.length === 0) return null;
   return (
     <div class="services-health">
       <span class="services-bar" aria-hidden="true">

@@ -1,8 +1,9 @@
 // Reads services and their instances, and keeps the results current.
 
 import { useState } from "preact/hooks";
-import { type Live, type Schemas, read, useLive } from "../api";
-import { type Counts, type Routing, isHealthy, severity } from "./health";
+import { type Live, type Schemas, collect, read, useLive } from "../api";
+import { type Loss, readLosses } from "../events";
+import { type Counts, type Routing, countStates, isHealthy, severity } from "./health";
 
 export type Instance = Schemas["Registry.Instance"];
 
@@ -13,6 +14,7 @@ export interface Service {
   routing: Routing;
   /** An instance that illustrates the service's problem. */
   example?: Instance;
+  loss?: Loss;
 }
 
 export interface Listing<Item> {
@@ -24,6 +26,7 @@ export interface Listing<Item> {
 
 export interface InstanceListing extends Listing<Instance> {
   routing: Routing;
+  loss: Loss | undefined;
 }
 
 const MAX_ITEMS = 20_000;
@@ -60,6 +63,18 @@ function serviceOf(listed: Schemas["Registry.Service"]): Service {
   return { name: listed.name, counts, routing };
 }
 
+/** A service without instances is not in the registry, and is listed only because of its loss. */
+function addLosses(services: Service[], losses: Loss[]): void {
+  const byName = new Map(services.map((service) => [service.name, service]));
+  for (const loss of losses) {
+    const service = byName.get(loss.service);
+    if (service) service.loss = loss;
+    else if (Number(loss.instances) === 0) {
+      services.push({ name: loss.service, counts: countStates([]), routing: "unavailable", loss });
+    }
+  }
+}
+
 async function readServices(signal: AbortSignal): Promise<Listing<Service>> {
   const items: Service[] = [];
   let instances = 0;
@@ -70,6 +85,7 @@ async function readServices(signal: AbortSignal): Promise<Listing<Service>> {
     instances += page.services.reduce((sum, service) => sum + Number(service.instances), 0);
     cursor = page.page?.next ?? "";
   } while (cursor !== "" && items.length < MAX_ITEMS);
+  addLosses(items, await readLosses(signal));
   const problemsFirst = (a: Service, b: Service) => severity(b) - severity(a);
   const failing = items.filter(({ counts }) => counts.critical + counts.warning > 0).sort(problemsFirst);
   await Promise.all(failing.slice(0, MAX_EXAMINED).map((service) => examine(service, signal)));
@@ -87,7 +103,8 @@ async function readInstances(service: string, signal: AbortSignal): Promise<Inst
     items.push(...page.instances);
     cursor = page.page?.next ?? "";
     if (cursor === "" || items.length >= MAX_ITEMS) {
-      return { items, instances: items.length, truncated: cursor !== "", routing: page.routing };
+      const loss = (await readLosses(signal)).find((lost) => lost.service === service);
+      return { items, instances: items.length, truncated: cursor !== "", routing: page.routing, loss };
     }
   }
 }
@@ -112,6 +129,22 @@ function useListing<T extends Listing<unknown>>(
 /** Follows the services that the user may read. Problems come first. */
 export function useServices(): Live<Listing<Service>> {
   return useListing("", readServices);
+}
+
+/** Finds the names of the services whose name, tags or addresses contain the text. */
+export function useSearch(search: string): Live<Set<string>> {
+  const load = async (signal: AbortSignal) => {
+    if (search === "") return new Set<string>();
+    const { items } = await collect(
+      async (page) => {
+        const list = await read("registry/services", { search, page }, signal);
+        return [list.services, list.page];
+      },
+      { limit: MAX_ITEMS },
+    );
+    return new Set(items.map(({ name }) => name));
+  };
+  return useLive(load, [search], { everyMs: POLL_MS });
 }
 
 export function useInstances(service: string): Live<InstanceListing> {

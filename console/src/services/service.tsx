@@ -1,6 +1,7 @@
 // The page of one service: which instances receive traffic, and why the others do not.
 
 import { useMemo, useState } from "preact/hooks";
+import { Timeline } from "../events";
 import {
   Card,
   Command,
@@ -31,6 +32,7 @@ import {
   stateOf,
 } from "./health";
 import { InstanceTable } from "./instances";
+import { LossNotice } from "./losses";
 import { SizeNotice, withQuery } from "./parts";
 import { type Instance, type InstanceListing, useInstances } from "./registry";
 
@@ -50,10 +52,11 @@ export function ServicePage({ name }: { name: string }) {
       <Loaded live={live}>
         {(listing) => (
           <>
+            {listing.loss && <LossNotice loss={listing.loss} />}
             {listing.items.length > 0 ? (
               <Contents name={name} listing={listing} onToggle={setToggled} />
             ) : (
-              <NoInstances name={name} />
+              !listing.loss && <NoInstances name={name} />
             )}
             {toggled && (
               <MaintenanceDialog
@@ -67,6 +70,7 @@ export function ServicePage({ name }: { name: string }) {
           </>
         )}
       </Loaded>
+      {live.data && <Timeline filter={{ service: name }} subject="Instance" own={name} />}
       {opened && (
         <InstanceDialog
           service={name}
@@ -134,9 +138,9 @@ function spread(instances: Instance[], field: "zone" | "version"): { count: numb
   return { count: counts.size, hint: words.join(", ") + (counts.size > common.length ? ", …" : "") };
 }
 
-function Totals({ listing: { items, routing } }: { listing: InstanceListing }) {
+function Totals({ listing: { items, routing, loss } }: { listing: InstanceListing }) {
   const counts = countStates(items);
-  const status = serviceStatus({ counts, routing });
+  const status = serviceStatus({ counts, routing, loss });
   const routable = items.filter((instance) => isRoutable(instance, routing)).length;
   const spreadStat = (label: string, field: "zone" | "version") => {
     const { count, hint } = spread(items, field);

@@ -6,7 +6,7 @@ import { useClock } from "../ui/time";
 /** Reports that the page is stale, and links to the same view on the other members. */
 export function ConnectionBanner() {
   const connection = useConnection();
-  const { member } = useSession();
+  const { member, phase } = useSession();
   useRoute(); // The links contain the route.
   if (!isStale(connection)) return null;
   const subject = member ? `Member ${member}` : "The member";
@@ -27,7 +27,9 @@ export function ConnectionBanner() {
           <strong>{unreachable ? `${subject} is not responding.` : `${subject} has no leader.`}</strong>{" "}
           {unreachable ? "Reconnecting." : "It is partitioned, or the cluster has lost its quorum."}
         </span>{" "}
-        {connection.currentAt > 0 && <DataAge currentAt={connection.currentAt} />}
+        {!unreachable && phase !== "login" && "This page shows the member's own data, which may be stale. "}
+        {phase !== "login" && "Changes are disabled. "}
+        {phase !== "login" && connection.currentAt > 0 && <DataAge currentAt={connection.currentAt} />}
       </p>
       {others.length > 0 && proxied && (
         <p class="small">

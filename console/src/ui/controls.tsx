@@ -1,4 +1,5 @@
 import type { ComponentChildren, JSX } from "preact";
+import { useStale } from "../api";
 import { Icon, type IconName } from "./icon";
 
 type ButtonProps = Omit<JSX.IntrinsicElements["button"], "icon" | "class"> & {
@@ -15,6 +16,12 @@ export function Button({ kind, icon, small, children, ...attributes }: ButtonPro
       {children}
     </button>
   );
+}
+
+/** A button that starts or confirms a change. It is disabled while the data is stale. */
+export function WriteButton(props: ButtonProps) {
+  const whileStale = { disabled: true, title: "Changes are disabled while the data is stale" };
+  return <Button {...props} {...(useStale() && whileStale)} />;
 }
 
 interface SegmentedProps<T> {

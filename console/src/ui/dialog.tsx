@@ -1,9 +1,9 @@
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
-import type { Bytes, Outcome } from "../api";
+import { type Bytes, type Outcome, useStale } from "../api";
 import { Command } from "./command";
-import { Button } from "./controls";
-import { OutcomeNotice } from "./status";
+import { Button, WriteButton } from "./controls";
+import { Notice, OutcomeNotice } from "./status";
 
 interface DialogProps {
   title: string;
@@ -66,10 +66,11 @@ export function ActionDialog<T>(props: ActionDialogProps<T>) {
   const [running, setRunning] = useState(false);
   const [outcome, setOutcome] = useState<Outcome<T>>();
   const formId = useId();
+  const stale = useStale();
 
   async function submit(event: Event) {
     event.preventDefault();
-    if (running || disabled) return;
+    if (running || disabled || stale) return;
     setRunning(true);
     const result = await run();
     setRunning(false);
@@ -84,7 +85,7 @@ export function ActionDialog<T>(props: ActionDialogProps<T>) {
   const footer = (
     <>
       <Button disabled={running} onClick={onClose}>Cancel</Button>
-      <Button
+      <WriteButton
         type="submit"
         form={formId}
         kind={danger ? "danger" : "primary"}
@@ -92,7 +93,7 @@ export function ActionDialog<T>(props: ActionDialogProps<T>) {
         aria-busy={running}
       >
         {confirm}
-      </Button>
+      </WriteButton>
     </>
   );
   return (
@@ -104,6 +105,7 @@ export function ActionDialog<T>(props: ActionDialogProps<T>) {
         <span>Equivalent command</span>
         {typeof command === "string" ? <Command text={command} /> : <Command args={command} />}
       </div>
+      {stale && <Notice tone="warn">Changes are disabled while the data is stale.</Notice>}
       <OutcomeNotice outcome={outcome} />
     </Dialog>
   );

@@ -25,6 +25,11 @@ export function formatName(name: Bytes): string {
   return escape(name, (text) => text);
 }
 
+/** Like formatName, but keeps line breaks and tabs. The element needs the class `lines` or `code`. */
+export function formatText(text: string): string {
+  return text.replaceAll("\r\n", "\n").replace(/[^\n\t]+/g, formatName).trimEnd();
+}
+
 const shellEscapes: Record<string, string> = { "\n": "n", "\r": "r", "\t": "t" };
 
 function escapeForShell(text: string): string {
@@ -70,7 +75,15 @@ export function formatDuration(ms: number): string {
   return pair(Math.floor(seconds / 3600), 24, "d", "h");
 }
 
-/** Formats in the browser's time zone, as 2026-01-31 14:05:09. */
+/** Returns the offset that the browser's time zone has at that time, as UTC or UTC+05:30. */
+export function formatZone(unixMs: Int64): string {
+  const minutes = -Math.round(new Date(Number(unixMs)).getTimezoneOffset());
+  if (minutes === 0) return "UTC";
+  const digits = (count: number) => String(Math.floor(count)).padStart(2, "0");
+  return `UTC${minutes < 0 ? "-" : "+"}${digits(Math.abs(minutes) / 60)}:${digits(Math.abs(minutes) % 60)}`;
+}
+
+/** Formats in the browser's time zone, as 2026-01-31 14:05:09 UTC+01:00. */
 export function formatTime(unixMs: Int64): string {
-  return new Date(Number(unixMs)).toLocaleString("sv-SE");
+  return `${new Date(Number(unixMs)).toLocaleString("sv-SE")} ${formatZone(unixMs)}`;
 }

@@ -1,10 +1,12 @@
 export { Command, CopyButton, Id } from "./command";
 export { commandLine } from "./command_line";
-export { Button, Field, SearchBox, Segmented } from "./controls";
+export { Button, Field, SearchBox, Segmented, WriteButton } from "./controls";
 export { ActionDialog, Dialog } from "./dialog";
 export * from "./format";
 export { Icon, type IconName, type Tone } from "./icon";
 export { Card, Empty, Facts, Page, Stat, Tabs } from "./layout";
+export { hrefOfKey, LeaseLink } from "./links";
+export { Pager, usePages } from "./pager";
 export * from "./route";
 export { Badge, Loaded, Meter, Notice, OutcomeNotice, toast } from "./status";
 export { type Column, Table } from "./table";

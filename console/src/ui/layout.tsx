@@ -1,6 +1,8 @@
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
+import { useStale } from "../api";
 import { Icon, type IconName, type Tone } from "./icon";
+import { Badge } from "./status";
 
 interface Link {
   label: string;
@@ -19,6 +21,7 @@ export function Page({ title, subtitle, crumbs = [], actions, children }: PagePr
   useEffect(() => {
     document.title = `${title} · Holdfast`;
   }, [title]);
+  const stale = useStale();
   return (
     <div class="page stack">
       <div class="page-head spread">
@@ -33,7 +36,10 @@ export function Page({ title, subtitle, crumbs = [], actions, children }: PagePr
               ))}
             </nav>
           )}
-          <h1>{title}</h1>
+          <div class="page-title">
+            <h1>{title}</h1>
+            {stale && <Badge tone="warn" icon="clock">Stale data</Badge>}
+          </div>
           {subtitle && <div class="page-subtitle">{subtitle}</div>}
         </div>
         {actions && <div class="row">{actions}</div>}

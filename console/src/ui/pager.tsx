@@ -1,7 +1,8 @@
 // Paging through lists whose cursors only lead forward.
 
 import { useState } from "preact/hooks";
-import { Button, formatCount } from "../ui";
+import { Button } from "./controls";
+import { formatCount } from "./format";
 
 export interface Pages {
   /** Empty on the first page. */
@@ -21,8 +22,15 @@ export function usePages(): Pages {
   };
 }
 
-/** `next` is undefined while the page loads, and empty on the last page. */
-export function Pager({ pages, next, of }: { pages: Pages; next: string | undefined; of: string }) {
+interface PagerProps {
+  pages: Pages;
+  /** Undefined while the page loads, and empty on the last page. */
+  next: string | undefined;
+  of: string;
+  labels?: [back: string, forward: string];
+}
+
+export function Pager({ pages, next, of, labels = ["Previous", "Next"] }: PagerProps) {
   if (pages.number === 1 && !next) return null;
   // Unlike a disabled button, a button with aria-disabled keeps the keyboard focus.
   const button = (label: string, enabled: boolean, onClick: () => void) => (
@@ -31,10 +39,10 @@ export function Pager({ pages, next, of }: { pages: Pages; next: string | undefi
     </Button>
   );
   return (
-    <div class="keys-pager" role="group" aria-label={`Pages of ${of}`}>
-      {button("Previous", pages.number > 1, pages.back)}
+    <div class="cursor-pager" role="group" aria-label={`Pages of ${of}`}>
+      {button(labels[0], pages.number > 1, pages.back)}
       <span class="muted small">Page {formatCount(pages.number)}</span>
-      {button("Next", Boolean(next), () => pages.forward(next ?? ""))}
+      {button(labels[1], Boolean(next), () => pages.forward(next ?? ""))}
     </div>
   );
 }

@@ -1,6 +1,5 @@
 import type { ComponentChildren } from "preact";
-import { type Live, type Outcome, useConnection } from "../api";
-import { isStale } from "../api/connection";
+import { type Live, type Outcome, PARTLY_APPLIED, useStale } from "../api";
 import { Store, useStore } from "../api/store";
 import { Button } from "./controls";
 import { Icon, type IconName, type Tone } from "./icon";
@@ -53,6 +52,10 @@ export function OutcomeNotice({ outcome }: { outcome: Outcome<unknown> | undefin
         <Notice tone="bad" title="The request failed, and nothing was changed">
           {sentence(outcome.error.message)}
         </Notice>
+      ) : outcome.error.code === PARTLY_APPLIED ? (
+        <Notice tone="warn" title="Only part of the change was applied">
+          {sentence(outcome.error.message)}
+        </Notice>
       ) : (
         <Notice tone="warn" title="The outcome is unknown">
           {sentence(outcome.error.message)} The change may have taken effect, or may take effect later. Check
@@ -65,7 +68,7 @@ export function OutcomeNotice({ outcome }: { outcome: Outcome<unknown> | undefin
 
 export function Loaded<T>({ live, children }: { live: Live<T>; children: (data: T) => ComponentChildren }) {
   const { data, error, reload } = live;
-  const explainedByBanner = isStale(useConnection()) && data !== undefined;
+  const explainedByBanner = useStale() && data !== undefined;
   return (
     <>
       {error && !explainedByBanner && (

@@ -1,0 +1,30 @@
+// Reads lists whose pages can be short or empty although more items follow.
+import type { Schemas } from "./types";
+
+export interface Collected<Item> {
+  items: Item[];
+  /** The cursor at which the list continues. Empty at the end of the list. */
+  next: string;
+}
+
+/** Returns the items of one page, and the page's end. */
+type PageReader<Item> = (page: {
+  cursor: string;
+  limit: number;
+}) => Promise<[Item[], Schemas["PageEnd"] | undefined]>;
+
+/** Follows the cursors until it has `limit` items, the list ends, or `withinMs` have passed. */
+export async function collect<Item>(
+  readPage: PageReader<Item>,
+  { limit, cursor = "", withinMs = Infinity }: { limit: number; cursor?: string; withinMs?: number },
+): Promise<Collected<Item>> {
+  const deadline = performance.now() + withinMs;
+  let items: Item[] = [];
+  let next = cursor;
+  do {
+    const [found, end] = await readPage({ cursor: next, limit: limit - items.length });
+    items = items.concat(found);
+    next = end?.next ?? "";
+  } while (next !== "" && items.length < limit && performance.now() < deadline);
+  return { items, next };
+}

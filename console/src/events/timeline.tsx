@@ -1,0 +1,82 @@
+// A card with the events that match a filter, page by page.
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { Button, Card, formatTime, Loaded, Pager, usePages } from "../ui";
+import { type EventFilter, type EventPage, useEvents } from "./pages";
+import { EventTable, type Presentation } from "./table";
+import { KIND_LABELS } from "./wording";
+import "./events.css";
+
+interface Props extends Presentation {
+  filter: EventFilter;
+  /** The number of events on a page. */
+  limit?: number;
+  /** Further contents of the card's head. */
+  actions?: ComponentChildren;
+}
+
+/** A cursor belongs to its filter, so a new filter starts at the first page. */
+export function Timeline(props: Props) {
+  return <PagedEvents key={JSON.stringify(props.filter)} {...props} />;
+}
+
+function PagedEvents({ filter, limit = 20, actions, ...presentation }: Props) {
+  const pages = usePages();
+  const [paused, setPaused] = useState(false);
+  const live = useEvents({ filter, limit, cursor: pages.cursor }, paused);
+  const toggle = () => {
+    setPaused(!paused);
+    if (paused) setTimeout(live.reload);
+  };
+  const head = (
+    <>
+      {actions}
+      {pages.number === 1 && (
+        <Button small icon={paused ? "play" : "pause"} onClick={toggle}>
+          {paused ? "Resume updates" : "Pause updates"}
+        </Button>
+      )}
+    </>
+  );
+  const none = pages.number > 1 ? "There are no older events." : "No events were found.";
+  return (
+    <div class="events">
+      <Card title="Events" actions={head} flush>
+        <Loaded live={live}>
+          {({ items, next }) => (
+            <>
+              <EventTable
+                events={items}
+                empty={next ? "No events were found so far." : none}
+                {...presentation}
+              />
+              {next !== "" && items.length < limit && (
+                <p class="events-note">
+                  The search has not reached the oldest event. Choose Older to continue.
+                </p>
+              )}
+            </>
+          )}
+        </Loaded>
+        <Pager pages={pages} next={live.data?.next} of="the events" labels={["Newer", "Older"]} />
+        {live.data && <Completeness page={live.data} sinceMs={Number(filter.sinceMs ?? 0)} />}
+      </Card>
+    </div>
+  );
+}
+
+/** Without this note, the absence of an event would prove nothing. */
+function Completeness({ page: { complete }, sinceMs }: { page: EventPage; sinceMs: number }) {
+  if (complete.length === 0) return null;
+  const whole = sinceMs > 0 ? "complete in this time range" : "complete";
+  return (
+    <ul class="events-note events-complete" aria-label="Completeness">
+      {complete.map((kept) => (
+        <li key={kept.kind}>
+          <strong>{KIND_LABELS[kept.kind]}:</strong>{" "}
+          {Number(kept.sinceMs) > sinceMs ? `complete since ${formatTime(kept.sinceMs)}` : whole}
+        </li>
+      ))}
+    </ul>
+  );
+}

@@ -1,0 +1,69 @@
+// The words for the types, causes and kinds of events.
+import type { IconName, Tone } from "../ui";
+import type { Event, EventKind } from "./pages";
+
+export interface Wording {
+  label: string;
+  kind: EventKind;
+  tone?: Tone;
+  icon?: IconName;
+  /** Precedes the event's `id`. */
+  id?: string;
+  /** Precedes the event's `detail`. */
+  detail?: string;
+}
+
+const instance = { kind: "service", id: "Instance" } as const;
+const holder = { kind: "lock", id: "Owner" } as const;
+
+const TYPES: Record<Event["type"], Wording> = {
+  instanceRegistered: { ...instance, label: "Registered", icon: "plus" },
+  instancePassing: { ...instance, label: "Passing", tone: "ok" },
+  instanceWarning: { ...instance, label: "Warning", tone: "warn" },
+  instanceCritical: { ...instance, label: "Critical", tone: "bad" },
+  maintenanceStarted: { ...instance, label: "Maintenance started", tone: "info", icon: "wrench" },
+  maintenanceEnded: { ...instance, label: "Maintenance ended", icon: "wrench" },
+  instanceUnlisted: { ...instance, label: "Unlisted", tone: "bad" },
+  instanceDeregistered: { ...instance, label: "Deregistered", icon: "neutral" },
+  instanceExpired: { ...instance, label: "Expired", tone: "bad" },
+  lockLost: { ...holder, label: "Lock lost", tone: "bad" },
+  lockUnlocked: { ...holder, label: "Unlocked", tone: "warn", icon: "unlock" },
+  leaderElected: { ...holder, label: "Leader elected", tone: "info", icon: "leader" },
+  leaderResigned: { ...holder, label: "Leader resigned", icon: "leader" },
+  keyLockLost: { kind: "key", id: "Consul session", detail: "Node", label: "Lock lost", tone: "bad" },
+  clusterLeaderElected: { kind: "cluster", label: "Cluster leader elected", tone: "info", icon: "leader" },
+  memberAdded: { kind: "cluster", label: "Member added", icon: "plus" },
+  memberPromoted: { kind: "cluster", label: "Member promoted", icon: "arrow" },
+  memberRemoved: { kind: "cluster", label: "Member removed", tone: "warn" },
+  clusterRestored: { kind: "cluster", label: "Cluster restored", tone: "warn", icon: "history" },
+  keyPut: { kind: "key", label: "Written", icon: "edit" },
+  keyDeleted: { kind: "key", label: "Deleted", tone: "warn", icon: "trash" },
+};
+
+const CAUSES: Record<Event["cause"], string> = {
+  unknown: "Cause not recorded",
+  request: "Client request",
+  operator: "Operator request",
+  leaseExpired: "Lease expired",
+  leaseRevoked: "Lease revoked",
+  sessionInvalidated: "Session invalidated",
+  check: "Health check",
+  deadline: "Deadline passed",
+  cluster: "Action of the members",
+};
+
+export const KIND_LABELS: Record<EventKind, string> = {
+  service: "Services",
+  lock: "Locks",
+  key: "Keys",
+  cluster: "Cluster",
+};
+
+/** Behind a load balancer, a member of a newer version may report a type that this console does not know. */
+export function wordingOf({ type }: Event): Wording {
+  return TYPES[type] ?? { label: type, kind: "cluster" };
+}
+
+export function causeOf({ cause }: Event): string {
+  return CAUSES[cause] ?? cause;
+}

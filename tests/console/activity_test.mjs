@@ -1,0 +1,98 @@
+// The Activity view, and the events on the pages of a service and a lock.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MARKUP, checkView, openPage, startCluster } from "./harness.mjs";
+import { incidentFixtures } from "./incident_fixtures.mjs";
+import { button, expectDiff, goTo, link, put, runShownCommand } from "./keys_fixtures.mjs";
+import { lockFixtures } from "./lock_fixtures.mjs";
+import { expectRows, expectText, rowsOf } from "./page_text.mjs";
+
+const cluster = await startCluster();
+const { register, consul, holdConsulLock } = incidentFixtures(cluster);
+const { hold } = lockFixtures(cluster);
+const mark = (service, id, health, note = "") => cluster.call("registry/mark", { service, id, health, note });
+
+test("one timeline shows every kind of event live, and its filter is part of the URL", async (t) => {
+  const page = await openPage(t, cluster, "#/activity", { timezoneId: "Asia/Kolkata" });
+  await expectText(rowsOf(page, "Events").first(), /UTC\+05:30 .* Cluster leader elected .* n1/);
+  await put(cluster, "app/color", "blue");
+  await register("web", "web-1");
+  await mark("web", "web-1", "critical", `GET /health: 503\n${MARKUP}`);
+  await cluster.call("leases/revoke", { lease: (await hold("deploy", MARKUP)).lease });
+  await consul(`session/destroy/${await holdConsulLock("jobs/report", "reporter")}`);
+  await cluster.cli("del", "app/color");
+  await expectText(rowsOf(page, "Events").first(), /Deleted Client request app\/color/);
+  assert.equal(await page.getByText("GET /health").innerText(), `GET /health: 503\n${MARKUP}`);
+  await expectText(
+    page.getByRole("list", { name: "Completeness" }),
+    /^Services: .* Locks: .* Keys: .* Cluster: /,
+  );
+  await checkView(page, "activity");
+
+  await button(page, "Locks").click();
+  await expectRows(page, "Events", [
+    /Lock lost Lease revoked jobs\/report Consul session reporter/,
+    /Lock lost Lease revoked deploy Owner .*onerror/,
+  ]);
+  await button(page, "All").click();
+  await page.getByLabel("Service", { exact: true }).fill("web");
+  await button(page, "Last hour").click();
+  await page.reload();
+  await expectRows(page, "Events", [
+    /Critical Health check web Instance web-1/,
+    /Registered .* 127.0.0.1:8080/,
+  ]);
+  assert.match(String(await runShownCommand(cluster, page)), /instance_critical/);
+
+  await page.getByLabel("From").fill("2001-02-03T03:00");
+  await page.getByLabel("Until").fill("2001-02-03T04:00");
+  await button(page, "Apply").click();
+  await page.getByText("No events were found.").waitFor();
+  await page.getByText("--since 2001-02-02T21:30:00Z --until 2001-02-02T22:30:00Z").waitFor();
+  assert.doesNotMatch(String(await runShownCommand(cluster, page)), /instance_critical/);
+  await page.getByLabel("Until").fill("2101-02-03T04:00");
+  await button(page, "Apply").click();
+  await expectRows(page, "Events", [/Critical/, /Registered/]);
+
+  await link(page, "Reset").click();
+  await rowsOf(page, "Events").filter({ hasText: "Deleted" }).getByRole("link").click();
+  await expectDiff(page, ["blue"], []);
+});
+
+test("the pages of a service and a lock show their own events, page by page", async (t) => {
+  await register("api", "api-1");
+  const change = (number) => mark("api", "api-1", number % 2 ? "warning" : "passing", `note-${number}.`);
+  const notes = (newest, count) =>
+    Array.from({ length: count }, (_, i) => new RegExp(`note-${newest - i}\\.`));
+  for (let number = 1; number <= 25; number++) await change(number);
+  const page = await openPage(t, cluster, "#/services/api");
+  await expectRows(page, "Events", notes(25, 20));
+  await change(26);
+  await expectRows(page, "Events", notes(26, 20));
+
+  await button(page, "Pause updates").click();
+  await change(27);
+  await button(page, "Older").click();
+  await expectRows(page, "Events", [...notes(6, 6), /Registered/]);
+  await button(page, "Newer").click();
+  await button(page, "Resume updates").click();
+  await expectRows(page, "Events", notes(27, 20));
+
+  await hold("backup", "db-1");
+  await cluster.cli("unlock", "backup", "--now", "--by", "ana", "--reason", "disk hangs");
+  await goTo(page, "#/locks/backup");
+  await expectRows(page, "Events", [/Unlocked Operator request db-1 .*ana.*disk hangs/]);
+  await checkView(page, "locks-events");
+});
+
+test("a user sees only the events of what the user may read", async (t) => {
+  const login = await cluster.addUser("ana", [["read", "keys:jobs/"]]);
+  await cluster.enableAuth();
+  await holdConsulLock("jobs/import", "importer");
+  await holdConsulLock("secret/export", "exporter");
+  const page = await openPage(t, cluster, "#/activity", { login });
+  await expectText(rowsOf(page, "Events").first(), /jobs\/import/);
+  assert.doesNotMatch(await page.getByRole("main").innerText(), /secret|app\/|web|deploy|Cluster/);
+  await link(page, "Locks").click();
+  await expectRows(page, "Consul locks", [/^jobs\/import importer/]);
+});

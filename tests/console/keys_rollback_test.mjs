@@ -1,0 +1,115 @@
+// The rollback of a folder, which follows the rules of `holdfast rollback --prefix`.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MARKUP, checkView, expectFailedRequests, openPage, startCluster } from "./harness.mjs";
+import { incidentFixtures } from "./incident_fixtures.mjs";
+import { assertStored, button, expectDiff, get, put } from "./keys_fixtures.mjs";
+import { displayedArguments, expectRows } from "./page_text.mjs";
+
+const cluster = await startCluster();
+const { grant, consul, holdConsulLock } = incidentFixtures(cluster);
+const CONSUL_LOCK_FLAGS = "3304740253564472344";
+
+const transact = (then) => cluster.call("config/transact", { transaction: { then } });
+const valuesOf = async (prefix) =>
+  (await cluster.call("config/get", { get: { range: { prefix } } })).entries.map(({ value }) => value);
+
+async function preview(page, revision) {
+  await button(page, `Roll back the folder to revision ${revision}`).first().click();
+  return page.getByRole("dialog");
+}
+
+test("a rollback changes what the preview shows, and skips held keys unless they are included", async (t) => {
+  const [live, ended] = [await grant(), await grant()];
+  await put(cluster, "app/ended", "old", { lease: ended });
+  await put(cluster, "app/was-leased", "old", { lease: live });
+  await transact([
+    { put: { key: "app/deleted", value: "old", flags: 7 } },
+    { put: { key: "app/same", value: "old" } },
+  ]);
+  const revision = await put(cluster, "app/changed", "old");
+  await put(cluster, "app/changed", "new");
+  await put(cluster, "app/same", "old");
+  await put(cluster, `app/~${MARKUP}`, "new");
+  await put(cluster, "app/was-leased", "new");
+  await put(cluster, "app0", "outside");
+  await cluster.cli("del", "app/deleted");
+  await cluster.call("leases/revoke", { lease: ended });
+  await consul(`kv/app/free-lock?flags=${CONSUL_LOCK_FLAGS}`, "new");
+  await holdConsulLock("app/held", "worker");
+
+  const page = await openPage(t, cluster, "#/keys/app/");
+  await button(page, `Roll back the folder to revision ${revision}`).waitFor();
+  await checkView(page, "keys-folder-events");
+  const dialog = await preview(page, revision);
+  await expectRows(page, "Keys to change", [
+    /^app\/changed Change$/,
+    /^app\/deleted Restore$/,
+    /onerror.* Delete$/,
+  ]);
+  await expectRows(page, "Skipped keys", [
+    /^app\/ended .* a lease$/,
+    /^app\/free-lock .* a Consul lock or semaphore$/,
+    /^app\/held .* a Consul session$/,
+    /^app\/was-leased .* a lease$/,
+  ]);
+  const dryRun = JSON.parse(await cluster.cli("--json", ...(await displayedArguments(dialog)), "--dry-run"));
+  assert.deepEqual([dryRun.changes.length, dryRun.skipped.length], [3, 4]);
+  await dialog.getByText("app/changed").click();
+  await expectDiff(dialog, ["new"], ["old"]);
+  await checkView(page, "keys-folder-rollback");
+  await button(dialog, "Roll back 3 keys").click();
+  await dialog.waitFor({ state: "detached" });
+  assert.deepEqual(await valuesOf("app"), ["old", "old", "new", "held", "old", "new", "outside"]);
+  assert.equal((await get(cluster, "app/deleted")).flags, 7);
+
+  await preview(page, revision);
+  await dialog.getByText("No key needs to change.").waitFor();
+  await dialog.getByLabel("Also roll back held keys").check();
+  await expectRows(page, "Skipped keys", [/^app\/ended Its lease has expired/]);
+  assert.ok((await displayedArguments(dialog)).includes("--include-held"));
+  await button(dialog, "Roll back 3 keys").click();
+  await dialog.waitFor({ state: "detached" });
+  assert.deepEqual(await valuesOf("app/"), ["old", "old", "old", "old"]);
+  assert.equal((await get(cluster, "app/was-leased")).lease, live);
+});
+
+test("a key that becomes held after the preview stops the whole rollback", async (t) => {
+  await transact(["race/a", "race/b"].map((key) => ({ put: { key, value: "old" } })));
+  const { revision } = await transact(["race/a", "race/b"].map((key) => ({ put: { key, value: "new" } })));
+  const page = await openPage(t, cluster, "#/keys/race/");
+  const dialog = await preview(page, revision);
+  await button(dialog, "Just before this change").click();
+  await button(dialog, "Roll back 2 keys").waitFor();
+  await holdConsulLock("race/b", "worker");
+  await button(dialog, "Roll back 2 keys").click();
+  await dialog.getByText("A key has changed since this preview").waitFor();
+  await assertStored(cluster, "race/a", "new");
+
+  await button(dialog, "Refresh preview").click();
+  await button(dialog, "Roll back 1 key").click();
+  await dialog.waitFor({ state: "detached" });
+  assert.deepEqual(await valuesOf("race/"), ["old", "held"]);
+});
+
+test("a large rollback uses several transactions, and reports how far it got", async (t) => {
+  const keys = Array.from({ length: 200 }, (_, i) => `large/${100 + i}`);
+  for (const part of [keys.slice(0, 100), keys.slice(100)]) {
+    await transact(part.map((key) => ({ put: { key, value: "old" } })));
+  }
+  const { revision } = await cluster.call("config/delete", { delete: { range: { prefix: "large/" } } });
+  const page = await openPage(t, cluster, "#/keys/large/");
+  expectFailedRequests(page, /config\/transact/);
+  const dialog = await preview(page, revision);
+  await button(dialog, "Just before this change").click();
+  await dialog.getByText("This rollback may not be atomic").waitFor();
+  await put(cluster, keys.at(-1), "newer");
+  await button(dialog, "Roll back 200 keys").click();
+  await dialog.getByText("At least 128 of 200 keys were rolled back").waitFor();
+  await assertStored(cluster, keys.at(-1), "newer");
+
+  await button(dialog, "Refresh preview").click();
+  await button(dialog, "Roll back 72 keys").click();
+  await dialog.waitFor({ state: "detached" });
+  assert.deepEqual(await valuesOf("large/"), Array(200).fill("old"));
+});

@@ -1,0 +1,78 @@
+// The Leases view, and the locks of Consul's and etcd's clients, which are keys with a lease.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MARKUP, checkView, expectFailedRequests, openPage, startCluster } from "./harness.mjs";
+import { incidentFixtures } from "./incident_fixtures.mjs";
+import { button, goTo, link, put, review } from "./keys_fixtures.mjs";
+import { lockFixtures } from "./lock_fixtures.mjs";
+import { expectRows, expectText, rowsOf } from "./page_text.mjs";
+
+const cluster = await startCluster();
+const { grant, register, holdConsulLock, joinEtcdLock } = incidentFixtures(cluster);
+const { hold } = lockFixtures(cluster);
+
+test("a Consul lock is listed, and its key shows the holder and warns before a change", async (t) => {
+  await holdConsulLock("jobs/report", MARKUP);
+  const page = await openPage(t, cluster, "#/locks");
+  await expectRows(page, "Consul locks", [/^jobs\/report .*onerror.* [\da-f]{16} .* ago$/]);
+  assert.equal(await page.getByText("No locks are in use").count(), 0);
+  await checkView(page, "locks-consul");
+
+  await link(page, "jobs/report").click();
+  await page.getByText(`The holder is the session ${MARKUP} on the node`).waitFor();
+  await checkView(page, "keys-holder");
+  await button(page, "Delete").click();
+  await page.getByRole("dialog").getByText("This change can break a lock").waitFor();
+  await page.keyboard.press("Escape");
+  await review(page, () => "other");
+  await page.getByText("This change can break a lock").waitFor();
+  await button(page, "Back to editing").click();
+  await button(page, "Discard draft").click();
+  await page.locator(".notice").getByRole("link").click();
+  await expectRows(page, "Attached", [/onerror.* Consul session$/, /^jobs\/report Key$/]);
+});
+
+test("the key of an etcd lock shows that it holds the lock, and warns before a deletion", async (t) => {
+  const { key } = await joinEtcdLock("jobs/migrate");
+  const page = await openPage(t, cluster, `#/keys/${key}`);
+  await page.getByText("This key holds the etcd lock or election jobs/migrate").waitFor();
+  await button(page, "Delete").click();
+  await page.getByRole("dialog").getByText("This change can break a lock").waitFor();
+});
+
+test("leases are listed in pages, and a lease shows its remaining time and all attachments", async (t) => {
+  const lease = await grant(600_000);
+  const id = BigInt(lease).toString(16).padStart(16, "0");
+  await register("web", "web-1", { lease });
+  await hold("deploy", "ci", { lease });
+  await put(cluster, MARKUP, "1", { lease });
+  await Promise.all(Array.from({ length: 20 }, () => grant()));
+  const page = await openPage(t, cluster, "#/leases");
+  await expectText(
+    rowsOf(page, "Leases").filter({ hasText: id }),
+    /Key .* Instance web\/web-1 Lock deploy 10 min 9 min/,
+  );
+  await checkView(page, "leases");
+  await button(page, "Next").click();
+  await expectRows(page, "Leases", [/Nothing/, /Nothing/, /Nothing/]);
+
+  await page.getByLabel("Lease ID").fill(id);
+  await page.keyboard.press("Enter");
+  await expectRows(page, "Attached", [/onerror.* Key$/, /^web\/web-1 Instance$/, /^deploy Lock$/]);
+  await expectText(page.locator(".stats"), /^Remaining 9 min.* TTL 10 min/);
+  await checkView(page, "lease");
+  const then = Array.from({ length: 50 }, (_, i) => ({ put: { key: `many/${i}`, lease } }));
+  await cluster.call("config/transact", { transaction: { then } });
+  await page.getByText("Page 1").waitFor();
+  await button(page, "Next").click();
+  await expectRows(page, "Attached", [/^many\/9 /, /^web\/web-1/, /^deploy/]);
+  await link(page, "web/web-1").click();
+  await page.getByRole("dialog", { name: "Instance web-1" }).waitFor();
+
+  expectFailedRequests(page, /leases\/show/);
+  await cluster.call("leases/revoke", { lease });
+  await goTo(page, `#/leases/${id}`);
+  await page.getByText("This lease does not exist").waitFor();
+  await goTo(page, "#/leases/xyz");
+  await page.getByText("Invalid lease ID").waitFor();
+});
