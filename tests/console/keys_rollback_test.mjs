@@ -53,7 +53,7 @@ test("a rollback changes what the preview shows, and skips held keys unless they
     /^app\/held .* a Consul session$/,
     /^app\/was-leased .* a lease$/,
   ]);
-  const dryRun = JSON.parse(await cluster.cli("--json", ...(await displayedArguments(dialog)), "--dry-run"));
+  const dryRun = JSON.parse(await cluster.cli("--output", "json", ...(await displayedArguments(dialog)), "--dry-run"));
   assert.deepEqual([dryRun.changes.length, dryRun.skipped.length], [3, 4]);
   await dialog.getByText("app/changed").click();
   await expectDiff(dialog, ["new"], ["old"]);

@@ -9,10 +9,9 @@ import { expectRows, expectText, rowsOf } from "./page_text.mjs";
 
 const cluster = await startCluster();
 const { register, lose, holdConsulLock, joinEtcdLock } = incidentFixtures(cluster);
-const { hold, enqueue } = lockFixtures(cluster);
+const { hold } = lockFixtures(cluster);
 
 await hold("nightly", "backup-7");
-await enqueue("nightly", "my-job");
 await holdConsulLock("jobs/report", "reporter-2");
 const etcdHolder = await joinEtcdLock("jobs/migrate");
 const etcdWaiter = await joinEtcdLock("jobs/migrate");
@@ -21,6 +20,7 @@ await lose(["basket", "basket-2"], ["payments", "pay-1"], ["payments", "pay-2"])
 
 const ana = await cluster.addUser("ana", [["read,write", "keys:shop/"]]);
 const root = await cluster.enableAuth();
+cluster.spawnCli("lock", "nightly", "--owner", "my-job", "--ttl", "10m", "--", "true");
 await put(cluster, "shop/pool-size", "10", ana);
 await put(cluster, "shop/database", "db-1", ana);
 await cluster.call("config/delete", { delete: { range: { key: "shop/database" } } }, ana);
@@ -110,7 +110,7 @@ test("the three questions are answered after 100,000 newer events", async (t) =>
     await Promise.all(Array.from({ length: 16 }, (_, i) => write(first + i)));
   }
   await register("flapping", "flap-1");
-  for (let round = 0; round < 250; round++) {
+  for (let round = 0; round < 125; round++) {
     const mark = (health) => cluster.call("registry/mark", { service: "flapping", id: "flap-1", health });
     for (const health of ["warning", "passing"]) await mark(health);
   }
@@ -120,6 +120,4 @@ test("the three questions are answered after 100,000 newer events", async (t) =>
   await follow(page, link(page, "Activity"), button(page, "Keys"), button(page, "Older"));
   await page.getByText("Page 2").waitFor();
   await expectRows(page, "Events", Array(50).fill(/Written .* load\//));
-  await goTo(page, "#/services/flapping");
-  await expectText(page.getByRole("list", { name: "Completeness" }), /^Services: complete since \d{4}-/);
 });

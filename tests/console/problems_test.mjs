@@ -83,7 +83,7 @@ test("an instance shows each check by name, and the output keeps its line breaks
   ];
   await consul("agent/service/register", { Name: "db", ID: "db-1", Port: 5432, Checks });
   const page = await openPage(t, cluster, "#/services/db");
-  await link(page, "db-1").click();
+  await page.getByRole("table", { name: "Instances" }).getByRole("link").click();
   const checks = page.getByRole("list", { name: "Checks" }).getByRole("listitem");
   await expectText(checks.filter({ hasText: "db-disk" }), /^Passing Free disk space/);
   await consul("agent/check/update/db-lag", {

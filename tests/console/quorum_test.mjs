@@ -68,7 +68,7 @@ test("the console works through the loss of the quorum and its return", async (t
     await rowsOf(page, "Holders").getByRole("link").click();
     await expectRows(page, "Attached", [/^deploy Lock$/]);
     await expectText(page.locator(".stats"), /^Remaining Unknown/);
-    await link(page, "Leases").click();
+    await link(page, "Leases").first().click();
     await link(page, "basket/basket-1").waitFor();
     await link(page, "Usage").click();
     await page.getByText("shop/").first().waitFor();
@@ -85,7 +85,7 @@ test("the console works through the loss of the quorum and its return", async (t
     await other.getByText("A login with a password needs a quorum").waitFor();
     await button(other, "Token").click();
     await submitToken(other, "not-a-token");
-    await other.getByRole("alert").getByText(/token/).waitFor();
+    await other.getByRole("alert").getByText("does not know the token").waitFor();
     await checkView(other, "login-token");
     await submitToken(other, ` ${ana.token} `);
     await other.getByRole("heading", { name: "shop/" }).waitFor();

@@ -1,10 +1,10 @@
-import { call, toApiError, watchEvents } from "./client";
+import { call, RequestError, toApiError, watchEvents } from "./client";
 import { connection, reconnections } from "./connection";
 import { read } from "./read";
 import { Store, useStore } from "./store";
 import { visible } from "./tabs";
 import { rejections, token } from "./token";
-import type { ApiError, Schemas } from "./types";
+import type { ApiError, Response, Schemas } from "./types";
 
 /** Each refresh notices changed permissions, and keeps the login of a visible tab from expiring. */
 const refreshEveryMs = 15_000;
@@ -62,6 +62,20 @@ async function hasCertificate(): Promise<boolean> {
   }
 }
 
+/**
+ * Returns undefined if the member does not know the token and has no leader. Only the leader could tell an
+ * invalid token from a new one, so the member waits for a leader instead of rejecting the token.
+ */
+async function readCaller(): Promise<Response<"auth/show"> | undefined> {
+  const hasNoLeader = () => connection.value.state === "noLeader";
+  try {
+    return await read("auth/show", hasNoLeader() ? { call: { timeoutMs: 1000 } } : {});
+  } catch (thrown) {
+    if (thrown instanceof RequestError && thrown.error.code === "unavailable" && hasNoLeader()) return;
+    throw thrown;
+  }
+}
+
 async function readSession(): Promise<Partial<Session>> {
   const { member } = await read("cluster/self", {});
   session.update({ member: member.name });
@@ -71,7 +85,9 @@ async function readSession(): Promise<Partial<Session>> {
     return { phase: "ready", user: undefined, rights: undefined, readOnly };
   }
   if (token.value === undefined && !(await hasCertificate())) return { phase: loginPhase() };
-  const { users, roles } = await read("auth/show", {});
+  const caller = await readCaller();
+  if (!caller) return { phase: loginPhase() };
+  const { users, roles } = caller;
   const rights = users[0]?.roles.includes("root") ? undefined : roles.flatMap((role) => role.rights);
   return { phase: "ready", user: users[0]?.name, rights, readOnly: false };
 }
@@ -119,11 +135,14 @@ export async function logInWithToken(text: string): Promise<ApiError | undefined
   // Other characters cannot be sent in a header.
   if (!/^[!-~]+$/.test(text)) return { code: "invalid_token", message: "this text is not a token" };
   token.set(text);
-  try {
-    await read("auth/show", {});
-  } catch (thrown) {
+  const message = "this member does not know the token, and cannot verify it without a quorum";
+  const error = await readCaller().then(
+    (caller) => (caller ? undefined : { code: "unavailable", message }),
+    toApiError,
+  );
+  if (error) {
     token.set(undefined);
-    return toApiError(thrown);
+    return error;
   }
   sessionStorage.setItem(enteredKey, "1");
   await refresh();

@@ -120,6 +120,7 @@ function Contents({ report, held }: { report: Report; held: Collected<HeldKey> |
         <p class="muted small">A list of this size is refreshed every {POLL_MS / 1000} s.</p>
       )}
       <Command args={["locks", "--watch"]} />
+      {heldKeys.length > 0 && <Command args={["locks", "--consul"]} />}
     </div>
   );
 }

@@ -96,7 +96,7 @@ function verdictOnMembers(snapshot: Snapshot): Verdict {
 export function verdictOf(snapshot: Snapshot, { data, error }: Live<Incidents>): Verdict {
   const verdict = verdictOnMembers(snapshot);
   if (verdict.tone !== "ok") return verdict;
-  const detail = `The members are healthy. ${verdict.detail}`;
+  const detail = `The cluster itself works. ${verdict.detail}`;
   if (error) {
     const title = "Locks and services could not be checked";
     return { tone: "warn", title, detail: `${detail} The error was: ${error.message}` };
