@@ -69,7 +69,7 @@ function FolderEvents({ folder }: { folder: Key }) {
               action={canPrefix("write", "keys", prefix) ? rollBack : undefined}
             />
           )}
-          {history && <Command text={history} />}
+          {count !== 0 && history && <Command text={history} />}
           {point && (
             <FolderRollbackDialog folder={folder} event={point} onClose={() => setPoint(undefined)} />
           )}
