@@ -14,7 +14,7 @@ struct FilteredInstance {
   using Checks = std::vector<catalog::Shared<catalog::Check>>;
 
   bool matches(const std::string& text, FilterShape shape = FilterShape::kHealthEntry) {
-    const auto filter = Filter::parse(text, shape);
+    const auto filter = ::holdfast::rpc::consul::Filter::parse(text, shape);
     INFO(text << ": " << (filter ? "" : filter.error().message));
     REQUIRE(filter);
     return filter->matches({"dc1", &node, &service, nullptr, node_checks, service_checks}, work);
@@ -36,7 +36,7 @@ struct FilteredInstance {
 
 /// Returns: an empty text if the filter is valid.
 std::string filter_error(const std::string& text) {
-  const auto filter = Filter::parse(text, FilterShape::kHealthEntry);
+  const auto filter = ::holdfast::rpc::consul::Filter::parse(text, FilterShape::kHealthEntry);
   return filter ? "" : filter.error().message;
 }
 
@@ -49,7 +49,7 @@ std::string repeated_term(const std::string& term, int count) {
 }  // namespace
 
 TEST_CASE("an empty filter matches everything") {
-  CHECK(Filter().is_empty());
+  CHECK(::holdfast::rpc::consul::Filter().is_empty());
   CHECK(FilteredInstance().matches(""));
 }
 
