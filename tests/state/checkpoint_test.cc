@@ -35,15 +35,14 @@ TEST_CASE(
       disk.load_into(loaded);
       check_equal(loaded, twin);
       lagged += loaded.rows_pending() > 0;
-      for (const char* table : {"outcomes", "catalog_nodes", "catalog_services", "catalog_checks",
-                                "catalog_sessions", "catalog_indexes"})
+      for (const char* table : {"config", "outcomes", "catalog_nodes", "catalog_services", "catalog_checks",
+                                "catalog_sessions", "catalog_indexes", "events"})
         rows[table] += disk.rows_of(table);
       while (loaded.applied() < machine.applied()) {
         loaded.apply(loaded.applied().next(), log[loaded.applied().value()]);
       }
       check_equal(loaded, machine);
     }
-    CHECK(disk.rows_of("config") > 0);
     CHECK(machine.first_watchable() > Revision(1));
   }
   CHECK(lagged > 0);
