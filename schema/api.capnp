@@ -1488,8 +1488,8 @@ interface Events {
   # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
 
   losses @1 (call :Call, serializable :Bool, page :Page) -> (outcome :Outcome(LossList));
-  # Lists the services with instances that expired or were unlisted in the last 24 hours, and that have neither returned nor
-  # been deregistered since.
+  # Lists the services that have lost instances. An instance counts if it expired or was unlisted in the last 24 hours, and
+  # has neither returned nor been deregistered since.
   # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
 
   struct Filter {

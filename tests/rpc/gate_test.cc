@@ -261,8 +261,10 @@ TEST_CASE_METHOD(Gates, "lists show what the user may read, and no logins") {
     const auto view_for = [this, &token = token](QueryCatalog::Kind kind) {
       return answer_to<CatalogAnswer>(follower(), token, QueryCatalog{kind}).view;
     };
-    CHECK(view_for(QueryCatalog::Kind::kServiceNames)->service_tags.size() == count);
-    CHECK(view_for(QueryCatalog::Kind::kChecks)->instances.size() == count);
+    // Only root may read the service that lists the three members.
+    CHECK(view_for(QueryCatalog::Kind::kServiceNames)->service_tags.size() ==
+          count + (token == root ? 1 : 0));
+    CHECK(view_for(QueryCatalog::Kind::kChecks)->instances.size() == count + (token == root ? 3 : 0));
   }
 }
 

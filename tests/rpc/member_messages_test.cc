@@ -119,6 +119,14 @@ std::vector<Answer> answers() {
                {{"ana", {"shop"}, {"dns:a"}, true}},
                {{"shop", {{Right::Kind::kLocks, Right::kAll, "a", "b"}}}}},
       RightVerdict{true, "why"},
+      HeldKeyList{{{"k", LeaseId(5), "leader", "n1", 2, WallTime(7)}}, Revision(8), "next"},
+      EventList{
+          {{timeline::Type::kLockLost, timeline::Cause::kLeaseExpired, "l", "me", "why", "ana", WallTime(7)},
+           {timeline::Type::kKeyPut, timeline::Cause::kRequest, "k"}},
+          {{EventKind::kLock, WallTime(3)}},
+          "4.5",
+          "next"},
+      LossList{{{"web", 2, 1, "web-1", WallTime(7)}}, "next"},
       Usage{{3, 900, {{"app/", true, 2, 600}}}, {1, 2}, {3, 4}, {5, 6}}};
 }
 

@@ -442,10 +442,11 @@ TEST_CASE("the schema's methods are all there, and described", "[http]") {
   Cluster cluster;
   Http http(cluster, cluster.leader());
   std::size_t methods = 0;
-  for (const auto interface : {capnp::Schema::from<schema::Leases>(), capnp::Schema::from<schema::Config>(),
-                               capnp::Schema::from<schema::Registry>(), capnp::Schema::from<schema::Locks>(),
-                               capnp::Schema::from<schema::Cluster>(), capnp::Schema::from<schema::Auth>(),
-                               capnp::Schema::from<schema::Streams>()}) {
+  for (const auto interface :
+       {capnp::Schema::from<schema::Leases>(), capnp::Schema::from<schema::Config>(),
+        capnp::Schema::from<schema::Registry>(), capnp::Schema::from<schema::Locks>(),
+        capnp::Schema::from<schema::Cluster>(), capnp::Schema::from<schema::Auth>(),
+        capnp::Schema::from<schema::Events>(), capnp::Schema::from<schema::Streams>()}) {
     methods += interface.getMethods().size();
   }
   const Json list = http.ask(kj::HttpMethod::GET, "/v1/").json();

@@ -251,7 +251,7 @@ const std::vector<NativeCase> kStreamCases = {
 const std::set<std::string> kWithoutCase = {
     // They hand out the services.
     "Holdfast.leases", "Holdfast.config", "Holdfast.registry", "Holdfast.locks", "Holdfast.cluster",
-    "Holdfast.auth", "Holdfast.here",
+    "Holdfast.auth", "Holdfast.events", "Holdfast.here",
     // The client answers them.
     "Config.Watcher.changes", "Config.Watcher.ended", "Registry.Watcher.changes", "Registry.Watcher.ended",
     // Only who was given a backup has it.
