@@ -189,10 +189,11 @@ class Faults(unittest.TestCase):
             eventually(lambda: len({api.read("agent/self")["Member"]["Port"] for _ in cluster.names}) == 3, "HAProxy uses all members")
             queries = [in_background(if_reachable, api.get, f"kv/leader?index={index}") for _ in cluster.names]
             time.sleep(0.5)
-            hung = cluster.servers[cluster.follower()]
+            leader, hung = cluster.api(cluster.leader()), cluster.servers[cluster.follower()]
             hung.send_signal(signal.SIGSTOP)
             stack.callback(hung.send_signal, signal.SIGCONT)
-            eventually(lambda: any(query.done() for query in queries), "the query on the hung member ends")
+            leader.write("kv/leader", "changed")
+            eventually(lambda: all(query.done() for query in queries), "the query on the hung member ends too")
             api.write(f"session/renew/{session}")
             self.assertEqual([entry["Node"]["Node"] for entry in api.instances("web", passing=1)], ["127-0-0-5"])
 
