@@ -82,14 +82,14 @@ groups:
           description: "The member's log lines with event=slow break down the latency."
 
       - alert: HoldfastInstancesExpired
-        expr: sum by (job) (increase(holdfast_instances_expired_total{job="holdfast"}[10m])) > 0
+        expr: increase(holdfast_instances_expired_total{job="holdfast"}[10m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "Service instances have expired without deregistering"
           description: "holdfast events --since 1h --kind service lists them."
 
       - alert: HoldfastLocksLost
-        expr: sum by (job) (increase(holdfast_locks_lost_total{job="holdfast"}[10m])) > 0
+        expr: increase(holdfast_locks_lost_total{job="holdfast"}[10m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "Holders have lost their locks without releasing them"

@@ -130,6 +130,8 @@ CASES = {
     "requests are slow": (cluster(n2={SLOW_CALLS: rising(11)}), [alert("SlowCalls")]),
     "audit lines are dropped": (cluster(n2={AUDIT_DROPS: during(0, 5, 0, 1)}), [alert("AuditLinesDropped", **JOB)]),
     "log lines are dropped": (cluster(n2={"holdfast_log_dropped_lines_total": during(0, 5, 0, 1)}), [alert("LogLinesDropped", **JOB)]),
+    "instances expire": (cluster(n2={"holdfast_instances_expired_total": during(0, 5, 0, 1)}), [alert("InstancesExpired", **JOB)]),
+    "locks are lost": (cluster(n2={"holdfast_locks_lost_total": during(0, 5, 0, 1)}), [alert("LocksLost", **JOB)]),
     "a file is damaged": (cluster(n2={DAMAGED: during(5, 6, 1, 0)}), [alert("StorageDamaged", "n2", "critical", kind="log", **JOB)]),
     "clocks are ahead and behind": (
         cluster(n2={"holdfast_clock_skew_seconds": 2.1}, n3={"holdfast_clock_skew_seconds": -2.1}),
