@@ -18,7 +18,8 @@ struct RecordingCluster : CatalogCluster {
   /// Applies the operation. Returns: the types of its events.
   Types events_of(Operation operation) {
     const std::uint64_t before = recorded().last_number();
-    REQUIRE(apply(std::move(operation)).reply);
+    const Applied applied = apply(std::move(operation));
+    REQUIRE(applied.reply);
     Types types;
     const auto& all = recorded().rows().events.all();
     for (auto row = all.upper_bound(before); row != all.end(); ++row) types.push_back(row->second.type);
