@@ -205,7 +205,8 @@ class SmallDisks(unittest.TestCase):
             cluster.ok("put", "a", VALUE)
             self.assertNotIn("event=space_low", cluster.log("n1"))
             cluster.stop()
-            self.assertEqual(len(cluster.files()), cluster.saved())
+            # Two backups of the same second and revision have the same name, so the log can name a file twice.
+            self.assertEqual(set(map(str, cluster.files())), set(re.findall(r"event=backup_saved file=(\S+)", cluster.log("n1"))))
             self.assertGreater(shutil.disk_usage(cluster.backups).free, 64 * MIB // 5)
 
             cluster.keep = 2
