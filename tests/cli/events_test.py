@@ -10,7 +10,7 @@ import urllib.request
 from changing import Changing
 from cluster import PATIENCE, Cluster, eventually
 from single_node import SingleNode
-from with_users import WithUsers
+from with_users import WithUsers, bearer, request
 
 EVENTS_LEVEL = 11
 
@@ -280,6 +280,24 @@ class Users(unittest.TestCase):
             words = ("history", "shop/", "--prefix", "--by", "ana")
             self.assertEqual(fields(cluster.ok(*words)["changes"], "mod_revision"), [(last,), (first,)])
             self.assertEqual(fields(cluster.ok(*words, "--limit", 1)["changes"], "mod_revision"), [(last,)])
+
+    def test_a_cursor_does_not_reveal_a_key_that_the_user_may_not_read(self):
+        with WithUsers(members=1, options=("--max-txn-ops", "1500")) as cluster:
+            cluster.add_user("ana", "read keys:a/ keys:z/")
+            cluster.enable()
+            ana = bearer(cluster.issue("ana"))
+            # Pages end among the hidden keys, which lie between the readable keys of the same revision.
+            for _ in range(4):
+                put_many(cluster, ["a/1", *(f"m/hidden-{number}" for number in range(1498)), "z/1"])
+            pages, body = [], {"filter": {"kinds": ["key"]}, "page": {"limit": 1}}
+            while body:
+                with request(cluster.endpoints, "/v1/events/list", body, ana) as response:
+                    pages.append(json.load(response))
+                body = pages[-1].get("next")
+            self.assertEqual([event["key"] for page in pages for event in page["events"]], ["a/1", "z/1"] * 4)
+            cursors = [base64.urlsafe_b64decode(page["next"]["page"]["cursor"] + "==") for page in pages[:-1]]
+            self.assertEqual([cursor for cursor in cursors if b"hidden" in cursor], [])
+            self.assertTrue(any(b"z.\xff" in cursor for cursor in cursors), "no cursor skips the hidden keys")
 
 
 class Members(unittest.TestCase):
