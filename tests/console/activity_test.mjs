@@ -85,6 +85,32 @@ test("the pages of a service and a lock show their own events, page by page", as
   await checkView(page, "locks-events");
 });
 
+test("a long search shows its progress and its partial result, and can be stopped", async (t) => {
+  await put(cluster, "sparse/old", "1");
+  await put(cluster, "sparse/new", "1");
+  const page = await openPage(t, cluster, "#/");
+  // The first response has one event. Empty pages follow, as they do for a filter that matches few events.
+  let isSparse = true;
+  await page.route("**/v1/events/list", async (route) => {
+    const request = route.request().postDataJSON();
+    const { cursor } = request.page;
+    if (!isSparse || request.after !== "") return route.continue();
+    const json = await cluster.call("events/list", { ...request, page: { cursor, limit: 1 } });
+    await route.fulfill({ json: cursor === "" ? json : { ...json, events: [], page: { next: cursor } } });
+  });
+  await goTo(page, "#/activity?prefix=sparse/");
+  await page.getByText("Searching older events… 1 found so far").waitFor();
+  await expectRows(page, "Events", [/sparse\/new/]);
+  await checkView(page, "activity-searching");
+
+  await button(page, "Stop searching").click();
+  await page.getByText("Choose Older to continue").waitFor();
+  await expectRows(page, "Events", [/sparse\/new/]);
+  isSparse = false;
+  await button(page, "Older").click();
+  await expectRows(page, "Events", [/sparse\/old/]);
+});
+
 test("a user sees only the events of what the user may read", async (t) => {
   const login = await cluster.addUser("ana", [["read", "keys:jobs/"]]);
   await cluster.enableAuth();

@@ -6,6 +6,7 @@ import { incidentFixtures } from "./incident_fixtures.mjs";
 import { button, goTo, link, put } from "./keys_fixtures.mjs";
 import { lockFixtures } from "./lock_fixtures.mjs";
 import { expectRows, expectText, rowsOf } from "./page_text.mjs";
+import { TIMEOUT_MS } from "./processes.mjs";
 
 const cluster = await startCluster();
 const { register, lose, holdConsulLock, joinEtcdLock } = incidentFixtures(cluster);
@@ -66,11 +67,11 @@ async function whoChangedWhat(page) {
   );
   await page.keyboard.type("ana");
   await page.keyboard.press("Enter");
-  // A slow machine may not search all events within the time limit of one page.
   await eventually(async () => {
-    if (await page.getByText("No events were found so far").isVisible()) await button(page, "Older").click();
+    // A slow machine may not search all events within the time limit of one page.
+    if (await page.getByText("Choose Older to continue").isVisible()) await button(page, "Older").click();
     assert.equal(await rowsOf(page, "Events").filter({ hasText: "shop/" }).count(), 3);
-  });
+  }, 2 * TIMEOUT_MS);
 }
 
 async function whyWereInstancesLost(page) {

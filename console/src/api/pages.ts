@@ -13,18 +13,24 @@ type PageReader<Item> = (page: {
   limit: number;
 }) => Promise<[Item[], Schemas["PageEnd"] | undefined]>;
 
-/** Follows the cursors until it has `limit` items, the list ends, or `withinMs` have passed. */
+interface Options<Item> {
+  limit: number;
+  cursor?: string;
+  /** Is called with the items so far before each further request. */
+  shouldContinue?: (items: Item[]) => boolean;
+}
+
+/** Follows the cursors until it has `limit` items, the list ends, or `shouldContinue` returns false. */
 export async function collect<Item>(
   readPage: PageReader<Item>,
-  { limit, cursor = "", withinMs = Infinity }: { limit: number; cursor?: string; withinMs?: number },
+  { limit, cursor = "", shouldContinue = () => true }: Options<Item>,
 ): Promise<Collected<Item>> {
-  const deadline = performance.now() + withinMs;
   let items: Item[] = [];
   let next = cursor;
   do {
     const [found, end] = await readPage({ cursor: next, limit: limit - items.length });
     items = items.concat(found);
     next = end?.next ?? "";
-  } while (next !== "" && items.length < limit && performance.now() < deadline);
+  } while (next !== "" && items.length < limit && shouldContinue(items));
   return { items, next };
 }

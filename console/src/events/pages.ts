@@ -1,6 +1,7 @@
 // Reads one page of the timeline, and keeps the first page current.
 import { useMemo } from "preact/hooks";
 import { collect, type Collected, type Live, read, type Schemas, scopes, useLive } from "../api";
+import { Store, useStore } from "../api/store";
 
 export type Event = Schemas["Events.Event"];
 export type EventFilter = Schemas["Events.Filter"];
@@ -17,11 +18,31 @@ interface Query {
   cursor: string;
 }
 
-const POLL_MS = 2000;
-/** A filter that matches few events can take many requests. After this time, the page ends early. */
-const SEARCH_MS = 3000;
+/** A search that needs more than one request, because its filter matches few events. */
+export interface Search {
+  found: Event[];
+  elapsedMs: number;
+  /** Ends the page at the position that the search has reached. */
+  stop: () => void;
+}
 
-async function readEvents({ filter, limit, cursor }: Query, after: string, signal: AbortSignal) {
+const POLL_MS = 2000;
+/** After this time, the page ends early, so that an unattended tab does not keep the member busy. */
+const SEARCH_MS = 30_000;
+
+interface Reading {
+  signal: AbortSignal;
+  report: (search: Search) => void;
+}
+
+async function readEvents({ filter, limit, cursor }: Query, after: string, { signal, report }: Reading) {
+  const startedAt = performance.now();
+  let stopped = false;
+  const shouldContinue = (found: Event[]) => {
+    const elapsedMs = performance.now() - startedAt;
+    report({ found, elapsedMs, stop: () => (stopped = true) });
+    return !stopped && elapsedMs < SEARCH_MS;
+  };
   let first: Omit<EventPage, keyof Collected<Event>> | undefined;
   const found = await collect(
     async (page) => {
@@ -29,31 +50,40 @@ async function readEvents({ filter, limit, cursor }: Query, after: string, signa
       first ??= { complete: list.complete, newest: list.newest };
       return [list.events, list.page];
     },
-    { limit, cursor, withinMs: SEARCH_MS },
+    { limit, cursor, shouldContinue },
   );
   return { complete: [], newest: "", ...first, ...found } satisfies EventPage;
 }
 
 /** Reads only the new events if they fit on the page. Otherwise the page needs a new cursor. */
-async function update(query: Query, known: EventPage, signal: AbortSignal): Promise<EventPage> {
-  const added = await readEvents(query, known.newest, signal);
+async function update(query: Query, known: EventPage, reading: Reading): Promise<EventPage> {
+  const added = await readEvents(query, known.newest, { ...reading, report: () => undefined });
   const items = [...added.items, ...known.items];
-  if (added.next !== "" || items.length > query.limit) return readEvents(query, "", signal);
-  return { ...added, items, next: known.next };
+  if (added.next === "" && items.length <= query.limit) return { ...added, items, next: known.next };
+  // The search finds most of these events again, so they stay on the page in the meantime.
+  const found = items.slice(0, query.limit);
+  return readEvents(query, "", { ...reading, report: (search) => reading.report({ ...search, found }) });
 }
 
 /** Only the first page receives new events, and only while it is not paused. */
-export function useEvents(query: Query, paused: boolean): Live<EventPage> {
+export function useEvents(query: Query, paused: boolean): { live: Live<EventPage>; search?: Search } {
   const readable = (["services", "locks", "keys", "cluster"] as const).map((kind) => scopes("read", kind));
   const identity = JSON.stringify([query, readable]);
   const cache = useMemo<{ page?: EventPage }>(() => ({}), [identity]);
+  const progress = useMemo(() => new Store<Search | undefined>(undefined), [identity]);
   const load = async (signal: AbortSignal) => {
     const known = cache.page;
     if (known && (paused || query.cursor !== "")) return known;
     // A restored cluster can reject the known position, so the attempt after a failure starts afresh.
     cache.page = undefined;
-    cache.page = await (known ? update(query, known, signal) : readEvents(query, "", signal));
-    return cache.page;
+    const reading = { signal, report: (search: Search) => progress.set(search) };
+    try {
+      cache.page = await (known ? update(query, known, reading) : readEvents(query, "", reading));
+      return cache.page;
+    } finally {
+      // The partial result stays until useLive has stored the page, which keeps the table mounted.
+      setTimeout(() => progress.set(undefined));
+    }
   };
-  return useLive(load, [identity], { everyMs: POLL_MS });
+  return { live: useLive(load, [identity], { everyMs: POLL_MS }), search: useStore(progress) };
 }

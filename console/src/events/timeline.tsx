@@ -2,7 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { Button, Card, formatTime, Loaded, Pager, usePages } from "../ui";
-import { type EventFilter, type EventPage, useEvents } from "./pages";
+import { type EventFilter, type EventPage, type Search, useEvents } from "./pages";
 import { EventTable, type Presentation } from "./table";
 import { KIND_LABELS } from "./wording";
 import "./events.css";
@@ -23,7 +23,8 @@ export function Timeline(props: Props) {
 function PagedEvents({ filter, limit = 20, actions, ...presentation }: Props) {
   const pages = usePages();
   const [paused, setPaused] = useState(false);
-  const live = useEvents({ filter, limit, cursor: pages.cursor }, paused);
+  const { live, search } = useEvents({ filter, limit, cursor: pages.cursor }, paused);
+  const { items, next } = live.data ?? {};
   const toggle = () => {
     setPaused(!paused);
     if (paused) setTimeout(live.reload);
@@ -42,25 +43,38 @@ function PagedEvents({ filter, limit = 20, actions, ...presentation }: Props) {
   return (
     <div class="events">
       <Card title="Events" actions={head} flush>
-        <Loaded live={live}>
-          {({ items, next }) => (
-            <>
-              <EventTable
-                events={items}
-                empty={next ? "No events were found so far." : none}
-                {...presentation}
-              />
-              {next !== "" && items.length < limit && (
-                <p class="events-note">
-                  The search has not reached the oldest event. Choose Older to continue.
-                </p>
-              )}
-            </>
+        {search && <Progress search={search} />}
+        <Loaded live={search ? { ...live, loading: false, data: search.found } : { ...live, data: items }}>
+          {(events) => (
+            <EventTable
+              events={events}
+              empty={search || next ? "No events were found so far." : none}
+              {...presentation}
+            />
           )}
         </Loaded>
-        <Pager pages={pages} next={live.data?.next} of="the events" labels={["Newer", "Older"]} />
+        {!search && next && items && items.length < limit && (
+          <p class="events-note">The search has not reached the oldest event. Choose Older to continue.</p>
+        )}
+        <Pager pages={pages} next={next} of="the events" labels={["Newer", "Older"]} />
         {live.data && <Completeness page={live.data} sinceMs={Number(filter.sinceMs ?? 0)} />}
       </Card>
+    </div>
+  );
+}
+
+/** A short search gets no progress line, which would only make the table jump. */
+const QUIET_SEARCH_MS = 500;
+
+function Progress({ search: { found, elapsedMs, stop } }: { search: Search }) {
+  if (elapsedMs < QUIET_SEARCH_MS) return null;
+  return (
+    <div class="loading events-progress">
+      <span role="status">Searching older events… {found.length} found so far</span>
+      <span class="events-time">({Math.round(elapsedMs / 1000)} s)</span>
+      <Button small onClick={stop}>
+        Stop searching
+      </Button>
     </div>
   );
 }
