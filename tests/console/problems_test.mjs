@@ -43,6 +43,7 @@ test("the overview lists current problems until they are resolved, but no orderl
     "Service basket lost 1 instance",
   ]);
   await page.getByText(`billing waits for ${MARKUP}.`).waitFor();
+  await link(page, "2 without a healthy instance").waitFor();
   await checkView(page, "overview-problems");
 
   await link(page, "Services").click();

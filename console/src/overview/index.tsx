@@ -64,7 +64,7 @@ export function OverviewView() {
                   {remark}
                 </Notice>
               ))}
-            <Totals live={metrics} />
+            <Totals live={metrics} incidents={incidents.data} />
             <MembersCard snapshot={snapshot} stale={stale} />
             {!seesAllMembers && (
               <p class="muted small">

@@ -2,6 +2,7 @@
 import { can, useLive, useSession, type Live } from "../api";
 import { Card, Stat, formatCount, formatZone, href, plural } from "../ui";
 import { Chart, type Series } from "./chart";
+import type { Incidents } from "./incidents";
 import {
   HISTORY_MS, SCRAPE_INTERVAL_MS, parseScrape, pointBetween, type Point, type Scrape,
 } from "./metrics";
@@ -31,10 +32,12 @@ export function useMetrics(): Live<Metrics> {
   return useLive(scrape, [], { everyMs: SCRAPE_INTERVAL_MS });
 }
 
-export function Totals({ live }: { live: Live<Metrics> }) {
+export function Totals({ live, incidents }: { live: Live<Metrics>; incidents: Incidents | undefined }) {
   const total = (name: string) => live.data?.latest.totals.get(`holdfast_${name}`) ?? 0;
-  const count = (name: string) => (live.data ? formatCount(total(name)) : "–");
-  const failing = total("services_failing_open") + total("services_unavailable");
+  const count = (name: string, extra = 0) => (live.data ? formatCount(total(name) + extra) : "–");
+  // The metrics omit a service that lost all its instances, but the Services view counts that service.
+  const lost = incidents?.services.filter(({ down, listed }) => down && !listed).length ?? 0;
+  const failing = total("services_failing_open") + total("services_unavailable") + lost;
   const warning = `${formatCount(failing)} without a healthy instance`;
   const problem = can("read", "services") ? <a href={href("services")}>{warning}</a> : warning;
   const counted = (name: string, noun: string) => live.data && plural(total(name), noun);
@@ -42,7 +45,7 @@ export function Totals({ live }: { live: Live<Metrics> }) {
     <div class="stats">
       <Stat
         label="Services"
-        value={count("services")}
+        value={count("services", lost)}
         hint={failing > 0 ? problem : counted("service_instances", "instance")}
       />
       <Stat label="Locks held" value={count("locks_held")} hint={counted("lock_waiters", "waiter")} />
