@@ -49,7 +49,7 @@ const CAUSES: Record<Event["cause"], string> = {
   sessionInvalidated: "Session invalidated",
   check: "Health check",
   deadline: "Deadline passed",
-  cluster: "Action of the members",
+  cluster: "Automatic",
 };
 
 export const KIND_LABELS: Record<EventKind, string> = {
