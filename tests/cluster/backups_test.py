@@ -4,12 +4,11 @@ import os
 import re
 import shutil
 import signal
-import subprocess
 import unittest
 
 import small_disk
 from cluster import BIN, PATIENCE, Cluster, eventually
-from metrics_test import ETCDS_NAMES, scrape, value
+from metrics_test import scrape, value
 
 MIB = 1 << 20
 VALUE = "v" * 100_000
@@ -67,9 +66,6 @@ class Schedule(unittest.TestCase):
             self.assertTrue(all(path.exists() for path in foreign))
             self.assertEqual(cluster.files()[-1].stat().st_mode & 0o077, 0)
             self.assertEqual((value(page, FAILURES), value(page, "holdfast_backup_interval_seconds")), (0, 1))
-            lint = subprocess.run(["promtool", "check", "metrics"], input=ETCDS_NAMES.sub("", page), capture_output=True,
-                                  text=True, check=False)
-            self.assertEqual(lint.returncode, 0, lint.stdout + lint.stderr)
             with Cluster(members=1, options=("--restore", cluster.files()[-1])) as restored:
                 self.assertEqual(restored.run("get", "a", text=True).out.strip(), b"1")
 

@@ -3,6 +3,7 @@ import pathlib
 import re
 import signal
 import subprocess
+import tempfile
 import time
 import unittest
 import urllib.request
@@ -52,6 +53,11 @@ class Metrics(unittest.TestCase):
             optional = {"holdfast_certificate_expiry_timestamp_seconds", "holdfast_backup_age_seconds", "holdfast_backup_interval_seconds",
                         "holdfast_backup_failures_total"}
             self.assertEqual((told | asked) - there, while_unwell | optional)
+
+    def test_promtool_accepts_the_metrics_of_scheduled_backups(self):
+        with tempfile.TemporaryDirectory() as backups, Cluster(members=1, options=("--backup-dir", backups)) as cluster:
+            eventually(lambda: "holdfast_backup_age_seconds" in scrape(cluster, "n1"), "the member reports its backups")
+            self.assertEqual(self.check("metrics", text=ETCDS_NAMES.sub("", scrape(cluster, "n1"))), "")
 
     def test_the_example_of_alerts_is_one(self):
         self.assertIn("SUCCESS", self.check("rules", str(DOCS / "alerts.yml")))
