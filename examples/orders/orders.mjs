@@ -1,37 +1,13 @@
-// Registers an instance, follows its settings, and takes turns with the other copies at shipping orders.
+// Serves requests, follows its settings, and ships orders while it is the leader of all copies.
+import { once } from "node:events";
+import { createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Client, HoldfastError } from "holdfast";
+import { Client } from "holdfast";
 
-async function shipBatch(id, lock, settings) {
-  const batch = settings.getInt("orders/batch", 3);
-  const pauseMs = settings.getDurationMs("orders/pause", 100);
-  for (let order = 1; order <= batch; order++) {
-    if (!lock.isSafe()) return; // withLock() then rejects with LockLostError.
-    console.log(`${id} ships order ${order} of ${batch} with token ${lock.token}`);
-    await sleep(pauseMs);
-  }
-  await lock.transact([{ put: "shipped", value: String(lock.token) }]);
-}
-
-async function serve(id, port) {
-  const client = new Client();
-  await client.register("orders", { id, address: "127.0.0.1", port });
-  const settings = await client.follow("orders/");
-  console.log(`${id} is ready`);
-  for (;;) {
-    let wasGranted = false;
-    const work = (lock) => {
-      wasGranted = true;
-      return shipBatch(id, lock, settings.snapshot());
-    };
-    try {
-      await client.withLock("shipping", work, { ttlMs: 2000 });
-    } catch (error) {
-      if (!(error instanceof HoldfastError)) throw error;
-      console.error(`${id}: ${error.message}`);
-      if (!wasGranted) await sleep(1000);
-    }
-  }
+function pauseMs(snapshot) {
+  const pause = snapshot.getDurationMs("orders/pause", 100);
+  if (pause === 0) throw new Error("orders/pause must be positive");
+  return pause;
 }
 
 const [id, port, ...rest] = process.argv.slice(2);
@@ -39,9 +15,28 @@ if (!/^\d+$/.test(port) || rest.length > 0) {
   console.error("usage: orders.mjs ID PORT");
   process.exit(2);
 }
-try {
-  await serve(id, Number(port));
-} catch (error) {
-  console.error(`orders: ${error.message}`);
-  process.exitCode = 1;
+const stop = new AbortController();
+process.on("SIGTERM", () => stop.abort());
+const server = createServer((socket) => socket.on("error", console.error).end(`${id}\n`).destroySoon());
+await once(server.listen(Number(port), "127.0.0.1"), "listening");
+
+const client = new Client();
+const settings = await client.follow("orders/", { validate: pauseMs });
+const registration = await client.register("orders", { id, address: "127.0.0.1", port: Number(port) });
+console.log(`${id} is ready`);
+
+async function ship(leadership) {
+  const { token, signal } = leadership;
+  while (!signal.aborted) {
+    await leadership.transact([{ put: "shipped", value: String(token) }], { signal });
+    console.log(`${id} ships an order with token ${token}`);
+    await sleep(settings.value, undefined, { signal });
+  }
 }
+
+await client.lead("shipping", ship, { value: id, ttlMs: 2000, signal: stop.signal }).catch((error) => {
+  if (!stop.signal.aborted) throw error;
+});
+await registration.drain(3000);
+server.close();
+await client.close();

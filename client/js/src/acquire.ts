@@ -69,6 +69,12 @@ export interface Grant {
   readonly lease: Lease;
 }
 
+/** @internal */
+export interface AcquireOptions extends LockOptions {
+  /** Joins the queue even if `waitMs` is 0. */
+  alwaysQueues?: boolean;
+}
+
 /** The leases under which the cluster may have granted the request. Such a grant uses up a `once` run. */
 type PossibleGrants = Set<bigint>;
 
@@ -77,12 +83,13 @@ const DEFAULT_TTL_MS = 10_000;
 const WAIT_MARGIN_MS = 500;
 
 /** @internal Waits for a lock, or for the leadership if `value` is given. A failure leaves no claim. */
-export async function acquire(core: Core, name: string, options: LockOptions, limits: Limits, value?: string):
-    Promise<Grant> {
+export async function acquire(core: Core, name: string, options: AcquireOptions, limits: Limits,
+  value?: string): Promise<Grant> {
   check.nonEmptyText("the lock name", name);
   const request = describeRequest(name, options, value);
   const waitUntil = request.queue ? now() + (options.waitMs ?? Infinity) : Infinity;
-  const waiting = request.queue ? { signal: limits.signal, deadline: waitUntil + WAIT_MARGIN_MS } : limits;
+  const waits = options.waitMs !== 0;
+  const waiting = waits ? { signal: limits.signal, deadline: waitUntil + WAIT_MARGIN_MS } : limits;
   const ttlMs = Math.ceil(options.ttlMs ?? DEFAULT_TTL_MS);
 
   // A lock request fails quickly at a wrong address, but a candidate waits for the cluster.
@@ -102,7 +109,7 @@ export async function acquire(core: Core, name: string, options: LockOptions, li
       throw new UnknownOutcomeError(
         `the lock is not held, but the run may have been used up: ${messageOf(error)}`, { cause: error });
     }
-    if (!request.queue || !hasCode(error, "unavailable")) throw error;
+    if (!waits || !hasCode(error, "unavailable")) throw error;
     throw new RejectedError("wait_timed_out",
       `lock ${name} was not granted within ${String(options.waitMs)} ms: ${messageOf(error)}`);
   }
@@ -121,7 +128,7 @@ async function grantLease(core: Core, ttlMs: number, timeoutMs: number, { signal
   }
 }
 
-function describeRequest(lock: string, options: LockOptions, value: string | undefined): Request {
+function describeRequest(lock: string, options: AcquireOptions, value: string | undefined): Request {
   const { shared, permits, also, once } = options;
   if (shared && permits !== undefined) throw invalid("pass either shared or permits, not both");
   let mode = shared ? "shared" : "exclusive";
@@ -130,7 +137,7 @@ function describeRequest(lock: string, options: LockOptions, value: string | und
   return {
     lock, mode, permits, once, value,
     also: also && [...also],
-    queue: options.waitMs !== 0,
+    queue: options.alwaysQueues ?? options.waitMs !== 0,
     owner: options.owner ?? `${hostname()}:${String(process.pid)}`,
     delayMs: wholeMs(options.delayMs),
     atLeastMs: wholeMs(options.atLeastMs),

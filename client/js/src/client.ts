@@ -1,13 +1,17 @@
 import { acquire, campaignChecks, type CampaignOptions, lockChecks, type LockOptions } from "./acquire.js";
 import { Core } from "./core.js";
 import { type Leader, leaders, Leadership, toLeader } from "./election.js";
+import { hasCode } from "./errors.js";
 import { registerChecks, type RegisterOptions } from "./instance.js";
 import * as keys from "./keys.js";
 import { Lock } from "./lock.js";
 import { configure } from "./options.js";
+import {
+  lead, leadChecks, type LeadOptions, putExpiring, runOnce, type RunOnceOptions, type RunOutcome,
+} from "./recipes.js";
 import { Registration } from "./registration.js";
-import { Resolver } from "./resolver.js";
-import { type FollowOptions, Settings } from "./settings.js";
+import { Resolver, resolverChecks, type ResolverOptions } from "./resolver.js";
+import { followChecks, type FollowOptions, Settings } from "./settings.js";
 import { keepAlive } from "./time.js";
 import type { CallOptions, ClientOptions, Data } from "./types.js";
 import * as check from "./validate.js";
@@ -17,9 +21,11 @@ import { encode, range } from "./wire.js";
 export interface PutOptions extends CallOptions {
   /** The required `modRevision`, or 0n for a missing key. Otherwise the error is `revision_mismatch`. */
   expected?: bigint | undefined;
+  /** Deletes the key after this time, which is at least 100 ms. A later put replaces or removes the TTL. */
+  ttlMs?: number | undefined;
 }
 
-export interface DeleteOptions extends PutOptions {
+export interface DeleteOptions extends Omit<PutOptions, "ttlMs"> {
   /** Deletes all keys that start with the given key. */
   prefix?: boolean | undefined;
 }
@@ -34,6 +40,8 @@ export interface WatchOptions extends CallOptions {
 }
 
 const expected = check.bigintFrom(0n);
+const putChecks = { expected, ttlMs: check.durationFrom(100) };
+const tryLockChecks = check.without(lockChecks, "waitMs");
 
 /**
  * A client of a Holdfast cluster. It connects on first use, and retries on other members until a call's
@@ -66,11 +74,14 @@ export class Client implements AsyncDisposable {
 
   /** Writes a key, and returns the revision of the write. */
   put(key: Data, value: Data, options: PutOptions = {}): Promise<bigint> {
-    return this.#core.run(options, { expected }, async (limits) => {
+    return this.#core.run(options, putChecks, async (limits) => {
       check.data("the key", key);
       check.data("the value", value);
       const put = { key: encode(key), value: encode(value), expected: options.expected };
-      return BigInt((await this.#core.writer.write("config/put", { put }, limits)).revision);
+      const { revision } = options.ttlMs === undefined
+        ? await this.#core.writer.write("config/put", { put }, limits)
+        : await putExpiring(this.#core, put, options.ttlMs, limits);
+      return BigInt(revision);
     });
   }
 
@@ -104,8 +115,8 @@ export class Client implements AsyncDisposable {
   }
 
   /** Reads the keys under a prefix, and keeps the copy current. The signal cancels only this call. */
-  follow(prefix: string, options: FollowOptions = {}): Promise<Settings> {
-    return this.#core.run(options, { onChange: check.callback }, (limits) => {
+  follow<T>(prefix: string, options: FollowOptions<T> = {}): Promise<Settings<T>> {
+    return this.#core.run(options, followChecks, (limits) => {
       check.text("the prefix", prefix);
       return Settings.open(this.#core, prefix, options, limits);
     });
@@ -117,6 +128,17 @@ export class Client implements AsyncDisposable {
       new Lock(this.#core, await acquire(this.#core, name, options, limits), options.signal));
   }
 
+  /** Like lock(), but returns undefined instead of waiting if the lock is busy. */
+  async tryLock(name: string, options: Omit<LockOptions, "waitMs"> = {}): Promise<Lock | undefined> {
+    check.fields("the options", options, { ...tryLockChecks, ...check.callChecks });
+    try {
+      return await this.lock(name, { ...options, waitMs: 0 });
+    } catch (error) {
+      if (hasCode(error, "lock_held")) return undefined;
+      throw error;
+    }
+  }
+
   /**
    * Runs `work` under a lock, and releases the lock when the work has settled. The work should stop when
    * `lock.signal` aborts. If the lock was lost, the call rejects with LockLostError.
@@ -126,6 +148,32 @@ export class Client implements AsyncDisposable {
     check.callback("the second argument of withLock", work);
     const lock = await this.lock(name, options);
     return keepAlive(lock.runAndRelease(() => work(lock)));
+  }
+
+  /**
+   * Runs `job` under the lock `name`, unless any client has already claimed `run`, such as a date.
+   * An error of the job rejects the call, and the run stays claimed.
+   */
+  async runOnce(name: string, run: string, job: (lock: Lock) => unknown, options: RunOnceOptions = {}):
+      Promise<RunOutcome> {
+    check.nonEmptyText("the run name", run);
+    check.callback("the third argument of runOnce", job);
+    return keepAlive(runOnce(this.#core, name, run, job, options));
+  }
+
+  /**
+   * Runs `work` whenever this process is the leader of an election. The work must stop when
+   * `leadership.signal` aborts, which here includes a request to resign. After the work has settled, the
+   * call resigns. It campaigns again if the leadership was interrupted or the work failed because of an
+   * outage. Otherwise it settles like the work.
+   */
+  async lead<T>(name: string, work: (leadership: Leadership) => T | Promise<T>, options: LeadOptions = {}):
+      Promise<T> {
+    check.callback("the second argument of lead", work);
+    check.fields("the options", options, { ...leadChecks, ...check.callChecks });
+    const { value = "", ...rest } = options;
+    return keepAlive(lead(this.#core, name, options.signal,
+      (signal) => this.campaign(name, value, { ...rest, signal }), work));
   }
 
   /** Waits until this process is the leader of an election. Observers receive `value`. */
@@ -163,12 +211,12 @@ export class Client implements AsyncDisposable {
 
   /**
    * Reads the instances of a service, and keeps the list current. The signal cancels only this call.
-   * Without a quorum, the call resolves after half of its timeout with a member's stale list.
+   * Without a quorum, the call resolves after half of its timeout with a stale list.
    */
-  resolver(service: string, options: CallOptions = {}): Promise<Resolver> {
-    return this.#core.run(options, {}, (limits) => {
+  resolver(service: string, options: ResolverOptions = {}): Promise<Resolver> {
+    return this.#core.run(options, resolverChecks, (limits) => {
       check.nonEmptyText("the service name", service);
-      return Resolver.open(this.#core, service, limits);
+      return Resolver.open(this.#core, service, options, limits);
     });
   }
 

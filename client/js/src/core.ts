@@ -25,6 +25,7 @@ export class Core {
   readonly writer: Writer;
   readonly streams: Multiplexer;
   readonly claims: Claims;
+  #fileAccess = Promise.resolve();
 
   constructor(readonly config: Config) {
     this.lifetime = new Lifetime(config.timeoutMs);
@@ -52,6 +53,16 @@ export class Core {
 
   limits(signal: AbortSignal, timeoutMs = this.config.timeoutMs): Limits {
     return { signal, deadline: now() + timeoutMs };
+  }
+
+  /**
+   * Runs file operations in order, so that a read sees the last write of closed settings. A slow disk then
+   * also occupies only one thread of Node's pool, which name lookups share. close() waits for the task.
+   */
+  accessFile<T>(task: () => Promise<T>): Promise<T> {
+    const result = this.lifetime.track(this.#fileAccess.then(task));
+    this.#fileAccess = result.then(ignore, ignore);
+    return result;
   }
 
   /** Restarts a background task after each failure, until the signal aborts. Logs each new problem once. */

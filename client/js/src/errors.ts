@@ -43,6 +43,11 @@ export function hasCode(error: unknown, ...codes: string[]): boolean {
   return error instanceof RejectedError && codes.includes(error.code);
 }
 
+/** @internal True for a temporary or ambiguous failure of a call. */
+export function isOutage(error: unknown): boolean {
+  return hasCode(error, "unavailable") || error instanceof UnknownOutcomeError;
+}
+
 /** @internal */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message.trim() : String(error);

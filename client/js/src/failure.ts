@@ -5,7 +5,7 @@ import type { ErrorBody } from "./wire.js";
 const BUSY = ["overloaded", "not_committed", "session_window_full"];
 const TEMPORARY = [...BUSY, "unavailable", "not_leader", "stopping"];
 const SERVER_FAULTS = ["corrupt", "storage", "state_differs", "wrong_cluster"];
-const CREDENTIALS = ["not_logged_in", "invalid_token", "wrong_password"];
+export const CREDENTIALS = ["not_logged_in", "invalid_token", "wrong_password"];
 const STATE_MACHINE = [
   "key_not_found", "revision_mismatch", "lease_not_found", "lease_exists", "lock_held", "lock_not_found",
   "not_holder", "wait_timed_out", "cancelled", "service_not_found", "instance_not_found", "compacted",

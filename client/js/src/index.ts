@@ -7,8 +7,9 @@ export {
 export type { Health, RegisterOptions } from "./instance.js";
 export type { Compare, Entry, Listing, Step, StepResult, Transaction, TransactionResult } from "./keys.js";
 export { Lock } from "./lock.js";
+export type { LeadOptions, RunOnceOptions, RunOutcome } from "./recipes.js";
 export { type HealthOptions, Registration } from "./registration.js";
-export { type Instance, Resolver } from "./resolver.js";
+export { type Instance, Resolver, type ResolverOptions } from "./resolver.js";
 export { type FollowOptions, Settings } from "./settings.js";
 export { Snapshot } from "./snapshot.js";
 export type { CallOptions, ClientOptions, Data, Logger } from "./types.js";

@@ -70,6 +70,17 @@ export function toEntry(json: KeyValue): Entry {
   };
 }
 
+/** @internal The inverse of toEntry(). */
+export function fromEntry(entry: Entry): KeyValue {
+  return {
+    key: entry.key.includes("\uFFFD") ? encode(entry.keyBytes) : entry.key,
+    value: entry.text.includes("\uFFFD") ? encode(entry.value) : entry.text,
+    createRevision: String(entry.createRevision),
+    modRevision: String(entry.modRevision),
+    version: String(entry.version),
+  };
+}
+
 /** @internal Reads all pages of a range at one revision. */
 export async function readRange(rpc: Rpc, keys: object, limits: Limits):
     Promise<Listing & { epoch: bigint }> {
@@ -141,6 +152,12 @@ export function transactionRequest(transaction: Transaction, fence?: object): ob
       otherwise: otherwise.map(stepJson),
     },
   };
+}
+
+/** @internal A transaction is nested, so that the outer `succeeded` reports only the fence. */
+export function fencedRequest(body: readonly Step[] | Transaction, fence: object): object {
+  if (!check.isObject(body)) return transactionRequest({ then: body as readonly Step[] }, fence);
+  return { transaction: { compares: [fence], then: [transactionRequest(body)] } };
 }
 
 /** @internal */

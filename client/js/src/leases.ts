@@ -73,8 +73,14 @@ export class Leases {
     this.#warn = warn;
   }
 
-  /** A cancelled grant finishes in the background, because only its response names the lease to revoke. */
   async grant(ttlMs: number, limits: Call): Promise<Lease> {
+    const lease = await this.grantUnrenewed(ttlMs, limits);
+    this.#startRenewing(lease);
+    return lease;
+  }
+
+  /** A cancelled grant finishes in the background, because only its response names the lease to revoke. */
+  async grantUnrenewed(ttlMs: number, limits: Call): Promise<Lease> {
     let sent: Instant;
     const request = (): object => {
       // Each attempt grants a lease of its own, so the TTL counts from the attempt that succeeds.
@@ -84,9 +90,7 @@ export class Leases {
     const granting = this.#rpc.call("leases/grant", request, { ...limits, finishesAttempt: true })
       .then((response) => new Lease(BigInt(response.lease), Number(response.ttlMs), sent));
     try {
-      const lease = await this.#rpc.within(granting, { signal: limits.signal, deadline: Infinity });
-      this.#startRenewing(lease);
-      return lease;
+      return await this.#rpc.within(granting, { signal: limits.signal, deadline: Infinity });
     } catch (error) {
       this.#lifetime.cleanUp(granting.then((lease) => { this.revoke(lease); }));
       throw error;

@@ -1,23 +1,26 @@
 // Ref: docs/internals/client-protocol.md, "Holding and releasing a lock".
 import type { Grant } from "./acquire.js";
 import type { Core } from "./core.js";
-import { hasCode, LockLostError, messageOf } from "./errors.js";
-import { type Step, toTransactionResult, transactionRequest, type TransactionResult } from "./keys.js";
+import { hasCode, LockLostError, messageOf, RejectedError, UnknownOutcomeError } from "./errors.js";
+import {
+  fencedRequest, type Step, toTransactionResult, type Transaction, type TransactionResult,
+} from "./keys.js";
 import type { Lease } from "./leases.js";
 import { idempotent } from "./rpc.js";
 import { after, keepAlive } from "./time.js";
 import type { CallOptions } from "./types.js";
 import { callChecks, fields } from "./validate.js";
-import { ignore, onAbort, Scope, settles } from "./waiting.js";
+import { ignore, type Limits, onAbort, outcomeOf, Scope, settles } from "./waiting.js";
 import { range } from "./wire.js";
 
 /** Timers stop during a suspend, so the lease is checked at least this often. */
 const CHECK_INTERVAL_MS = 1000;
+const NOT_HELD = ["not_holder", "lock_not_found", "lease_not_found"];
 
 /** A held distributed lock. It is renewed until release(), or until it is lost. */
 export class Lock implements AsyncDisposable {
   readonly name: string;
-  /** The fencing token. Pass it to the resources that the lock protects. */
+  /** The fencing token. Pass it to the resources that the lock protects. downgrade() replaces it. */
   readonly token: bigint;
   /**
    * Aborts when the work must stop: the lock is lost or released, the request's signal has aborted,
@@ -33,6 +36,9 @@ export class Lock implements AsyncDisposable {
   #release: Promise<void> | undefined;
   #cancelTimer = ignore;
   #keepsClientOpen = true;
+  #isDowngraded = false;
+  /** The number of downgrades that are in progress or have an unknown outcome. */
+  #undecidedDowngrades = 0;
 
   /** @internal */
   constructor(core: Core, { name, token, lease }: Grant, signal: AbortSignal | undefined) {
@@ -61,15 +67,41 @@ export class Lock implements AsyncDisposable {
     return !this.#release && this.#lease.safeMs() > 0;
   }
 
-  /** Runs the steps atomically if the cluster finds the lock still held, or rejects with LockLostError. */
-  transact(steps: readonly Step[], options: CallOptions = {}): Promise<TransactionResult> {
+  /**
+   * Runs steps or a transaction atomically if the cluster finds the lock still held, or rejects with
+   * LockLostError. `succeeded` reports the transaction's own comparisons.
+   */
+  transact(transaction: readonly Step[] | Transaction, options: CallOptions = {}):
+      Promise<TransactionResult> {
     return this.#core.run(options, {}, async (limits) => {
       const fence = { range: range(this.name), relation: "equal", lockToken: this.token };
-      const request = transactionRequest({ then: steps }, fence);
+      const request = fencedRequest(transaction, fence);
       this.throwUnlessHeld();
       const response = await this.#core.writer.write("config/transact", request, limits);
-      if (!response.succeeded) throw this.lose("the cluster has rejected its fencing token");
-      return toTransactionResult(response);
+      if (response.succeeded) {
+        const result = response.steps[0]?.transaction ?? response;
+        return toTransactionResult({ ...result, revision: response.revision });
+      }
+      if (fence.lockToken !== this.token || this.#isTokenUncertain()) {
+        throw new RejectedError("unavailable",
+          `the transaction overlapped with a downgrade of lock ${this.name}: complete downgrade() first`);
+      }
+      throw this.lose("the cluster has rejected its fencing token");
+    });
+  }
+
+  /**
+   * Atomically turns an exclusive lock into a shared lock with a new `token`. After UnknownOutcomeError,
+   * treat the lock as shared, and call downgrade() again or release the lock.
+   */
+  downgrade(options: CallOptions = {}): Promise<void> {
+    return this.#core.run(options, {}, async (limits) => {
+      this.throwUnlessHeld();
+      try {
+        if (!this.#isDowngraded) await this.#sendDowngrade(limits);
+      } catch (error) {
+        throw hasCode(error, ...NOT_HELD) ? this.lose("the cluster has rejected its fencing token") : error;
+      }
     });
   }
 
@@ -90,21 +122,30 @@ export class Lock implements AsyncDisposable {
 
   /** @internal Runs the work and then releases the lock. A loss takes precedence over the work's error. */
   async runAndRelease<T>(work: () => T | Promise<T>): Promise<T> {
-    const [outcome] = await Promise.allSettled([(async () => work())()]);
+    const outcome = await outcomeOf(work);
     try {
-      await this.release();
-    } catch (error) {
-      if (!(error instanceof LockLostError)) {
-        // The lock was held throughout the work, and an error would suggest that the work did not run.
-        this.#core.config.warn(`lock ${this.name} was not released and will expire: ${messageOf(error)}`);
-      } else if (outcome.status === "rejected" && outcome.reason !== error) {
-        throw new LockLostError(error.message, { cause: outcome.reason });
-      } else {
-        throw error;
-      }
+      await this.releaseAfterWork();
+    } catch (loss) {
+      if (outcome.status === "fulfilled" || outcome.reason === loss) throw loss;
+      throw new LockLostError(messageOf(loss), { cause: outcome.reason });
     }
     if (outcome.status === "rejected") throw outcome.reason;
     return outcome.value;
+  }
+
+  /** @internal Rejects only with a loss, because another error would suggest that the work did not run. */
+  async releaseAfterWork(): Promise<void> {
+    try {
+      await this.release();
+    } catch (error) {
+      if (error instanceof LockLostError) throw error;
+      this.#core.config.warn(`lock ${this.name} was not released and will expire: ${messageOf(error)}`);
+    }
+  }
+
+  /** @internal Reads the clock like isSafe(), but does not count a release as a loss. */
+  isLost(): boolean {
+    return !this.isSafe() && this.#loss !== undefined;
   }
 
   /** @internal Ends the lease in the cluster, as an expiry would. */
@@ -137,6 +178,26 @@ export class Lock implements AsyncDisposable {
     return loss;
   }
 
+  #isTokenUncertain(): boolean {
+    return !this.#isDowngraded && this.#undecidedDowngrades > 0;
+  }
+
+  /** Every repetition of the request returns the same new token, so calls can overlap. */
+  async #sendDowngrade(limits: Limits): Promise<void> {
+    const request = { lock: this.name, lease: this.#lease.id, token: this.token };
+    const call = { ...idempotent(limits), isAmbiguous: this.#isTokenUncertain() };
+    this.#lease.isReusable = false;
+    this.#undecidedDowngrades++;
+    try {
+      const { token } = await this.#core.rpc.call("locks/downgrade", request, call);
+      (this as { token: bigint }).token = BigInt(token); // The field is read-only for the application.
+      this.#isDowngraded = true;
+    } catch (error) {
+      if (!(error instanceof UnknownOutcomeError)) this.#undecidedDowngrades--;
+      throw error;
+    }
+  }
+
   #checkLease(): void {
     const safeMs = this.#lease.safeMs();
     if (safeMs === 0) return;
@@ -152,11 +213,12 @@ export class Lock implements AsyncDisposable {
     try {
       if (this.#lease.safeMs() === 0) throw this.lose(String(this.#lease.ended.reason), true);
       this.#work.abort(new LockLostError(`lock ${this.name} has been released`));
+      if (this.#isTokenUncertain()) await keepAlive(lifetime.track(this.#sendDowngrade(call)));
       const request = { lock: this.name, token: this.token };
       await keepAlive(lifetime.track(rpc.call("locks/release", request, call)));
       isConfirmed = !call.isAmbiguous;
     } catch (error) {
-      if (!hasCode(error, "not_holder", "lock_not_found")) throw error;
+      if (!hasCode(error, ...NOT_HELD)) throw error;
       // Under a safe lease, the earlier ambiguous attempt explains why the token is missing.
       if (!call.isAmbiguous || this.#lease.safeMs() === 0) {
         throw this.lose("another client has removed it", true);

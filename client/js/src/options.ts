@@ -23,6 +23,7 @@ export interface Config {
   readonly discover: boolean;
   readonly tls: Tls | undefined;
   readonly credentials: Credentials;
+  readonly onAvailability: ClientOptions["onAvailability"];
   /** Reports a problem through the logger. Never throws. */
   readonly warn: (message: string) => void;
 }
@@ -38,6 +39,7 @@ const CHECKS: check.Checks<ClientOptions> = {
   discover: check.flag,
   logger: check.expecting("an object with a warn method",
     (value) => check.isObject(value) && typeof value["warn"] === "function"),
+  onAvailability: check.callback,
   tls: tlsMode,
   certs: check.nonEmptyText,
   ca: check.nonEmptyText,
@@ -68,6 +70,7 @@ export function configure(options: ClientOptions): Config {
     discover: options.discover ?? !parsedVariable("NO_DISCOVERY", BOOLEAN),
     tls: configureTls(options, endpoints.some((endpoint) => /^https:/i.test(endpoint))),
     credentials: configureCredentials(options),
+    onAvailability: options.onAvailability,
     warn(message) {
       try {
         logger.warn(`holdfast: ${message}`);

@@ -1,17 +1,21 @@
 // Ref: docs/internals/client-protocol.md, "Logging".
+import { Listener } from "./listener.js";
+import type { Config } from "./options.js";
 import { now } from "./time.js";
 
 /** An election or a move to another member is shorter, and is not logged. */
 const MIN_OUTAGE_MS = 2000;
 
-/** Logs the start and the end of each outage once. */
+/** Logs the start and the end of each outage once, and notifies the application. */
 export class OutageLog {
   readonly #warn: (message: string) => void;
+  readonly #listener: Listener<boolean> | undefined;
   #failingSince: number | undefined;
   #isLogged = false;
 
-  constructor(warn: (message: string) => void) {
+  constructor({ warn, onAvailability }: Config, closing: AbortSignal) {
     this.#warn = warn;
+    this.#listener = onAvailability && new Listener("onAvailability", warn, closing, onAvailability);
   }
 
   get isFailing(): boolean {
@@ -23,12 +27,16 @@ export class OutageLog {
     if (this.#isLogged || now() - this.#failingSince < MIN_OUTAGE_MS) return;
     this.#isLogged = true;
     this.#warn(`the cluster is unavailable: ${problem}`);
+    this.#listener?.enqueue(false);
   }
 
   reachedLeader(): void {
     if (this.#failingSince === undefined) return;
     const seconds = (now() - this.#failingSince) / 1000;
-    if (this.#isLogged) this.#warn(`the cluster is available again after ${seconds.toFixed(1)} s`);
+    if (this.#isLogged) {
+      this.#warn(`the cluster is available again after ${seconds.toFixed(1)} s`);
+      this.#listener?.enqueue(true);
+    }
     this.#failingSince = undefined;
     this.#isLogged = false;
   }

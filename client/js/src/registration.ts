@@ -1,6 +1,6 @@
 // Ref: docs/internals/client-protocol.md, "Registering an instance".
 import type { Core } from "./core.js";
-import { hasCode, messageOf, RejectedError, UnknownOutcomeError } from "./errors.js";
+import { hasCode, isOutage, messageOf, RejectedError } from "./errors.js";
 import {
   checkHealth, describeInstance, type Health, registerChecks, type RegisterOptions,
 } from "./instance.js";
@@ -9,7 +9,7 @@ import { idempotent } from "./rpc.js";
 import { keepAlive, now } from "./time.js";
 import type { CallOptions } from "./types.js";
 import * as check from "./validate.js";
-import { type Limits, onAbort, Scope, Semaphore } from "./waiting.js";
+import { type Limits, onAbort, pause, Scope, Semaphore } from "./waiting.js";
 
 export interface HealthOptions extends CallOptions {
   /** The reason for the health, for people. */
@@ -21,10 +21,6 @@ const DEFAULT_TTL_MS = 10_000;
 const MISSING = ["service_not_found", "instance_not_found", "not_holder", "lease_not_found"];
 /** The errors for a report that the cluster will never accept, for example because its note is too long. */
 const MALFORMED = ["invalid_argument", "limit_exceeded"];
-
-function isOutage(error: unknown): boolean {
-  return hasCode(error, "unavailable") || error instanceof UnknownOutcomeError;
-}
 
 /** A registered service instance. It returns after a lost lease, but not after an operator has removed it. */
 export class Registration implements AsyncDisposable {
@@ -106,6 +102,22 @@ export class Registration implements AsyncDisposable {
     const removal = this.#removal ?? Promise.resolve();
     const { signal = new Scope().signal, timeoutMs = Infinity } = options;
     await keepAlive(this.#core.rpc.within(removal, this.#core.limits(signal, timeoutMs)));
+  }
+
+  /**
+   * Removes the instance, and then waits for `waitMs` so that callers notice. Keep serving until the call
+   * settles. A failed removal is reported after the wait. Only the signal ends the wait early.
+   */
+  async drain(waitMs: number, options: CallOptions = {}): Promise<void> {
+    check.durationFrom(0)("the wait of drain", waitMs);
+    check.fields("the options", options, check.callChecks);
+    try {
+      await this.deregister(options);
+    } finally {
+      this.#removal = undefined; // A later deregister() must not report the failure again.
+      await keepAlive(pause(waitMs, options.signal));
+    }
+    options.signal?.throwIfAborted();
   }
 
   [Symbol.asyncDispose](): Promise<void> {

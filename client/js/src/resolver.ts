@@ -1,10 +1,16 @@
 // Ref: docs/internals/client-protocol.md, "Watching services".
+import { isDeepStrictEqual } from "node:util";
+
+import { Cache } from "./cache.js";
 import type { Core } from "./core.js";
+import { hasCode, type RejectedError } from "./errors.js";
 import type { Health } from "./instance.js";
+import { Listener } from "./listener.js";
 import { Picker } from "./picker.js";
 import type { Source } from "./stream.js";
 import { Subscription } from "./subscription.js";
 import { now } from "./time.js";
+import type { CallOptions } from "./types.js";
 import * as check from "./validate.js";
 import { ignore, type Limits, pause, Scope } from "./waiting.js";
 import type * as wire from "./wire.js";
@@ -23,6 +29,24 @@ export interface Instance {
   readonly version: string;
 }
 
+type OnChange = (instances: readonly Instance[]) => unknown;
+
+export interface ResolverOptions extends CallOptions {
+  /** Selects the instances that have all of these tags. */
+  tags?: readonly string[] | undefined;
+  /**
+   * Receives the first list and each different list, regardless of reported failures. If it returns a
+   * promise, the next call waits for the promise and receives the newest list. Errors are logged.
+   */
+  onChange?: OnChange | undefined;
+  /** The path of a file with the last list, from which the resolver can start during an outage. */
+  cacheFile?: string | undefined;
+}
+
+/** @internal */
+export const resolverChecks =
+  { tags: check.arrayOf(check.text), onChange: check.callback, cacheFile: check.nonEmptyText };
+
 /** The search for a stale list starts early, because it may have to try several hung members. */
 const STALE_READ_DELAY_MS = 200;
 
@@ -32,6 +56,17 @@ function toInstance(json: wire.Instance): Instance {
     id, address, port, weight, health, tags, zone, version,
     metadata: Object.fromEntries(json.metadata.map(({ key, value }) => [key, value])),
     ports: Object.fromEntries(json.ports.map((named) => [named.name, named.port])),
+  };
+}
+
+/** Skips a list that equals the previous list. A reopened watch can report it in another order. */
+function skipUnchanged(onChange: OnChange): OnChange {
+  let previous: Map<string, Instance> | undefined;
+  return async (instances) => {
+    const byId = new Map(instances.map((instance) => [instance.id, instance]));
+    if (isDeepStrictEqual(byId, previous)) return;
+    previous = byId;
+    await onChange(instances);
   };
 }
 
@@ -62,6 +97,9 @@ function batchesOf(service: string, linearizable: boolean,
 /** A list of the instances that should receive traffic. It stays current, and is kept during an outage. */
 export class Resolver implements Disposable {
   readonly #service: string;
+  readonly #tags: readonly string[];
+  readonly #onChange: Listener<readonly Instance[]> | undefined;
+  readonly #cache: Cache<wire.Instance[]> | undefined;
   readonly #scope: Scope;
   readonly #subscription: Subscription;
   readonly #routable = new Map<string, wire.Instance>();
@@ -72,30 +110,30 @@ export class Resolver implements Disposable {
   /** True once a linearizable list has arrived. */
   #hasCurrentList = false;
 
-  private constructor(core: Core, service: string) {
+  private constructor(core: Core, service: string, { tags, onChange, cacheFile }: ResolverOptions) {
+    const { signal } = this.#scope = new Scope(core.lifetime.closing);
     this.#service = service;
-    this.#scope = new Scope(core.lifetime.closing);
+    this.#tags = [...new Set(tags)].sort();
     this.#subscription = new Subscription(core.streams);
+    this.#onChange = onChange && new Listener("onChange", core.config.warn, signal, skipUnchanged(onChange));
+    const query = { service, tags: this.#tags };
+    this.#cache = cacheFile === undefined ? undefined : new Cache(core, cacheFile, query, signal);
   }
 
   /** @internal */
-  static async open(core: Core, service: string, limits: Limits): Promise<Resolver> {
-    const resolver = new Resolver(core, service);
+  static async open(core: Core, service: string, options: ResolverOptions, limits: Limits):
+      Promise<Resolver> {
+    const resolver = new Resolver(core, service, options);
     let firstRun: Promise<void> | undefined;
     const first = new Promise<void>((resolve, reject) => {
       firstRun = resolver.#watch(resolve);
       firstRun.catch(reject);
     });
-    const opening = new Scope(limits.signal);
     try {
-      const staleList = resolver.#useStaleList(core, opening.signal, (now() + limits.deadline) / 2);
-      // The linearizable watch reports the errors.
-      await core.rpc.within(Promise.race([first, staleList.catch(() => first)]), limits);
+      await resolver.#start(core, first, limits);
     } catch (error) {
       resolver.close();
       throw error;
-    } finally {
-      opening.abort();
     }
     core.supervise(`watching the service ${service}`, resolver.#scope.signal, () => {
       // After `history_changed`, a new watch continues with the restored cluster.
@@ -143,8 +181,43 @@ export class Resolver implements Disposable {
     this.close();
   }
 
-  /** Reads the list of any member, and uses it at the time `useAt` unless a current list has arrived. */
-  async #useStaleList({ streams }: Core, signal: AbortSignal, useAt: number): Promise<void> {
+  /** Waits for the first linearizable list. Falls back to the cache file, and then to any member's list. */
+  async #start(core: Core, first: Promise<void>, limits: Limits): Promise<void> {
+    const { rpc } = core;
+    const opening = new Scope(limits.signal);
+    const untilAborted = { ...limits, deadline: Infinity };
+    let staleList: wire.InstanceChange[] | undefined;
+    try {
+      const reading = this.#readStaleList(core, opening.signal, (now() + limits.deadline) / 2);
+      const current = first.then(() => undefined);
+      // The linearizable watch reports the errors.
+      staleList = await rpc.within(Promise.race([current, reading.catch(() => current)]), limits);
+      if (!staleList) return;
+    } catch (error) {
+      if (!hasCode(error, "unavailable")) throw error;
+    } finally {
+      opening.abort();
+    }
+    try {
+      await rpc.within(Promise.race([first, this.#startFromCache(rpc.timedOut())]), untilAborted);
+    } catch (error) {
+      if (!staleList || !hasCode(error, "unavailable")) throw error;
+      if (!this.#hasCurrentList) this.#apply(staleList, new Set());
+    }
+  }
+
+  async #startFromCache(cause: RejectedError): Promise<void> {
+    if (!this.#cache) throw cause;
+    await this.#cache.load(cause, (instances, currentAt) => {
+      if (this.#hasCurrentList) return;
+      this.#apply(instances.map((instance) => ({ instance, removed: false })), new Set());
+      this.#subscription.confirm(currentAt);
+    });
+  }
+
+  /** Reads the list of any member, and returns it no earlier than the time `useAt`. */
+  async #readStaleList({ streams }: Core, signal: AbortSignal, useAt: number):
+      Promise<wire.InstanceChange[]> {
     await pause(Math.min(STALE_READ_DELAY_MS, useAt - now()), signal);
     const reading = new Scope(signal);
     let list: wire.InstanceChange[] = [];
@@ -154,11 +227,11 @@ export class Resolver implements Disposable {
     }), reading.signal);
     await pause(useAt - now(), signal);
     signal.throwIfAborted();
-    if (!this.#hasCurrentList) this.#apply(list, new Set());
+    return list;
   }
 
-  #watch(onUpdate: () => void): Promise<void> {
-    return this.#subscription.run(batchesOf(this.#service, true, (changes, lost, isWhole) => {
+  async #watch(onUpdate: () => void): Promise<void> {
+    const source = batchesOf(this.#service, true, (changes, lost, isWhole) => {
       if (isWhole) {
         this.#routable.clear();
         this.#subscription.confirm();
@@ -166,19 +239,29 @@ export class Resolver implements Disposable {
       }
       this.#apply(changes, new Set(lost));
       onUpdate();
-    }), this.#scope.signal);
+    });
+    try {
+      await this.#subscription.run(source, this.#scope.signal);
+    } catch (error) {
+      await this.#cache?.deleteIfDenied(error);
+      throw error;
+    }
   }
 
   #apply(changes: wire.InstanceChange[], lost: Set<string>): void {
     for (const { instance, removed, unroutable } of changes) {
-      if (removed) this.#routable.delete(instance.id);
+      const matches = this.#tags.every((tag) => instance.tags.includes(tag));
+      if (removed || !matches) this.#routable.delete(instance.id);
       else this.#routable.set(instance.id, instance);
-      if (unroutable) this.#fallback.delete(instance.id);
+      if (unroutable || (!removed && !matches)) this.#fallback.delete(instance.id);
     }
     if (this.#routable.size > 0) this.#fallback = new Map(this.#routable);
     const usable = (one: wire.Instance): boolean =>
       this.#routable.size > 0 || (lost.has(one.id) && !one.strictHealth);
-    this.#instances = Object.freeze([...this.#fallback.values()].filter(usable).map(toInstance));
+    const data = [...this.#fallback.values()].filter(usable);
+    this.#instances = Object.freeze(data.map(toInstance));
     this.#picker.update(this.#instances);
+    this.#onChange?.update(this.#instances);
+    if (this.#hasCurrentList) this.#cache?.store(() => ({ data, ageMs: this.ageMs }));
   }
 }

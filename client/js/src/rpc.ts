@@ -73,11 +73,11 @@ export class Rpc {
   #lastResponseAt = 0;
   #lastProblem: string | undefined;
 
-  constructor(config: Config, { stopped }: Lifetime) {
+  constructor(config: Config, { closing, stopped }: Lifetime) {
     this.members = new Members(config.addresses, config.discover);
     this.#stopped = stopped;
     this.#transport = new Transport(config.tls);
-    this.#outage = new OutageLog(config.warn);
+    this.#outage = new OutageLog(config, closing);
     this.#auth = new Auth(config.credentials, (request) => this.call("auth/logIn", request,
       { signal: stopped, deadline: now() + config.timeoutMs, isUrgent: true }));
     onAbort(stopped, () => { this.members.close(); });
@@ -280,7 +280,7 @@ function throwUnlessRepeatable(call: Call, failure: Failure): void {
   }
   if (failure.kind !== "rejected" || (call.isAmbiguous && failure.concernsCapacity)) return;
   const rejection = failure.toRejection();
-  // The stored outcomes end with the session, which is the only lease that a write under a session names.
+  // The stored outcomes end with the session, and older members do not report which lease is missing.
   const isOutcome = failure.isFromStateMachine && !(call.session && failure.code === "lease_not_found");
   throw call.isAmbiguous && !isOutcome ? unknownOutcome(rejection) : rejection;
 }

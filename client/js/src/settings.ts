@@ -1,70 +1,132 @@
+// Ref: docs/internals/client-recipes.md, "Validated settings".
+import { Cache } from "./cache.js";
 import type { Core } from "./core.js";
 import { Entries } from "./entries.js";
-import { hasCode, messageOf } from "./errors.js";
-import { readRange } from "./keys.js";
-import { type Copy, Reporter, Snapshot, Values } from "./snapshot.js";
+import { hasCode, invalid, messageOf, type RejectedError } from "./errors.js";
+import { fromEntry, readRange, toEntry } from "./keys.js";
+import { Listener } from "./listener.js";
+import { type Copy, Reporter, Snapshot, validateCopy, Values } from "./snapshot.js";
 import { Subscription } from "./subscription.js";
-import { nextTurn } from "./time.js";
+import { Instant } from "./time.js";
 import type { CallOptions } from "./types.js";
+import * as check from "./validate.js";
 import { type Limits, Scope } from "./waiting.js";
 import { type Change, keyChanges, type Position } from "./watch.js";
-import { range } from "./wire.js";
+import { type Int64, type KeyValue, range } from "./wire.js";
 
-export interface FollowOptions extends CallOptions {
+export interface FollowOptions<T = unknown> extends CallOptions {
   /**
-   * Receives the first snapshot and each later one. If it returns a promise, the next call waits for the
-   * promise and receives the newest snapshot. Errors are logged.
+   * Converts each snapshot to the application's type, or throws to reject it. A malformed value in a typed
+   * getter also rejects the snapshot. The last valid settings then stay in place. If the first snapshot is
+   * rejected and no cache file is usable, follow() fails with `invalid_argument`.
    */
-  onChange?: ((snapshot: Snapshot) => unknown) | undefined;
+  validate?: ((snapshot: Snapshot) => T | Promise<T>) | undefined;
+  /**
+   * Receives the first valid snapshot and each later one. If it returns a promise, the next call waits for
+   * the promise and receives the newest snapshot. Errors are logged.
+   */
+  onChange?: ((snapshot: Snapshot, value: T) => unknown) | undefined;
+  /** The path of a file with the last valid settings, from which follow() can start during an outage. */
+  cacheFile?: string | undefined;
 }
+
+/** @internal */
+export const followChecks =
+  { validate: check.callback, onChange: check.callback, cacheFile: check.nonEmptyText };
+
+/** A move to another member is shorter, and does not make the settings stale. */
+const STALE_AFTER_MS = 3000;
+
+interface Version {
+  readonly copy: Copy;
+  /** When the copy was last known to be current. It is undefined until a newer copy arrives. */
+  currentAt?: Instant;
+  readonly isCached?: boolean;
+}
+
+interface Published<T> { readonly version: Version; readonly value: T }
+interface Stored { readonly revision: Int64; readonly entries: KeyValue[] }
 
 /**
  * A copy of the keys under a prefix that stays current. The copy never shows a part of a transaction,
- * and keeps its values during an outage.
+ * and keeps its values during an outage. `T` is the result of the `validate` function.
  */
-export class Settings extends Values implements Disposable {
+export class Settings<T = unknown> extends Values implements Disposable {
   readonly #core: Core;
-  readonly #range: object;
-  readonly #onChange: FollowOptions["onChange"];
+  readonly #prefix: string;
   readonly #scope: Scope;
   readonly #subscription: Subscription;
-  #copy: Copy;
+  readonly #validate: FollowOptions<T>["validate"];
+  readonly #validation: Listener<Version>;
+  readonly #onChange: Listener<Published<T>> | undefined;
+  readonly #cache: Cache<Stored> | undefined;
+  /** The cluster's newest copy, which may be invalid. */
+  #latest: Version;
   #position: Position | undefined;
-  #isNotifying = false;
+  #published: Published<T>;
+  #rejection: Error | undefined;
 
-  private constructor(core: Core, prefix: string, onChange: FollowOptions["onChange"]) {
+  private constructor(core: Core, prefix: string, { validate, onChange, cacheFile }: FollowOptions<T>) {
     super();
+    const { warn } = core.config;
+    const { signal } = this.#scope = new Scope(core.lifetime.closing);
     this.#core = core;
-    this.#range = range(prefix, true);
-    this.#onChange = onChange;
-    this.#scope = new Scope(core.lifetime.closing);
+    this.#prefix = prefix;
     this.#subscription = new Subscription(core.streams);
-    const reporter = new Reporter(prefix, core.config.warn);
-    this.#copy = { revision: 0n, entries: Entries.from([]), reporter };
+    this.#validate = validate;
+    this.#validation = new Listener("validate", warn, signal, (version) => this.#publishIfValid(version));
+    this.#onChange = onChange && new Listener("onChange", warn, signal,
+      ({ version, value }) => onChange(new Snapshot(version.copy), value));
+    this.#cache = cacheFile === undefined ? undefined : new Cache(core, cacheFile, { prefix }, signal);
+    const reporter = new Reporter(prefix, warn);
+    this.#latest = { copy: { revision: 0n, entries: Entries.from([]), reporter } };
+    this.#published = { version: this.#latest, value: undefined as T };
   }
 
   /** @internal */
-  static async open(core: Core, prefix: string, { onChange }: FollowOptions, limits: Limits):
-      Promise<Settings> {
-    const settings = new Settings(core, prefix, onChange);
+  static async open<T>(core: Core, prefix: string, options: FollowOptions<T>, limits: Limits):
+      Promise<Settings<T>> {
+    const settings = new Settings(core, prefix, options);
     try {
-      await settings.#read(limits);
+      // The cache file is read after the deadline, so only the signal limits the whole start.
+      await core.rpc.within(settings.#start(limits), { ...limits, deadline: Infinity });
     } catch (error) {
       settings.close();
+      await settings.#cache?.deleteIfDenied(error);
       throw error;
     }
-    core.supervise(`following "${prefix}"`, settings.#scope.signal, () => settings.#follow());
+    core.supervise(`following "${prefix}"`, settings.#scope.signal, () =>
+      settings.#follow().catch(async (error: unknown) => {
+        await settings.#cache?.deleteIfDenied(error);
+        throw error;
+      }));
     return settings;
   }
 
-  /** The time since the cluster last confirmed the copy. It is normally below one second. */
+  /** The result of `validate` for the last valid snapshot, or undefined without that option. */
+  get value(): T {
+    return this.#published.value;
+  }
+
+  /** The error with which `validate` has rejected the newest snapshot, or undefined if it is valid. */
+  get rejection(): Error | undefined {
+    return this.#rejection;
+  }
+
+  /** The time since these values were last known to be current. It is normally below one second. */
   get ageMs(): number {
-    return this.#subscription.ageMs;
+    return this.#published.version.currentAt?.elapsedMs() ?? this.#subscription.ageMs;
+  }
+
+  /** True while an update is rejected, while the values come from the cache file, and during an outage. */
+  get stale(): boolean {
+    if (this.#rejection || this.#published.version.isCached) return true;
+    return !this.#subscription.isLive && this.ageMs > STALE_AFTER_MS;
   }
 
   /** Returns the current values, for consistent reads on both sides of an `await`. */
   snapshot(): Snapshot {
-    return new Snapshot(this.#copy);
+    return new Snapshot(this.copy());
   }
 
   /** Stops the updates. The last values stay readable. */
@@ -78,50 +140,98 @@ export class Settings extends Values implements Disposable {
 
   /** @internal */
   protected override copy(): Copy {
-    return this.#copy;
+    return this.#published.version.copy;
+  }
+
+  async #start(limits: Limits): Promise<void> {
+    try {
+      await this.#read(limits);
+    } catch (error) {
+      if (!hasCode(error, "unavailable")) throw error;
+      return this.#startFromCache(error as RejectedError);
+    }
+    await this.#publishIfValid(this.#latest);
+    if (!this.#rejection) return;
+    const message = `the settings under "${this.#prefix}" are invalid: ${messageOf(this.#rejection)}`;
+    await this.#startFromCache(invalid(message));
+  }
+
+  async #startFromCache(cause: RejectedError): Promise<void> {
+    if (!this.#cache) throw cause;
+    await this.#cache.load(cause, async (stored, currentAt) => {
+      const entries = Entries.from(stored.entries.map(toEntry));
+      const copy = { ...this.#latest.copy, revision: BigInt(stored.revision), entries };
+      this.#publish({ copy, currentAt, isCached: true }, await this.#valueOf(copy));
+    });
   }
 
   async #read(limits: Limits): Promise<Position> {
-    const { revision, epoch, entries } = await readRange(this.#core.rpc, this.#range, limits);
+    const { revision, epoch, entries } = await readRange(this.#core.rpc, range(this.#prefix, true), limits);
+    this.#advance(revision, Entries.from(entries));
     this.#subscription.confirm();
-    this.#publish(revision, Entries.from(entries));
     return this.#position = { startRevision: revision + 1n, epoch };
   }
 
+  async #readAgain(): Promise<Position> {
+    this.#position = undefined;
+    const position = await this.#read(this.#core.limits(this.#scope.signal));
+    this.#submitLatest();
+    return position;
+  }
+
   async #follow(): Promise<void> {
-    const position = this.#position ?? await this.#read(this.#core.limits(this.#scope.signal));
+    const position = this.#position ?? await this.#readAgain();
     try {
-      const source = keyChanges(this.#range, position, (changes) => { this.#apply(changes); });
+      const source = keyChanges(range(this.#prefix, true), position, (changes) => { this.#apply(changes); });
       await this.#subscription.run(source, this.#scope.signal);
     } catch (error) {
       if (!hasCode(error, "compacted", "history_changed", "future_revision")) throw error;
-      this.#position = undefined;
-      await this.#read(this.#core.limits(this.#scope.signal));
+      await this.#readAgain();
     }
   }
 
   #apply(changes: Change[]): void {
     const last = changes.at(-1);
-    if (last) this.#publish(last.entry.modRevision, this.#copy.entries.with(changes));
+    if (!last) return;
+    this.#advance(last.entry.modRevision, this.#latest.copy.entries.with(changes));
+    this.#submitLatest();
   }
 
-  #publish(revision: bigint, entries: Entries): void {
-    if (this.#scope.signal.aborted) return;
-    this.#copy = { ...this.#copy, revision, entries };
-    if (this.#onChange && !this.#isNotifying) void this.#notify(this.#onChange);
+  #advance(revision: bigint, entries: Entries): void {
+    this.#latest.currentAt = new Instant(this.#subscription.ageMs);
+    this.#latest = { copy: { ...this.#latest.copy, revision, entries } };
   }
 
-  async #notify(onChange: (snapshot: Snapshot) => unknown): Promise<void> {
-    this.#isNotifying = true;
-    await nextTurn(); // follow() returns first, so that the callback can use its result.
-    for (let delivered; delivered !== this.#copy && !this.#scope.signal.aborted;) {
-      delivered = this.#copy;
-      try {
-        await onChange(new Snapshot(delivered));
-      } catch (error) {
-        this.#core.config.warn(`the onChange callback failed: ${messageOf(error)}`);
-      }
+  #submitLatest(): void {
+    if (this.#validate) this.#validation.update(this.#latest);
+    else this.#publish(this.#latest, undefined as T);
+  }
+
+  async #valueOf(copy: Copy): Promise<T> {
+    return this.#validate ? validateCopy(copy, this.#validate) : undefined as T;
+  }
+
+  async #publishIfValid(version: Version): Promise<void> {
+    try {
+      this.#publish(version, await this.#valueOf(version.copy));
+    } catch (error) {
+      if (this.#scope.signal.aborted) return;
+      this.#rejection = error instanceof Error ? error : new Error(messageOf(error), { cause: error });
+      this.#core.config.warn(`rejected the settings under "${this.#prefix}" at revision `
+        + `${String(version.copy.revision)}: ${messageOf(error)}`);
     }
-    this.#isNotifying = false;
   }
+
+  #publish(version: Version, value: T): void {
+    if (this.#scope.signal.aborted) return;
+    this.#published = { version, value };
+    this.#onChange?.update(this.#published);
+    if (version.isCached) return;
+    this.#rejection = undefined;
+    this.#cache?.store(() => ({ data: toStored(version.copy), ageMs: this.ageMs }));
+  }
+}
+
+function toStored({ revision, entries }: Copy): Stored {
+  return { revision: String(revision), entries: Array.from(entries.values(), fromEntry) };
 }

@@ -2,6 +2,12 @@
 import type { Entries } from "./entries.js";
 import type { Entry } from "./keys.js";
 import { BOOLEAN, DURATION, FLOAT, type Format, INTEGER } from "./parse.js";
+import { outcomeOf } from "./waiting.js";
+
+/** The message omits the value, because the value may be a secret. */
+function describeMalformed({ key }: Entry, expected: string): string {
+  return `the value of ${JSON.stringify(key)} is not ${expected}`;
+}
 
 /** @internal Reports each mistake once. All snapshots of one follow() share a reporter. */
 export class Reporter {
@@ -21,11 +27,10 @@ export class Reporter {
     this.#warn(`the key "${key}" is outside the followed prefix "${this.#prefix}": use the full key`);
   }
 
-  /** The message omits the value, because the value may be a secret. */
   malformed(entry: Entry, expected: string): void {
     if (this.#malformed.has(entry)) return;
     this.#malformed.add(entry);
-    this.#warn(`the value of ${JSON.stringify(entry.key)} is not ${expected}, so the default is used`);
+    this.#warn(`${describeMalformed(entry, expected)}, so the default is used`);
   }
 }
 
@@ -33,7 +38,7 @@ export class Reporter {
 export interface Copy {
   readonly revision: bigint;
   readonly entries: Entries;
-  readonly reporter: Reporter;
+  readonly reporter: Pick<Reporter, "missing" | "malformed">;
 }
 
 /**
@@ -128,4 +133,21 @@ export class Snapshot extends Values {
   protected override copy(): Copy {
     return this.#copy;
   }
+}
+
+/** @internal Runs the application's function, and rejects if it throws or reads a malformed value. */
+export async function validateCopy<T>(copy: Copy, validate: (snapshot: Snapshot) => T | Promise<T>):
+    Promise<T> {
+  const problems = new Set<string>();
+  const reporter: Copy["reporter"] = {
+    missing: (key) => { copy.reporter.missing(key); },
+    malformed: (entry, expected) => problems.add(describeMalformed(entry, expected)),
+  };
+  const strict = { ...copy, reporter };
+  const outcome = await outcomeOf(() => validate(new Snapshot(strict)));
+  strict.reporter = copy.reporter; // The function may have kept the snapshot.
+  const [problem] = problems;
+  if (problem !== undefined) throw new Error(problem);
+  if (outcome.status === "rejected") throw outcome.reason;
+  return outcome.value;
 }

@@ -35,8 +35,8 @@ export class Subscription {
   }
 
   /** Resets the age, for example after a linearizable read. */
-  confirm(): void {
-    this.#confirmed = new Instant();
+  confirm(at = new Instant()): void {
+    this.#confirmed = at;
   }
 
   /** Feeds the source until the signal aborts. Rejects with RejectedError if the watch cannot continue. */

@@ -16,13 +16,22 @@ export function now(): number {
   return performance.now();
 }
 
+export function unixMs(): number {
+  return RealDate.now();
+}
+
 /** A point in time. Node's monotonic clock stops during a suspend, so the wall clock is read too. */
 export class Instant {
-  readonly monotonic = now();
-  readonly #wall = RealDate.now();
+  readonly monotonic: number;
+  readonly #wall: number;
+
+  constructor(agoMs = 0) {
+    this.monotonic = now() - agoMs;
+    this.#wall = unixMs() - agoMs;
+  }
 
   elapsedMs(): number {
-    return Math.max(now() - this.monotonic, RealDate.now() - this.#wall);
+    return Math.max(now() - this.monotonic, unixMs() - this.#wall);
   }
 }
 

@@ -20,7 +20,10 @@ export interface Logger {
 
 /** An omitted option is read from its variable, for example `passwordFile` from HOLDFAST_PASSWORD_FILE. */
 export interface ClientOptions {
-  /** Any members of the cluster, as `host:port` or URLs. The default is 127.0.0.1:2379. */
+  /**
+   * Any members of the cluster, as `host:port` or URLs, in an array or separated by commas.
+   * The default is 127.0.0.1:2379.
+   */
   endpoints?: string | readonly string[] | undefined;
   /** How long a call retries. The default is HOLDFAST_TIMEOUT, or 5 s. */
   timeoutMs?: number | undefined;
@@ -33,6 +36,11 @@ export interface ClientOptions {
   discover?: boolean | undefined;
   /** The default writes to `console.warn`. */
   logger?: Logger | undefined;
+  /**
+   * Receives false when the cluster has been unavailable for 2 s, and true when it is available again.
+   * If it returns a promise, the next call waits for the promise. Errors are logged.
+   */
+  onAvailability?: ((isAvailable: boolean) => unknown) | undefined;
 
   /** The default is "required" if a TLS option is set or an endpoint starts with https://. */
   tls?: "off" | "optional" | "required" | undefined;

@@ -94,6 +94,10 @@ export function fields(name: string, value: unknown, checks: Record<string, Chec
   }
 }
 
+export function without(checks: Record<string, Check>, field: string): Record<string, Check> {
+  return Object.fromEntries(Object.entries(checks).filter(([name]) => name !== field));
+}
+
 export const callChecks = {
   signal: expecting("an AbortSignal", (value) => isObject(value) && "aborted" in value),
   timeoutMs: durationFrom(1),

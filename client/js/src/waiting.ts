@@ -71,6 +71,15 @@ export async function settles(promise: Promise<unknown>, limits: Partial<Limits>
   }
 }
 
+/** Runs a function that may throw or reject. Never rejects. */
+export async function outcomeOf<T>(task: () => T | Promise<T>): Promise<PromiseSettledResult<T>> {
+  try {
+    return { status: "fulfilled", value: await task() };
+  } catch (reason) {
+    return { status: "rejected", reason };
+  }
+}
+
 /** Resolves after the delay, or earlier if the signal aborts. */
 export async function pause(delayMs: number, signal?: AbortSignal): Promise<void> {
   await settles(new Promise(ignore), { signal, deadline: now() + delayMs });

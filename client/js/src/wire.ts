@@ -21,7 +21,7 @@ export interface Change { entry: KeyValue; deleted: boolean }
 export interface Transacted {
   revision: Int64;
   succeeded: boolean;
-  steps: { deleted?: Int64; range?: { entries: KeyValue[]; more: boolean } }[];
+  steps: { deleted?: Int64; range?: { entries: KeyValue[]; more: boolean }; transaction?: Transacted }[];
 }
 
 export type Holders = { token: Int64; owner: string; value: string; askedToResign: boolean }[];
@@ -58,6 +58,7 @@ export interface Responses {
   "leases/revoke": object;
   "locks/acquire": { token: Int64 };
   "locks/cancel": object;
+  "locks/downgrade": { token: Int64 };
   "locks/enqueue": { token: Int64; revision: Int64 };
   "locks/proclaim": object;
   "locks/release": object;

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Client, ClientClosedError, LockLostError, RejectedError, UnknownOutcomeError } from "holdfast";
 
 const CANCELLED = new Error("cancelled by the suite");
+const FAILED = new Error("the work has failed");
 const GETTERS = {
   string: "getString",
   int: "getInt",
@@ -88,10 +89,35 @@ function hold(handle, lock) {
   return { token: lock.token };
 }
 
+/** Returns work that runs until the `finish` request. */
+function workOf(handle) {
+  return async ({ token, signal }) => {
+    let isFinished = false;
+    emit({ handle, event: "started", token });
+    emitOnAbort(signal, { handle, event: "interrupted" }, () => isFinished);
+    const fails = await new Promise((finish) => handles.set(handle, { finish }));
+    isFinished = true;
+    if (fails) throw FAILED;
+  };
+}
+
+function reportFailedWork(error) {
+  if (error !== FAILED) throw error;
+  return { failed: true };
+}
+
+function positiveSetting(snapshot, key) {
+  const value = snapshot.getInt(key, 1);
+  if (value < 1) throw new Error("must be positive");
+  return value;
+}
+
 const operations = {
-  connect({ endpoints, timeout_ms, discovery, certs, ca, user, password_file }) {
-    const files = { certs, ca, passwordFile: password_file };
-    client = new Client({ endpoints, timeoutMs: timeout_ms, discover: discovery, user, ...files });
+  connect({ id, endpoints, timeout_ms, discovery, certs, ca, user, password_file }) {
+    client = new Client({
+      endpoints, timeoutMs: timeout_ms, discover: discovery, user, certs, ca, passwordFile: password_file,
+      onAvailability: (available) => emit({ handle: id, event: "availability", available }),
+    });
   },
 
   close: () => client.close(),
@@ -107,10 +133,13 @@ const operations = {
     return { entry: entry ? entryJson(entry) : null };
   },
 
-  list: async ({ prefix }) => ({ entries: (await client.list(prefix)).entries.map(entryJson) }),
+  async list({ prefix }) {
+    const { entries, revision } = await client.list(prefix);
+    return { entries: entries.map(entryJson), revision };
+  },
 
-  async put({ key, value, expected }) {
-    return { revision: await client.put(key, bytes(value), { expected: bigint(expected) }) };
+  async put({ key, value, expected, ttl_ms }) {
+    return { revision: await client.put(key, bytes(value), { expected: bigint(expected), ttlMs: ttl_ms }) };
   },
 
   async delete({ key }) {
@@ -119,9 +148,8 @@ const operations = {
 
   async transact({ handle, compares = [], then, otherwise = [] }) {
     const steps = { then: then.map(toStep), otherwise: otherwise.map(toStep) };
-    const result = await (handle === undefined
-      ? client.transact({ compares: compares.map(toCompare), ...steps })
-      : handles.get(handle).transact(steps.then));
+    const target = handle === undefined ? client : handles.get(handle);
+    const result = await target.transact({ compares: compares.map(toCompare), ...steps });
     return { succeeded: result.succeeded };
   },
 
@@ -135,18 +163,20 @@ const operations = {
     }));
   },
 
-  async follow({ id, prefix, block_ms }) {
+  async follow({ id, prefix, block_ms, validate: key, cache_file }) {
     async function onChange(snapshot) {
       emit({ handle: id, event: "changed", ...snapshotJson(snapshot) });
       // The callback yields, because a blocked event loop may cost the lock. safety_test.mjs tests that case.
       if (block_ms) await sleep(block_ms);
     }
-    handles.set(id, await client.follow(prefix, { onChange }));
+    const validate = key && ((snapshot) => positiveSetting(snapshot, key));
+    handles.set(id, await client.follow(prefix, { validate, onChange, cacheFile: cache_file }));
   },
 
   snapshot({ handle }) {
     const settings = handles.get(handle);
-    return { age_ms: Math.round(settings.ageMs), ...snapshotJson(settings.snapshot()) };
+    const validated = { value: settings.value, rejection: settings.rejection?.message ?? null };
+    return { ...operations.is_stale({ handle }), ...validated, ...snapshotJson(settings.snapshot()) };
   },
 
   setting({ handle, key, type, default: fallback }) {
@@ -164,6 +194,17 @@ const operations = {
     emitOnAbort(leadership.askedToResign, { handle: request.id, event: "asked_to_resign" });
     return hold(request.id, leadership);
   },
+
+  lead(request) {
+    const { id, name, value } = request;
+    const { signal, ttlMs } = lockOptions(request);
+    return client.lead(name, workOf(id), { value, signal, ttlMs }).catch(reportFailedWork);
+  },
+
+  run_once: (request) => client.runOnce(request.name, request.run, workOf(request.id), lockOptions(request))
+    .then((outcome) => ({ outcome }), reportFailedWork),
+
+  finish: ({ handle, fail }) => handles.get(handle).finish(fail),
 
   async contend({ tasks, locks, ttl_ms }) {
     const result = { succeeded: 0, overlaps: 0, error: "" };
@@ -207,11 +248,18 @@ const operations = {
 
   set_health: ({ handle, health }) => handles.get(handle).setHealth(health),
 
-  async resolver({ id, service }) {
-    handles.set(id, await client.resolver(service));
+  drain: ({ handle, wait_ms }) => handles.get(handle).drain(wait_ms),
+
+  async resolver({ id, service, tags, cache_file, listen }) {
+    const report = (list) => emit({ handle: id, event: "instances", ids: list.map((one) => one.id).sort() });
+    const onChange = listen ? report : undefined;
+    handles.set(id, await client.resolver(service, { tags, onChange, cacheFile: cache_file }));
   },
 
-  is_stale: ({ handle }) => ({ stale: handles.get(handle).stale }),
+  is_stale({ handle }) {
+    const { stale, ageMs } = handles.get(handle);
+    return { stale, age_ms: Math.round(ageMs) };
+  },
 
   pick({ handle, failing = [] }) {
     const resolver = handles.get(handle);

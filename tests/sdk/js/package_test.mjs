@@ -7,7 +7,8 @@ import { APP, describeWithMember, run, temporaryDirectory } from "./fixtures.mjs
 
 const PACKAGE = join(APP, "../package");
 const TOOLS = join(APP, "../tools/node_modules");
-const README_OUTPUT = [/^\d+n true 4\n8081\n$/, /^deployed\n$/, /^jobs\/1 queued\n$/, /^false true\n$/];
+const README_OUTPUT =
+  [/^\d+n true 4\n8081\n$/, /^reporting\nran\n$/, /^deployed\n$/, /^jobs\/1 queued\n$/, /^false true\n$/];
 
 const COMMONJS_PROGRAM = `
   const { Client, RejectedError } = require("holdfast");
@@ -21,12 +22,16 @@ const COMMONJS_PROGRAM = `
   });`;
 
 const TYPE_CHECKS = `
-  import { Client } from "holdfast";
+  import { Client, type Settings } from "holdfast";
   export async function check(client: Client): Promise<bigint> {
     // @ts-expect-error A revision is a bigint.
     await client.put("key", "value", { expected: 1 });
     // @ts-expect-error The key may be missing.
     console.log((await client.get("key")).text);
+    const settings = await client.follow("", { validate: async () => 1, onChange: (_, n) => n.toFixed() });
+    // @ts-expect-error The value has the type that validate returns.
+    console.log(settings.value.length);
+    const untyped: Settings = settings;
     return client.withLock("lock", async (lock) => lock.token);
   }`;
 
@@ -58,6 +63,25 @@ describeWithMember("package", (member) => {
     const list = (path) => readdirSync(join(project, path)).filter((name) => !name.startsWith("."));
     assert.deepEqual(list("node_modules"), ["holdfast"]);
     assert.deepEqual(list("node_modules/holdfast").sort(), ["README.md", "dist", "package.json"]);
+    writeFileSync(join(project, "main.cjs"), COMMONJS_PROGRAM);
+    assert.equal(await runNode(project, "main.cjs"), "require true function\n");
+  });
+
+  it("the README's commands install the SDK from a git URL", async (test) => {
+    const [origin, clone, project] = Array.from({ length: 3 }, () => temporaryDirectory(test));
+    for (const name of readdirSync(PACKAGE).filter((name) => !/^(dist|node_modules|.*\.tgz)$/.test(name))) {
+      cpSync(join(PACKAGE, name), join(origin, "client/js", name), { recursive: true });
+    }
+    writeFileSync(join(project, "package.json"), "{}");
+    const [, commands] = readFileSync(join(PACKAGE, "README.md"), "utf8").match(/^```sh\n(.*?)^```/ms);
+    const script = `
+      git init && git add . && git -c user.name=test -c user.email=test@example.com commit -m SDK
+      ${commands.replace(/URL|CLONE|PROJECT/g, '"$$$&"')}`;
+    const env = {
+      URL: `file://${origin}`, CLONE: clone, PROJECT: project, GIT_CONFIG_GLOBAL: "/dev/null",
+      npm_config_prefer_offline: "true", npm_config_audit: "false", npm_config_update_notifier: "false",
+    };
+    await run("sh", ["-ec", script], { cwd: origin, env });
     writeFileSync(join(project, "main.cjs"), COMMONJS_PROGRAM);
     assert.equal(await runNode(project, "main.cjs"), "require true function\n");
   });

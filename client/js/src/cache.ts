@@ -1,0 +1,97 @@
+// Ref: docs/internals/client-recipes.md, "Cache files".
+import { resolve } from "node:path";
+
+import { deleteCacheFile, readCacheFile, writeCacheFile } from "./cachefile.js";
+import type { Core } from "./core.js";
+import { hasCode, messageOf, RejectedError } from "./errors.js";
+import { CREDENTIALS } from "./failure.js";
+import { Instant, now, unixMs } from "./time.js";
+import { pause, Scope, Waiters } from "./waiting.js";
+
+const WRITE_INTERVAL_MS = 1000;
+const REFRESH_INTERVAL_MS = 30_000;
+
+/** Decides when the cache file of settings or of a resolver is written and deleted. `T` is its data. */
+export class Cache<T> {
+  readonly #core: Core;
+  readonly #path: string;
+  readonly #query: object;
+  readonly #scope: Scope;
+  readonly #changed = new Waiters();
+  /** Returns the current data with its age. It is undefined until the cluster has confirmed some data. */
+  #source: (() => { data: T; ageMs: number }) | undefined;
+  #isDirty = false;
+  #isDenied = false;
+  #isFailing = false;
+
+  /** When the signal aborts, the cache writes its pending changes and stops. */
+  constructor(core: Core, path: string, query: object, signal: AbortSignal) {
+    this.#core = core;
+    this.#path = resolve(path);
+    this.#query = { language: "typescript", ...query };
+    this.#scope = new Scope(signal);
+    this.#scope.signal.addEventListener("abort", () => void this.#write());
+  }
+
+  /** Passes the file's data to `use`. If either step fails, rejects with `cause` and the reason. */
+  async load(cause: RejectedError, use: (data: T, currentAt: Instant) => unknown): Promise<void> {
+    try {
+      const { data, currentAtMs } = await this.#core.accessFile(() => readCacheFile(this.#path, this.#query));
+      if (this.#isDenied) throw new Error("the cluster has denied access to its data");
+      await use(data as T, new Instant(Math.max(unixMs() - currentAtMs, 0)));
+    } catch (error) {
+      throw new RejectedError(cause.code,
+        `${cause.message}; cannot use the cache file ${this.#path}: ${messageOf(error)}`);
+    }
+  }
+
+  /** Schedules a write. `source` runs only for each write, so frequent changes stay cheap. */
+  store(source: () => { data: T; ageMs: number }): void {
+    const isFirst = !this.#source;
+    this.#source = source;
+    this.#isDirty = true;
+    if (isFirst) void this.#maintain();
+    else this.#changed.wakeAll();
+  }
+
+  /** Deletes the file for good if the error of a read or a watch is a denial. Never rejects. */
+  async deleteIfDenied(error: unknown): Promise<void> {
+    if (this.#isDenied || !hasCode(error, "permission_denied", ...CREDENTIALS)) return;
+    this.#isDenied = true;
+    this.#scope.abort();
+    try {
+      await this.#core.accessFile(() => deleteCacheFile(this.#path));
+    } catch (failure) {
+      this.#core.config.warn(`cannot delete the cache file ${this.#path}: ${messageOf(failure)}`);
+    }
+  }
+
+  async #maintain(): Promise<void> {
+    const { signal } = this.#scope;
+    while (!signal.aborted) {
+      const deadline = now() + REFRESH_INTERVAL_MS;
+      await this.#write({ refreshesTime: true });
+      await pause(WRITE_INTERVAL_MS, signal);
+      if (!this.#isDirty) await this.#changed.wait({ signal, deadline });
+    }
+  }
+
+  #write({ refreshesTime = false } = {}): Promise<void> {
+    return this.#core.accessFile(async () => {
+      if (!this.#source || this.#isDenied || !(this.#isDirty || refreshesTime)) return;
+      try {
+        const { data, ageMs } = this.#source();
+        // Old data must not keep replacing the file, which another process may be keeping current.
+        if (!this.#isDirty && ageMs > REFRESH_INTERVAL_MS) return;
+        this.#isDirty = false;
+        const currentAtMs = Math.floor(unixMs() - ageMs);
+        await writeCacheFile(this.#path, { query: this.#query, currentAtMs, data });
+        this.#isFailing = false;
+      } catch (error) {
+        const { warn } = this.#core.config;
+        if (!this.#isFailing) warn(`cannot write the cache file ${this.#path}: ${messageOf(error)}`);
+        this.#isDirty = this.#isFailing = true;
+      }
+    });
+  }
+}
