@@ -123,7 +123,7 @@ void CatalogEditor::put_registration(const Register& registration) {
     if (old && old->unlisted_since) relisted = service.id;
     if (put_service(key, service)) changed.insert(service.id);
     for (const Shared<Check>& check : table_.checks_of(key)) {
-      if (mentions(registration, check->id)) continue;
+      if (mentions(registration, check->id) || is_host_maintenance(*check)) continue;
       if (registration.replaces_checks) {
         write_check({node, check->id}, std::nullopt);
         changed.insert(service.id);
@@ -159,7 +159,7 @@ void CatalogEditor::put_node(const Node& given) {
 
 bool CatalogEditor::put_service(const Key& key, Service next) {
   Shared<Service> old = table_.service(key);
-  if (old && (old->name != next.name || old->address != next.address || old->port != next.port)) {
+  if (old && (old->name != next.name || old->address != next.address || next.port == 0)) {
     set_other_nodes(key, {});  // they have registered another instance
     old = table_.service(key);
   }
@@ -305,20 +305,8 @@ Result<void> CatalogEditor::apply(const Maintain& maintenance) {
     if (!table_.node(node)) put_node(maintenance.node);
     if (put_check(node, std::move(check), false)) refresh({node, service_id});
   }
-  // An instance runs on this host, although its record is on the node that registered it first.
-  for (const Key& shared : is_of_node ? table_.shared_with(node) : std::vector<Key>()) {
-    const Key key(shared.first, maintenance_check_id("") + ":" + shared.second);
-    const Shared<Check> copy = table_.check(key);
-    if (table_.service(shared)->address != maintenance.node.address ||
-        (copy && copy->service_id != shared.second))
-      continue;
-    const Check next{.id = key.second,
-                     .name = "Node Maintenance Mode",
-                     .service_id = shared.second,
-                     .kind = Check::Kind::kMaintenance,
-                     .notes = maintenance.reason};
-    if (!maintenance.is_enabled) remove_check(key);
-    if (maintenance.is_enabled && put_check(key.first, next, false)) refresh(shared);
+  if (is_of_node) {
+    for (const Key& shared : table_.shared_with(node)) follow_host_maintenance(shared);
   }
   remove_node_if_empty(node);
   return {};
@@ -361,6 +349,9 @@ void CatalogEditor::expire(std::size_t most, ClusterTime outage_end) {
 Result<void> CatalogEditor::apply(const Deregister& removal) {
   const Key check = table_.stored_check_key({removal.node, removal.check_id});
   const Key service = table_.stored_service_key({removal.node, removal.service_id});
+  if (const Shared<Check> found = table_.check(check); found && is_host_maintenance(*found))
+    return fail(Errc::kNotHolder,
+                "check \"" + found->id + "\" is the maintenance of the instance's host; end it there");
   if (at_.has_shared_catalog && removal.is_from_agent) {
     if (!table_.check(check) && table_.has_check_id(check.second)) return only_elsewhere("check", check);
     const Shared<Service> found = table_.service(service);
@@ -370,10 +361,15 @@ Result<void> CatalogEditor::apply(const Deregister& removal) {
       remove_node_if_empty(copy.first);
     }
   }
+  const Key maintenance(removal.node, maintenance_check_id(""));
+  const bool was_in_maintenance = table_.check(maintenance) != nullptr;
   if (!check.second.empty()) remove_check(check);
   if (!service.second.empty()) remove_service(service);
   remove_node_if_empty(service.first);
   if (removal.check_id.empty() && removal.service_id.empty()) remove_node(removal.node);
+  if (was_in_maintenance && !table_.check(maintenance)) {
+    for (const Key& shared : table_.shared_with(removal.node)) follow_host_maintenance(shared);
+  }
   remove_node_if_empty(removal.node);
   return {};
 }

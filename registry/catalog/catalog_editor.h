@@ -68,6 +68,10 @@ class CatalogEditor {
   /// The key of another node's record that the registration updates, if any.
   std::optional<Key> shared_record(const Register& registration) const;
   Result<void> merge(const Register& registration, const Key& record);
+  /// Applies the maintenance of the host on which the instance runs, if that host shares the record.
+  void follow_host_maintenance(const Key& record);
+  /// Whether follow_host_maintenance() has created the check.
+  bool is_host_maintenance(const Check& check) const;
   void keep_origin(const Key& key, Check& next) const;
   /// The sessions that depend on a check, including those of the other nodes that share its service.
   std::vector<LeaseId> dependent_sessions(const Key& key) const;

@@ -27,16 +27,24 @@ std::string only_service_id(const Register& registration) {
   return std::ranges::all_of(registration.checks, is_of_service) ? id : std::string();
 }
 
-/// Whether a host that shares the instance gives it another port or IP address that is valid on every host.
+/// Whether a host that shares the instance gives it another port. Another address is another instance.
 bool is_move(const Service& stored, const Register& registration) {
   const Service& given = registration.service.front();
-  const auto address = IpAddress::parse(given.address);
-  return given.name == stored.name && given.port != 0 &&
-         (given.address == stored.address || (address && !address->is_loopback())) &&
+  return given.name == stored.name && given.port != 0 && given.address == stored.address &&
          std::ranges::none_of(registration.checks, [](const Check& check) { return check.probe.is_local; });
 }
 
+/// The check through which the maintenance of an instance's own host applies to a record on another node.
+Key host_maintenance_key(const Key& record) {
+  return {record.first, maintenance_check_id("") + ":" + record.second};
+}
+
 }  // namespace
+
+bool CatalogEditor::is_host_maintenance(const Check& check) const {
+  return at_.has_shared_catalog && check.kind == Check::Kind::kMaintenance &&
+         check.id != maintenance_check_id(check.service_id);
+}
 
 std::optional<Key> CatalogEditor::shared_record(const Register& registration) const {
   const Key own(registration.node.name, only_service_id(registration));
@@ -80,8 +88,7 @@ Result<void> CatalogEditor::merge(const Register& registration, const Key& recor
     remove_service(own);
     remove_node_if_empty(own.first);
   }
-  const auto share = [&] {
-    if (table_.stored_service_key(own) == record) return;
+  if (table_.stored_service_key(own) != record) {
     stop_sharing(own);
     std::vector<std::string> nodes = table_.service(record)->other_nodes;
     if (nodes.size() >= kMaxOtherNodes) {
@@ -92,14 +99,30 @@ Result<void> CatalogEditor::merge(const Register& registration, const Key& recor
     }
     nodes.push_back(own.first);
     set_other_nodes(record, std::move(nodes));
-  };
-  share();
+  }
   put_registration(merged);
-  share();  // a move has cleared the list
-  const Shared<Check> maintenance = table_.check({own.first, maintenance_check_id("")});
-  if (!maintenance || maintenance->kind != Check::Kind::kMaintenance || !maintenance->service_id.empty())
-    return {};
-  return apply(Maintain{registration.node, {}, true, maintenance->notes});
+  follow_host_maintenance(record);
+  return {};
+}
+
+void CatalogEditor::follow_host_maintenance(const Key& record) {
+  const Shared<Service> service = table_.service(record);
+  const Key key = host_maintenance_key(record);
+  if (const Shared<Check> old = table_.check(key); !service || (old && !is_host_maintenance(*old))) return;
+  for (const std::string& node : service->other_nodes) {
+    const Shared<Check> source = table_.check({node, maintenance_check_id("")});
+    if (!source || source->kind != Check::Kind::kMaintenance ||
+        table_.node(node)->address != service->address)
+      continue;
+    const Check copy{.id = key.second,
+                     .name = source->name,
+                     .service_id = record.second,
+                     .kind = Check::Kind::kMaintenance,
+                     .notes = source->notes};
+    if (put_check(key.first, copy, false)) refresh(record);
+    return;
+  }
+  remove_check(key);
 }
 
 /// Members may call only the address that a check was registered from. A changed check therefore always gets
@@ -134,6 +157,7 @@ void CatalogEditor::set_other_nodes(const Key& key, std::vector<std::string> nod
   next.other_nodes = std::move(nodes);
   table_.set_service(key, std::make_shared<const Service>(std::move(next)));
   touch(Topic::kDepartures);
+  follow_host_maintenance(key);
 }
 
 std::vector<LeaseId> CatalogEditor::dependent_sessions(const Key& key) const {

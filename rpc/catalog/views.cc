@@ -136,8 +136,12 @@ class DiscoveryView {
     if (!readable_.contains(name) || !machine_.registry().spellings(name).empty()) return;
     for (const registry::Instance& member : member_instances(node_)) {
       if (!node.empty() && member.id != node) continue;
+      // A user may register a node with a member's name, which must not redirect the cluster's clients.
+      NodeView host = *catalog_node(member.id);
+      if (auto own = member_node(member.id); own && own->address != host.node->address)
+        host.node = std::move(own);
       InstanceView& added = view_.instances.emplace_back(InstanceView{
-          catalog_node(member.id), share(catalog::Service{.id = name, .name = name, .port = member.port})});
+          share(std::move(host)), share(catalog::Service{.id = name, .name = name, .port = member.port})});
       if (!is_critical(member)) continue;
       added.checks.push_back(share(catalog::Check{.id = "service:" + name,
                                                   .name = "Member is reachable",

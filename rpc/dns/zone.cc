@@ -124,6 +124,8 @@ std::optional<Subject> Zone::subject_of(const Name& name) const {
     return subject_of_service(Labels(labels).first(labels.size() - 2));
   // Each of Consul's other names can also end with a data center.
   for (const Labels rest : {Labels(labels), Labels(labels).first(labels.size() - 1)}) {
+    if (rest.size() == 2 && rest.back() == "addr") return Subject{.addresses = addresses_in(rest.front())};
+    if (rest.size() == 1 && rest.back() == "addr") return Subject{.has_names_below = true};
     if (rest.back() == "node")
       return Subject{.node = dotted(rest.first(rest.size() - 1)), .has_names_below = rest.size() == 1};
     if (rest.front().starts_with('_') && rest.back().starts_with('_')) return subject_of_service(rest);

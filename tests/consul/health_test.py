@@ -54,6 +54,13 @@ class OneMember(unittest.TestCase):
         for name, (*_, status) in cases.items():
             self.api.await_check(f"service:{name}", status, "incomplete" if status == "critical" else "200")
 
+    def test_a_field_that_members_cannot_obey_is_rejected(self):
+        fields = {"TCPUseTLS": True, "Args": ["true"]} | dict.fromkeys(
+            ("H2PING", "UDP", "OSService", "AliasNode", "AliasService", "DockerContainerID"), "127.0.0.2:1")
+        for field, value in fields.items():
+            response = self.api.put("agent/check/register", {"Name": "other", "TTL": "1m", field: value})
+            self.assertEqual((response.status, field in response.text), (400, True), response)
+
     def test_redirects_can_be_disabled(self):
         target = self.enterContext(Target("127.0.0.2"))
         url = self.serve(f"HTTP/1.1 302 Found\r\nLocation: {target.url}\r\nContent-Length: 0\r\n\r\n".encode())
@@ -115,7 +122,7 @@ class OneMember(unittest.TestCase):
 
     def test_dns_has_nodes_the_members_and_short_srv_names(self):
         self.api.write("catalog/register", {"Node": "Db-1.example", "Address": "192.0.2.5", "Service": {"Service": "pg", "Port": 5432}})
-        for name in ("db-1.example.node.consul", "DB-1.example.node.berlin.consul"):
+        for name in ("db-1.example.node.consul", "DB-1.example.node.berlin.consul", "c0000205.addr.berlin.consul"):
             self.assertEqual(self.cluster.short(name), ["192.0.2.5"])
         self.assertEqual([self.cluster.status(f"{name}.consul") for name in ("none.node", "node", "_tcp")],
                          ["NXDOMAIN", "NOERROR", "NOERROR"])
@@ -173,10 +180,10 @@ class Faults(unittest.TestCase):
             api.register("web", Check=PASSING)
             session = api.session(TTL="30s", Checks=["service:web"])
             self.assertTrue(api.write("kv/leader", acquire=session))
-            for name in cluster.names:
+            for name, how in zip(cluster.names, (signal.SIGTERM, signal.SIGKILL, signal.SIGKILL)):
                 queries = [in_background(api.get, "kv/leader", index=api.get("kv/leader").index, wait="1s") for _ in cluster.names]
                 time.sleep(0.2)
-                cluster.kill(name)
+                cluster.kill(name, how)
                 for _ in cluster.names:
                     api.write("agent/check/pass/service:web")
                     api.write(f"session/renew/{session}")

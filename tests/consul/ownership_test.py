@@ -56,6 +56,11 @@ class Teams(unittest.TestCase):
         shop.write("catalog/register", entry["Node"] | {"Service": entry["Service"], "Checks": entry["Checks"]})
         self.assertEqual(shop.instances("shop-cart")[0]["Checks"][1]["Type"], "ttl")
 
+    def test_a_node_with_the_name_of_a_member_does_not_redirect_clients(self):
+        self.api("shop").write("catalog/register", {"Node": "n1", "Address": "192.0.2.99"})
+        self.addCleanup(self.api("root").write, "catalog/deregister", {"Node": "n1"})
+        self.assertEqual([entry["Address"] for entry in self.api("root").read("catalog/service/consul")], ["127.0.0.1"])
+
     def test_a_reader_changes_no_node(self):
         self.api("root").write("catalog/register", {"Node": "storage", "Address": "127.0.0.9"})
         reader = self.api("reader", "127.0.0.4")

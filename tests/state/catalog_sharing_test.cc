@@ -48,18 +48,47 @@ TEST_CASE("an instance that three agents register is stored once, and each agent
   CHECK(cluster.table().rows().nodes.all().empty());
 }
 
-TEST_CASE("a host that shares an instance can move it") {
+TEST_CASE(
+    "a new port keeps the hosts and the sessions of an instance, and a new address is another instance") {
   SharedCatalog cluster;
   cluster.upgrade();
-  for (const char* node : {"n1", "n2"}) cluster.commit(SharedCatalog::db(node));
-  CHECK(cluster.edit(SharedCatalog::db("n2", {}, "10.1.0.8")).reply.error().code == Errc::kNotHolder);
+  for (const char* node : {"n1", "n2", "n3"}) cluster.commit(SharedCatalog::db(node));
+  const LeaseId session = cluster.open_session({.node = "n3", .service_checks = {"service:db-1"}});
   catalog::Register moved = SharedCatalog::db("n2");
   moved.service.front().port = 5433;
   cluster.commit(moved);
   CHECK(cluster.instances() == 1);
   CHECK(cluster.mirror("n1/db-1").port == 5433);
-  cluster.commit(catalog::Deregister{"n2", "db-1", {}, true});
-  CHECK(cluster.instances() == 0);
+  CHECK(cluster.machine.leases().is_live(session));
+
+  cluster.commit(catalog::ReportTtl{{"n3", "service:db-1"}, catalog::Health::kCritical});
+  cluster.commit(SharedCatalog::db("n2", {}, "10.1.0.8"));
+  CHECK(cluster.mirror("n1/db-1").address == "10.1.0.9");
+  CHECK(cluster.mirror("n2/db-1").address == "10.1.0.8");
+}
+
+TEST_CASE("a shared instance is in maintenance for exactly as long as its host") {
+  SharedCatalog cluster;
+  cluster.upgrade();
+  for (const char* node : {"n1", "n2"}) cluster.commit(SharedCatalog::db(node, {}, "10.0.0.2"));
+  cluster.commit(catalog::Maintain{CatalogCluster::agent("n2"), {}, true});
+  catalog::Register deployment = SharedCatalog::db("n1", {}, "10.0.0.2");
+  deployment.service.front().port = 5433;
+  deployment.replaces_checks = true;
+  cluster.commit(deployment);
+  CHECK_FALSE(cluster.edit(catalog::Deregister{"n1", {}, "_node_maintenance:db-1", true}).reply);
+  CHECK(cluster.mirror("n1/db-1").maintenance);
+
+  SECTION("the maintenance ends") {
+    cluster.commit(catalog::Maintain{CatalogCluster::agent("n2"), {}, false});
+  }
+  SECTION("its check is removed") {
+    cluster.commit(catalog::Deregister{"n2", {}, "_node_maintenance", true});
+  }
+  SECTION("the host is removed") { cluster.commit(catalog::Deregister{"n2", {}, {}, false}); }
+  SECTION("the host registers another instance") { cluster.commit(SharedCatalog::db("n2")); }
+  CHECK_FALSE(cluster.mirror("n1/db-1").maintenance);
+  cluster.check_checkpoint();
 }
 
 TEST_CASE("the maintenance of an instance's own host applies although another host registered it first") {
