@@ -83,6 +83,7 @@ struct AutomaticOptions {
   std::string address = {};  ///< the pattern of the peer addresses; empty: the mode is off
   std::filesystem::path count_file = {};
   /// Not an option: makes the ID of a new cluster differ from that of earlier clusters with the same members.
+  /// A forced cluster uses the ID of its predecessor.
   std::string nonce = {};
 };
 

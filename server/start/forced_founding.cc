@@ -34,14 +34,16 @@ struct Founder {
   std::string backup;  // its digest
   std::string name;
   std::string peer_address;
+  std::string predecessor = {};  // the ID of the cluster that is replaced
 
-  std::string text() const { return backup + "\n" + name + "\n" + peer_address + "\n"; }
+  std::string text() const { return backup + "\n" + name + "\n" + peer_address + "\n" + predecessor + "\n"; }
   static Founder from(const std::string& text) {
     std::istringstream lines(text);
     Founder founder;
     std::getline(lines, founder.backup);
     std::getline(lines, founder.name);
     std::getline(lines, founder.peer_address);
+    std::getline(lines, founder.predecessor);
     return founder;
   }
 };
@@ -53,7 +55,8 @@ Options founding_options(Options options, const Founder& founder) {
   options.join.clear();
   options.discovery = {};
   options.automatic = {};
-  options.force_new_cluster = true;  // also if this start only completes an interrupted one
+  options.automatic.nonce = founder.predecessor;  // by which the old members recognize their successor
+  options.force_new_cluster = true;               // also if this start only completes an interrupted one
   options.restore = options.data_dir / storage::kNewClusterFile;
   if (auto address = parse_endpoint(founder.peer_address)) options.peer_advertise = *address;
   return options;
@@ -104,6 +107,23 @@ class Survivor {
     return !members.is_joint() && members.voters.size() == 1 && members.voters.front().id == identity_.member;
   }
 
+  /// For a member that has joined the named survivor. The option can also stand for a second recovery with
+  /// the same survivor, and only the survivor knows. Returns: whether the survivor runs in this cluster.
+  Result<bool> await_survivor(Lobby& lobby) const {
+    const raft::Member* const named = node::find_named(newest_membership(identity_, log_), options_.survivor);
+    if (named == nullptr) return false;
+    if (auto opened = lobby.open(report()); !opened) return fail(opened.error());
+    for (;;) {
+      const Result<node::MemberReport> peer = lobby.ask({named->peer_address}).front();
+      if (is_successor(peer)) return false;
+      if (peer && peer->name == named->name && peer->is_running && peer->cluster == identity_.cluster)
+        return true;
+      lobby.wait("--force-new-cluster names " + named->name +
+                 ", which is not running in this cluster; start that member, or remove the option if the "
+                 "recovery is complete");
+    }
+  }
+
   /// For a member that is not the named survivor. Once the survivor's cluster exists, the old data is marked,
   /// so that it cannot revive the old cluster after the option has been removed.
   Error stand_back(Lobby& lobby) {
@@ -112,7 +132,7 @@ class Survivor {
     const raft::Member* const named = node::find_named(newest_membership(identity_, log_), survivor);
     // Deleting this data is safe only once the survivor's cluster exists.
     const char* advice = named == nullptr ? "; its cluster has no member of that name, so correct the option"
-                                          : "; start the named member first";
+                                          : "; start the named member first, with its data from this cluster";
     for (bool is_asking = named != nullptr;;) {
       if (is_asking && is_successor(lobby.ask({named->peer_address}).front())) {
         const auto marked =
@@ -134,7 +154,7 @@ class Survivor {
     if (auto alone = ask_former_peers(lobby); !alone) return fail(alone.error());
     const auto backup = write_state();
     if (!backup) return fail(backup.error());
-    const Founder founder{backup->digest, identity_.name, peer_address_};
+    const Founder founder{backup->digest, identity_.name, peer_address_, cluster_text()};
     if (auto written = directory_.write_text(storage::kForcedFile, founder.text()); !written) {
       return fail(written.error());
     }
@@ -159,8 +179,10 @@ class Survivor {
 
   bool is_successor(const Result<node::MemberReport>& peer) const {
     return peer && peer->name == options_.survivor && peer->data == node::DataState::kWritten &&
-           peer->cluster != identity_.cluster;
+           nonce_of(peer->founders) == cluster_text();
   }
+
+  std::string cluster_text() const { return std::to_string(identity_.cluster.value()); }
 
   /// The lobby opens first, so of two members that force at the same time, at least one sees the other.
   Result<void> ask_former_peers(Lobby& lobby) const {
@@ -268,7 +290,11 @@ Result<Options> settle_forced_founding(const Options& options, Lobby& lobby, Log
   const std::string name = (*log)->identity()->name;
   const bool is_forced = !text->empty() && backup_of(*(*log)->identity()) == founder.backup &&
                          founder.name == (options.survivor.empty() ? name : options.survivor);
-  if (is_forced && options.force_new_cluster) {
+  Survivor survivor(options, **directory, *std::move(log));
+  const Result<bool> is_recovered =
+      is_forced && names_another(options, name) ? survivor.await_survivor(lobby) : Result<bool>(is_forced);
+  if (!is_recovered) return fail(is_recovered.error());
+  if (*is_recovered && options.force_new_cluster) {
     tell_ignored(logging, name,
                  "this member's cluster was already bootstrapped with --force-new-cluster; to use the "
                  "option again, first start once without it");
@@ -276,7 +302,6 @@ Result<Options> settle_forced_founding(const Options& options, Lobby& lobby, Log
   }
   if (auto gone = (*directory)->remove_file(storage::kForcedFile); !gone) return fail(gone.error());
   if (!options.force_new_cluster) return options;
-  Survivor survivor(options, **directory, *std::move(log));
   if (names_another(options, name)) return fail(survivor.stand_back(lobby));
   if (survivor.is_alone()) {
     tell_ignored(logging, name, "this is the only member of its cluster, so it already has a quorum");

@@ -208,6 +208,20 @@ class Disks(unittest.TestCase):
             cluster.await_voters(3)
             self.assertEqual(cluster.value("k", "m0"), "v")
 
+            # In a second recovery with the same survivor, the other members must not revive their cluster.
+            for name in cluster.names:
+                cluster.kill(name)
+            option = cluster.options.pop()
+            cluster.start("m1")
+            eventually(lambda: not (cluster.dir / "m1" / "forced").exists(), "m1 starts without the option", SLOW)
+            cluster.kill("m1")
+            cluster.options.append(option)
+            for name in ("m0", "m2"):
+                cluster.start(name)
+                cluster.await_waiting(name, "--force-new-cluster names m1")
+            cluster.start("m1")
+            eventually(lambda: all((cluster.dir / name / "unusable").exists() for name in ("m0", "m2")), "both mark their data", SLOW)
+
 
 class Options(unittest.TestCase):
     def test_invalid_options_name_the_fix(self):

@@ -47,6 +47,20 @@ class ForcedRecovery(unittest.TestCase):
             self.assertIn("n1 belongs to a new cluster", cluster.failure("n3"))
             self.assertEqual(cluster.parts(), {"n1": "voter"})
 
+    def test_a_survivor_with_the_disk_of_another_cluster_disables_no_member(self):
+        with Shared() as cluster:
+            cluster.stop_all()
+            shutil.rmtree(cluster.dir / "n1")
+            with Changing(members=1) as other:
+                other.ok("put", "k", "other")
+                other.kill("n1")
+                shutil.copytree(other.dir / "n1", cluster.dir / "n1")
+            cluster.start_with("n1", "--force-new-cluster=n1", "--cluster-token", "holdfast")
+            cluster.await_ready("n1")
+            cluster.start_with("n2", "--force-new-cluster=n1")
+            self.assertIn("with its data from this cluster", cluster.failure("n2"))
+            self.assertFalse((cluster.dir / "n2" / "unusable").exists())
+
     def test_a_member_refuses_while_a_quorum_may_exist(self):
         with Shared() as cluster:
             cluster.stop_all()
