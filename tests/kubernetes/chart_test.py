@@ -5,6 +5,7 @@ import unittest
 
 from cluster import BIN
 from control_plane import ApiError, ControlPlane, system_program
+from programs import CHART
 from release import MEMBERS, Release, Workload, member_names
 
 
@@ -29,6 +30,12 @@ class Chart(unittest.TestCase):
                     workload.check()
             self.reinstall(release)
             self.assertEqual([release.get(f"secrets/holdfast-{name}") for name in ("peer", "users")], generated)
+
+            release.helm("uninstall", "holdfast")
+            release.await_pods(0)
+            release.kubectl("delete", "pvc", "data-holdfast-0")
+            refused = release.helm("install", "holdfast", CHART, "--set=replicas=1", must_succeed=False)
+            self.assertIn("data-holdfast-1 remains from a larger cluster", refused.stderr)
 
     def assert_admission_rejects_an_unrestricted_pod(self, release):
         pod = {"metadata": {"name": "plain"}, "spec": {"containers": [{"name": "plain", "image": "holdfast"}]}}

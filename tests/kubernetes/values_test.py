@@ -72,6 +72,7 @@ class Values(unittest.TestCase):
         self.assertEqual(set(names(yaml.safe_load((CHART / "values.yaml").read_text()))), documented)
 
     def test_invalid_values_are_rejected(self):
+        self.assertIn("must start with a letter", template({}, "1a").stderr)
         for values, message in (
                 ({"replicas": 0}, "replicas"),
                 ({"replicas": 8}, "replicas"),
@@ -79,6 +80,7 @@ class Values(unittest.TestCase):
                 ({"users": {"enable": True}}, "enable"),
                 ({"resources": {"limits": {"memory": None}}}, "memory"),
                 ({"backups": {"interval": "60"}}, "interval"),
+                ({"backups": {"interval": "0s"}}, "interval"),
                 ({"backups": {"keep": 0}}, "keep"),
                 ({"backups": {"volume": {"claimName": "backups"}}}, "claimName"),
                 ({"cors": ["shop.example"]}, "cors"),

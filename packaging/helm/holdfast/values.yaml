@@ -13,7 +13,7 @@ storage:
   className: ""
 
 resources:
-  requests: {cpu: 250m, memory: 1Gi}
+  requests: {cpu: 250m}
   limits: {memory: 1Gi}
 
 spread:
@@ -49,7 +49,7 @@ dns:
 backups:
   enabled: false
   interval: 1h
-  keep: 24
+  keep: 6
   volume: {}
 
 restore:

@@ -1,5 +1,19 @@
 {{- /* Rules that involve several values. values.schema.json checks each single value. */}}
 {{- $name := include "holdfast.name" . }}
+{{- if not (regexMatch "^[a-z][-a-z0-9]*$" $name) }}
+{{- fail "the release's name must start with a letter and contain no dot, because it names a Service" }}
+{{- end }}
+{{- if .Release.IsInstall }}
+{{- $kept := list }}
+{{- range until 7 }}
+{{- if lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-%d" $name .) }}
+{{- $kept = append $kept . }}
+{{- end }}
+{{- end }}
+{{- if and $kept (ge (int (first $kept)) (int .Values.replicas)) }}
+{{- fail (printf "all members would start empty, but the volume data-%s-%d remains from a larger cluster; set replicas to the size of that cluster, or delete its volumes" $name (first $kept)) }}
+{{- end }}
+{{- end }}
 {{- if and .Values.tls.client.requireClientCert (not .Values.tls.client.existingSecret) }}
 {{- fail "tls.client.requireClientCert requires tls.client.existingSecret" }}
 {{- end }}
