@@ -1,6 +1,5 @@
 #include "holdfast/client.h"
 
-#include <atomic>
 #include <utility>
 
 #include "client/calls/backup_transfer.h"
@@ -11,14 +10,10 @@
 #include "client/calls/requests.h"
 #include "client/calls/transaction_requests.h"
 #include "client/client_impl.h"
-#include "client/held/guards.h"
 
 namespace holdfast::client {
 
 namespace {
-
-/// Of events that a user has not read.
-constexpr std::size_t kWatchQueueBytes = 1 << 20;
 
 holdfast::LeaseId inner(LeaseId lease) { return holdfast::LeaseId(lease.value); }
 
@@ -66,40 +61,6 @@ Result<DeleteResult> Client::remove(std::string_view key, DeleteOptions options)
         return sdk::remove(engine, std::move(key), options);
       },
       holdfast::Errc::kUnknown);
-}
-
-Result<Watch> Client::watch(std::string_view key, WatchOptions options) {
-  struct Begun {
-    std::uint64_t number = 0;
-    std::uint64_t start = 0;
-  };
-  auto number =
-      std::make_shared<std::atomic<std::uint64_t>>(0);  // owners: the queue's callback and the task's start
-  std::weak_ptr<sdk::Runtime> weak = impl_->runtime;
-  auto queue = sdk::make_fork_safe<sdk::WatchQueue>(kWatchQueueBytes, [weak, number]() {
-    if (auto runtime = weak.lock()) {
-      runtime->post([number](sdk::Engine& engine) {
-        if (auto* watch = engine.find<sdk::ConfigWatch>(*number)) {
-          watch->on_room();
-        }
-      });
-    }
-  });
-  auto begun =
-      impl_->runtime->run<Begun>([key = std::string(key), options, queue, number](sdk::Engine& engine) {
-        *number = engine.next_number();
-        auto& watch = engine.make<sdk::QueuedWatch>(*number, key, options, queue);
-        return watch.begin().then([&watch, number](holdfast::Result<void> done) -> holdfast::Result<Begun> {
-          if (!done) {
-            return fail(std::move(done.error()));
-          }
-          return Begun{*number, watch.start().value()};
-        });
-      });
-  if (!begun) {
-    return tl::unexpected(std::move(begun.error()));
-  }
-  return Watch(std::make_unique<Watch::Impl>(impl_->runtime, begun->number, std::move(queue), begun->start));
 }
 
 Result<std::uint64_t> Client::compact(std::uint64_t revision) {
@@ -162,24 +123,6 @@ Result<LeaseInfo> Client::show_lease(LeaseId lease) {
 Result<std::vector<LeaseInfo>> Client::list_leases() {
   return impl_->runtime->run<std::vector<LeaseInfo>>(
       [](sdk::Engine& engine) { return sdk::list_leases(engine); });
-}
-
-Result<Registration> Client::register_instance(std::string service, Instance instance,
-                                               RegisterOptions options) {
-  auto registered = impl_->runtime->run<sdk::Registered>(
-      [service = std::move(service), instance = std::move(instance),
-       options = std::move(options)](sdk::Engine& engine) mutable {
-        auto number = engine.next_number();
-        return engine
-            .make<sdk::RegistrationKeeper>(number, std::move(service), std::move(instance),
-                                           std::move(options))
-            .begin();
-      },
-      holdfast::Errc::kUnknown);
-  if (!registered) {
-    return tl::unexpected(std::move(registered.error()));
-  }
-  return Registration(std::make_unique<Registration::Impl>(impl_->runtime, std::move(*registered)));
 }
 
 Result<void> Client::deregister(std::string_view service, std::string_view id) {

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/endpoint.h"
+#include "base/text.h"
 #include "client/calls/secret.h"
 #include "client/clock.h"
 #include "client/link/encryption.h"
@@ -22,6 +23,9 @@ std::optional<client::Error> refuse(std::string message) {
 }
 
 client::Options normalized(client::Options options) {
+  for (const std::string& list : std::exchange(options.endpoints, {})) {
+    for (std::string& endpoint : split_list(list)) options.endpoints.push_back(std::move(endpoint));
+  }
   for (std::string& endpoint : options.endpoints) {
     const PastedEndpoint pasted(endpoint);
     endpoint = pasted.address;
@@ -38,6 +42,13 @@ Runtime::Runtime(client::Options options) : options_(normalized(std::move(option
 void Runtime::post(Callback<void(Engine&)> task) {
   if (is_forked()) return;
   thread_.post([this, task = std::move(task)]() mutable { task(*engine_); });
+}
+
+std::function<void(std::string)> Runtime::logger() {
+  return [weak = weak_from_this()](std::string message) {
+    if (const auto runtime = weak.lock())
+      runtime->post([message = std::move(message)](Engine& engine) { engine.warn(message); });
+  };
 }
 
 std::optional<client::Error> Runtime::begin() {

@@ -3,9 +3,11 @@
 #include <kj/async.h>
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "base/callback.h"
@@ -95,6 +97,8 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   }
   /// Runs `task` on the I/O thread; drops it if the client is closed.
   void post(Callback<void(Engine&)> task);
+  /// Returns: Engine::warn() for any thread. The function may outlive this object.
+  std::function<void(std::string)> logger();
 
   /// Makes sure that the I/O thread runs. Returns: why nothing can be asked now.
   std::optional<client::Error> begin();

@@ -4,7 +4,9 @@
 #include <iterator>
 #include <utility>
 
+#include "base/limits.h"
 #include "base/text.h"
+#include "client/calls/requests.h"
 #include "client/calls/wire.h"
 #include "client/clock.h"
 
@@ -234,10 +236,15 @@ client::WatchEvent read_event(schema::Config::Change::Reader change) {
   return event;
 }
 
-kj::Promise<Result<std::uint64_t>> put(Engine& engine, std::string key, std::string value,
-                                       client::PutOptions options) {
-  Request about{"put \"" + abbreviated(key) + "\"", Repeat::kNever, engine.call_deadline(),
-                bool(options.lease)};
+namespace {
+
+using PutResult = Result<std::uint64_t>;
+
+std::string describe_put(const std::string& key) { return "put \"" + abbreviated(key) + "\""; }
+
+kj::Promise<PutResult> send_put(Engine& engine, std::string key, std::string value,
+                                client::PutOptions options, Instant deadline) {
+  Request about{describe_put(key), Repeat::kNever, deadline, bool(options.lease)};
   return engine.caller().call<std::uint64_t>(
       std::move(about), [key = std::move(key), value = std::move(value), options](const Attempt& attempt) {
         auto request = attempt.link.config().putRequest();
@@ -251,6 +258,49 @@ kj::Promise<Result<std::uint64_t>> put(Engine& engine, std::string key, std::str
         return ask_for_outcome<std::uint64_t>(kj::mv(request),
                                               [](schema::Done::Reader done) { return done.getRevision(); });
       });
+}
+
+/// Writes the key under a new lease that is never renewed.
+kj::Promise<PutResult> put_expiring(Engine& engine, const std::string& key, const std::string& value,
+                                    client::PutOptions options, milliseconds ttl, Instant deadline) {
+  auto write = [&engine, key, value, options, ttl,
+                deadline](Result<Granted> granted) mutable -> kj::Promise<PutResult> {
+    if (!granted) {
+      if (is_unknown(granted.error().code)) granted.error().code = Errc::kUnavailable;  // no key was written
+      return PutResult(fail(std::move(granted.error())));
+    }
+    options.lease = {granted->lease.value()};
+    auto finish = [&engine, key, value, options, ttl, deadline,
+                   lease = granted->lease](PutResult written) -> kj::Promise<PutResult> {
+      if (written || is_unknown(written.error().code)) return written;
+      if (written.error().code != Errc::kLeaseNotFound) {
+        engine.remote_release(revoke_lease(engine.caller(), lease, engine.call_deadline()).ignoreResult());
+        return written;
+      }
+      if (now() < deadline) return put_expiring(engine, key, value, options, ttl, deadline);
+      return PutResult(
+          fail(Errc::kUnavailable, describe_put(key) + ": the TTL expired before the key was written"));
+    };
+    return send_put(engine, key, value, options, deadline).then(std::move(finish));
+  };
+  return grant_lease(engine.caller(), describe_put(key), ttl, deadline).then(std::move(write));
+}
+
+}  // namespace
+
+kj::Promise<Result<std::uint64_t>> put(Engine& engine, std::string key, std::string value,
+                                       client::PutOptions options) {
+  if (!options.ttl)
+    return send_put(engine, std::move(key), std::move(value), options, engine.call_deadline());
+  const auto invalid = [&key](const std::string& why) {
+    return PutResult(fail(Errc::kInvalidArgument, describe_put(key) + ": " + why));
+  };
+  if (options.lease) return invalid("the options ttl and lease cannot be combined");
+  if (*options.ttl < limits::kMinLeaseTtl) {
+    return invalid("the TTL must be at least " + duration_text(limits::kMinLeaseTtl) +
+                   "; omit it for a key that does not expire");
+  }
+  return put_expiring(engine, key, value, options, *options.ttl, engine.call_deadline());
 }
 
 kj::Promise<Result<client::GetResult>> get(Engine& engine, std::string key, client::GetOptions options) {

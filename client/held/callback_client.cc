@@ -7,89 +7,7 @@
 #include "client/calls/transaction_requests.h"
 #include "client/client_impl.h"
 #include "client/held/guards.h"
-
-namespace holdfast::sdk {
-namespace {
-
-using CancelOperation = client::CallbackClient::Cancel;
-/// Cancels the operation while it is running, and is empty otherwise. Thread: the I/O thread.
-using CancelHook = std::function<void()>;
-
-/// Runs a callback exactly once, also if the I/O thread ends before the operation does.
-template <typename T>
-class Completion {
- public:
-  Completion(client::CallbackClient::Done<T> done, Errc if_cut_short)
-      : done_(std::move(done)), if_cut_short_(if_cut_short) {}
-  ~Completion() {
-    if (done_) complete(tl::unexpected(Runtime::cut_short(if_cut_short_)));
-  }
-  Completion(const Completion&) = delete;
-  Completion& operator=(const Completion&) = delete;
-
-  void complete(client::Result<T> result) noexcept {
-    try {
-      std::exchange(done_, nullptr)(std::move(result));
-    } catch (...) {
-      // As with every callback of the client, an exception aborts only the callback.
-    }
-  }
-
- private:
-  client::CallbackClient::Done<T> done_;
-  const Errc if_cut_short_;
-};
-
-/// Runs `start(engine, cancel_hook)` on the I/O thread, and passes the result that it promises to `done`.
-template <typename T, typename Start>
-CancelOperation start_operation(const std::shared_ptr<Runtime>& runtime, Start start, Errc if_cut_short,
-                                client::CallbackClient::Done<T> done) {
-  auto completion =
-      std::make_shared<Completion<T>>(std::move(done), if_cut_short);  // owners: the task's branches
-  if (auto refused = runtime->on_io_thread() && !runtime->is_forked() ? std::nullopt : runtime->begin()) {
-    completion->complete(tl::unexpected(*std::move(refused)));
-    return [] {};
-  }
-  auto hook = std::make_shared<CancelHook>();  // owners: the task, and the function that cancels it
-  runtime->post([start = std::move(start), completion = std::move(completion), hook](Engine& engine) mutable {
-    auto task = kj::evalNow([&]() -> kj::Promise<Result<T>> { return start(engine, *hook); });
-    engine.spawn(task.catch_([](kj::Exception&& exception) -> Result<T> {
-                       return fail(Errc::kCorrupt, exception.getDescription().cStr());
-                     })
-                     .attach(kj::defer([hook] { *hook = nullptr; }))
-                     .then([completion](Result<T> result) {
-                       completion->complete(Runtime::to_public(std::move(result)));
-                     }));
-  });
-  return [weak = std::weak_ptr(runtime), hook] {
-    if (const auto alive = weak.lock()) {
-      alive->post([hook](Engine&) {
-        if (*hook) (*hook)();
-      });
-    }
-  };
-}
-
-/// An operation that is cancelled by dropping its promise. `if_cancelled` is kUnknown for a write.
-template <typename T>
-CancelOperation start_call(const std::shared_ptr<Runtime>& runtime,
-                           Callback<kj::Promise<Result<T>>(Engine&)> call, Errc if_cancelled,
-                           client::CallbackClient::Done<T> done) {
-  auto start = [call = std::move(call), if_cancelled](Engine& engine, CancelHook& hook) mutable {
-    auto called = call(engine);
-    auto cancelled = kj::newPromiseAndFulfiller<Result<T>>();
-    hook = [&fulfiller = *cancelled.fulfiller, if_cancelled] {
-      fulfiller.fulfill(fail(if_cancelled, if_cancelled == Errc::kUnknown
-                                               ? "the call was cancelled, but it may have taken effect"
-                                               : "the call was cancelled"));
-    };
-    return called.exclusiveJoin(kj::mv(cancelled.promise)).attach(kj::mv(cancelled.fulfiller));
-  };
-  return start_operation<T>(runtime, std::move(start), if_cancelled, std::move(done));
-}
-
-}  // namespace
-}  // namespace holdfast::sdk
+#include "client/held/operation.h"
 
 namespace holdfast::client {
 
@@ -156,8 +74,8 @@ CallbackClient::Cancel CallbackClient::acquire(Request request, Done<Guard> done
   };
   auto granted = [runtime = runtime_, done = std::move(done)](Result<sdk::HeldLock> held) {
     if (!held) return done(tl::unexpected(std::move(held.error())));
-    done(Guard(Lock(std::make_unique<Lock::Impl>(runtime, *std::move(held),
-                                                 Lock::Impl::OnDestruction::kReleaseInBackground))));
+    done(Guard(
+        Lock(std::make_unique<Lock::Impl>(runtime, *std::move(held), OnDestruction::kReleaseInBackground))));
   };
   return sdk::start_operation<sdk::HeldLock>(runtime_, std::move(start), holdfast::Errc::kUnknown,
                                              std::move(granted));

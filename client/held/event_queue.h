@@ -35,6 +35,7 @@ class EventQueue {
     weight_ += weight;
     full_ = full_ || weight_ >= bound_;
     changed_.notify_one();
+    wake_async_reader();
     return full_;
   }
   /// Takes the place of all that waits: for states, of which only the newest counts.
@@ -43,6 +44,7 @@ class EventQueue {
     items_.clear();
     items_.emplace_back(std::move(item), 0);
     changed_.notify_one();
+    wake_async_reader();
   }
   /// Nothing comes after what waits; only the first reason counts.
   void finish(client::Error error) {
@@ -51,6 +53,7 @@ class EventQueue {
       end_ = std::move(error);
     }
     changed_.notify_all();
+    wake_async_reader();
   }
   /// Ends the wait at once; what waits is dropped.
   void cancel() {
@@ -59,6 +62,13 @@ class EventQueue {
     items_.clear();
     end_ = client::Error{client::Errc::kCancelled, "the watch was cancelled"};
     changed_.notify_all();
+    wake_async_reader();
+  }
+
+  /// Calls `wake` at the next change, with the mutex held. Replaces the previous function.
+  void notify_once(std::function<void()> wake) {
+    std::lock_guard guard(mutex_);
+    wake_ = std::move(wake);
   }
 
   /// Waits for at most `limit`, none: as long as it takes. Returns: nullopt if nothing came.
@@ -94,6 +104,10 @@ class EventQueue {
  private:
   static constexpr Duration kLongest = std::chrono::hours(24 * 365);  // the library adds it to a clock
 
+  void wake_async_reader() {
+    if (wake_) std::exchange(wake_, nullptr)();
+  }
+
   const std::size_t bound_;
   const std::function<void()> on_room_;
   OwnerProcess owner_;
@@ -104,6 +118,7 @@ class EventQueue {
   std::size_t weight_ = 0;
   bool full_ = false;
   std::optional<client::Error> end_;
+  std::function<void()> wake_;
 };
 
 }  // namespace holdfast::sdk

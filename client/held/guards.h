@@ -20,12 +20,13 @@
 /// What the guards that users hold are made of.
 namespace holdfast::client {
 
+enum class OnDestruction { kWaitForRelease, kReleaseInBackground };
+
 class Lock::Impl {
  public:
   /// Starts an operation on the I/O thread.
   template <typename T>
   using Start = std::function<kj::Promise<holdfast::Result<T>>(sdk::Engine&)>;
-  enum class OnDestruction { kWaitForRelease, kReleaseInBackground };
 
   /// Validates the options, and adds the leases of enclosing `holdfast lock` commands.
   static Result<sdk::LockWish> prepare(sdk::LockWish wish);
@@ -64,18 +65,21 @@ class Lock::Impl {
 
 class Registration::Impl {
  public:
-  Impl(std::shared_ptr<sdk::Runtime> runtime, sdk::Registered registered);
+  Impl(std::shared_ptr<sdk::Runtime> runtime, sdk::Registered registered, OnDestruction on_destruction);
   ~Impl();
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
 
-  sdk::Runtime& runtime() const { return *runtime_; }
+  const std::shared_ptr<sdk::Runtime>& runtime() const { return runtime_; }
   const sdk::Registered& registered() const { return registered_; }
   Result<void> deregister(std::optional<milliseconds> limit = std::nullopt);
+  /// The caller must then end the keeper. Errors: kInstanceNotFound, from the second call on.
+  Result<void> prepare_deregister();
 
  private:
   const std::shared_ptr<sdk::Runtime> runtime_;  // owners: the client and its guards
   const sdk::Registered registered_;
+  const OnDestruction on_destruction_;
   bool over_ = false;  ///< touched by the guard's owner only
 };
 
@@ -92,21 +96,28 @@ class WaitLimit {
 
 class Watch::Impl {
  public:
-  Impl(std::shared_ptr<sdk::Runtime> from, std::uint64_t task, std::shared_ptr<sdk::WatchQueue> events,
-       std::uint64_t first)
-      : runtime(std::move(from)), number(task), queue(std::move(events)), start(first) {}
+  explicit Impl(std::shared_ptr<sdk::Runtime> runtime) : runtime_(std::move(runtime)) {}
   ~Impl();
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
 
+  /// Requires: this object outlives the promise. Thread: the I/O thread.
+  kj::Promise<holdfast::Result<void>> begin(sdk::Engine& engine, const std::string& key,
+                                            WatchOptions options);
   Result<std::optional<WatchEvent>> next(std::optional<milliseconds> limit);
   Result<std::optional<WatchedRevision>> next_revision(std::optional<milliseconds> limit);
+  void notify_once(std::function<void()> wake) { queue_->notify_once(std::move(wake)); }
+  void cancel() { queue_->cancel(); }
+  std::uint64_t start() const { return start_; }
+  const std::shared_ptr<sdk::Runtime>& runtime() const { return runtime_; }
 
-  const std::shared_ptr<sdk::Runtime> runtime;  // owners: the client and its guards
-  const std::uint64_t number;
-  const std::shared_ptr<sdk::WatchQueue> queue;  // owners: this guard and its task on the I/O thread
-  const std::uint64_t start;
-  std::deque<WatchEvent> begun;  ///< of a revision whose other events next_revision() still waits for
+ private:
+  const std::shared_ptr<sdk::Runtime> runtime_;  // owners: the client and its guards
+  std::deque<WatchEvent> begun_;  ///< of a revision whose other events next_revision() still waits for
+  // Constant after begin().
+  std::uint64_t number_ = 0;
+  std::shared_ptr<sdk::WatchQueue> queue_;  // owners: this guard and its task on the I/O thread
+  std::uint64_t start_ = 0;
 };
 
 }  // namespace holdfast::client

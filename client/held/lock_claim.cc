@@ -50,7 +50,7 @@ Result<HeldLock> LockClaim::start_holding(Token token) {
   claim.lease = lease_state_->lease();
   engine_.held_locks().add(number_, std::move(claim));
   guards_.emplace(number_, Guard{options_.on_lost, options_.shared});
-  if (wish_.on_asked_to_resign) {
+  if (wish_.on_asked_to_resign || wish_.interrupt) {
     listening_ = listen_for_resignation(0).eagerlyEvaluate(nullptr);
   }
   return HeldLock{number_, number_, name_, token, lease_state_, !lease_};
@@ -94,7 +94,8 @@ kj::Promise<void> LockClaim::listen_for_resignation(std::uint64_t seen) {
         if (!is_asked_to_resign(*report, token_)) {
           return listen_for_resignation(report->digest);
         }
-        engine_.notify(wish_.on_asked_to_resign);
+        if (wish_.interrupt) wish_.interrupt();
+        if (wish_.on_asked_to_resign) engine_.notify(wish_.on_asked_to_resign);
         return kj::READY_NOW;
       });
 }
@@ -239,6 +240,7 @@ void LockClaim::lease_lost(Error why) {
     return;  // it is being released
   }
   lease_state_->lose(why);
+  if (wish_.interrupt) wish_.interrupt();
   engine_.warn("lost the lock \"" + name_ + "\": " + why.message);
   release_remote_claim(false);
   for (const auto& guard : guards_) {

@@ -23,6 +23,8 @@ struct LockWish {
   std::uint64_t thread = 0;
   std::vector<LeaseId> around = {};  ///< only for deadlock reports, so it may list unrelated threads' leases
   std::vector<LeaseId> inside = {};  ///< the holds that enclose this call, which affect when it is granted
+  /// Runs after a loss or a request to resign. It bypasses the executor, which the leader's work may block.
+  std::function<void()> interrupt = {};
 
   HeldLocks::Claim claim() const;
   bool is_exclusive() const { return !value && !options.shared && options.permits == 0; }

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/client_impl.h"
 #include "client/clock.h"
 #include "client/held/guards.h"
+#include "client/held/operation.h"
 #include "client/held/registration_keeper.h"
 #include "client/runtime.h"
 
@@ -12,18 +14,31 @@ namespace holdfast::client {
 
 namespace {
 
-/// Runs `ask(keeper)` on the I/O thread, and waits for what it promises.
+/// Returns: the operation that runs `ask(keeper)` on the I/O thread.
+template <typename Ask>
+auto with_keeper(std::uint64_t number, Ask ask) {
+  return [number, ask = std::move(ask)](sdk::Engine& engine) -> kj::Promise<holdfast::Result<void>> {
+    if (auto* keeper = engine.find<sdk::RegistrationKeeper>(number)) return ask(*keeper);
+    return holdfast::Result<void>(
+        fail(holdfast::Errc::kInstanceNotFound, "the instance is no longer registered"));
+  };
+}
+
+/// Runs `ask(keeper)` on the I/O thread, and waits for its result.
 template <typename Ask>
 Result<void> ask_keeper(sdk::Runtime& runtime, std::uint64_t number, Ask ask) {
-  return runtime.run<void>(
-      [number, ask = std::move(ask)](sdk::Engine& engine) -> kj::Promise<holdfast::Result<void>> {
-        if (auto* keeper = engine.find<sdk::RegistrationKeeper>(number)) {
-          return ask(*keeper);
-        }
-        return holdfast::Result<void>(
-            fail(holdfast::Errc::kInstanceNotFound, "the instance is no longer registered"));
-      },
-      holdfast::Errc::kUnknown);
+  return runtime.run<void>(with_keeper(number, std::move(ask)), holdfast::Errc::kUnknown);
+}
+
+/// Returns: the operation that registers the instance on the I/O thread.
+auto with_new_keeper(std::string service, Instance instance, RegisterOptions options) {
+  return [service = std::move(service), instance = std::move(instance),
+          options = std::move(options)](sdk::Engine& engine) mutable {
+    return engine
+        .make<sdk::RegistrationKeeper>(engine.next_number(), std::move(service), std::move(instance),
+                                       std::move(options))
+        .begin();
+  };
 }
 
 /// The check's function may use what its owner destroys next.
@@ -35,19 +50,30 @@ constexpr milliseconds kCheckEndLimit{1000};
 
 }  // namespace
 
+Result<Registration> Client::register_instance(std::string service, Instance instance,
+                                               RegisterOptions options) {
+  auto registered = impl_->runtime->run<sdk::Registered>(
+      with_new_keeper(std::move(service), std::move(instance), std::move(options)), holdfast::Errc::kUnknown);
+  if (!registered) return tl::unexpected(std::move(registered.error()));
+  return Registration(std::make_unique<Registration::Impl>(impl_->runtime, *std::move(registered),
+                                                           OnDestruction::kWaitForRelease));
+}
+
 Registration::Registration(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Registration::Registration(Registration&&) noexcept = default;
 Registration& Registration::operator=(Registration&&) noexcept = default;
 Registration::~Registration() = default;
 
-Registration::Impl::Impl(std::shared_ptr<sdk::Runtime> runtime, sdk::Registered registered)
-    : runtime_(std::move(runtime)), registered_(std::move(registered)) {}
+Registration::Impl::Impl(std::shared_ptr<sdk::Runtime> runtime, sdk::Registered registered,
+                         OnDestruction on_destruction)
+    : runtime_(std::move(runtime)), registered_(std::move(registered)), on_destruction_(on_destruction) {}
 
 Registration::Impl::~Impl() {
   if (over_) {
     return;
   }
-  if (registered_.lease->is_safe() && !runtime_->on_io_thread()) {
+  if (on_destruction_ == OnDestruction::kWaitForRelease && registered_.lease->is_safe() &&
+      !runtime_->on_io_thread()) {
     static_cast<void>(deregister());
     return;
   }
@@ -59,11 +85,13 @@ Registration::Impl::~Impl() {
   await_check(*runtime_, registered_, kCheckEndLimit);
 }
 
+Result<void> Registration::Impl::prepare_deregister() {
+  if (!std::exchange(over_, true)) return {};
+  return tl::unexpected(Error{Errc::kInstanceNotFound, "the instance was already deregistered"});
+}
+
 Result<void> Registration::Impl::deregister(std::optional<milliseconds> limit) {
-  if (over_) {
-    return tl::unexpected(Error{Errc::kInstanceNotFound, "the instance was already deregistered"});
-  }
-  over_ = true;
+  if (auto prepared = prepare_deregister(); !prepared) return prepared;
   const Instant until = sdk::now() + std::min(limit.value_or(kCheckEndLimit), kCheckEndLimit);
   auto done = ask_keeper(*runtime_, registered_.number,
                          [limit](sdk::RegistrationKeeper& keeper) { return keeper.end(limit); });
@@ -81,7 +109,7 @@ bool Registration::wait_lost(milliseconds limit) const {
 }
 
 Result<void> Registration::mark(Health health, std::string note) {
-  return ask_keeper(impl_->runtime(), impl_->registered().number,
+  return ask_keeper(*impl_->runtime(), impl_->registered().number,
                     [result = CheckResult{health, std::move(note)}](sdk::RegistrationKeeper& keeper) {
                       return keeper.mark(result);
                     });
@@ -89,13 +117,52 @@ Result<void> Registration::mark(Health health, std::string note) {
 
 Result<void> Registration::update(Instance instance) {
   return ask_keeper(
-      impl_->runtime(), impl_->registered().number,
+      *impl_->runtime(), impl_->registered().number,
       [instance = std::move(instance)](sdk::RegistrationKeeper& keeper) { return keeper.update(instance); });
 }
 
 Result<void> Registration::deregister() { return impl_->deregister(); }
 Result<void> Registration::deregister(milliseconds limit) {
   return impl_->deregister(sdk::clamp_limit(limit));
+}
+
+Result<void> Registration::drain(milliseconds wait, const std::stop_token& stop) {
+  if (wait < milliseconds(0))
+    return tl::unexpected(Error{Errc::kInvalidArgument, "drain: the wait must be zero or more"});
+  if (auto refused = impl_->runtime()->begin()) return tl::unexpected(*std::move(refused));
+  Result<void> deregistered = deregister();
+  if (wait_for_stop(stop, wait) && deregistered)
+    return tl::unexpected(Error{Errc::kCancelled, "drain: the wait was cancelled"});
+  return deregistered;
+}
+
+void CallbackClient::register_instance(std::string service, Instance instance, RegisterOptions options,
+                                       Done<Registration> done) const {
+  auto finish = [runtime = runtime_, done = std::move(done)](Result<sdk::Registered> registered) {
+    if (!registered) return done(tl::unexpected(std::move(registered.error())));
+    done(Registration(std::make_unique<Registration::Impl>(runtime, *std::move(registered),
+                                                           OnDestruction::kReleaseInBackground)));
+  };
+  sdk::start_call<sdk::Registered>(
+      runtime_, with_new_keeper(std::move(service), std::move(instance), std::move(options)),
+      holdfast::Errc::kUnknown, std::move(finish));
+}
+
+void CallbackClient::mark(Registration& registration, Health health, std::string note, Done<void> done) {
+  const Registration::Impl& impl = *registration.impl_;
+  auto send = [result = CheckResult{health, std::move(note)}](sdk::RegistrationKeeper& keeper) {
+    return keeper.mark(result);
+  };
+  sdk::start_call<void>(impl.runtime(), with_keeper(impl.registered().number, std::move(send)),
+                        holdfast::Errc::kUnknown, std::move(done));
+}
+
+void CallbackClient::deregister(Registration registration, Done<void> done) {
+  Registration::Impl& impl = *registration.impl_;
+  if (auto prepared = impl.prepare_deregister(); !prepared) return done(std::move(prepared));
+  const auto end = [](sdk::RegistrationKeeper& keeper) { return keeper.end(); };
+  sdk::start_call<void>(impl.runtime(), with_keeper(impl.registered().number, end), holdfast::Errc::kUnknown,
+                        std::move(done));
 }
 
 }  // namespace holdfast::client

@@ -9,6 +9,7 @@
 #include "client/clock.h"
 #include "client/held/config_watch.h"
 #include "client/held/guards.h"
+#include "client/held/pending_read.h"
 #include "client/held/registry_view.h"
 #include "client/held/registry_watch.h"
 #include "client/runtime.h"
@@ -17,6 +18,9 @@
 namespace holdfast::client {
 
 namespace {
+
+/// The limit for the events that the application has not read yet.
+constexpr std::size_t kWatchQueueBytes = 1 << 20;
 
 std::optional<Instant> deadline_after(std::optional<milliseconds> limit) {
   if (!limit) {
@@ -70,6 +74,7 @@ class ViewReader {
         near_(options.near),
         shared_(sdk::make_fork_safe<SharedView>(options)) {}
   ~ViewReader() {
+    cancel();
     runtime_->post([number = number_](sdk::Engine& engine) {
       if (auto* watch = engine.find<ViewUpdater>(number)) watch->stop();
     });
@@ -78,15 +83,13 @@ class ViewReader {
   ViewReader& operator=(const ViewReader&) = delete;
 
   Result<void> begin(const sdk::RegistryWatch::Wish& wish) {
-    const auto number = runtime_->run<std::uint64_t>([wish, shared = shared_](sdk::Engine& engine) {
-      const std::uint64_t task = engine.next_number();
-      return engine.make<ViewUpdater>(task, wish, shared).begin().then([task](holdfast::Result<void> done) {
-        return done ? holdfast::Result<std::uint64_t>(task) : fail(std::move(done.error()));
-      });
-    });
-    if (!number) return tl::unexpected(number.error());
-    number_ = *number;
-    return {};
+    return runtime_->run<void>([this, &wish](sdk::Engine& engine) { return begin(engine, wish); });
+  }
+
+  /// Thread: the I/O thread.
+  kj::Promise<holdfast::Result<void>> begin(sdk::Engine& engine, const sdk::RegistryWatch::Wish& wish) {
+    number_ = engine.next_number();
+    return engine.make<ViewUpdater>(number_, wish, shared_).begin();
   }
 
   Result<std::optional<std::vector<ServiceInstances>>> next_services(std::optional<milliseconds> limit) {
@@ -108,6 +111,8 @@ class ViewReader {
   }
 
   void cancel() { shared_->news.cancel(); }
+  void notify_once(std::function<void()> wake) { shared_->news.notify_once(std::move(wake)); }
+  const std::shared_ptr<sdk::Runtime>& runtime() const { return runtime_; }
 
  private:
   template <typename T>
@@ -148,30 +153,71 @@ std::optional<Duration> WaitLimit::left() const {
   return std::max<Duration>(*deadline_ - sdk::now(), Duration(0));
 }
 
-Watch::Watch(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+Watch::Watch(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Watch::Watch(Watch&&) noexcept = default;
 Watch& Watch::operator=(Watch&&) noexcept = default;
 Watch::~Watch() = default;
 
+Result<Watch> Client::watch(std::string_view key, WatchOptions options) {
+  auto impl = std::make_shared<Watch::Impl>(impl_->runtime);
+  const auto begun = impl->runtime()->run<void>(
+      [&](sdk::Engine& engine) { return impl->begin(engine, std::string(key), options); });
+  return begun.map([&impl] { return Watch(std::move(impl)); });
+}
+
+CallbackClient::Cancel CallbackClient::watch(std::string key, WatchOptions options, Done<Watch> done) const {
+  auto impl = std::make_shared<Watch::Impl>(runtime_);
+  auto call = [&reader = *impl, key = std::move(key), options](sdk::Engine& engine) {
+    return reader.begin(engine, key, options);
+  };
+  auto begun = [impl = std::move(impl), done = std::move(done)](const Result<void>& result) mutable {
+    done(result.map([&impl] { return Watch(std::move(impl)); }));
+  };
+  return sdk::start_call<void>(runtime_, std::move(call), holdfast::Errc::kCancelled, std::move(begun));
+}
+
+CallbackClient::Cancel CallbackClient::next_revision(Watch& watch, Done<WatchedRevision> done) {
+  return sdk::PendingRead<WatchedRevision, Watch::Impl>::start(watch.impl_, &Watch::Impl::next_revision,
+                                                               std::move(done));
+}
+
+kj::Promise<holdfast::Result<void>> Watch::Impl::begin(sdk::Engine& engine, const std::string& key,
+                                                       WatchOptions options) {
+  number_ = engine.next_number();
+  // Only this object reads from the queue, so the runtime exists whenever the function runs.
+  queue_ = sdk::make_fork_safe<sdk::WatchQueue>(kWatchQueueBytes, [&runtime = *runtime_, number = number_] {
+    runtime.post([number](sdk::Engine& running) {
+      if (auto* watch = running.find<sdk::ConfigWatch>(number)) watch->on_room();
+    });
+  });
+  auto& watch = engine.make<sdk::QueuedWatch>(number_, key, options, queue_);
+  return watch.begin().then([this, &watch](holdfast::Result<void> done) {
+    if (done) start_ = watch.start().value();
+    return done;
+  });
+}
+
 Watch::Impl::~Impl() {
-  runtime->post([number = number](sdk::Engine& engine) {
+  if (!queue_) return;
+  cancel();
+  runtime_->post([number = number_](sdk::Engine& engine) {
     if (auto* watch = engine.find<sdk::ConfigWatch>(number)) {
       watch->stop();
     }
   });
 }
 
-std::uint64_t Watch::start_revision() const { return impl_->start; }
+std::uint64_t Watch::start_revision() const { return impl_->start(); }
 
 Result<std::optional<WatchEvent>> Watch::Impl::next(std::optional<milliseconds> limit) {
-  if (!begun.empty()) {
-    std::optional<WatchEvent> event(std::move(begun.front()));
-    begun.pop_front();
+  if (!begun_.empty()) {
+    std::optional<WatchEvent> event(std::move(begun_.front()));
+    begun_.pop_front();
     return event;
   }
   const WaitLimit wait(limit);
   for (;;) {
-    auto told = queue->pop(wait.left());
+    auto told = queue_->pop(wait.left());
     if (!told) {
       return tl::unexpected(std::move(told.error()));
     }
@@ -187,7 +233,7 @@ Result<std::optional<WatchEvent>> Watch::Impl::next(std::optional<milliseconds> 
 Result<std::optional<WatchedRevision>> Watch::Impl::next_revision(std::optional<milliseconds> limit) {
   const WaitLimit wait(limit);
   for (;;) {
-    auto told = queue->pop(wait.left());
+    auto told = queue_->pop(wait.left());
     if (!told) {
       return tl::unexpected(std::move(told.error()));
     }
@@ -196,16 +242,16 @@ Result<std::optional<WatchedRevision>> Watch::Impl::next_revision(std::optional<
     }
     const std::uint64_t seen = (*told)->seen;
     if ((*told)->event) {
-      begun.push_back(std::move(*(*told)->event));
+      begun_.push_back(std::move(*(*told)->event));
     }
-    if (begun.empty()) {
+    if (begun_.empty()) {
       return std::optional<WatchedRevision>({seen, {}});
     }
-    const std::uint64_t revision = begun.back().entry.mod_revision;
+    const std::uint64_t revision = begun_.back().entry.mod_revision;
     if (seen >= revision) {
-      std::vector<WatchEvent> events(std::make_move_iterator(begun.begin()),
-                                     std::make_move_iterator(begun.end()));
-      begun.clear();
+      std::vector<WatchEvent> events(std::make_move_iterator(begun_.begin()),
+                                     std::make_move_iterator(begun_.end()));
+      begun_.clear();
       return std::optional<WatchedRevision>({revision, std::move(events)});
     }
   }
@@ -221,7 +267,7 @@ Result<std::optional<WatchedRevision>> Watch::next_revision(milliseconds limit) 
   return impl_->next_revision(limit);
 }
 
-void Watch::cancel() { impl_->queue->cancel(); }
+void Watch::cancel() { impl_->cancel(); }
 
 class ServiceWatch::Impl : public ViewReader {
  public:
@@ -229,13 +275,30 @@ class ServiceWatch::Impl : public ViewReader {
 };
 
 Result<ServiceWatch> Client::watch_service(std::string service, ResolveOptions options) {
-  auto watch = std::make_unique<ServiceWatch::Impl>(impl_->runtime, options);
+  auto watch = std::make_shared<ServiceWatch::Impl>(impl_->runtime, options);
   const auto begun = watch->begin({.service = std::move(service), .is_linearizable = false});
   if (!begun) return tl::unexpected(begun.error());
   return ServiceWatch(std::move(watch));
 }
 
-ServiceWatch::ServiceWatch(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+CallbackClient::Cancel CallbackClient::watch_service(std::string service, ResolveOptions options,
+                                                     Done<ServiceWatch> done) const {
+  auto impl = std::make_shared<ServiceWatch::Impl>(runtime_, options);
+  auto call = [&reader = *impl, service = std::move(service)](sdk::Engine& engine) {
+    return reader.begin(engine, {.service = service, .is_linearizable = false});
+  };
+  auto begun = [impl = std::move(impl), done = std::move(done)](const Result<void>& result) mutable {
+    done(result.map([&impl] { return ServiceWatch(std::move(impl)); }));
+  };
+  return sdk::start_call<void>(runtime_, std::move(call), holdfast::Errc::kCancelled, std::move(begun));
+}
+
+CallbackClient::Cancel CallbackClient::next(ServiceWatch& watch, Done<std::vector<Instance>> done) {
+  return sdk::PendingRead<std::vector<Instance>, ViewReader>::start(watch.impl_, &ViewReader::next_instances,
+                                                                    std::move(done));
+}
+
+ServiceWatch::ServiceWatch(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 ServiceWatch::ServiceWatch(ServiceWatch&&) noexcept = default;
 ServiceWatch& ServiceWatch::operator=(ServiceWatch&&) noexcept = default;
 ServiceWatch::~ServiceWatch() = default;

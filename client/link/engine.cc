@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <climits>
+#include <mutex>
 #include <utility>
 
 #include "client/calls/errors.h"
@@ -23,6 +24,24 @@ session::Endpoints initial_endpoints(const client::Options& options, std::uint64
   return endpoints;
 }
 
+/// Returns: a function that passes false and true to `listener` in turn. The value is chosen when the
+/// function runs, because an executor may reorder its callbacks.
+std::function<void()> alternating(const std::function<void(bool)>& listener) {
+  if (!listener) return nullptr;
+  struct State {
+    std::mutex mutex;
+    std::function<void(bool)> listener;
+    bool is_available = true;
+  };
+  const auto state = std::make_shared<State>();  // owners: the copies of the function
+  state->listener = listener;
+  return [state] {
+    const std::lock_guard guard(state->mutex);
+    state->is_available = !state->is_available;
+    state->listener(state->is_available);
+  };
+}
+
 }  // namespace
 
 Engine::Engine(net::EventLoop& loop, const client::Options& options, net::Encryption encryption,
@@ -30,6 +49,7 @@ Engine::Engine(net::EventLoop& loop, const client::Options& options, net::Encryp
     : loop_(loop),
       options_(options),
       encryption_(std::move(encryption)),
+      report_availability_(alternating(options.on_availability)),
       calls_(loop, initial_endpoints(options, seed, Random(seed)), options.connect_timeout, encryption_,
              outage_),
       keepalives_(loop, initial_endpoints(options, seed, Random(seed + 1)), options.connect_timeout,
@@ -97,6 +117,11 @@ void Engine::warn(std::string message) {
   if (::poll(&output, 1, 0) != 1 || output.revents != POLLOUT) return;
   const std::string line = ("holdfast: " + message).substr(0, PIPE_BUF - 1) + "\n";
   [[maybe_unused]] const auto written = ::write(STDERR_FILENO, line.data(), line.size());
+}
+
+void Engine::availability_changed(std::string message) {
+  warn(std::move(message));
+  if (report_availability_) notify(report_availability_);
 }
 
 void Engine::discard(std::uint64_t number) {

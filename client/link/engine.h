@@ -98,13 +98,15 @@ class Engine final : private kj::TaskSet::ErrorHandler {
 
  private:
   void taskFailed(kj::Exception&&) override {}
+  void availability_changed(std::string message);
 
   net::EventLoop& loop_;
   const client::Options& options_;
   const net::Encryption encryption_;
   const std::string default_owner_ = client::default_owner();
   Wakeups wakeups_;
-  OutageLog outage_{[this](std::string message) { warn(std::move(message)); }};
+  OutageLog outage_{[this](std::string message) { availability_changed(std::move(message)); }};
+  const std::function<void()> report_availability_;  ///< empty without a listener
   Channel calls_;
   Channel keepalives_;
   Caller caller_;

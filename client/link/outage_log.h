@@ -12,6 +12,7 @@ namespace holdfast::sdk {
 /// Logs the start and the end of an outage, once each. A quick move to another member is not an outage.
 class OutageLog {
  public:
+  /// `warn` is called for a start and for an end in turn.
   explicit OutageLog(std::function<void(std::string)> warn) : warn_(std::move(warn)) {}
 
   void failed(const std::string& reason, Instant now);

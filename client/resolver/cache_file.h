@@ -16,7 +16,8 @@ struct CachedService {
 
 /// Errors: kInvalidArgument, with what is wrong with the file.
 Result<CachedService> read_cache_file(const std::string& path, const std::string& service);
-/// Replaces the file, whole or not at all. Returns: whether it did.
-bool write_cache_file(const std::string& path, const std::string& service, const CachedService& cached);
+/// Replaces the file atomically.
+Result<void> write_cache_file(const std::string& path, const std::string& service,
+                              const CachedService& cached);
 
 }  // namespace holdfast::sdk

@@ -4,12 +4,11 @@
 
 #include <algorithm>
 #include <condition_variable>
-#include <filesystem>
 #include <mutex>
-#include <system_error>
-#include <thread>
 #include <utility>
 
+#include "client/cache/cache_writer.h"
+#include "client/cache/envelope.h"
 #include "client/client_impl.h"
 #include "client/clock.h"
 #include "client/held/registry_watch.h"
@@ -24,37 +23,33 @@ namespace {
 constexpr Duration kConfirmEvery = std::chrono::seconds(1);
 /// A member that has not confirmed for longer does not count as serving, whatever its connection looks like.
 constexpr Duration kLongestUnconfirmed = std::chrono::seconds(3);
-constexpr Duration kBetweenCacheWrites = std::chrono::seconds(1);
-/// Without a change, for the time that the file names.
-constexpr Duration kCacheRefresh = std::chrono::seconds(30);
-
-std::chrono::sys_time<milliseconds> wall_time() {
-  return std::chrono::floor<milliseconds>(std::chrono::system_clock::now());
-}
 
 }  // namespace
 
 /// What a resolver's threads share: the user's, the I/O thread, and the one that writes the cache file.
 class ResolverState {
  public:
-  ResolverState(std::string service, client::ResolverOptions options)
+  ResolverState(std::string service, client::ResolverOptions options, std::function<void(std::string)> warn)
       : service_(std::move(service)),
         options_(std::move(options)),
+        cache_(
+            options_.cache_file, [this] { return save_cache(); }, std::move(warn)),
         picker_(options_, Random(static_cast<std::uint64_t>(now().time_since_epoch().count()))) {
     owner_.claim();
   }
 
   bool is_forked() const { return owner_.is_forked(); }
   const std::string& service() const { return service_; }
+  const client::ResolverOptions& options() const { return options_; }
+  CacheWriter& cache() { return cache_; }
 
   /// Requires: nothing follows the service yet.
   Result<void> load_cache() {
-    auto cached = read_cache_file(options_.cache_file, service_);
+    auto cached = read_cache_file(cache_.path(), service_);
     if (!cached) return fail(std::move(cached.error()));
     known_ = KnownInstances(cached->record, now());
     saved_ = cached->record;
-    current_at_ = now() - std::clamp(wall_time() - cached->current_at, milliseconds(0),
-                                     milliseconds(std::chrono::years(100)));
+    current_at_ = from_cache_time(cached->current_at);
     use(known_.in_use(options_.filter));
     return {};
   }
@@ -68,7 +63,7 @@ class ResolverState {
     return has_heard_;
   }
 
-  /// `asked_at`: when its member was asked for the list. Returns: whether on_change is due.
+  /// `asked_at`: when its member was asked for the list. Returns: whether the callbacks are due.
   bool apply(const RegistryUpdate& update, Instant asked_at, bool is_stale) {
     InstancesInUse used;
     {
@@ -78,12 +73,13 @@ class ResolverState {
     }
     const std::lock_guard guard(mutex_);
     if (update.is_whole) current_at_ = asked_at;
-    has_heard_ = is_unsaved_ = true;
-    is_served_ = !is_stale;
+    has_heard_ = true;
+    is_served_ = is_confirmed_ = !is_stale;
+    cache_.data_changed();
     changed_.notify_all();
     if (used.basis == in_use_.basis && are_equal(used.instances, in_use_.instances)) return false;
     use(std::move(used));
-    return is_open_ && options_.on_change;
+    return is_open_;
   }
 
   void confirm(Instant time) {
@@ -92,6 +88,7 @@ class ResolverState {
   }
 
   void cut_off(std::optional<client::Error> for_good = std::nullopt) {
+    if (for_good) cache_.source_failed(for_good->code);
     const std::lock_guard guard(mutex_);
     is_served_ = false;
     if (!error_) error_ = std::move(for_good);
@@ -103,31 +100,20 @@ class ResolverState {
     if (!is_silenced_) options_.on_change();
   }
 
-  /// Waits for an on_change that runs in another thread, and ends keep_cache().
+  void call_on_instances() {
+    const std::lock_guard guard(callback_mutex_);
+    if (is_silenced_) return;
+    std::vector<client::Instance> instances = resolution().instances;
+    if (reported_ != instances) options_.on_instances(reported_.emplace(std::move(instances)));
+  }
+
+  /// Waits for a callback that runs on another thread, and for the last write of the cache file.
   void close() {
     {
       const std::lock_guard guard(callback_mutex_);
       is_silenced_ = true;
     }
-    const std::lock_guard guard(mutex_);
-    is_closed_ = true;
-    changed_.notify_all();
-  }
-
-  /// Writes the cache file until close(), and a last time then. A write that fails is tried again later.
-  void keep_cache() {
-    std::unique_lock guard(mutex_);
-    for (bool is_last = false; !is_last;) {
-      changed_.wait_for(guard, kCacheRefresh, [this] { return is_unsaved_ || is_closed_; });
-      is_last = is_closed_;
-      if (!has_heard_) continue;
-      is_unsaved_ = false;
-      const Instant current_at = current_at_;
-      guard.unlock();
-      const bool was_outdated = update_cache(current_at);
-      guard.lock();
-      if (was_outdated) changed_.wait_for(guard, kBetweenCacheWrites, [this] { return is_closed_; });
-    }
+    cache_.close();
   }
 
   std::optional<Picker::Pick> pick() {
@@ -170,20 +156,25 @@ class ResolverState {
   }
 
   /// Returns: false if the file needed no write.
-  bool update_cache(Instant current_at) {
-    CachedService cached{record(), wall_time() - std::chrono::ceil<milliseconds>(now() - current_at)};
+  Result<bool> save_cache() {
+    std::unique_lock guard(mutex_);
+    if (!is_confirmed_) return false;
+    const Instant current_at = current_at_;
+    guard.unlock();
+    CachedService cached{record(), to_cache_time(current_at)};
     // The timestamp matters only to a resolver that can open from the file.
     if (saved_ == cached.record && (saved_at_ == current_at || !options_.open_from_cache)) return false;
-    if (write_cache_file(options_.cache_file, service_, cached)) {
-      saved_ = std::move(cached.record);
-      saved_at_ = current_at;
-    }
+    if (auto written = write_cache_file(cache_.path(), service_, cached); !written)
+      return fail(std::move(written.error()));
+    saved_ = std::move(cached.record);
+    saved_at_ = current_at;
     return true;
   }
 
   const std::string service_;
   const client::ResolverOptions options_;
   OwnerProcess owner_;
+  CacheWriter cache_;
 
   std::mutex known_mutex_;  // of its own, so that pick() does not wait while a list is gone through
   KnownInstances known_;
@@ -193,7 +184,9 @@ class ResolverState {
   Instant saved_at_ = Instant::min();
 
   std::recursive_mutex callback_mutex_;  // on_change may destroy its resolver
+  // Guarded by callback_mutex_.
   bool is_silenced_ = false;
+  std::optional<std::vector<client::Instance>> reported_;  ///< to on_instances
 
   std::mutex mutex_;
   std::condition_variable changed_;
@@ -204,12 +197,15 @@ class ResolverState {
   std::optional<client::Error> error_;
   bool has_heard_ = false;  ///< from a member
   bool is_served_ = false;
-  bool is_unsaved_ = false;
+  bool is_confirmed_ = false;  ///< the list came from a member with a leader
   bool is_open_ = false;
-  bool is_closed_ = false;
 };
 
 namespace {
+
+void notify_instances(Engine& engine, const std::shared_ptr<ResolverState>& state) {
+  if (state->options().on_instances) engine.notify([state] { state->call_on_instances(); });
+}
 
 class ResolverTask final : public RegistryWatch {
  public:
@@ -236,8 +232,10 @@ class ResolverTask final : public RegistryWatch {
   void take(RegistryUpdate update) override {
     const bool is_stale = asked_at_ >= std::exchange(stale_from_, kNever);
     if (update.is_whole) confirming_ = confirm().eagerlyEvaluate([](kj::Exception&&) {});
-    if (state_->apply(update, asked_at_, is_stale))
-      engine().notify([state = state_] { state->call_on_change(); });
+    if (state_->apply(update, asked_at_, is_stale)) {
+      if (state_->options().on_change) engine().notify([state = state_] { state->call_on_change(); });
+      notify_instances(engine(), state_);
+    }
     // The next subscription is linearizable again.
     if (is_stale) ended({Errc::kUnavailable, "no member with a leader has confirmed the list", {}});
   }
@@ -271,18 +269,15 @@ namespace holdfast::client {
 class Resolver::Impl {
  public:
   Impl(std::shared_ptr<sdk::Runtime> runtime, std::string service, ResolverOptions options)
-      : state(sdk::make_fork_safe<sdk::ResolverState>(std::move(service), std::move(options))),
+      : state(sdk::make_fork_safe<sdk::ResolverState>(std::move(service), std::move(options),
+                                                      runtime->logger())),
         runtime_(std::move(runtime)) {}
   ~Impl() {
-    if (state->is_forked()) {
-      static_cast<void>(cache_writer_.release());  // the thread is the parent's
-      return;
-    }
+    if (state->is_forked()) return;
     state->close();
     runtime_->post([number = number_](sdk::Engine& engine) {
       if (auto* task = engine.find<sdk::ResolverTask>(number)) task->stop();
     });
-    if (cache_writer_) cache_writer_->join();
   }
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
@@ -302,22 +297,16 @@ class Resolver::Impl {
                                                         "\": the list of instances did not arrive in time"});
   }
 
-  Result<void> start_cache_writer() try {
-    cache_writer_ = std::make_unique<std::thread>(&sdk::ResolverState::keep_cache, state);
-    return {};
-  } catch (const std::system_error& failure) {
-    return tl::unexpected(
-        Error{Errc::kUnavailable, std::string("cannot start a thread for the cache file: ") + failure.what() +
-                                      "; raise the process's limit (ulimit -u)"});
+  void report_first_list() {
+    runtime_->post([shared = state](sdk::Engine& engine) { sdk::notify_instances(engine, shared); });
   }
 
-  /// Owners: this, its task, its cache writer, and an on_change that is due.
+  /// Owners: this, its task, and the callbacks that are due.
   const std::shared_ptr<sdk::ResolverState> state;
 
  private:
   const std::shared_ptr<sdk::Runtime> runtime_;  // owners: the client and its guards
   std::uint64_t number_ = 0;
-  std::unique_ptr<std::thread> cache_writer_;
 };
 
 struct Picked::Call {
@@ -339,26 +328,20 @@ Result<Resolver> Resolver::open(Client& client, std::string service, ResolverOpt
   const bool has_cache = !options.cache_file.empty();
   const bool may_fall_back = has_cache && options.open_from_cache;
   const bool may_start_stale = options.open_from_cache;
-  if (has_cache) {
-    std::error_code failure;
-    const auto path =
-        std::filesystem::absolute(options.cache_file, failure);  // the program may change folder
-    if (!failure) options.cache_file = path;
-  }
   auto impl = std::make_unique<Impl>(client.impl_->runtime, std::move(service), std::move(options));
   // Also if a member serves: the file has the instances that the member names as lost.
   const auto cached = has_cache ? impl->state->load_cache() : holdfast::Result<void>();
   // The cache file may be newer than the list of a member without a leader.
   if (auto followed = impl->follow(may_start_stale && !(has_cache && cached)); !followed) {
     Error& error = followed.error();
+    impl->state->cache().source_failed(error.code);
     if (may_fall_back && !cached && error.code == Errc::kUnavailable)
       error.message += "; " + cached.error().message;
     if (!may_fall_back || !cached || error.code != Errc::kUnavailable)
       return tl::unexpected(std::move(error));
   }
-  if (has_cache) {
-    if (const auto started = impl->start_cache_writer(); !started) return tl::unexpected(started.error());
-  }
+  if (const auto started = impl->state->cache().start(); !started) return tl::unexpected(started.error());
+  impl->report_first_list();
   return Resolver(std::move(impl));
 }
 

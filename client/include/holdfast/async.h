@@ -8,31 +8,16 @@
 #include <utility>
 #include <vector>
 
+#include "holdfast/async_handler.h"
 #include "holdfast/callback_client.h"
 
 // This header uses the program's asio, 1.19 or later. Define HOLDFAST_BOOST_ASIO for Boost.Asio, 1.77 or
 // later.
-#ifdef HOLDFAST_BOOST_ASIO
-#include <boost/asio/any_io_executor.hpp>
-#include <boost/asio/associated_cancellation_slot.hpp>
-#include <boost/asio/dispatch.hpp>
-#include <boost/asio/executor_work_guard.hpp>
-#include <boost/asio/post.hpp>
-#else
-#include <asio/any_io_executor.hpp>
-#include <asio/associated_cancellation_slot.hpp>
-#include <asio/dispatch.hpp>
-#include <asio/executor_work_guard.hpp>
-#include <asio/post.hpp>
-#endif
-
 namespace holdfast::client {
 #ifdef HOLDFAST_BOOST_ASIO
 inline namespace with_boost_asio {
-namespace program_asio = ::boost::asio;
 #else
 inline namespace with_asio {
-namespace program_asio = ::asio;
 #endif
 
 /// The calls of a Client as asio operations, with the completion signature void(Result<T>). They accept any
@@ -41,7 +26,7 @@ namespace program_asio = ::asio;
 ///
 /// A handler runs on its associated executor, by default `executor`, and never inside the initiating call.
 /// The executor's context must be running, and must outlive the operations: destroy the Client first.
-/// Thread: any.
+/// An argument that is passed by reference must exist until its operation has started. Thread: any.
 ///
 /// GCC 12 miscompiles braced lists, even {}, inside a co_await expression. Pass a variable or LockOptions().
 class AsyncClient {
@@ -58,38 +43,11 @@ class AsyncClient {
   static constexpr auto kCancelsLock = CancellationType::terminal | CancellationType::partial;
   static constexpr auto kCancelsRead = CancellationType::all;
 
-  /// Keeps both executors running until the result has moved from the client's I/O thread to the handler.
-  template <typename Handler>
-  struct Pending {
-    Pending(Handler from, const executor_type& executor)
-        : handler(std::move(from)),
-          work(executor),
-          handler_work(program_asio::get_associated_executor(handler, executor)) {}
-
-    template <typename T>
-    void complete(Result<T> result) {
-      const executor_type executor = work.get_executor();
-      program_asio::post(executor, [pending = std::move(*this), result = std::move(result)]() mutable {
-        program_asio::dispatch(pending.handler_work.get_executor(),
-                               [handler = std::move(pending.handler), result = std::move(result)]() mutable {
-                                 auto slot = program_asio::get_associated_cancellation_slot(handler);
-                                 if (slot.is_connected()) slot.clear();
-                                 std::move(handler)(std::move(result));
-                               });
-      });
-    }
-
-    Handler handler;
-    program_asio::executor_work_guard<executor_type> work;
-    program_asio::executor_work_guard<program_asio::associated_executor_t<Handler, executor_type>>
-        handler_work;
-  };
-
-  /// `start(calls, args..., done)` starts the operation and returns the function that cancels it.
+  /// `start(args..., done)` is a function of CallbackClient, or a lambda that selects an overload.
   template <typename T, typename Token, typename Start, typename... Args>
   auto initiate(Token&& token, CancellationType supported, Start start, Args... args) const {
     auto initiation = [calls = calls_, executor = executor_, supported, start](auto handler, Args... owned) {
-      using State = Pending<decltype(handler)>;
+      using State = PendingHandler<decltype(handler)>;
       // The slot is filled first, because the handler may run on another thread before start() returns.
       const auto cancel = std::make_shared<CallbackClient::Cancel>();  // owners: this call and the slot
       if (auto slot = program_asio::get_associated_cancellation_slot(handler); slot.is_connected()) {
@@ -102,7 +60,18 @@ class AsyncClient {
           [pending = std::make_shared<State>(std::move(handler), executor)](Result<T> result) {
             pending->template complete<T>(std::move(result));
           };
-      *cancel = std::invoke(start, calls, std::move(owned)..., std::move(done));
+      const auto run = [&] {
+        if constexpr (std::is_member_function_pointer_v<Start>) {
+          return (calls.*start)(std::move(owned)..., std::move(done));
+        } else {
+          return start(std::move(owned)..., std::move(done));
+        }
+      };
+      if constexpr (std::is_void_v<decltype(run())>) {
+        run();
+      } else {
+        *cancel = run();
+      }
     };
     return program_asio::async_initiate<Token, void(Result<T>)>(std::move(initiation), token,
                                                                 std::move(args)...);
@@ -129,7 +98,7 @@ class AsyncClient {
 
   template <typename Token>
   auto async_transact(Transaction transaction, Token&& token) const {
-    const auto start = [](const CallbackClient& calls, Transaction owned, auto done) {
+    const auto start = [calls = calls_](Transaction owned, auto done) {
       return calls.transact(std::move(owned), std::move(done));
     };
     return initiate<TransactionResult>(std::forward<Token>(token), kCancelsWrite, start,
@@ -156,10 +125,10 @@ class AsyncClient {
                                 std::move(on_asked_to_resign));
   }
 
-  /// As Lock::transact(). Requires: `lock` exists until the operation has started.
+  /// As Lock::transact().
   template <typename Token>
   auto async_transact(const Lock& lock, Transaction transaction, Token&& token) const {
-    const auto start = [&lock](const CallbackClient&, const Transaction& owned, auto done) {
+    const auto start = [&lock](const Transaction& owned, auto done) {
       return CallbackClient::transact(lock, owned, std::move(done));
     };
     return initiate<TransactionResult>(std::forward<Token>(token), kCancelsWrite, start,
@@ -169,11 +138,52 @@ class AsyncClient {
   /// As Lock::release().
   template <typename Token>
   auto async_release(Lock lock, Token&& token) const {
-    const auto start = [](const CallbackClient&, Lock owned, auto done) {
-      CallbackClient::release(std::move(owned), std::move(done));
-      return CallbackClient::Cancel();
-    };
-    return initiate<void>(std::forward<Token>(token), CancellationType::none, start, std::move(lock));
+    return initiate<void>(std::forward<Token>(token), CancellationType::none, &CallbackClient::release,
+                          std::move(lock));
+  }
+
+  template <typename Token>
+  auto async_watch(std::string key, WatchOptions options, Token&& token) const {
+    return initiate<Watch>(std::forward<Token>(token), kCancelsRead, &CallbackClient::watch, std::move(key),
+                           options);
+  }
+
+  template <typename Token>
+  auto async_next_revision(Watch& watch, Token&& token) const {
+    return initiate<WatchedRevision>(std::forward<Token>(token), kCancelsRead, &CallbackClient::next_revision,
+                                     std::ref(watch));
+  }
+
+  template <typename Token>
+  auto async_watch_service(std::string service, ResolveOptions options, Token&& token) const {
+    return initiate<ServiceWatch>(std::forward<Token>(token), kCancelsRead, &CallbackClient::watch_service,
+                                  std::move(service), std::move(options));
+  }
+
+  template <typename Token>
+  auto async_next(ServiceWatch& watch, Token&& token) const {
+    return initiate<std::vector<Instance>>(std::forward<Token>(token), kCancelsRead, &CallbackClient::next,
+                                           std::ref(watch));
+  }
+
+  template <typename Token>
+  auto async_register_instance(std::string service, Instance instance, RegisterOptions options,
+                               Token&& token) const {
+    return initiate<Registration>(std::forward<Token>(token), CancellationType::none,
+                                  &CallbackClient::register_instance, std::move(service), std::move(instance),
+                                  std::move(options));
+  }
+
+  template <typename Token>
+  auto async_mark(Registration& registration, Health health, std::string note, Token&& token) const {
+    return initiate<void>(std::forward<Token>(token), CancellationType::none, &CallbackClient::mark,
+                          std::ref(registration), health, std::move(note));
+  }
+
+  template <typename Token>
+  auto async_deregister(Registration registration, Token&& token) const {
+    return initiate<void>(std::forward<Token>(token), CancellationType::none, &CallbackClient::deregister,
+                          std::move(registration));
   }
 
  private:

@@ -46,6 +46,22 @@ class CallbackClient {
   /// As Lock::release(). A release cannot be cancelled.
   static void release(Lock lock, Done<void> done);
 
+  Cancel watch(std::string key, WatchOptions options, Done<Watch> done) const;
+  Cancel watch_service(std::string service, ResolveOptions options, Done<ServiceWatch> done) const;
+  /// As Watch::next_revision() and ServiceWatch::next(). A cancelled read loses no change. Destroying the
+  /// watch cancels the read. Requires: no other read of the watch is pending.
+  static Cancel next_revision(Watch& watch, Done<WatchedRevision> done);
+  static Cancel next(ServiceWatch& watch, Done<std::vector<Instance>> done);
+
+  /// The destructor of the resulting Registration deregisters in the background. These three operations
+  /// cannot be cancelled.
+  void register_instance(std::string service, Instance instance, RegisterOptions options,
+                         Done<Registration> done) const;
+  /// As Registration::mark().
+  static void mark(Registration& registration, Health health, std::string note, Done<void> done);
+  /// As Registration::deregister(), but does not wait for a running `check_function`.
+  static void deregister(Registration registration, Done<void> done);
+
  private:
   template <typename Guard, typename Request>
   Cancel acquire(Request request, Done<Guard> done) const;

@@ -7,16 +7,14 @@
 #include <string_view>
 #include <vector>
 
-#include "holdfast/election.h"
 #include "holdfast/events.h"
 #include "holdfast/fence.h"
-#include "holdfast/lock.h"
 #include "holdfast/lock_report.h"
 #include "holdfast/options.h"
+#include "holdfast/recipes.h"
 #include "holdfast/registration.h"
 #include "holdfast/result.h"
 #include "holdfast/settings.h"
-#include "holdfast/tls.h"
 #include "holdfast/transaction.h"
 #include "holdfast/types.h"
 #include "holdfast/usage.h"
@@ -35,8 +33,7 @@ class Client {
   explicit Client(Options options = {});
   Client(Client&&) noexcept;
   Client& operator=(Client&&) noexcept;
-  /// Ends the session and every lease the client keeps alive; what it guards is released. In one of the
-  /// client's callbacks it returns before that is done.
+  /// Releases the session, locks and registrations. In a callback of the client, does not wait for that.
   ~Client();
 
   // Configuration. Returns: of put, the revision.
@@ -44,16 +41,20 @@ class Client {
   Result<GetResult> get(std::string_view key, GetOptions options = {});
   /// Takes the next keys of a scan. `more`: others follow, unless the limit is reached. False ends the scan.
   using TakePage = std::function<bool(GetResult page)>;
-  /// As get() of a prefix, a page of about 1 MiB at a time, all of one revision. `take` runs in the caller's
-  /// thread, at least once. The call timeout bounds each page. `from`: keys before it are left out; in
-  /// descending order of keys, those after it. Errors: kCompacted, if the revision leaves the history
-  /// meanwhile.
+  /// As get() of a prefix, in pages of about 1 MiB at one revision. `take` runs on the caller's thread, at
+  /// least once. The call timeout bounds each page. Keys before `from` are skipped, or keys after it in
+  /// descending key order. Errors: kCompacted, if the revision is compacted during the scan.
   Result<void> scan(std::string_view prefix, const TakePage& take, GetOptions options = {},
                     std::string_view from = {});
   Result<DeleteResult> remove(std::string_view key, DeleteOptions options = {});
   Result<Watch> watch(std::string_view key, WatchOptions options = {});
   /// Reads all keys with the prefix, and keeps that copy current in the background.
   Result<Settings> follow(std::string prefix, FollowOptions options = {});
+  /// As above, but publishes only the settings that `validate` accepts. See ValidatedSettings.
+  template <typename Validate, typename T = detail::ValidatedType<Validate>>
+  Result<ValidatedSettings<T>> follow(std::string prefix, Validate validate, FollowOptions options = {}) {
+    return ValidatedSettings<T>::open(*this, std::move(prefix), std::move(validate), std::move(options));
+  }
   /// Errors: kInvalidArgument, kLimitExceeded, kLeaseNotFound, kKeyNotFound (nothing to keep), kCompacted (of
   /// a get); then nothing changed. That comparisons do not hold is no error.
   Result<TransactionResult> transact(const Transaction& transaction);
@@ -81,8 +82,7 @@ class Client {
                                          RegisterOptions options = {});
   /// For what cannot renew a lease: it stays until it is deregistered. Errors: kNotEnabled.
   Result<void> register_without_lease(std::string service, Instance instance);
-  /// Sets an instance's health. Needs no lease for it. Errors: kServiceNotFound, kInstanceNotFound,
-  /// kNotEnabled.
+  /// Sets an instance's health without its lease. Errors: kServiceNotFound, kInstanceNotFound, kNotEnabled.
   Result<void> mark(std::string_view service, std::string_view id, Health health, std::string note = {});
   /// Whoever registered it: its owner is told (RegisterOptions::on_lost), and does not register it again.
   Result<void> deregister(std::string_view service, std::string_view id);
@@ -99,6 +99,8 @@ class Client {
 
   // Locks. lock() waits as its options say; the client's call timeout bounds only reaching the cluster.
   Result<Lock> lock(std::string name, LockOptions options = {});
+  /// Runs `job` with the lock, unless `run` was claimed before. Ignores `options.once` and `options.queue`.
+  Result<RunOutcome> run_once(std::string name, std::string run, OnceJob job, LockOptions options = {});
   /// Ends a lock() that waits in the queue, from another thread: it returns kCancelled.
   void cancel_waiting_locks();
   Result<std::vector<LockInfo>> locks(std::string_view name = {});
@@ -113,18 +115,18 @@ class Client {
   Result<void> unlock(std::string_view name, UnlockOptions options = {});
 
   // Elections.
-  /// Stands by, through every outage, until it leads or `options.wait` is over. `on_asked_to_resign` runs
-  /// once on the client's executor; the program then ends its work and releases. Without it nobody hears of
-  /// that.
+  /// Waits through any outage until the candidate is elected or `options.wait` is over. The optional
+  /// `on_asked_to_resign` runs once on the client's executor. The program should then stop and release.
   Result<Leadership> campaign(std::string name, std::string value, LockOptions options = {},
                               std::function<void()> on_asked_to_resign = {});
+  /// Campaigns, runs `work` while elected, and campaigns again after a loss. See LeaderWork.
+  Result<void> lead(std::string name, std::string value, LeaderWork work, LeadOptions options = {});
   Result<Leader> leader(std::string_view name);
   Result<LeaderWatch> observe(std::string_view name);
   /// As Leadership::proclaim(), for a program that has only the token.
   Result<void> proclaim(std::string_view name, std::uint64_t token, std::string value);
-  /// Asks the leader with that token, or any if it is zero, to resign for the waiting candidate with that
-  /// owner or value, or for the next. Returns before it has. Errors: kNotHolder; kInvalidArgument: no such
-  /// candidate.
+  /// Asks the leader with that token (zero: any leader) to resign for the candidate with that owner or value
+  /// (empty: the next candidate). Does not wait. Errors: kNotHolder; kInvalidArgument: no such candidate.
   Result<void> ask_to_resign(std::string_view name, std::uint64_t token, std::string successor = {});
 
   // Users and roles. Once they are enabled, any call may fail with kNotLoggedIn, kInvalidToken,
@@ -189,6 +191,7 @@ class Client {
  private:
   friend class CallbackClient;
   friend class Resolver;
+  friend class Settings;
   class Impl;
   std::unique_ptr<Impl> impl_;
 };

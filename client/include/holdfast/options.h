@@ -16,6 +16,7 @@ namespace holdfast::client {
 struct Options {
   /// "host:port" of any members. While the client is connected it hears of others: it stays in touch when all
   /// of these have been replaced. URLs are taken too; "https://" requires TLS, of all members.
+  /// An entry can be a comma-separated list.
   std::vector<std::string> endpoints = {"127.0.0.1:2379"};
   milliseconds connect_timeout = std::chrono::seconds(1);  ///< to one member
   milliseconds call_timeout = std::chrono::seconds(5);     ///< of a call, with its retries
@@ -33,6 +34,9 @@ struct Options {
   std::function<void(const std::string&)> on_warning = {};
   /// Spreads clients over the members. False: try `endpoints` in the given order.
   bool random_first_endpoint = true;
+  /// Receives false when an outage has lasted for 2 s, and true when it ends. Runs on the executor. Calls
+  /// alternate and never overlap.
+  std::function<void(bool is_available)> on_availability = {};
 };
 
 /// What variables say: HOLDFAST_ENDPOINTS, HOLDFAST_TIMEOUT, HOLDFAST_USER, _PASSWORD_FILE, _TOKEN_FILE, and

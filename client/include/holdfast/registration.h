@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <memory>
+#include <stop_token>
 #include <string>
 
 #include "holdfast/result.h"
@@ -79,8 +80,13 @@ class [[nodiscard]] Registration {
   Result<void> deregister();
   /// As that, but waits for at most `limit`, if the client's call timeout is longer.
   Result<void> deregister(milliseconds limit);
+  /// Deregisters, and then waits for `wait` so that callers notice while the program still serves them. A
+  /// failed deregistration is reported after the wait. Errors: as deregister(); kCancelled if `stop` ends the
+  /// wait.
+  Result<void> drain(milliseconds wait, const std::stop_token& stop = {});
 
  private:
+  friend class CallbackClient;
   friend class Client;
   class Impl;
   explicit Registration(std::unique_ptr<Impl> impl);

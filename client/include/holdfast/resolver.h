@@ -27,6 +27,9 @@ struct ResolverOptions {
   /// If false, open() fails while the cluster is unavailable, and `cache_file` only supplies the last known
   /// instances after all leases have expired.
   bool open_from_cache = true;
+  /// Runs on the client's executor with the first list of resolution(), and then with each different list.
+  /// Calls never overlap, and changes that arrive during a call are combined into the next call.
+  std::function<void(const std::vector<Instance>&)> on_instances = {};
 };
 
 /// The instances that get calls.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <any>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -8,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
 #include "holdfast/result.h"
@@ -15,6 +17,8 @@
 
 /// Live settings: a local copy of all keys with a prefix. Included by holdfast/client.h.
 namespace holdfast::client {
+
+class Client;
 
 /// The keys of a prefix at one revision. A snapshot is immutable and cheap to copy. Thread: any.
 ///
@@ -40,8 +44,17 @@ class SettingsSnapshot {
   /// Accepts the durations of the holdfast command, such as 500ms, 10s and 1m30s.
   milliseconds get_duration(std::string_view key, milliseconds fallback) const;
 
+  /// The validation function's value for this snapshot. Null without a function that returns a Result<T>.
+  template <typename T>
+  std::shared_ptr<const T> value() const {
+    const auto* typed = std::any_cast<std::shared_ptr<const T>>(&untyped_value());
+    return typed ? *typed : nullptr;
+  }
+
  private:
   friend class Settings;
+  const std::any& untyped_value() const;
+
   std::shared_ptr<const Data> data_;  // owners: the snapshots of one revision
 };
 
@@ -54,7 +67,20 @@ struct FollowOptions {
   std::function<void(const Error&)> on_error = {};
   /// The largest total size of the keys and values. Above it, following fails with kLimitExceeded.
   std::size_t max_bytes = std::size_t{256} << 20;
+  /// Stores the last valid settings. follow() starts from this file if the cluster is unavailable or the
+  /// validation function rejects the current settings. Empty: no file.
+  std::string cache_file = {};
 };
+
+namespace detail {
+/// A Result<std::any> would take an error for a value.
+struct UntypedValue {
+  std::any pointer;
+};
+using UntypedValidator = std::function<Result<UntypedValue>(const SettingsSnapshot&)>;
+template <typename Validate>
+using ValidatedType = typename std::invoke_result_t<Validate&, const SettingsSnapshot&>::value_type;
+}  // namespace detail
 
 /// Follows the keys of a prefix, and never exposes a part of a transaction. Reads come from memory, so they
 /// do not block and keep working during an outage. After a compaction or a restore, the prefix is read again.
@@ -70,6 +96,10 @@ class [[nodiscard]] Settings {
   SettingsSnapshot snapshot() const;
   /// The time since a member with a leader last confirmed the copy. Normally at most about a second.
   milliseconds age() const;
+  /// True if the settings come from the cache file, an update was rejected, or age() is above 3 s.
+  bool is_stale() const;
+  /// Why the validation function rejected the latest update. Empty after it has accepted an update.
+  std::optional<Error> rejection() const;
   /// Waits until the values are newer than `seen`, for at most `limit`. Returns: the current snapshot.
   SettingsSnapshot wait_for_change(const SettingsSnapshot& seen, milliseconds limit) const;
   /// Why the updates have stopped permanently, for example kPermissionDenied. The last values stay readable.
@@ -92,11 +122,43 @@ class [[nodiscard]] Settings {
     return snapshot().get_duration(key, fallback);
   }
 
+ protected:
+  static Result<Settings> open(Client& client, std::string prefix, detail::UntypedValidator validate,
+                               FollowOptions options);
+
  private:
   friend class Client;
   class Impl;
   explicit Settings(std::unique_ptr<Impl> impl);
   std::unique_ptr<Impl> impl_;
+};
+
+/// Settings that a function `Result<T> validate(const SettingsSnapshot&)` has accepted. The function runs
+/// inside follow() for the first copy, and on the client's executor after each change.
+///
+/// The function rejects a snapshot by returning an error, by throwing, or by reading a malformed value. All
+/// getters then keep returning the last valid settings. If there are none, follow() fails with
+/// kInvalidArgument.
+template <typename T>
+class [[nodiscard]] ValidatedSettings : public Settings {
+ public:
+  /// The function's value for the current snapshot. Never null, and unaffected by later updates.
+  std::shared_ptr<const T> value() const { return snapshot().template value<T>(); }
+
+ private:
+  friend class Client;
+  explicit ValidatedSettings(Settings settings) : Settings(std::move(settings)) {}
+
+  static Result<ValidatedSettings> open(Client& client, std::string prefix,
+                                        std::function<Result<T>(const SettingsSnapshot&)> validate,
+                                        FollowOptions options) {
+    auto untyped = [validate = std::move(validate)](const SettingsSnapshot& candidate) {
+      return validate(candidate).map(
+          [](T typed) { return detail::UntypedValue{std::make_shared<const T>(std::move(typed))}; });
+    };
+    return Settings::open(client, std::move(prefix), std::move(untyped), std::move(options))
+        .map([](Settings settings) { return ValidatedSettings(std::move(settings)); });
+  }
 };
 
 }  // namespace holdfast::client

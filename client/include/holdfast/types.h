@@ -33,6 +33,9 @@ struct KeyValue {
 struct PutOptions {
   LeaseId lease = {};
   std::optional<std::uint64_t> if_revision = {};  ///< the key's mod_revision must be this; 0: must not exist
+  /// The key expires after this time, even if the client is closed earlier. At least 100 ms. Not with
+  /// `lease`.
+  std::optional<milliseconds> ttl = {};
 };
 enum class SortBy { kKey, kVersion, kCreateRevision, kModRevision, kValue };
 struct GetOptions {

@@ -44,10 +44,11 @@ class [[nodiscard]] Watch {
   void cancel();
 
  private:
+  friend class CallbackClient;
   friend class Client;
   class Impl;
-  explicit Watch(std::unique_ptr<Impl> impl);
-  std::unique_ptr<Impl> impl_;
+  explicit Watch(std::shared_ptr<Impl> impl);
+  std::shared_ptr<Impl> impl_;  // owners: this, and briefly an asynchronous read
 };
 
 /// The instances of one service, as they are and as they change.
@@ -65,10 +66,11 @@ class [[nodiscard]] ServiceWatch {
   void cancel();
 
  private:
+  friend class CallbackClient;
   friend class Client;
   class Impl;
-  explicit ServiceWatch(std::unique_ptr<Impl> impl);
-  std::unique_ptr<Impl> impl_;
+  explicit ServiceWatch(std::shared_ptr<Impl> impl);
+  std::shared_ptr<Impl> impl_;  // owners: this, and briefly an asynchronous read
 };
 
 struct ServiceInstances {

@@ -1,19 +1,21 @@
 /// The C++ adapter of the conformance suite. tests/sdk/README.md describes the protocol.
 #include <atomic>
 #include <chrono>
+#include <condition_variable>
 #include <cstdlib>
 #include <future>
 #include <iostream>
+#include <latch>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <thread>
-
-#include <latch>
 #include <vector>
+
 #include "holdfast/callback_client.h"
 #include "holdfast/client.h"
 #include "holdfast/resolver.h"
@@ -121,11 +123,37 @@ LockOptions parse_lock_options(const Json& request) {
   return options;
 }
 
+/// Lets the work of `lead` or `run_once` wait for a `finish` request.
+class WorkGate {
+ public:
+  struct Failure : std::exception {};
+
+  void finish(bool fail) {
+    const std::lock_guard guard(mutex_);
+    fail_ = fail;
+    finished_.notify_one();
+  }
+
+  Result<void> wait() {
+    std::unique_lock guard(mutex_);
+    finished_.wait(guard, [this] { return fail_.has_value(); });
+    if (std::exchange(fail_, std::nullopt) == true) throw Failure();
+    return {};
+  }
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable finished_;
+  std::optional<bool> fail_;
+};
+
 /// The object that one request has opened. Each member is set before the response to that request.
 struct Handle {
   Lock& held() { return leadership ? *leadership : lock.value(); }
 
-  CallbackClient::Cancel cancel;
+  std::stop_source stop;
+  CallbackClient::Cancel cancel = [this] { stop.request_stop(); };
+  WorkGate work;
   std::optional<Lock> lock;
   std::optional<Leadership> leadership;
   std::optional<Watch> watch;
@@ -143,12 +171,15 @@ class Adapter {
   void dispatch(Json request) {
     const std::string op = request.at("op");
     if (op == "lock" || op == "campaign") return acquire(request);
+    if (op == "lead") open(request);
     std::thread([this, op, request = std::move(request)] {
       try {
         const Json result = run(op, request);
         write_line({{"id", request.at("id")}, {"ok", result.is_null() ? Json::object() : result}});
       } catch (const tl::bad_expected_access<Error>& failure) {
         write_line({{"id", request.at("id")}, {"error", describe(failure.error())}});
+      } catch (const WorkGate::Failure&) {
+        write_line({{"id", request.at("id")}, {"ok", {{"failed", true}}}});
       } catch (const std::exception& failure) {
         write_line({{"id", request.at("id")}, {"error", {{"kind", "other"}, {"message", failure.what()}}}});
       }
@@ -170,6 +201,10 @@ class Adapter {
                                                                 {"follow", &Adapter::follow},
                                                                 {"snapshot", &Adapter::snapshot},
                                                                 {"setting", &Adapter::setting},
+                                                                {"lead", &Adapter::lead},
+                                                                {"run_once", &Adapter::run_once},
+                                                                {"finish", &Adapter::finish_work},
+                                                                {"drain", &Adapter::drain},
                                                                 {"cancel", &Adapter::cancel},
                                                                 {"contend", &Adapter::contend},
                                                                 {"cycles", &Adapter::cycles},
@@ -196,9 +231,9 @@ class Adapter {
     return handles_[request.at("id")] = std::make_shared<Handle>();
   }
 
-  std::shared_ptr<Handle> find(const Json& request) {
+  std::shared_ptr<Handle> find(const Json& request, const char* field = "handle") {
     const std::lock_guard guard(mutex_);
-    return handles_.at(request.at("handle"));
+    return handles_.at(request.at(field));
   }
 
   Json connect(const Json& request) {
@@ -210,6 +245,9 @@ class Adapter {
     options.tls.ca = request.value("ca", options.tls.ca);
     options.credentials.user = request.value("user", options.credentials.user);
     options.credentials.password_file = request.value("password_file", options.credentials.password_file);
+    options.on_availability = [id = request.at("id").get<int>()](bool is_available) {
+      emit(id, "availability", {{"available", is_available}});
+    };
     options.executor = [](std::function<void()> callback) { std::thread(std::move(callback)).detach(); };
     const std::lock_guard guard(mutex_);
     client_ = std::make_shared<Client>(std::move(options));
@@ -244,11 +282,12 @@ class Adapter {
     const GetResult found = client()->get(request.at("prefix").get<std::string>(), {.prefix = true}).value();
     Json entries = Json::array();
     for (const KeyValue& entry : found.entries) entries.push_back(describe(entry));
-    return {{"entries", entries}};
+    return {{"entries", entries}, {"revision", found.revision}};
   }
 
   Json put(const Json& request) {
     PutOptions options;
+    if (request.contains("ttl_ms")) options.ttl = duration_field(request, "ttl_ms");
     if (request.contains("expected")) options.if_revision = request.at("expected").get<std::uint64_t>();
     return {
         {"revision", client()
@@ -297,14 +336,30 @@ class Adapter {
       std::promise<void> never;
       never.get_future().wait_for(block);
     };
-    open(request)->settings = client()->follow(request.at("prefix"), options).value();
+    options.cache_file = request.value("cache_file", "");
+    const auto validate =
+        [key = request.value("validate", "")](const SettingsSnapshot& candidate) -> Result<std::int64_t> {
+      if (const std::int64_t number = candidate.get_int(key, 1); number >= 1) return number;
+      return tl::unexpected(Error{Errc::kInvalidArgument, "must be positive"});
+    };
+    if (request.contains("validate")) {
+      open(request)->settings = client()->follow(request.at("prefix"), validate, options).value();
+    } else {
+      open(request)->settings = client()->follow(request.at("prefix"), options).value();
+    }
     return {};
   }
 
   Json snapshot(const Json& request) {
     const auto handle = find(request);
-    Json result = describe(handle->settings.value().snapshot());
-    result["age_ms"] = handle->settings.value().age().count();
+    const Settings& settings = handle->settings.value();
+    const SettingsSnapshot current = settings.snapshot();
+    const auto rejection = settings.rejection();
+    Json result = describe(current);
+    result["age_ms"] = settings.age().count();
+    result["stale"] = settings.is_stale();
+    result["rejection"] = rejection ? Json(rejection->message) : Json();
+    if (const auto value = current.value<std::int64_t>()) result["value"] = *value;
     return result;
   }
 
@@ -384,6 +439,35 @@ class Adapter {
     return {{"seconds", std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count()}};
   }
 
+  Json lead(const Json& request) {
+    const int id = request.at("id");
+    const auto handle = find(request, "id");
+    const auto work = [&](Leadership& leadership, const std::stop_token& stop) {
+      emit(id, "started", {{"token", leadership.token()}});
+      const std::stop_callback report(stop, [id] { emit(id, "interrupted"); });
+      return handle->work.wait();
+    };
+    check(client()->lead(request.at("name"), request.at("value"), work,
+                         {.ttl = duration_field(request, "ttl_ms"), .stop = handle->stop.get_token()}));
+    return {};
+  }
+
+  Json run_once(const Json& request) {
+    const auto job = [&request, handle = open(request)](Lock& lock) {
+      emit(request.at("id"), "started", {{"token", lock.token()}});
+      return handle->work.wait();
+    };
+    const RunOutcome outcome =
+        client()->run_once(request.at("name"), request.at("run"), job, parse_lock_options(request)).value();
+    if (outcome == RunOutcome::kRan) return {{"outcome", "ran"}};
+    return {{"outcome", outcome == RunOutcome::kUnknown ? "unknown" : "claimed_elsewhere"}};
+  }
+
+  Json finish_work(const Json& request) {
+    find(request)->work.finish(request.value("fail", false));
+    return {};
+  }
+
   Json cancel(const Json& request) {
     find(request)->cancel();
     return {};
@@ -430,13 +514,29 @@ class Adapter {
     return {};
   }
 
+  Json drain(const Json& request) {
+    Registration registration = std::exchange(find(request)->registration, std::nullopt).value();
+    check(registration.drain(duration_field(request, "wait_ms")));
+    return {};
+  }
+
   Json resolver(const Json& request) {
-    open(request)->resolver = Resolver::open(*client(), request.at("service")).value();
+    ResolverOptions options{.cache_file = request.value("cache_file", "")};
+    options.filter.tags = request.value("tags", options.filter.tags);
+    if (request.value("listen", false)) {
+      options.on_instances = [id = request.at("id").get<int>()](const std::vector<Instance>& instances) {
+        Json ids = Json::array();
+        for (const Instance& instance : instances) ids.push_back(instance.id);
+        emit(id, "instances", {{"ids", ids}});
+      };
+    }
+    open(request)->resolver = Resolver::open(*client(), request.at("service"), options).value();
     return {};
   }
 
   Json is_stale(const Json& request) {
-    return {{"stale", find(request)->resolver.value().resolution().age.count() > 0}};
+    const milliseconds age = find(request)->resolver.value().resolution().age;
+    return {{"stale", age.count() > 0}, {"age_ms", age.count()}};
   }
 
   Json pick(const Json& request) {

@@ -13,6 +13,7 @@
 #include <filesystem>
 #include <future>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -280,6 +281,112 @@ TEST_CASE_METHOD(Member, "the other operations return the results of the blockin
   });
   run();
   CHECK(client.get("a").value().entries.empty());
+}
+
+TEST_CASE_METHOD(Member, "a cancelled read of a watch loses no change, and a read ends with its watch") {
+  std::optional<Watch> watch;
+  async.async_watch("app/", {.prefix = true},
+                    [&](Result<Watch> opened) { watch = std::move(opened).value(); });
+  run();
+  asio::cancellation_signal cancel;
+  const auto read_during = [&](const std::function<void()>& action) {
+    Result<WatchedRevision> result;
+    async.async_next_revision(
+        watch.value(), asio::bind_cancellation_slot(
+                           cancel.slot(), [&](Result<WatchedRevision> next) { result = std::move(next); }));
+    REQUIRE(client.get("app/a"));  // the read is waiting after this round trip
+    action();
+    run();
+    return result;
+  };
+  CHECK(outcome(read_during([&] { cancel.emit(asio::cancellation_type::total); })) == "cancelled");
+  // Together, the values exceed the watch's queue.
+  const auto write = [&] {
+    for (const char* key : {"app/a", "app/b", "app/c", "app/d"})
+      REQUIRE(client.put(key, std::string(600'000, 'x')));
+  };
+  CHECK(read_during(write).value().events.at(0).entry.key == "app/a");
+  for (const char* key : {"app/b", "app/c", "app/d"})
+    CHECK(read_during([] {}).value().events.at(0).entry.key == key);
+  CHECK(outcome(read_during([&] { watch.reset(); })) == "cancelled");
+  watch = client.watch("app/a").value();
+  CHECK(outcome(read_during([&] { client = Client(server.options()); })) == "cancelled");
+}
+
+TEST_CASE_METHOD(Member, "an asynchronous service watch follows an asynchronous registration") {
+  std::optional<ServiceWatch> watch;
+  std::optional<Registration> registration;
+  const auto next = [&] {
+    std::vector<Instance> instances;
+    async.async_next(watch.value(), [&](const auto& listed) { instances = listed.value(); });
+    run();
+    return instances;
+  };
+  const auto add = [&] {
+    async.async_register_instance(
+        "web", {"web-1", "127.0.0.1", 80}, {.ttl = 5min},
+        [&](Result<Registration> added) { registration = std::move(added).value(); });
+    CHECK(next().size() == 1);
+  };
+  const auto succeeds = [](const Result<void>& done) { CHECK(outcome(done) == "ok"); };
+  async.async_watch_service("web", {},
+                            [&](Result<ServiceWatch> opened) { watch = std::move(opened).value(); });
+  run();
+  CHECK(next().empty());
+  add();
+  async.async_mark(registration.value(), Health::kWarning, "busy", succeeds);
+  CHECK(next().at(0).health == Health::kWarning);
+  async.async_deregister(std::move(registration.value()), succeeds);
+  CHECK(next().empty());
+  add();
+  CallbackClient::mark(registration.value(), Health::kPassing, "", [](const Result<void>&) {});
+  registration.reset();
+  CHECK(eventually([&] { return next().empty(); }));
+}
+
+TEST_CASE_METHOD(Member,
+                 "lead signals its work without the executor, and stops for a flag or a closed client") {
+  Options options = server.options();
+  options.endpoints = {options.endpoints.at(0) + ", " + options.endpoints.at(0)};
+  options.executor = [](const std::function<void()>&) {};
+  auto leader = std::make_unique<Client>(options);
+  std::atomic<bool> flag = false;
+  int terms = 0;
+  const auto work = [&](Leadership& leadership, const std::stop_token& stop) {
+    if (++terms == 1) throw tl::bad_expected_access<Error>({Errc::kUnavailable, "try again"});
+    if (terms == 2) CHECK(client.ask_to_resign("shop", leadership.token()));
+    if (terms == 3) flag = true;
+    if (terms == 4) leader.reset();
+    CHECK(wait_for_stop(stop, kLimit));
+    return Result<void>();
+  };
+  CHECK(outcome(leader->lead("shop", "a", work, {.ttl = 30s, .stop_flag = &flag})) == "cancelled");
+  CHECK(terms == 3);
+  CHECK(outcome(leader->lead("shop", "a", work)) == "cancelled");
+  CHECK(terms == 4);
+}
+
+TEST_CASE_METHOD(Member, "a validation function can throw, and can return a type that only moves") {
+  const auto validate = [](const SettingsSnapshot& candidate) -> Result<std::unique_ptr<std::string>> {
+    if (candidate.find("app/x") == "bad") throw std::runtime_error("x is bad");
+    return std::make_unique<std::string>(candidate.get_string("app/x", "none"));
+  };
+  const auto settings = client.follow("app/", validate).value();
+  const auto first = settings.value();
+  CHECK(put_and_wait(settings, "app/x", "good").value<int>() == nullptr);
+  REQUIRE(eventually([&] { return client.put("app/x", "bad") && settings.rejection(); }));
+  CHECK(settings.rejection().value().message.ends_with("x is bad"));
+  CHECK(**settings.value() == "good");
+  CHECK(**first == "none");
+}
+
+TEST_CASE_METHOD(Member, "a stop token ends the wait of drain") {
+  auto registration = client.register_instance("web", {"web-1", "127.0.0.1", 80}).value();
+  std::stop_source stop;
+  stop.request_stop();
+  CHECK(outcome(registration.drain(-1s)) == "invalid_argument");
+  CHECK(outcome(registration.drain(milliseconds::max(), stop.get_token())) == "cancelled");
+  CHECK(client.resolve("web").value_or(std::vector<Instance>()).empty());
 }
 
 TEST_CASE_METHOD(Member, "the program's asio receives signals while the library's asio runs") {

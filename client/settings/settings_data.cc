@@ -1,9 +1,10 @@
-#include "client/held/settings_data.h"
+#include "client/settings/settings_data.h"
 
 #include <algorithm>
 #include <charconv>
 #include <cmath>
 #include <cstdio>
+#include <exception>
 #include <optional>
 
 #include "base/text.h"
@@ -16,6 +17,18 @@ void SettingsSource::report(const client::Error& error) const {
 }
 
 namespace {
+
+/// One call of a validation function. It keeps the first error, which may have caused the others.
+struct Validation {
+  void reject(std::string message) {
+    if (!error) error = client::Error{client::Errc::kInvalidArgument, std::move(message)};
+  }
+
+  const SettingsData* data = nullptr;
+  std::optional<client::Error> error = {};
+};
+/// Not a member of the snapshot, because the function's value may keep the snapshot and read it later.
+thread_local Validation* running_validation = nullptr;
 
 bool is_before_key(const SharedSetting& setting, std::string_view key) { return setting->key < key; }
 
@@ -58,14 +71,39 @@ T read_setting(const client::SettingsSnapshot::Data& data, std::string_view key,
   std::string_view text = setting->value;
   if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
   if (const std::optional<T> parsed = parse(trimmed(text))) return *parsed;
-  if (!setting->is_reported.exchange(true)) {
-    data.source->report({client::Errc::kInvalidArgument, "setting \"" + abbreviated(key) + "\" is not " +
-                                                             expected + ", so the default is used"});
+  const auto problem = [&] { return "setting \"" + abbreviated(key) + "\" is not " + expected; };
+  if (running_validation != nullptr && running_validation->data == &data) {
+    running_validation->reject(problem());
+  } else if (!setting->is_reported.exchange(true)) {
+    data.source->report({client::Errc::kInvalidArgument, problem() + ", so the default is used"});
   }
   return fallback;
 }
 
 }  // namespace
+
+client::Result<SharedSettings> validate_settings(const SharedSettings& data,
+                                                 const client::detail::UntypedValidator& validate) {
+  if (!validate) return data;
+  const auto accepted = std::make_shared<SettingsData>(*data);
+  Validation validation{data.get()};
+  Validation* const outer = std::exchange(running_validation, &validation);
+  try {
+    if (auto value = validate(client::SettingsSnapshot(data))) {
+      accepted->value = std::move(value->pointer);
+    } else {
+      validation.reject(value.error().message);
+    }
+  } catch (const std::exception& failure) {
+    validation.reject(failure.what());
+  } catch (...) {
+    validation.reject("the validation function threw an exception");
+  }
+  running_validation = outer;
+  if (validation.error) return tl::unexpected(*std::move(validation.error));
+  return SharedSettings(accepted);
+}
+
 }  // namespace holdfast::sdk
 
 namespace holdfast::client {
@@ -94,6 +132,7 @@ SettingsSnapshot::Data SettingsSnapshot::Data::with(const sdk::SettingChanges& c
 }
 
 std::uint64_t SettingsSnapshot::revision() const { return data_->revision; }
+const std::any& SettingsSnapshot::untyped_value() const { return data_->value; }
 
 std::map<std::string, std::string> SettingsSnapshot::values() const {
   std::map<std::string, std::string> all;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <any>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -51,6 +52,19 @@ struct SettingsSnapshot::Data {
   std::uint64_t revision = 0;
   std::vector<sdk::SharedSetting> entries = {};  ///< sorted by key
   std::size_t bytes = 0;                         ///< of all keys and values
+  std::any value = {};                           ///< of the validation function
 };
 
 }  // namespace holdfast::client
+
+namespace holdfast::sdk {
+
+using SettingsData = client::SettingsSnapshot::Data;
+using SharedSettings = std::shared_ptr<const SettingsData>;  // owners: see SettingsSnapshot
+
+/// Returns: `data` with the function's value, or `data` itself without a function. Errors: kInvalidArgument
+/// if the function fails, throws or reads a malformed value.
+client::Result<SharedSettings> validate_settings(const SharedSettings& data,
+                                                 const client::detail::UntypedValidator& validate);
+
+}  // namespace holdfast::sdk

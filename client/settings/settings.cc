@@ -2,10 +2,6 @@
 
 #include <kj/timer.h>
 
-#include <algorithm>
-#include <atomic>
-#include <condition_variable>
-#include <mutex>
 #include <utility>
 
 #include "base/text.h"
@@ -13,110 +9,9 @@
 #include "client/client_impl.h"
 #include "client/clock.h"
 #include "client/held/config_watch.h"
-#include "client/held/settings_data.h"
+#include "client/settings/settings_state.h"
 
 namespace holdfast::sdk {
-
-using SettingsData = client::SettingsSnapshot::Data;
-
-/// The state that the I/O thread shares with a client::Settings. Thread: any.
-class SettingsState {
- public:
-  SettingsState(std::string prefix, client::FollowOptions options)
-      : max_bytes_(options.max_bytes), on_change_(std::move(options.on_change)) {
-    owner_.claim();
-    source_->prefix = std::move(prefix);
-    source_->on_error = std::move(options.on_error);
-    data_ = std::make_shared<SettingsData>(SettingsData{source_});
-  }
-
-  bool is_forked() const { return owner_.is_forked(); }
-  const SettingsSource& source() const { return *source_; }
-
-  Result<void> check_size(std::size_t bytes) const {
-    if (bytes <= max_bytes_) return {};
-    return fail(Errc::kLimitExceeded, "the keys and values exceed " + std::to_string(max_bytes_) +
-                                          " bytes; follow a longer prefix, or raise FollowOptions.max_bytes");
-  }
-
-  std::shared_ptr<const SettingsData> data() {
-    const auto guard = lock();
-    return data_;
-  }
-
-  void publish(SettingsData next) {
-    std::shared_ptr<const SettingsData> other = std::make_shared<SettingsData>(std::move(next));
-    const auto guard = lock();
-    data_.swap(other);  // the previous data is freed after the mutex is released
-    changed_.notify_all();
-  }
-
-  void wait_for_change(const SettingsData* seen, milliseconds limit) {
-    // In a forked child nothing changes, and the parent's mutex and condition variable are not usable.
-    std::mutex unshared_mutex;
-    std::condition_variable never_notified;
-    std::unique_lock guard(is_forked() ? unshared_mutex : mutex_);
-    (is_forked() ? never_notified : changed_).wait_for(guard, clamp_limit(limit), [&] {
-      return data_.get() != seen;
-    });
-  }
-
-  void confirm(Instant time) { confirmed_at_ = time; }
-  Duration age() const { return now() - confirmed_at_.load(); }
-
-  void stop(client::Error why) {
-    const auto guard = lock();
-    if (!error_) error_ = std::move(why);
-  }
-
-  std::optional<client::Error> error() {
-    if (is_forked()) return made_before_fork();
-    const auto guard = lock();
-    return error_;
-  }
-
-  /// Returns: whether the caller must schedule call_on_change(). At most one call is waiting at a time.
-  bool request_on_change() { return on_change_ && !is_call_waiting_.exchange(true); }
-
-  void call_on_change() {
-    const std::lock_guard guard(callback_mutex_);
-    is_call_waiting_ = false;
-    const auto current = data();
-    if (is_silenced_ || std::exchange(last_reported_, current) == current) return;
-    on_change_(client::SettingsSnapshot(current));
-  }
-
-  /// Waits for an on_change that runs on another thread.
-  void silence() {
-    const std::lock_guard guard(callback_mutex_);
-    is_silenced_ = true;
-  }
-
- private:
-  /// A forked child has no writer, and its copy of the mutex may be locked forever.
-  std::unique_lock<std::mutex> lock() {
-    return is_forked() ? std::unique_lock<std::mutex>() : std::unique_lock(mutex_);
-  }
-
-  const std::shared_ptr<SettingsSource> source_ =
-      std::make_shared<SettingsSource>();  // owners: all snapshots
-  const std::size_t max_bytes_;
-  const std::function<void(const client::SettingsSnapshot&)> on_change_;
-  OwnerProcess owner_;
-  std::atomic<Instant> confirmed_at_ = now();
-  std::atomic<bool> is_call_waiting_ = false;
-
-  std::recursive_mutex callback_mutex_;  // on_change may destroy its Settings
-  // Guarded by callback_mutex_.
-  bool is_silenced_ = false;
-  std::shared_ptr<const SettingsData> last_reported_;  // owners: see SettingsSnapshot
-
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  // Guarded by mutex_.
-  std::shared_ptr<const SettingsData> data_;  // owners: see SettingsSnapshot
-  std::optional<client::Error> error_;
-};
 
 namespace {
 
@@ -129,7 +24,7 @@ bool is_history_gap(Errc code) {
 }
 
 void notify_settings_changed(Engine& engine, const std::shared_ptr<SettingsState>& state) {
-  if (state->request_on_change()) engine.notify([state] { state->call_on_change(); });
+  if (state->request_callbacks()) engine.notify([state] { state->run_callbacks(); });
 }
 
 /// Applies complete revisions to the copy, until the watch fails.
@@ -137,7 +32,7 @@ class SettingsWatch final : public ConfigWatch {
  public:
   SettingsWatch(Engine& engine, const std::shared_ptr<SettingsState>& state, std::uint64_t epoch)
       : ConfigWatch(engine, engine.next_number(), state->source().prefix,
-                    {.prefix = true, .from_revision = state->data()->revision + 1}, epoch),
+                    {.prefix = true, .from_revision = state->latest().data->revision + 1}, epoch),
         state_(state) {}
 
   /// Returns: why the watch ended.
@@ -178,13 +73,13 @@ class SettingsWatch final : public ConfigWatch {
       revision = partial_revision_;
     }
     if (complete.empty()) return false;
-    SettingsData next = state_->data()->with(complete, revision);
+    SettingsData next = state_->latest().data->with(complete, revision);
     if (auto fits = state_->check_size(next.bytes); !fits) {
       unsubscribed();
       finish(std::move(fits.error()));
       return false;
     }
-    state_->publish(std::move(next));
+    state_->update(std::move(next), state_->latest().current_at);
     notify_settings_changed(engine(), state_);
     return false;
   }
@@ -223,10 +118,15 @@ class SettingsFollower final : public Task {
   kj::Promise<Result<void>> begin() {
     return read(engine_.call_deadline()).then([this](Result<void> done) -> Result<void> {
       if (!done) return fail(named(std::move(done.error())));
-      following_ = watch().eagerlyEvaluate([this](kj::Exception&& exception) {
-        give_up({Errc::kCorrupt, exception.getDescription().cStr(), {}});
-      });
       return {};
+    });
+  }
+
+  /// Starts the updates. If the first read has failed, they start with another read.
+  void follow(bool has_copy) {
+    if (state_->error()) return;  // the client was closed
+    following_ = (has_copy ? watch() : read_again()).eagerlyEvaluate([this](kj::Exception&& exception) {
+      give_up({Errc::kCorrupt, exception.getDescription().cStr(), {}});
     });
   }
 
@@ -240,12 +140,11 @@ class SettingsFollower final : public Task {
   kj::Promise<Result<void>> read(Instant deadline) {
     cursor_.emplace(state_->source().prefix, client::GetOptions{.prefix = true});
     const Instant started_at = now();
-    return read_page({state_->data()->source})
+    return read_page({state_->latest().data->source})
         .then([this, deadline, started_at](Result<SettingsData> data) -> kj::Promise<Result<void>> {
           if (!data && is_history_gap(data.error().code) && now() < deadline) return read(deadline);
           if (!data) return Result<void>(fail(std::move(data.error())));
-          state_->confirm(started_at);
-          state_->publish(*std::move(data));
+          state_->update(*std::move(data), started_at);
           return Result<void>();
         });
   }
@@ -256,7 +155,7 @@ class SettingsFollower final : public Task {
         .then([this, data = std::move(data)](Result<client::GetResult> page) mutable -> kj::Promise<Read> {
           if (!page) return Read(fail(std::move(page.error())));
           data.revision = page->revision;
-          const auto previous = state_->data();
+          const auto previous = state_->latest().data;
           for (client::KeyValue& entry : page->entries) {
             // An unchanged value is kept, so that it is not reported as malformed a second time.
             SharedSetting setting = previous->find(entry.key);
@@ -282,6 +181,10 @@ class SettingsFollower final : public Task {
       give_up(std::move(why));
       return kj::READY_NOW;
     }
+    return read_again();
+  }
+
+  kj::Promise<void> read_again() {
     return engine_.loop()
         .timer()
         .afterDelay(delay(kBeforeReadingAgain))
@@ -299,7 +202,7 @@ class SettingsFollower final : public Task {
     why.message = "the settings are not updated any more: " + why.message;
     const client::Error error = to_public(named(std::move(why)));
     state_->stop(error);
-    engine_.notify([source = state_->data()->source, error] { source->report(error); });
+    engine_.notify([source = state_->latest().data->source, error] { source->report(error); });
   }
 
   Error named(Error error) const {
@@ -321,12 +224,14 @@ namespace holdfast::client {
 
 class Settings::Impl {
  public:
-  Impl(std::shared_ptr<sdk::Runtime> runtime, std::string prefix, FollowOptions options)
-      : state(sdk::make_fork_safe<sdk::SettingsState>(std::move(prefix), std::move(options))),
+  Impl(std::shared_ptr<sdk::Runtime> runtime, std::string prefix, detail::UntypedValidator validate,
+       FollowOptions options)
+      : state(sdk::make_fork_safe<sdk::SettingsState>(std::move(prefix), std::move(validate),
+                                                      std::move(options), runtime->logger())),
         runtime_(std::move(runtime)) {}
   ~Impl() {
     if (state->is_forked()) return;
-    state->silence();
+    state->close();
     runtime_->post([number = number_](sdk::Engine& engine) { engine.discard(number); });
   }
   Impl(const Impl&) = delete;
@@ -334,10 +239,15 @@ class Settings::Impl {
 
   Result<void> begin() {
     // This thread waits meanwhile.
-    return runtime_->run<void>([this](sdk::Engine& engine) {
+    const Result<void> first_read = runtime_->run<void>([this](sdk::Engine& engine) {
       number_ = engine.next_number();
       return engine.make<sdk::SettingsFollower>(number_, state).begin();
     });
+    if (auto opened = state->open(first_read); !opened) return opened;
+    runtime_->post([number = number_, has_copy = first_read.has_value()](sdk::Engine& engine) {
+      engine.find<sdk::SettingsFollower>(number)->follow(has_copy);
+    });
+    return {};
   }
 
   const std::shared_ptr<sdk::SettingsState> state;  // owners: this, its follower, and a waiting on_change
@@ -348,7 +258,14 @@ class Settings::Impl {
 };
 
 Result<Settings> Client::follow(std::string prefix, FollowOptions options) {
-  auto impl = std::make_unique<Settings::Impl>(impl_->runtime, std::move(prefix), std::move(options));
+  return Settings::open(*this, std::move(prefix), nullptr, std::move(options));
+}
+
+Result<Settings> Settings::open(Client& client, std::string prefix, detail::UntypedValidator validate,
+                                FollowOptions options) {
+  if (auto refused = client.impl_->runtime->begin()) return tl::unexpected(*std::move(refused));
+  auto impl = std::make_unique<Impl>(client.impl_->runtime, std::move(prefix), std::move(validate),
+                                     std::move(options));
   return impl->begin().map([&impl] { return Settings(std::move(impl)); });
 }
 
@@ -357,8 +274,12 @@ Settings::Settings(Settings&&) noexcept = default;
 Settings& Settings::operator=(Settings&&) noexcept = default;
 Settings::~Settings() = default;
 
-SettingsSnapshot Settings::snapshot() const { return SettingsSnapshot(impl_->state->data()); }
-milliseconds Settings::age() const { return std::chrono::ceil<milliseconds>(impl_->state->age()); }
+SettingsSnapshot Settings::snapshot() const { return SettingsSnapshot(impl_->state->published().data); }
+milliseconds Settings::age() const {
+  return std::chrono::ceil<milliseconds>(sdk::now() - impl_->state->published().current_at);
+}
+bool Settings::is_stale() const { return impl_->state->is_stale(); }
+std::optional<Error> Settings::rejection() const { return impl_->state->rejection(); }
 std::optional<Error> Settings::error() const { return impl_->state->error(); }
 
 SettingsSnapshot Settings::wait_for_change(const SettingsSnapshot& seen, milliseconds limit) const {

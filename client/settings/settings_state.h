@@ -1,0 +1,89 @@
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "client/cache/cache_writer.h"
+#include "client/owner_process.h"
+#include "client/settings/settings_file.h"
+
+namespace holdfast::sdk {
+
+/// The state that a client::Settings shares with the I/O thread, the executor and the cache writer.
+///
+///     cluster --update()--> latest --validation--> published --> getters, on_change, cache file
+///
+/// Without a validation function, update() publishes immediately. Thread: any.
+class SettingsState {
+ public:
+  SettingsState(std::string prefix, client::detail::UntypedValidator validate, client::FollowOptions options,
+                std::function<void(std::string)> warn);
+
+  bool is_forked() const { return owner_.is_forked(); }
+  const SettingsSource& source() const { return *source_; }
+
+  // For the application's threads.
+  /// Publishes the first copy, or else the cache file. Requires: no update arrives during the call.
+  client::Result<void> open(const client::Result<void>& first_read);
+  /// Waits for a callback that runs on another thread, and for the last write of the cache file.
+  void close();
+  ConfirmedSettings published();
+  bool is_stale();
+  std::optional<client::Error> rejection();
+  std::optional<client::Error> error();
+  void wait_for_change(const SettingsData* seen, milliseconds limit);
+
+  // For the I/O thread.
+  Result<void> check_size(std::size_t bytes) const;
+  ConfirmedSettings latest();
+  void update(SettingsData next, Instant current_at);
+  void confirm(Instant time);
+  void stop(client::Error why);
+  /// Returns: whether the caller must schedule run_callbacks(). At most one call is waiting at a time.
+  bool request_callbacks();
+
+  /// Runs the validation function and then on_change. Thread: the executor.
+  void run_callbacks();
+
+ private:
+  /// Returns: the rejection, unless the latest copy is valid or was validated before.
+  std::optional<client::Error> validate_latest();
+  void publish(const ConfirmedSettings& candidate, SharedSettings accepted);
+  Result<void> load_cache();
+  Result<bool> save_cache();
+  std::unique_lock<std::mutex> lock();
+
+  const std::shared_ptr<SettingsSource> source_ =
+      std::make_shared<SettingsSource>();  // owners: all snapshots
+  const std::size_t max_bytes_;
+  const client::detail::UntypedValidator validate_;
+  const std::function<void(const client::SettingsSnapshot&)> on_change_;
+  const std::function<void(std::string)> warn_;
+  OwnerProcess owner_;
+  CacheWriter cache_;
+  ConfirmedSettings saved_;  ///< owned by the cache writer's thread
+  std::atomic<bool> is_call_waiting_ = false;
+
+  std::recursive_mutex callback_mutex_;  // on_change may destroy its Settings
+  // Guarded by callback_mutex_ after open().
+  bool is_silenced_ = false;
+  SharedSettings last_validated_;
+  SharedSettings last_reported_;
+
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  // Guarded by mutex_.
+  ConfirmedSettings latest_;
+  ConfirmedSettings published_;
+  bool is_latest_published_ = false;
+  bool is_from_cache_ = false;
+  std::optional<client::Error> rejection_;
+  std::optional<client::Error> error_;
+};
+
+}  // namespace holdfast::sdk
