@@ -66,6 +66,11 @@ func Once(run string) LockOption {
 // WithOwner sets the label that "holdfast locks" shows. The default is HOST:PID.
 func WithOwner(owner string) LockOption { return func(c *claim) { c.fields["owner"] = owner } }
 
+// withOption appends to a copy, because concurrent calls may share the application's slice.
+func withOption(options []LockOption, last LockOption) []LockOption {
+	return append(options[:len(options):len(options)], last)
+}
+
 // A claim is a request for a lock.
 type claim struct {
 	name           string

@@ -23,6 +23,7 @@ type request struct {
 	result     any // receives the response, unless nil
 	effect     effect
 	anonymous  bool            // sent without a token
+	namesLease bool            // ErrLeaseNotFound can refer to a lease other than the session
 	timeout    time.Duration   // 0 selects the client's timeout
 	deadline   time.Time       // set if the call has spent part of its timeout on earlier steps
 	limit      time.Duration   // of one attempt; required if the context has no deadline
@@ -133,8 +134,10 @@ func (c *Client) stampedAttempt(ctx context.Context, r *request) *failure {
 		}
 	}
 	f := c.attempt(ctx, callPool, r)
-	if f != nil && f.Code == ErrLeaseNotFound && r.stamp != nil {
-		f.Reason = sessionExpired // Older members send no reason, and no write of this package names a lease.
+	if f != nil && f.Code == ErrLeaseNotFound && f.Reason == "" && r.stamp != nil {
+		if !r.namesLease || !c.isRenewable(ctx, r.stamp.session.lease) {
+			f.Reason = sessionExpired // Older members send no reason.
+		}
 	}
 	return f
 }

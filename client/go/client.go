@@ -88,6 +88,9 @@ func newClient(o Options, now func() instant, lookup lookupFunc) (*Client, error
 	c.startDaemon(c.keeper.run)
 	c.startDaemon(c.outages.run)
 	c.startDaemon(c.watches.run)
+	if o.OnAvailability != nil {
+		c.outages.listen(c.connected, o.OnAvailability)
+	}
 	if discovers {
 		c.startDaemon(c.discover)
 	}

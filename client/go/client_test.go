@@ -37,11 +37,15 @@ func TestCloseReleasesEveryGoroutineAndDescriptor(t *testing.T) {
 	server := holdfasttest.Start(t)
 	web := serve(t, func(http.ResponseWriter, *http.Request) {})
 	before := resources()
-	client := must(holdfast.New(holdfast.Options{Endpoints: []string{server.Endpoint}, Timeout: patience}))
+	client := must(holdfast.New(holdfast.Options{Endpoints: []string{server.Endpoint}, Timeout: patience,
+		OnAvailability: func(bool) {}}))
 	must(client.Put(background, "k", "v"))
 	watch := must(client.Watch(background, holdfast.Key("k"), 0))
 	must(client.Put(background, "k", "unread"))
 	must(client.Follow(background, "")).OnChange(func(*holdfast.Snapshot) {})
+	must(holdfast.FollowAs(background, client, "", func(*holdfast.Snapshot) (any, error) { return nil, nil },
+		holdfast.FollowOptions{CacheFile: t.TempDir() + "/settings"})).Value()
+	must(client.Resolver(background, "web")).OnChange(func([]holdfast.Instance) {})
 	must(client.Observe(background, "e"))
 	register(client, "web", "web-1", web.URL)
 	must((&http.Client{Transport: client.Transport(nil)}).Get("http://web.service.holdfast/")).Body.Close()

@@ -16,6 +16,8 @@ func (now instant) since(earlier instant) time.Duration {
 	return longer(now.steady-earlier.steady, now.wall-earlier.wall)
 }
 
+func (now instant) minus(d time.Duration) instant { return instant{now.steady - d, now.wall - d} }
+
 var processStart = time.Now()
 
 // portableNow reads the monotonic clock and the wall clock.

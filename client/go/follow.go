@@ -3,123 +3,19 @@ package holdfast
 import (
 	"context"
 	"fmt"
-	"log"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 )
 
-const maxReportedKeys = 1024
+// staleAfter leaves time for a watch to move to another member.
+const staleAfter = 3 * time.Second
 
-// A Snapshot is an immutable copy of the keys under a prefix at one revision.
-//
-// The typed getters take full keys, and ignore white space and a byte order mark around the value. A getter
-// returns the fallback if the key is missing or malformed. Each malformed value is logged once, and so is
-// each key outside the prefix.
-type Snapshot struct {
-	revision uint64
-	values   *tree
-	scope    *scope
-}
-
-// A scope is shared by all snapshots of a prefix.
-type scope struct {
-	prefix string
-	log    *log.Logger
-
-	mu       sync.Mutex
-	reported map[string]bool // keys outside the prefix
-}
-
-func (s *scope) reportOutside(key string) {
-	s.mu.Lock()
-	isNew := !s.reported[key] && len(s.reported) < maxReportedKeys
-	if isNew {
-		s.reported[key] = true
-	}
-	s.mu.Unlock()
-	if isNew {
-		s.log.Printf("holdfast: setting %q is outside the followed prefix %q; use the full key",
-			key, s.prefix)
-	}
-}
-
-// A setting is shared by all snapshots that contain the value.
-type setting struct {
-	key, value string
-	revision   uint64
-	reported   atomic.Bool
-}
-
-// Revision returns the revision of the snapshot.
-func (s *Snapshot) Revision() uint64 { return s.revision }
-
-// Keys returns the keys in ascending order.
-func (s *Snapshot) Keys() []string { return s.values.appendKeys(nil) }
-
-func (s *Snapshot) find(key string) *setting {
-	if !strings.HasPrefix(key, s.scope.prefix) {
-		s.scope.reportOutside(key)
-	}
-	return s.values.find(key)
-}
-
-// Lookup returns the exact value of a key, and whether the key exists.
-func (s *Snapshot) Lookup(key string) (value string, ok bool) {
-	if found := s.find(key); found != nil {
-		return found.value, true
-	}
-	return "", false
-}
-
-// String returns a value as text.
-func (s *Snapshot) String(key, fallback string) string {
-	return parseSetting(s, key, fallback, "text", func(text string) (string, bool) { return text, true })
-}
-
-// Int returns a decimal integer.
-func (s *Snapshot) Int(key string, fallback int) int {
-	return parseSetting(s, key, fallback, "an integer, such as 42", func(text string) (int, bool) {
-		value, err := strconv.Atoi(text)
-		return value, err == nil
-	})
-}
-
-// Float returns a finite decimal number.
-func (s *Snapshot) Float(key string, fallback float64) float64 {
-	return parseSetting(s, key, fallback, "a number, such as 0.5", func(text string) (float64, bool) {
-		value, err := strconv.ParseFloat(text, 64)
-		return value, err == nil && strings.Trim(text, "0123456789+-.eE") == "" // excludes NaN, Inf and hex
-	})
-}
-
-// Bool accepts true, yes, on and 1, or false, no, off and 0, in any case.
-func (s *Snapshot) Bool(key string, fallback bool) bool {
-	return parseSetting(s, key, fallback, "true or false", parseBool)
-}
-
-// Duration accepts the durations of the holdfast command, such as 500ms, 1.5s, 1m30s, 1d, or a number of
-// seconds.
-func (s *Snapshot) Duration(key string, fallback time.Duration) time.Duration {
-	return parseSetting(s, key, fallback, "a duration, such as 500ms, 10s or 2m", parseDuration)
-}
-
-func parseSetting[T any](s *Snapshot, key string, fallback T, expected string,
-	parse func(string) (T, bool)) T {
-	found := s.find(key)
-	if found == nil {
-		return fallback
-	}
-	if value, ok := parse(trim(found.value)); ok {
-		return value
-	}
-	if !found.reported.Swap(true) { // The value may be a secret, so the message omits it.
-		s.scope.log.Printf("holdfast: setting %q (revision %d) is not %s; using the default %v",
-			key, found.revision, expected, fallback)
-	}
-	return fallback
+// FollowOptions configures FollowWith and FollowAs.
+type FollowOptions struct {
+	// CacheFile stores the last valid settings, so that the program can start while the cluster is unavailable.
+	// The directory must exist. The file is private to its owner, and is deleted after a permission error.
+	CacheFile string
 }
 
 // Settings is a local copy of the keys under a prefix that the client keeps current. The copy never shows
@@ -128,26 +24,55 @@ func parseSetting[T any](s *Snapshot, key string, fallback T, expected string,
 type Settings struct {
 	subscription subscription
 	freshness    freshness
-	current      atomic.Pointer[Snapshot]
-	changed      atomic.Pointer[chan struct{}] // closed and replaced after each change
+	validate     validator
+	cache        *cache
+	received     broadcast // wakes the validator
+	changed      broadcast // wakes the listeners
+
+	// The watch updates latest, and the application reads current. Both change only under mu.
+	mu              sync.Mutex
+	latest          Snapshot
+	current         atomic.Pointer[Snapshot]
+	needsValidation bool    // the validator has not seen latest
+	rejection       error   // of the last validation
+	isCached        bool    // current comes from the cache file
+	isBehind        bool    // the confirmations of the watch do not apply to current
+	currentAt       instant // the last confirmation that did apply, while isBehind is set
 }
 
 // Follow reads the keys under prefix and keeps them current until Close is called. After a compaction or a
 // restore from a backup, the keys are read again. The context limits only the first read.
 func (c *Client) Follow(ctx context.Context, prefix string) (*Settings, error) {
-	f := &Settings{freshness: freshness{now: c.keeper.now}}
-	f.current.Store(&Snapshot{scope: &scope{prefix: prefix, log: c.log, reported: map[string]bool{}}})
-	changed := make(chan struct{})
-	f.changed.Store(&changed)
-	at, err := f.reread(ctx, c, prefix)
+	return c.FollowWith(ctx, prefix, FollowOptions{})
+}
+
+// FollowWith is like Follow, but accepts options.
+func (c *Client) FollowWith(ctx context.Context, prefix string, options FollowOptions) (*Settings, error) {
+	return c.follow(ctx, prefix, nil, options)
+}
+
+func (c *Client) follow(ctx context.Context, prefix string, validate validator,
+	options FollowOptions) (*Settings, error) {
+	cache, err := c.newCache(options.CacheFile, fmt.Sprintf("prefix %q", prefix))
 	if err != nil {
 		return nil, err
 	}
-	w := &watch{age: &f.freshness, established: true}
-	err = f.subscription.start(ctx, c, w, func(ctx context.Context) error {
+	f := &Settings{freshness: freshness{now: c.keeper.now}, validate: validate, cache: cache, isBehind: true}
+	f.latest.scope = &scope{prefix: prefix, log: c.log, reported: map[string]bool{}}
+	at, err := f.readFirst(ctx, c, prefix)
+	if err != nil {
+		return nil, err
+	}
+	w := &watch{age: &f.freshness, broken: f.freshness.markBroken, established: true}
+	// After a start from the cache file, the deadline of ctx may have passed.
+	err = f.subscription.start(context.Background(), c, w, func(ctx context.Context) error {
 		f.subscription.setReady()
+		defer f.freshness.markBroken()
+		stopWriter := cache.startWriter(f.cacheContents)
+		defer stopWriter()
 		name := fmt.Sprintf("the settings under %q", prefix)
 		return c.keepCurrent(ctx, &f.subscription, &f.freshness, name, func() (err error) {
+			defer func() { cache.discardIfDenied(err) }()
 			if !at.known {
 				if at, err = f.reread(ctx, c, prefix); err != nil {
 					return err
@@ -161,7 +86,32 @@ func (c *Client) Follow(ctx context.Context, prefix string) (*Settings, error) {
 	if err != nil {
 		return nil, err
 	}
+	if validate != nil {
+		f.received.listen(f.subscription.done, f.validateLatest)
+	}
 	return f, nil
+}
+
+// readFirst publishes the first valid copy, from the cluster or else from the cache file. The position is
+// unknown if the cluster is unavailable.
+func (f *Settings) readFirst(ctx context.Context, c *Client, prefix string) (position, error) {
+	at, err := f.reread(ctx, c, prefix)
+	if err == nil {
+		if f.validateLatest(); f.rejection == nil {
+			return at, nil
+		}
+		err = reject(ErrInvalidArgument, "the settings under %q are invalid: %v", prefix, f.rejection)
+	} else if !hasCode(err, ErrUnavailable) {
+		f.cache.discardIfDenied(err)
+		return at, err
+	}
+	if f.cache == nil {
+		return at, err
+	}
+	if reason := f.loadCache(); reason != nil {
+		return at, f.cache.explain(err, reason)
+	}
+	return at, nil
 }
 
 // reread replaces the whole copy.
@@ -173,25 +123,27 @@ func (f *Settings) reread(ctx context.Context, c *Client, prefix string) (positi
 	if err != nil {
 		return at, err
 	}
-	values, present := f.Snapshot().values, make(map[string]bool, len(entries))
+	values, present := f.latest.values, make(map[string]bool, len(entries))
 	for _, e := range entries {
 		present[e.Key] = true
 		if old := values.find(e.Key); old == nil || old.revision != e.ModRevision || old.value != e.Value {
 			values = values.with(&setting{key: e.Key, value: e.Value, revision: e.ModRevision})
 		}
 	}
-	for _, key := range f.Snapshot().Keys() {
+	for _, key := range f.latest.Keys() {
 		if !present[key] {
 			values = values.without(key)
 		}
 	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.receive(values, at.next-1, values != f.latest.values || f.isBehind)
 	f.freshness.confirm()
-	f.publish(values, at.next-1)
 	return at, nil
 }
 
 func (f *Settings) apply(changes []Change, revision uint64) error {
-	values := f.Snapshot().values
+	values := f.latest.values
 	for _, change := range changes {
 		if change.Deleted {
 			values = values.without(change.Key)
@@ -199,32 +151,56 @@ func (f *Settings) apply(changes []Change, revision uint64) error {
 			values = values.with(&setting{key: change.Key, value: change.Value, revision: change.ModRevision})
 		}
 	}
-	f.publish(values, revision)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.receive(values, revision, len(changes) > 0)
 	return nil
 }
 
-func (f *Settings) publish(values *tree, revision uint64) {
-	old := f.current.Swap(&Snapshot{revision, values, f.Snapshot().scope})
-	if values != old.values {
-		next := make(chan struct{})
-		close(*f.changed.Swap(&next))
+// receive replaces the internal copy. The caller must hold f.mu.
+func (f *Settings) receive(values *tree, revision uint64, isNew bool) {
+	f.latest.values, f.latest.revision = values, revision
+	switch {
+	case f.validate == nil:
+		f.isBehind = false
+		f.publish(f.latest, nil)
+	case isNew:
+		f.currentAt = f.lastCurrent()
+		f.isBehind, f.needsValidation = true, true
+		f.received.notify()
+	case !f.isBehind: // Only the revision has advanced.
+		f.publish(f.latest, f.Snapshot().converted)
 	}
+}
+
+// publish makes a valid copy from the cluster visible to the application. The caller must hold f.mu.
+func (f *Settings) publish(s Snapshot, converted any) {
+	s.converted = converted
+	if old := f.current.Swap(&s); old == nil || old.values != s.values || f.isCached {
+		f.isCached = false
+		f.changed.notify()
+		f.cache.markChanged()
+	}
+}
+
+// lastCurrent returns when the published copy was last known to be current. The caller must hold f.mu.
+func (f *Settings) lastCurrent() instant {
+	if f.isBehind {
+		return f.currentAt
+	}
+	return f.freshness.confirmedAt()
 }
 
 // OnChange calls notify with the newest snapshot after each later change, until Close is called. The calls
 // run one at a time on their own goroutine. If notify is slow, it skips intermediate snapshots.
 func (f *Settings) OnChange(notify func(*Snapshot)) {
-	changed := *f.changed.Load()
-	go func() {
-		for !isDone(f.subscription.done) {
-			select {
-			case <-changed:
-				changed = *f.changed.Load()
-				notify(f.Snapshot())
-			case <-f.subscription.done:
-			}
+	last := f.Snapshot()
+	f.changed.listen(f.subscription.done, func() {
+		if s := f.Snapshot(); s.values != last.values {
+			last = s
+			notify(s)
 		}
-	}()
+	})
 }
 
 // Snapshot returns the newest snapshot.
@@ -232,9 +208,25 @@ func (f *Settings) Snapshot() *Snapshot { return f.current.Load() }
 
 // Age returns the time since a member with a leader last confirmed the copy. The age stays below one second
 // while the cluster is reachable, and grows during an outage or while the client is behind on the changes.
-func (f *Settings) Age() time.Duration { return f.freshness.age() }
+// The age also grows while newer settings are rejected.
+func (f *Settings) Age() time.Duration {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	currentAt := f.lastCurrent()
+	return f.freshness.now().since(currentAt)
+}
 
-// Close stops the updates. The getters keep returning the last values.
+// Stale reports whether the settings may be out of date: they come from the cache file, newer settings were
+// rejected, or no member with a leader has updated them for more than 3 s.
+func (f *Settings) Stale() bool {
+	isCutOff := f.freshness.isBroken() && f.Age() > staleAfter
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.isCached || f.rejection != nil || isCutOff
+}
+
+// Close stops the updates, and saves pending changes to the cache file.
+// The getters keep returning the last values.
 func (f *Settings) Close() { f.subscription.close() }
 
 // Revision calls Snapshot.Revision on the newest snapshot.

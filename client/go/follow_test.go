@@ -35,9 +35,7 @@ func TestTreesMatchAMapAndNeverChange(t *testing.T) {
 }
 
 func TestAnUpdateDoesNotCopyAllKeys(t *testing.T) {
-	f, changed := &Settings{}, make(chan struct{})
-	f.current.Store(&Snapshot{})
-	f.changed.Store(&changed)
+	f := &Settings{}
 	changes := make([]Change, 10000)
 	for i := range changes {
 		changes[i].Key = fmt.Sprintf("%05d", i)

@@ -20,6 +20,7 @@ import (
 type Options struct {
 	// Endpoints lists members as HOST:PORT or as URLs. The default is HOLDFAST_ENDPOINTS, or 127.0.0.1:2379.
 	// An endpoint can also be a load balancer, or a name with the addresses of several members.
+	// One string can contain several endpoints, separated by commas.
 	Endpoints []string
 	// Timeout limits each call, including its retries, but not the wait for a lock or an event. The default
 	// is HOLDFAST_TIMEOUT, or 5 s.
@@ -46,6 +47,9 @@ type Options struct {
 	// ErrorLog receives problems that no call can return, such as a malformed setting, a lost lock or
 	// registration, and the start and end of an outage. The default is the standard logger.
 	ErrorLog *log.Logger
+	// OnAvailability receives false when all requests have failed for 2 s, and true when that outage ends. The
+	// calls run one at a time on their own goroutine, and may use the client. A panic is logged.
+	OnAvailability func(available bool)
 }
 
 // A Secret is a password or a token. Formatting or marshaling a Secret yields a placeholder.
@@ -117,8 +121,12 @@ func (o *Options) complete() error {
 	if len(o.Endpoints) == 0 {
 		o.Endpoints = []string{"127.0.0.1:2379"}
 	}
-	addresses := make([]string, len(o.Endpoints))
-	for i, endpoint := range o.Endpoints {
+	list := strings.Join(o.Endpoints, ",")
+	if strings.Contains(list, "@") { // The message must not repeat a password.
+		return reject(ErrInvalidArgument, "an endpoint contains a user; set User and Password instead")
+	}
+	addresses := strings.Split(list, ",")
+	for i, endpoint := range addresses {
 		address, https, err := parseEndpoint(endpoint)
 		if err != nil {
 			return err
@@ -138,10 +146,6 @@ func (o *Options) complete() error {
 var endpointPattern = regexp.MustCompile(`(?i)^(?:http(s?)://)?((?:[\w.-]+|\[[\w:.%-]+\]):\d+)/?$`)
 
 func parseEndpoint(text string) (address string, https bool, err error) {
-	if strings.Contains(text, "@") { // The message must not repeat a password.
-		return "", false, reject(ErrInvalidArgument,
-			"an endpoint contains a user; set User and Password instead")
-	}
 	if match := endpointPattern.FindStringSubmatch(trim(text)); match != nil {
 		_, port, _ := net.SplitHostPort(match[2])
 		if n, err := strconv.ParseUint(port, 10, 16); err == nil && n > 0 {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -17,6 +18,9 @@ type outageLog struct {
 	log      *log.Logger
 	now      func() instant
 	messages chan string
+
+	transitions atomic.Uint64 // counts the starts and ends of logged outages
+	changed     broadcast
 
 	mu              sync.Mutex
 	failing, logged bool
@@ -32,7 +36,7 @@ func (o *outageLog) failed(f *failure) {
 		o.failing, o.start = true, o.now()
 	} else if !o.logged && o.now().since(o.start) >= outageThreshold {
 		o.logged = true
-		o.enqueue("holdfast: the cluster is unavailable: " + f.Message)
+		o.announce("holdfast: the cluster is unavailable: " + f.Message)
 	}
 }
 
@@ -42,7 +46,7 @@ func (o *outageLog) end() {
 	defer o.mu.Unlock()
 	if o.logged {
 		duration := o.now().since(o.start).Round(100 * time.Millisecond)
-		o.enqueue(fmt.Sprintf("holdfast: the cluster is available again after %v", duration))
+		o.announce(fmt.Sprintf("holdfast: the cluster is available again after %v", duration))
 	}
 	if o.failing {
 		close(o.recovered)
@@ -85,7 +89,21 @@ func (o *outageLog) pause(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-func (o *outageLog) enqueue(message string) {
+// listen reports every transition to the application. Transitions alternate, so a count replaces a queue.
+func (o *outageLog) listen(ctx context.Context, listener func(available bool)) {
+	var reported uint64
+	o.changed.listen(ctx.Done(), func() {
+		for reported < o.transitions.Load() && ctx.Err() == nil {
+			reported++
+			callListener(o.log, listener, reported%2 == 0)
+		}
+	})
+}
+
+// announce passes the start or the end of an outage to the logger and the listener.
+func (o *outageLog) announce(message string) {
+	o.transitions.Add(1)
+	o.changed.notify()
 	select {
 	case o.messages <- message:
 	default: // The logger has been blocked for several outages.

@@ -319,3 +319,18 @@ func (r *Registration) Close(ctx context.Context) error {
 	<-r.done
 	return r.closeErr
 }
+
+// Drain deregisters the instance, and then waits so that callers can notice. Keep serving requests until Drain
+// returns. If the deregistration fails, Drain waits too, and returns the error afterward.
+//
+// The end of ctx ends the wait, so do not pass the context whose cancellation started the shutdown.
+func (r *Registration) Drain(ctx context.Context, wait time.Duration) error {
+	if err := checkDuration("the wait of Drain", wait); err != nil {
+		return err
+	}
+	err := r.Close(ctx)
+	if !sleep(ctx, wait) && err == nil {
+		return waitEnded(ctx, "waiting after the deregistration")
+	}
+	return err
+}

@@ -3,10 +3,22 @@ package holdfast
 import (
 	"context"
 	"fmt"
+	"log"
+	"reflect"
+	"sort"
 	"sync"
 	"sync/atomic"
 	"time"
 )
+
+// ResolverOptions configures ResolverWith.
+type ResolverOptions struct {
+	// Tags selects the instances that have all these tags.
+	Tags []string
+	// CacheFile stores the last list, so that the program can start while the cluster is unavailable. The
+	// directory must exist. The file is private to its owner, and is deleted after a permission error.
+	CacheFile string
+}
 
 // A Resolver watches a service and picks instances from memory. It keeps the last list during an outage.
 //
@@ -15,9 +27,11 @@ import (
 // instances.
 type Resolver struct {
 	service      string
+	log          *log.Logger
 	subscription subscription
 	freshness    freshness
 	isCurrent    atomic.Bool
+	changed      broadcast
 
 	mu       sync.Mutex
 	rotation rotation
@@ -27,23 +41,50 @@ type Resolver struct {
 // only the wait for the first list. If the cluster has no quorum for half of that time, the resolver starts
 // with the stale list of any member. Call Close to stop the resolver.
 func (c *Client) Resolver(ctx context.Context, service string, tags ...string) (*Resolver, error) {
-	r := &Resolver{service: service, freshness: freshness{now: c.keeper.now}}
-	w := &serviceWatch{client: c, resolver: r, view: serviceView{tags: append([]string(nil), tags...)}}
+	return c.ResolverWith(ctx, service, ResolverOptions{Tags: tags})
+}
+
+// ResolverWith is like Resolver, but accepts options. Without a quorum, the resolver prefers the cache file to
+// the stale list of a member.
+func (c *Client) ResolverWith(ctx context.Context, service string, options ResolverOptions) (*Resolver, error) {
+	tags := append([]string(nil), options.Tags...)
+	sort.Strings(tags)
+	cache, err := c.newCache(options.CacheFile, fmt.Sprintf("service %q tags %q", service, tags))
+	if err != nil {
+		return nil, err
+	}
+	r := &Resolver{service: service, log: c.log, freshness: freshness{now: c.keeper.now}}
+	w := &serviceWatch{client: c, resolver: r, cache: cache, view: serviceView{tags: tags}}
 	w.watch = watch{kind: "service", options: w.request, handle: w.handle, age: &r.freshness,
 		broken: func() { r.isCurrent.Store(false) }}
 	limit := c.timeout
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = shorter(limit, time.Until(deadline))
 	}
-	err := r.subscription.start(ctx, c, &w.watch, func(ctx context.Context) error {
+	err = r.subscription.start(ctx, c, &w.watch, func(ctx context.Context) error {
+		stopWriter := cache.startWriter(w.cacheContents)
+		defer stopWriter()
 		name := fmt.Sprintf("the instances of service %q", service)
-		update := func() error { return w.run(ctx, limit/2) }
-		return c.keepCurrent(ctx, &r.subscription, &r.freshness, name, update)
+		return c.keepCurrent(ctx, &r.subscription, &r.freshness, name, func() error {
+			err := w.run(ctx, limit/2)
+			cache.discardIfDenied(err)
+			return err
+		})
 	})
+	if hasCode(err, ErrUnavailable) && w.cacheErr != nil {
+		return nil, cache.explain(err, w.cacheErr)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return r, nil
+}
+
+func (r *Resolver) replace(instances []Instance) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.rotation.replace(instances)
+	r.changed.notify()
 }
 
 // Pick returns an instance by weighted round robin from a random start, or fails with ErrServiceNotFound. An
@@ -81,6 +122,19 @@ func (r *Resolver) Instances() []Instance {
 	return instances
 }
 
+// OnChange calls notify with the current result of Instances, and then with each different result, until Close
+// is called. The calls run one at a time on their own goroutine. If notify is slow, it skips intermediate
+// lists. A panic is logged.
+func (r *Resolver) OnChange(notify func([]Instance)) {
+	var last []Instance // differs from every list, because Instances never returns nil
+	r.changed.listen(r.subscription.done, func() {
+		if instances := r.Instances(); !reflect.DeepEqual(instances, last) {
+			last = append([]Instance{}, instances...) // The listener may reorder its slice.
+			callListener(r.log, notify, instances)
+		}
+	})
+}
+
 // Stale reports whether the list may be out of date, because no member with a leader is updating it.
 func (r *Resolver) Stale() bool { return !r.isCurrent.Load() }
 
@@ -88,5 +142,5 @@ func (r *Resolver) Stale() bool { return !r.isCurrent.Load() }
 // confirmed, Age returns the largest duration.
 func (r *Resolver) Age() time.Duration { return r.freshness.age() }
 
-// Close stops the updates. Pick keeps using the last list.
+// Close stops the updates, and saves pending changes to the cache file. Pick keeps using the last list.
 func (r *Resolver) Close() { r.subscription.close() }

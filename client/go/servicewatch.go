@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 )
 
@@ -21,9 +22,20 @@ type serviceWatch struct {
 
 	acceptsStale       bool // the stream needs no quorum, and finishes after one list
 	hasList, hasLeader bool // in the current attempt
+
+	cache     *cache
+	cacheErr  error                           // why the resolver could not start from the file
+	confirmed atomic.Pointer[cachedInstances] // read by the writer of the cache
 }
 
-// run watches until an error occurs. If the resolver has no list after quorumWait, run reads a stale list.
+// cachedInstances is the data in the cache file of a resolver.
+type cachedInstances struct {
+	ClusterID number     `json:"clusterId"`
+	Instances []Instance `json:"instances"`
+}
+
+// run watches until an error occurs. If the resolver has no list after quorumWait, run takes a stale list
+// from the cache file or from any member.
 func (w *serviceWatch) run(ctx context.Context, quorumWait time.Duration) error {
 	c, ready := w.client, w.resolver.subscription.ready
 	first, cancel := context.WithCancel(ctx)
@@ -34,16 +46,48 @@ func (w *serviceWatch) run(ctx context.Context, quorumWait time.Duration) error 
 			cancel()
 		}
 	}).Stop()
-	if err := c.runWatch(first, &w.watch); first.Err() == nil {
+	if err := c.runWatch(first, &w.watch); first.Err() == nil || ctx.Err() != nil || isDenial(err) {
 		return err
 	}
 	if !isDone(ready) {
-		if err := w.readStale(ctx); err != nil {
-			return err
+		if !w.loadCache() {
+			if err := w.readStale(ctx); err != nil {
+				return err
+			}
 		}
 		w.watch.established = true
 	}
 	return c.runWatch(ctx, &w.watch)
+}
+
+// loadCache reports whether the resolver has started from the cache file.
+func (w *serviceWatch) loadCache() bool {
+	if w.cache == nil {
+		return false
+	}
+	var data cachedInstances
+	currentAt, err := w.cache.load(&data)
+	if w.cacheErr = err; err != nil {
+		return false
+	}
+	w.view.reset(data.ClusterID)
+	for _, instance := range data.Instances { // The first list from a member may report them as lost.
+		w.view.listed[instance.ID] = instance
+	}
+	w.resolver.replace(data.Instances)
+	w.resolver.freshness.confirmAt(currentAt)
+	w.resolver.subscription.setReady()
+	w.cache.logStart(currentAt)
+	return true
+}
+
+// cacheContents is the cacheSource of the resolver.
+func (w *serviceWatch) cacheContents() (any, instant) {
+	currentAt := w.resolver.freshness.confirmedAt()
+	if data := w.confirmed.Load(); data != nil && currentAt != (instant{}) {
+		return data, currentAt
+	}
+	return nil, instant{}
 }
 
 // readStale uses its own stream, because the shared stream leaves a member without a leader. The other members
@@ -73,13 +117,15 @@ func (w *serviceWatch) handle(e *event) error {
 	instances, complete := w.view.apply(e, time.Now())
 	if complete {
 		w.hasList = true
-		r.mu.Lock()
-		r.rotation.replace(instances)
-		r.mu.Unlock()
+		r.replace(instances)
 	}
 	isCurrent := w.hasList && w.hasLeader && !w.acceptsStale
 	if isCurrent && complete {
 		r.freshness.confirm()
+	}
+	if w.cache != nil && isCurrent && (complete || e.name == "leaderFound") {
+		w.confirmed.Store(&cachedInstances{w.view.clusterID, r.Instances()})
+		w.cache.markChanged()
 	}
 	if w.hasList || !w.hasLeader { // A deliberate reopening does not make the list stale.
 		r.isCurrent.Store(isCurrent)
@@ -111,7 +157,7 @@ type departure struct {
 // apply returns the instances that should receive traffic if the event completes a batch.
 func (v *serviceView) apply(e *event, now time.Time) (instances []Instance, complete bool) {
 	if e.name == "started" && (e.ClusterID != v.clusterID || v.listed == nil) {
-		v.clusterID, v.listed, v.departed = e.ClusterID, map[string]Instance{}, map[string]departure{}
+		v.reset(e.ClusterID)
 	}
 	if v.pending = append(v.pending, e.Changes...); e.name != "service" || !e.Complete || v.listed == nil {
 		return nil, false
@@ -134,6 +180,10 @@ func (v *serviceView) apply(e *event, now time.Time) (instances []Instance, comp
 	}
 	v.pending, v.pendingBytes, v.replaces = nil, 0, false
 	return v.inUse(e.Lost, now), true
+}
+
+func (v *serviceView) reset(clusterID number) {
+	v.clusterID, v.listed, v.departed = clusterID, map[string]Instance{}, map[string]departure{}
 }
 
 func (v *serviceView) depart(id string, now time.Time) {

@@ -163,12 +163,33 @@ type freshness struct {
 	mu        sync.Mutex
 	confirmed instant
 	failing   bool // a failure has been logged since the last confirmation
+	broken    bool // the watch has failed since the last confirmation
 }
 
-func (f *freshness) confirm() {
+func (f *freshness) confirm() { f.confirmAt(f.now()) }
+
+func (f *freshness) confirmAt(at instant) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.confirmed, f.failing = f.now(), false
+	f.confirmed, f.failing, f.broken = at, false, false
+}
+
+func (f *freshness) confirmedAt() instant {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.confirmed
+}
+
+func (f *freshness) markBroken() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.broken = true
+}
+
+func (f *freshness) isBroken() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.broken
 }
 
 func (f *freshness) age() time.Duration {

@@ -1,49 +1,48 @@
-// Orders registers itself, follows its settings, and takes turns with its copies at shipping orders.
+// Orders serves requests, follows its settings, and ships orders while elected. Usage: orders ID PORT
 package main
 
 import (
 	"context"
 	"fmt"
 	"log"
+	"net"
 	"os"
-	"strconv"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"holdfast"
 )
 
 func main() {
-	if len(os.Args) != 3 {
-		log.Fatal("usage: orders ID PORT")
-	}
-	ctx, id, port := context.Background(), os.Args[1], must(strconv.Atoi(os.Args[2]))
-	client := must(holdfast.New(holdfast.Options{}))
-	instance := holdfast.Instance{ID: id, Address: "127.0.0.1", Port: port}
-	must(client.Register(ctx, "orders", instance, holdfast.RegisterOptions{}))
-	settings := must(client.Follow(ctx, "orders/"))
-	fmt.Println(id, "is ready")
-	for {
-		if lock, err := client.Lock(ctx, "shipping", holdfast.WithTTL(2*time.Second)); err != nil {
-			log.Print(err)
-			time.Sleep(time.Second)
-		} else if err := ship(ctx, id, lock, settings.Snapshot()); err != nil {
-			log.Print(err)
+	ctx, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	id, listener := os.Args[1], must(net.Listen("tcp", "127.0.0.1:"+os.Args[2]))
+	go func() {
+		for {
+			connection := must(listener.Accept())
+			fmt.Fprintln(connection, id)
+			connection.Close()
 		}
-	}
-}
-
-func ship(ctx context.Context, id string, lock *holdfast.Lock, settings *holdfast.Snapshot) error {
-	defer lock.Release(ctx)
-	batch, pause := settings.Int("orders/batch", 3), settings.Duration("orders/pause", 100*time.Millisecond)
-	for n := 1; n <= batch && lock.IsSafe(); n++ {
-		fmt.Printf("%s ships order %d of %d with token %d\n", id, n, batch, lock.Token())
-		time.Sleep(pause)
-	}
-	record := holdfast.PutStep("shipped", fmt.Sprint(lock.Token()))
-	if _, err := lock.Transact(ctx, holdfast.Txn{Then: []holdfast.Step{record}}); err != nil {
-		return err
-	}
-	return lock.Release(ctx)
+	}()
+	client := must(holdfast.New(holdfast.Options{}))
+	pause := must(holdfast.FollowAs(ctx, client, "orders/", func(s *holdfast.Snapshot) (time.Duration, error) {
+		if pause := s.Duration("orders/pause", 100*time.Millisecond); pause > 0 {
+			return pause, nil
+		}
+		return 0, fmt.Errorf("orders/pause must be positive")
+	}, holdfast.FollowOptions{}))
+	instance := holdfast.Instance{ID: id, Address: "127.0.0.1", Port: listener.Addr().(*net.TCPAddr).Port}
+	defer must(client.Register(ctx, "orders", instance, holdfast.RegisterOptions{})).Drain(context.Background(), 3*time.Second)
+	fmt.Println(id, "is ready")
+	log.Print(client.Lead(ctx, "shipping", id, func(ctx context.Context, leader *holdfast.Leadership) error {
+		record := holdfast.Txn{Then: []holdfast.Step{holdfast.PutStep("shipped", fmt.Sprint(leader.Token()))}}
+		for ; ; time.Sleep(pause.Value()) {
+			if _, err := leader.Transact(ctx, record); err != nil { // also fails once ctx is cancelled
+				return err
+			}
+			fmt.Println(id, "ships an order with token", leader.Token())
+		}
+	}, holdfast.WithTTL(2*time.Second)))
 }
 
 func must[T any](value T, err error) T {

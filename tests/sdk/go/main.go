@@ -32,7 +32,13 @@ func toHex(bytes string) string { return hex.EncodeToString([]byte(bytes)) }
 
 type milliseconds int64
 
-func (ms milliseconds) duration() time.Duration { return time.Duration(ms) * time.Millisecond }
+// duration returns 0 for a missing field.
+func (ms *milliseconds) duration() time.Duration {
+	if ms == nil {
+		return 0
+	}
+	return time.Duration(*ms) * time.Millisecond
+}
 
 // An item is a comparison or a step of a transaction.
 type item struct {
@@ -46,11 +52,11 @@ type request struct {
 	Tasks, Locks, Workers, Count       int
 	Op, Key, Prefix, Name, Once, Type  string
 	Service, Instance, Address, Health string
-	Certs, CA, User                    string
+	Certs, CA, User, Run, Validate     string
 	Handle                             *int
-	Endpoints, Also, Failing           []string
+	Endpoints, Also, Failing, Tags     []string
 	Discovery                          *bool
-	Try, Shared                        bool
+	Try, Shared, Fail, Listen          bool
 	Value                              value
 	Expected                           *uint64
 	From                               uint64
@@ -58,9 +64,10 @@ type request struct {
 	Default                            json.RawMessage
 
 	PasswordFile string        `json:"password_file"`
+	CacheFile    string        `json:"cache_file"`
 	Timeout      milliseconds  `json:"timeout_ms"`
 	Block        milliseconds  `json:"block_ms"`
-	TTL          milliseconds  `json:"ttl_ms"`
+	TTL          *milliseconds `json:"ttl_ms"`
 	Wait         *milliseconds `json:"wait_ms"`
 	Delay        milliseconds  `json:"delay_ms"`
 	AtLeast      milliseconds  `json:"at_least_ms"`
@@ -93,7 +100,7 @@ func main() {
 		} else if err != nil {
 			log.Fatal(err)
 		}
-		if r.Op == "lock" || r.Op == "campaign" {
+		if r.Op == "lock" || r.Op == "campaign" || r.Op == "lead" {
 			ctx, cancel := context.WithCancel(r.ctx)
 			r.ctx = ctx
 			a.cancellations.Store(r.ID, cancellation{ctx, cancel})

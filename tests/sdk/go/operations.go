@@ -24,15 +24,17 @@ var operations = map[string]func(*call) (object, error){
 	"watch": watch, "follow": follow, "snapshot": snapshot, "setting": setting,
 
 	"lock": lock, "campaign": campaign, "cancel": cancel, "leader": leader, "observe": observe,
+	"lead": lead, "run_once": runOnce, "finish": finish,
 	"contend": contend, "cycles": cycles,
 	"is_safe": func(c *call) (object, error) { return object{"safe": c.lock().IsSafe()}, nil },
 	"proclaim": func(c *call) (object, error) {
 		return nil, c.opened().(*holdfast.Leadership).Proclaim(c.ctx, string(c.Value))
 	},
 
-	"register": register, "resolver": resolver, "pick": pick,
+	"register": register, "resolver": resolver, "pick": pick, "drain": drain,
 	"is_stale": func(c *call) (object, error) {
-		return object{"stale": c.opened().(*holdfast.Resolver).Stale()}, nil
+		resolver := c.opened().(*holdfast.Resolver)
+		return object{"stale": resolver.Stale(), "age_ms": resolver.Age().Milliseconds()}, nil
 	},
 	"set_health": func(c *call) (object, error) {
 		return nil, c.opened().(*holdfast.Registration).SetHealth(c.ctx, holdfast.Health(c.Health), "")
@@ -54,6 +56,13 @@ func (c *call) lock() *holdfast.Lock {
 	return c.opened().(*holdfast.Lock)
 }
 
+func (c *call) settings() *holdfast.Settings {
+	if validated, ok := c.opened().(*holdfast.TypedSettings[int]); ok {
+		return validated.Settings
+	}
+	return c.opened().(*holdfast.Settings)
+}
+
 func (c *call) emit(event string, fields object) {
 	fields["handle"], fields["event"] = c.ID, event
 	c.adapter.write(fields)
@@ -67,6 +76,7 @@ func connect(c *call) (object, error) {
 		TLS:              holdfast.TLSOptions{Certs: c.Certs, CA: c.CA},
 		User:             c.User,
 		PasswordFile:     c.PasswordFile,
+		OnAvailability:   func(available bool) { c.emit("availability", object{"available": available}) },
 	})
 	c.adapter.mu.Lock()
 	defer c.adapter.mu.Unlock()
@@ -101,20 +111,26 @@ func get(c *call) (object, error) {
 }
 
 func list(c *call) (object, error) {
-	entries, _, err := c.client.List(c.ctx, c.Prefix)
+	entries, revision, err := c.client.List(c.ctx, c.Prefix)
 	described := []object{}
 	for _, entry := range entries {
 		described = append(described, describeEntry(entry))
 	}
-	return object{"entries": described}, err
+	return object{"entries": described, "revision": revision}, err
 }
 
-func put(c *call) (object, error) {
-	if c.Expected != nil {
-		revision, err := c.client.CompareAndSwap(c.ctx, c.Key, c.Value.bytes(), *c.Expected)
-		return object{"revision": revision}, err
+func put(c *call) (_ object, err error) {
+	var revision uint64
+	switch value := c.Value.bytes(); {
+	case c.Expected != nil && c.TTL != nil:
+		revision, err = c.client.CompareAndSwapWithTTL(c.ctx, c.Key, value, *c.Expected, c.TTL.duration())
+	case c.Expected != nil:
+		revision, err = c.client.CompareAndSwap(c.ctx, c.Key, value, *c.Expected)
+	case c.TTL != nil:
+		revision, err = c.client.PutWithTTL(c.ctx, c.Key, value, c.TTL.duration())
+	default:
+		revision, err = c.client.Put(c.ctx, c.Key, value)
 	}
-	revision, err := c.client.Put(c.ctx, c.Key, c.Value.bytes())
 	return object{"revision": revision}, err
 }
 
@@ -184,8 +200,16 @@ func describeSnapshot(s *holdfast.Snapshot) object {
 	return object{"revision": s.Revision(), "values": values}
 }
 
-func follow(c *call) (object, error) {
-	settings, err := c.client.Follow(c.ctx, c.Prefix)
+func follow(c *call) (_ object, err error) {
+	var settings interface {
+		OnChange(func(*holdfast.Snapshot))
+	}
+	options := holdfast.FollowOptions{CacheFile: c.CacheFile}
+	if c.Validate != "" {
+		settings, err = holdfast.FollowAs(c.ctx, c.client, c.Prefix, c.validate, options)
+	} else {
+		settings, err = c.client.FollowWith(c.ctx, c.Prefix, options)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -198,14 +222,20 @@ func follow(c *call) (object, error) {
 }
 
 func snapshot(c *call) (object, error) {
-	settings := c.opened().(*holdfast.Settings)
+	settings := c.settings()
 	result := describeSnapshot(settings.Snapshot())
-	result["age_ms"] = settings.Age().Milliseconds()
+	result["age_ms"], result["stale"] = settings.Age().Milliseconds(), settings.Stale()
+	if validated, ok := c.opened().(*holdfast.TypedSettings[int]); ok {
+		result["value"], result["rejection"] = validated.Value(), nil
+		if err := validated.Rejection(); err != nil {
+			result["rejection"] = err.Error()
+		}
+	}
 	return result, nil
 }
 
 func setting(c *call) (object, error) {
-	settings := c.opened().(*holdfast.Settings)
+	settings := c.settings()
 	switch c.Type {
 	case "int":
 		return typed(c, settings.Int)
@@ -324,7 +354,11 @@ func register(c *call) (object, error) {
 }
 
 func resolver(c *call) (object, error) {
-	opened, err := c.client.Resolver(c.ctx, c.Service)
+	opened, err := c.client.ResolverWith(c.ctx, c.Service,
+		holdfast.ResolverOptions{Tags: c.Tags, CacheFile: c.CacheFile})
+	if err == nil && c.Listen {
+		opened.OnChange(c.emitInstances)
+	}
 	c.keep(opened)
 	return nil, err
 }
