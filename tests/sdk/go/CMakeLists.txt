@@ -1,6 +1,6 @@
 # The tests run the Go toolchain themselves, so that the build does not need Go.
 set(names)
-foreach(check build test vet staticcheck gofmt)
+foreach(check build test grpc vet staticcheck gofmt)
   add_test(NAME "sdk go: ${check}" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check.sh ${check})
   list(APPEND names "sdk go: ${check}")
 endforeach()

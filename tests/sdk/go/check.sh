@@ -1,5 +1,5 @@
 #!/bin/sh
-# Checks the Go SDK and the programs that use it. Usage: check.sh build|test|vet|staticcheck|gofmt
+# Checks the Go SDK and the programs that use it. Usage: check.sh build|test|grpc|vet|staticcheck|gofmt
 set -eu
 cd "$(dirname "$0")/../../.."
 export GO111MODULE=on GOPROXY=off GOFLAGS='-mod=mod -buildvcs=false'
@@ -9,6 +9,15 @@ in_each_module() {
     (cd "$module" && "$@" ./...)
   done
 }
+
+# Debian installs gRPC as sources in a GOPATH, and not as a module.
+on_grpc_resolver() (
+  workspace=$(mktemp -d)
+  trap 'rm -rf "$workspace"' EXIT
+  mkdir "$workspace/src"
+  ln -s "$PWD/client/go" "$workspace/src/holdfast"
+  GO111MODULE=off GOPATH="$workspace:/usr/share/gocode" GOFLAGS='' CGO_ENABLED=0 "$@" holdfast/holdfastgrpc
+)
 
 case "${1-}" in
   build)
@@ -20,6 +29,9 @@ case "${1-}" in
     cd client/go
     CGO_ENABLED=1 python3 -B ../../tests/run_suite.py go -race -vet=off -count=1 -timeout=10m ./...
     ;;
+  grpc)
+    on_grpc_resolver python3 -B tests/run_suite.py go -vet=all -count=1 -timeout=10m
+    ;;
   vet)
     in_each_module go vet
     cd client/go
@@ -29,7 +41,9 @@ case "${1-}" in
     ;;
   staticcheck)
     # Debian renames the program.
-    in_each_module "$(command -v staticcheck || echo go-staticcheck)"
+    staticcheck=$(command -v staticcheck || echo go-staticcheck)
+    in_each_module "$staticcheck"
+    on_grpc_resolver "$staticcheck"
     ;;
   gofmt)
     difference=$(gofmt -s -d client/go tests/sdk/go examples/orders/go bench/compare/sdk_loads)
@@ -37,7 +51,7 @@ case "${1-}" in
     test -z "$difference"
     ;;
   *)
-    echo "usage: $0 build|test|vet|staticcheck|gofmt" >&2
+    echo "usage: $0 build|test|grpc|vet|staticcheck|gofmt" >&2
     exit 2
     ;;
 esac
