@@ -1,47 +1,42 @@
-"""Registers an instance, follows its settings, and takes turns with the other copies at shipping orders."""
+"""Serves requests as a registered instance, follows its settings, and ships orders while it is the leader."""
+import contextlib
+import signal
+import socket
 import sys
-import time
+import threading
 
 import holdfast
 
 
-def report(line: str) -> None:
-    sys.stdout.write(line + "\n")  # one write, so that the lines of several copies do not mix
-    sys.stdout.flush()
+def serve() -> None:
+    while True:
+        with listener.accept()[0] as connection, contextlib.suppress(ConnectionError):
+            connection.sendall(f"{name}\n".encode())
 
 
-def ship_batch(name: str, lock: holdfast.Lock, settings: holdfast.Snapshot) -> None:
-    batch = settings.get_int("orders/batch", 3)
-    pause = settings.get_duration("orders/pause", 0.1)
-    for order in range(1, batch + 1):
-        if not lock.is_safe():
-            return  # Leaving the lock's block raises LockLostError.
-        report(f"{name} ships order {order} of {batch} with token {lock.token}")
-        time.sleep(pause)
-    lock.transact([holdfast.Put("shipped", str(lock.token))])
+def parse_pause(settings: holdfast.Snapshot) -> float:
+    if (seconds := settings.get_duration("orders/pause", 0.1)) == 0:
+        raise ValueError("orders/pause must be positive")
+    return seconds
 
 
-def main(name: str, port: int) -> None:
-    with holdfast.Client() as client, client.register("orders", id=name, address="127.0.0.1", port=port):
-        settings = client.follow("orders/")
-        report(f"{name} is ready")
-        while True:
-            lock = None
-            try:
-                with client.lock("shipping", ttl=2) as lock:
-                    ship_batch(name, lock, settings.snapshot())
-            except holdfast.HoldfastError as error:
-                print(f"{name}: {error}", file=sys.stderr)
-                if lock is None:
-                    time.sleep(1)
+def ship(leadership: holdfast.Leadership) -> None:
+    while leadership.is_safe():
+        leadership.transact([holdfast.Put("shipped", str(leadership.token))])
+        print(f"{name} ships an order with token {leadership.token}\n", end="", flush=True)  # one write
+        leadership.wait_lost(pause.value)
 
 
-if __name__ == "__main__":
-    if len(sys.argv) != 3 or not sys.argv[2].isdecimal():
-        sys.exit("usage: orders.py ID PORT")
-    try:
-        main(sys.argv[1], int(sys.argv[2]))
-    except holdfast.HoldfastError as error:
-        sys.exit(f"orders: {error}")
-    except KeyboardInterrupt:
-        sys.exit(130)
+if len(sys.argv) != 3 or not sys.argv[2].isdecimal():
+    sys.exit("usage: orders.py ID PORT")
+name, port, stop = sys.argv[1], int(sys.argv[2]), threading.Event()
+for number in (signal.SIGTERM, signal.SIGINT):
+    signal.signal(number, lambda *_: stop.set())
+listener = socket.create_server(("127.0.0.1", port))
+threading.Thread(target=serve, daemon=True).start()
+with holdfast.Client() as client:
+    pause = client.follow("orders/", validate=parse_pause)
+    registration = client.register("orders", id=name, address="127.0.0.1", port=port)
+    print(f"{name} is ready\n", end="", flush=True)
+    client.lead("shipping", ship, value=name, ttl=2, stop=stop)
+    registration.drain(3)

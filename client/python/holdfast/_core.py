@@ -124,6 +124,7 @@ class Core:
                 self.runtime.close_sockets()
                 self._successor = Core(self.options)
                 self._successor.is_closed = self.is_closed
+                self._successor.transport.outage.inherit(self.transport.outage)
                 for resource in () if self.is_closed else list(self.resources):
                     resource.on_forked(self._successor)
         return self._successor.current()

@@ -6,7 +6,7 @@ import threading
 import weakref
 from collections.abc import Callable, Coroutine, Iterable, Mapping
 from functools import partial
-from typing import TYPE_CHECKING, Any, Generic, Literal, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, Literal, NoReturn, TypeVar, cast
 
 from . import _options
 from ._clock import now
@@ -16,11 +16,12 @@ from ._keys import KeyView
 from ._locks import Hold
 from ._model import Compare, Instance, Json, Step, TransactionResult, transaction_json
 from ._options import Path
-from ._runtime import logger
+from ._runtime import Loop, logger
 from ._services import Registrar, ServiceView
-from ._settings import Snapshot, TypedMapping
+from ._settings import Snapshot, TypedMapping, ValidatedSnapshot
 from ._subscription import Feed
-from ._values import flag, milliseconds, names, parse_bool, parse_duration, seconds
+from ._validation import ValidatedView
+from ._values import callback, flag, milliseconds, names, parse_bool, parse_duration, seconds
 
 T = TypeVar("T")
 R = TypeVar("R", bound=Resource)
@@ -53,7 +54,8 @@ class BaseClient:
                  token: str | None = None, token_file: Path | None = None,
                  tls: Literal["off", "optional", "required"] | None = None, certs: Path | None = None,
                  ca: Path | None = None, cert: Path | None = None, key: Path | None = None, crl: Path | None = None,
-                 auto_tls: bool | None = None, proxy_from_environment: bool = False) -> None:
+                 auto_tls: bool | None = None, proxy_from_environment: bool = False,
+                 on_availability: Callable[[bool], object] | None = None) -> None:
         """Validates the options. The first call connects.
 
         An omitted option is read from its variable, such as HOLDFAST_ENDPOINTS or HOLDFAST_PASSWORD_FILE. The
@@ -63,6 +65,8 @@ class BaseClient:
         discover: Also use the addresses that the cluster reports. On unless HOLDFAST_NO_DISCOVERY is true.
         session_ttl: The TTL of the lease that makes retried writes take effect once.
         proxy_from_environment: Connect through HTTP_PROXY or HTTPS_PROXY with CONNECT. Turns discovery off.
+        on_availability: Receives False when the cluster has been unavailable for 2 s, and True when it is back.
+            An asyncio client that is created outside an event loop calls the function on a thread.
         """
         if discover is None:
             discover = not _options.variable("NO_DISCOVERY", parse_bool)
@@ -81,9 +85,13 @@ class BaseClient:
         self._first_core = core = Core(_options.Options(
             addresses, seconds("timeout (HOLDFAST_TIMEOUT)", 5 if timeout is None else timeout, minimum=0.001),
             seconds("session_ttl", session_ttl, minimum=0.1), discover and not proxies, security, proxies,
-            *_options.credentials(user, password, password_file, token, token_file)))
+            *_options.credentials(user, password, password_file, token, token_file),
+            callback("on_availability", on_availability), self._callback_loop()))
         # The I/O thread refers only to the core, so a forgotten client can be collected.
         weakref.finalize(self, lambda: core.current().begin_close()).atexit = False
+
+    def _callback_loop(self) -> Loop | None:
+        return None
 
     @property
     def _core(self) -> Core:
@@ -190,10 +198,37 @@ class BaseSettings(Handle[KeyView], TypedMapping):
     @property
     def age(self) -> float:
         """The seconds since a member with a leader confirmed the copy. Normally below 1."""
-        return now() - self._resource.confirmed
+        return self._resource.age()
+
+    @property
+    def stale(self) -> bool:
+        """True if the copy comes from the cache file, an update was rejected, or an outage has lasted for 3 s."""
+        self._resource.core.current()  # for a fork that ran no hooks
+        return self._resource.is_stale()
+
+
+class BaseValidatedSettings(BaseSettings, Generic[T]):
+    def snapshot(self) -> ValidatedSnapshot[T]:
+        return cast("ValidatedSnapshot[T]", super().snapshot())
+
+    @property
+    def value(self) -> T:
+        """The result of the validation function for the last valid settings."""
+        return self.snapshot().value
+
+    @property
+    def rejection(self) -> BaseException | None:
+        """The exception with which the validation function rejected the cluster's current settings."""
+        return cast(ValidatedView, self._resource).rejection
 
 
 class BaseRegistration(Handle[Registrar]):
+    _is_drained = False
+
+    def _closing_failed(self, error: HoldfastError, in_block: bool) -> None:
+        if not self._is_drained:  # Otherwise drain() has reported the error.
+            super()._closing_failed(error, in_block)
+
     def _enter(self) -> None:
         super()._enter()
         if end := self._resource.end:
@@ -216,13 +251,13 @@ class BaseResolver(Handle[ServiceView]):
     @property
     def age(self) -> float:
         """The seconds since a member with a leader confirmed the list. Normally below 1."""
-        return now() - self._resource.confirmed
+        return self._resource.age()
 
     @property
     def stale(self) -> bool:
         """True while no member with a leader keeps the list current. `pick()` uses a stale list too."""
         self._resource.core.current()  # for a fork that ran no hooks
-        return self._resource.is_stale
+        return self._resource.is_stale()
 
     def report_failure(self, instance: Instance) -> None:
         """Reports a connection error or a timeout. `pick()` avoids the instance for a while, unless all have failed."""

@@ -5,17 +5,22 @@ import itertools
 from collections.abc import Callable
 from typing import NamedTuple
 
+from ._cache import CacheFile
 from ._clock import now
 from ._core import Core
-from ._errors import HISTORY_CODES, HoldfastError, RejectedError, code_of, rejected
+from ._errors import HISTORY_CODES, HoldfastError, RejectedError, code_of, rejected, unavailable
 from ._model import (Change, Data, Entry, Json, Listing, Revision, TransactionResult, encode, entry_from, key_range,
                      transaction_result)
+from ._options import Path
 from ._runtime import Loop
 from ._settings import Scope, Snapshot, StoredValue
 from ._subscription import Feed, View
+from ._values import seconds
+from ._waiting import Backoff
 
 _MAX_REVISION_BYTES = 512 << 20
 _PROGRESS_MS = 2000
+_STALE_AGE = 3
 
 
 class Position(NamedTuple):
@@ -57,9 +62,28 @@ def _condition(expected: int | None) -> Json:
     return {} if expected is None else {"expected": expected}
 
 
-async def put(core: Core, key: Data, value: Data, expected: int | None, deadline: float) -> int:
-    request = {"put": {"key": encode(key), "value": encode(value), **_condition(expected)}}
-    return int((await core.writer.write("config/put", request, deadline))["revision"])
+async def put(core: Core, key: Data, value: Data, expected: int | None, ttl: float | None, deadline: float) -> int:
+    fields = {"key": encode(key), "value": encode(value), **_condition(expected)}
+    if ttl is not None:
+        return await _put_expiring(core, fields, seconds("ttl", ttl, minimum=0.1), deadline)
+    return int((await core.writer.write("config/put", {"put": fields}, deadline))["revision"])
+
+
+async def _put_expiring(core: Core, fields: Json, ttl: float, deadline: float) -> int:
+    """After an unknown outcome or a cancellation, the lease stays, because the key may have been written."""
+    backoff = Backoff()
+    while now() < deadline:
+        lease = await core.leases.grant(ttl, deadline)
+        core.leases.stop_renewing(lease)
+        request = {"put": {**fields, "lease": lease.id}}
+        try:
+            return int((await core.writer.write("config/put", request, deadline, names_lease=True))["revision"])
+        except RejectedError as error:
+            core.leases.revoke(lease)
+            if error.code != "lease_not_found":
+                raise
+        await backoff.pause(deadline)
+    raise unavailable(f"the key was not written in time, or within its ttl of {ttl:g} s")
 
 
 async def delete(core: Core, key: Data, prefix: bool, expected: int | None, deadline: float) -> int:
@@ -128,20 +152,39 @@ class KeyFeed(Feed[Revision]):
 
 class KeyView(View[Snapshot]):
     def __init__(self, core: Core, prefix: Data, on_change: Callable[[Snapshot], object] | None,
-                 loop: Loop | None) -> None:
-        super().__init__(core, f"the copy of {prefix!r}", on_change, loop)
+                 cache_file: Path | None, loop: Loop | None) -> None:
         self._keys = key_range(prefix, prefix=True)
+        cache = None if cache_file is None else CacheFile(cache_file, self._keys)
+        super().__init__(core, f"the copy of {prefix!r}", on_change, cache, loop)
         self._scope = Scope(prefix.decode(errors="surrogateescape") if isinstance(prefix, bytes) else prefix)
+        self._copy: Snapshot | None = None  # the cluster's keys, which are never taken from the cache file
         self._assembler = _Assembler(self._keys, None)
         # Set after the state, so that a child that was forked between the two repeats changes and misses none.
         self._position: Position | None = None
 
+    def is_stale(self) -> bool:
+        stream = self.stream
+        is_live = stream and stream.has_leader and self.is_settled and self._outdated_since is None
+        return self._is_from_cache or (not is_live and self.age() > _STALE_AGE)
+
+    def _encode(self, state: Snapshot) -> Json:
+        return {"revision": state.revision, "entries": dict(state)}
+
+    def _decode(self, data: Json) -> Snapshot:
+        values = {key: StoredValue(text) for key, text in data["entries"].items()}
+        return Snapshot(values, data["revision"], self._scope)
+
+    def _update(self, copy: Snapshot) -> None:
+        self._copy = copy
+        self.publish_confirmed(copy)
+
     async def prepare(self) -> None:
         if self._position is None:
             listing, position = await _read(self.core, self._keys, self.core.transport.deadline())
-            self._confirmed = now()
             values = {entry.key: StoredValue(entry.text) for entry in listing}
-            self.publish(Snapshot(values, listing.revision, self._scope))
+            self._outdated_since = now() - self.age()  # The read does not confirm the published state.
+            self._confirmed = now()
+            self._update(Snapshot(values, listing.revision, self._scope))
             self._position = position
 
     def request(self) -> Json:
@@ -150,7 +193,8 @@ class KeyView(View[Snapshot]):
 
     def on_event(self, name: str, event: Json, size: int) -> None:
         if changes := self._assembler.add(name, event, size):
-            self.publish(self.state._with(changes))
+            assert self._copy is not None
+            self._update(self._copy._with(changes))
         self._position = self._assembler.position
         super().on_event(name, event, size)
 

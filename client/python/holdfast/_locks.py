@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import asyncio
 import math
+import threading
 from collections.abc import Callable, Iterable
 from typing import Optional
 
@@ -60,10 +61,12 @@ class Hold(Resource):
         self.lease: Lease | None = None
         self.is_released = False  # set by the application's thread, before the release is sent
         self.on_signal: Callable[[], object] | None = None  # a front end's hook, called on the I/O thread
+        self.stop_event: threading.Event | None = None  # ends the waits of the blocking front end
         self._terms: Json = {**terms, "lock": name, "owner": owner or core.owner}
         self._ttl = seconds("ttl", ttl, minimum=0.1)
         self._wait = math.inf if wait is None else seconds("wait", wait)
         self._wait_end = now() + self._wait
+        self._may_queue = self._wait > 0 or "queue" in terms
         self._on_lost = callback("on_lost", on_lost)
         self._loop = loop
         self._loss = ""
@@ -193,22 +196,22 @@ class Hold(Resource):
 
     def _request(self, lease: Lease) -> Json:
         acquire: Json = {**self._terms, "lease": lease.id, "attempt": self.core.claims.attempt(lease)}
-        if self._wait:
+        if self._may_queue:
             acquire["queue"] = True
-        if 0 < self._wait < math.inf:
+        if self._may_queue and self._wait < math.inf:
             acquire["waitMs"] = max(1, milliseconds(self._wait_end - now()))
         return {"acquire": acquire}
 
     async def _send_request(self, lease: Lease, end: float) -> Json | None:
         """Returns when the claim is granted or queued. Returns None if the cluster does not support locks/enqueue."""
-        if self._wait and not self.core.claims.can_enqueue():
+        if self._may_queue and not self.core.claims.can_enqueue():
             return None
-        transport, method = self.core.transport, "locks/enqueue" if self._wait else "locks/acquire"
+        transport, method = self.core.transport, "locks/enqueue" if self._may_queue else "locks/acquire"
         try:
             return await transport.queued_attempt(method, self._request(lease), min(end, transport.deadline()),
-                                                  _MAX_ENQUEUE_TIME if self._wait else math.inf)
+                                                  _MAX_ENQUEUE_TIME if self._may_queue else math.inf)
         except RejectedError as error:
-            if not self._wait or (error.code != "not_enabled" and error.reason != UNKNOWN_METHOD):
+            if not self._may_queue or (error.code != "not_enabled" and error.reason != UNKNOWN_METHOD):
                 raise
             self.core.claims.fall_back()
             return None

@@ -12,6 +12,7 @@ from ._values import flag
 Json = dict[str, Any]
 Data = Union[str, bytes]
 Health = Literal["passing", "warning", "critical"]
+RunOutcome = Literal["ran", "claimed_elsewhere", "unknown"]
 _RELATIONS = {"==": "equal", "!=": "notEqual", "<": "less", ">": "greater"}
 
 

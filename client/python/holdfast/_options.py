@@ -1,6 +1,7 @@
 """Combines the client's arguments with the HOLDFAST_* variables, and validates the result."""
 from __future__ import annotations
 
+import asyncio
 import os
 import re
 import ssl
@@ -210,3 +211,5 @@ class Options:
     user: str
     password: Secret | None
     token: Secret | None
+    on_availability: Callable[[bool], object] | None
+    callback_loop: asyncio.AbstractEventLoop | None

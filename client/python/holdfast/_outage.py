@@ -1,4 +1,4 @@
-"""Tracks whether the cluster responds, and logs the start and the end of an outage, once each."""
+"""Tracks whether the cluster responds, and reports the start and the end of an outage, once each."""
 from __future__ import annotations
 
 import math
@@ -11,13 +11,19 @@ _MIN_DURATION = 2  # An election or a failover is shorter.
 
 
 class Outage:
-    def __init__(self, warn: Callable[[str], None]) -> None:
+    def __init__(self, warn: Callable[[str], None], notify: Callable[[bool], None]) -> None:
         self.last_error = ""
         self.last_success = -math.inf
         self.pauses = Pauses()
         self._warn = warn
+        self._notify = notify
         self._start: float | None = None
         self._is_logged = False
+
+    def inherit(self, parent: Outage) -> None:
+        """A child that was forked during a reported outage must report the end of that outage."""
+        if parent._is_logged:
+            self._start, self._is_logged = parent._start, True
 
     def record_failure(self, error: str) -> None:
         self.last_error = error
@@ -26,6 +32,7 @@ class Outage:
         elif not self._is_logged and now() - self._start >= _MIN_DURATION:
             self._is_logged = True
             self._warn(f"the cluster is unavailable: {error}")
+            self._notify(False)
 
     def end(self) -> None:
         """Call this only for a response that shows that the cluster has a leader."""
@@ -35,4 +42,5 @@ class Outage:
         self.pauses.shorten()
         if self._is_logged:
             self._warn(f"the cluster is available again after {now() - self._start:.1f} s")
+            self._notify(True)
         self.last_error, self._start, self._is_logged = "", None, False

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import asyncio
 import collections
+import concurrent.futures
 import contextvars
 import enum
 import logging
@@ -15,7 +16,7 @@ from typing import Any, Generic, TypeVar
 
 from ._errors import HoldfastError, invalid
 from ._poller import Poller
-from ._waiting import Signal
+from ._waiting import Signal, settle
 
 T = TypeVar("T")
 Loop = asyncio.AbstractEventLoop
@@ -57,7 +58,8 @@ class Notifier(Generic[T]):
     values, the oldest values are dropped.
     """
 
-    def __init__(self, runtime: Runtime, callback: Callable[[T], object], loop: Loop | None, backlog: int) -> None:
+    def __init__(self, runtime: Runtime, callback: Callable[[T], object], loop: Loop | None,
+                 backlog: int | None) -> None:
         self._callback = callback
         self._loop = loop
         self._runtime = runtime
@@ -151,7 +153,7 @@ class Runtime:
         return self.pid == os.getpid() and (self._thread is None or self._thread.is_alive())
 
     def runs_callbacks(self) -> bool:
-        """True while a thread other than the caller runs a callback or looks up a host name."""
+        """True while a thread other than the caller runs a callback, accesses a file or looks up a host name."""
         return any(one.is_alive() and one is not threading.current_thread() for one in self._other_threads)
 
     def post(self, function: Callable[[], object]) -> None:
@@ -180,6 +182,22 @@ class Runtime:
         thread = threading.Thread(target=function, name="holdfast-callback", daemon=True)
         thread.start()
         self._other_threads = [one for one in self._other_threads if one.is_alive()] + [thread]
+
+    async def in_thread(self, function: Callable[[], T]) -> T:
+        """Runs a function that may block. Raises RuntimeError if no thread can be started."""
+        outcome: concurrent.futures.Future[T] = concurrent.futures.Future()
+        done: asyncio.Future[bool] = self.loop.create_future()
+
+        def run() -> None:
+            try:
+                outcome.set_result(function())
+            except Exception as error:
+                outcome.set_exception(error)
+            self.post(lambda: settle(done))
+
+        self.launch_thread(run)
+        await done
+        return outcome.result()
 
     def warn(self, message: str) -> None:
         """Logs from another thread, because a log handler is application code and may block."""

@@ -2,13 +2,18 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
+import dataclasses
 from collections.abc import Callable, Iterable
 
+from ._cache import CacheFile
 from ._clock import now
 from ._core import Core, Resource
-from ._errors import (HoldfastError, RejectedError, UnknownOutcomeError, code_of, invalid, is_transient, rejected)
+from ._errors import (HoldfastError, RejectedError, UnknownOutcomeError, code_of, invalid, is_transient, rejected,
+                      unavailable)
 from ._leases import Lease
 from ._model import Health, Instance, Json, instance_from
+from ._options import Path
 from ._rotation import Rotation
 from ._runtime import AtClose, Loop, Notifier
 from ._subscription import View
@@ -20,6 +25,7 @@ _RETRY_PAUSE = 0.2
 _ABSENT_CODES = {"service_not_found", "instance_not_found", "not_holder", "lease_not_found"}
 _MAX_DEPARTED = 10_000
 _FALLBACK_DELAY = 0.25
+InstanceListener = Callable[[tuple[Instance, ...]], object]
 
 
 def _health(health: Health, note: str) -> Json:
@@ -191,35 +197,57 @@ class Registrar(Resource):
             self.core.leases.revoke(lease, *retries)
 
 
+def _skipping_repeats(listener: InstanceListener) -> Callable[[Rotation], None]:
+    """Compares at delivery, because the changes that arrive during a call can cancel each other out."""
+    last: tuple[Instance, ...] | None = None
+
+    def deliver(rotation: Rotation) -> None:
+        nonlocal last
+        if rotation.instances != last:
+            last = rotation.instances
+            listener(last)
+
+    return deliver
+
+
 class ServiceView(View[Rotation]):
-    def __init__(self, core: Core, service: str, tags: Iterable[str], linearizable: bool = True) -> None:
-        super().__init__(core, f"the resolver of {service!r}", None, None)
+    _reports_first_state = True
+
+    def __init__(self, core: Core, service: str, tags: Iterable[str], on_change: InstanceListener | None = None,
+                 cache_file: Path | None = None, loop: Loop | None = None, linearizable: bool = True) -> None:
+        self._tags = set(names("tags", tags))
+        cache = None if cache_file is None else CacheFile(cache_file, {"service": service, "tags": sorted(self._tags)})
+        listener = None if on_change is None else _skipping_repeats(callback("on_change", on_change))
+        super().__init__(core, f"the resolver of {service!r}", listener, cache, loop)
         self.service = service
         self.state = Rotation(())
         self._linearizable = linearizable
         self._is_from_open_stream = False
-        self._tags = set(names("tags", tags))
         self._cluster_id = 0
         self._listed: dict[str, Instance] = {}
         self._departed: dict[str, Instance] = {}  # may be used again if all leases expire
         self._batch: dict[str, Json] = {}
         self._is_first_batch = True
 
-    @property
     def is_stale(self) -> bool:
         stream = self.stream  # None while the watch moves to another stream
         return not self._is_from_open_stream or bool(stream and not stream.has_leader) or self.error is not None
 
-    async def _open(self, deadline: float) -> None:
-        self.start()
+    def _encode(self, state: Rotation) -> Json:
+        return {"instances": [dataclasses.asdict(one) for one in state.instances]}
+
+    def _decode(self, data: Json) -> Rotation:
+        return Rotation(Instance(**one | {"tags": tuple(one["tags"])}) for one in data["instances"])
+
+    async def _await_open(self, deadline: float) -> None:
         halfway = (now() + deadline) / 2
         # The fallback is requested early, because hung members can take up the second half of the time.
         if not await self.changed.until(lambda: self.is_open or self.error, min(halfway, now() + _FALLBACK_DELAY)):
             await self._fall_back(halfway, deadline)
-        await self._await_open(deadline)
+        await super()._await_open(deadline)
 
     async def _fall_back(self, halfway: float, deadline: float) -> None:
-        """Starts with the list of any member, unless a linearizable list arrives by `halfway`."""
+        """Starts with the cache file or the list of any member, unless a linearizable list arrives by `halfway`."""
         fallback = ServiceView(self.core, self.service, self._tags, linearizable=False)
         fallback.changed = self.changed
         fallback.start()
@@ -227,9 +255,14 @@ class ServiceView(View[Rotation]):
             await self.changed.until(lambda: self.is_open or self.error or fallback.is_open, deadline)
         finally:
             fallback.stop()
+        if not self.is_open:
+            self._check_denial(fallback.error)
         if fallback.is_open and not await self.changed.until(lambda: self.is_open or self.error, halfway):
-            self._listed = fallback._listed
-            self.publish(fallback.state)
+            with contextlib.suppress(HoldfastError):
+                await self._start_from_cache(unavailable("no member with a leader has responded"))
+            if not self.is_open and not self.error:
+                self._listed = fallback._listed
+                self.publish(fallback.state)
 
     def request(self) -> Json:
         self._batch, self._is_first_batch = {}, True
@@ -246,6 +279,8 @@ class ServiceView(View[Rotation]):
                 self._apply(event["lost"])
 
     def _apply(self, lost: list[str]) -> None:
+        if self._is_from_cache:
+            self._listed = {one.id: one for one in self.state.instances}
         if self._is_first_batch:
             self._departed.update(self._listed)
             self._listed = {}
@@ -263,8 +298,9 @@ class ServiceView(View[Rotation]):
         instances = (one for one in self._listed.values() or last_known if self._tags.issubset(one.tags))
         if self._linearizable and not self._is_from_open_stream:
             self._confirmed = now()
-        self.publish(Rotation(instances, self.state))
-        self._is_from_open_stream = True
+        self.state = Rotation(instances, self.state)
+        self._is_from_open_stream = True  # set before the listener runs
+        self.publish_confirmed(self.state)
 
     def on_forked(self, successor: Core) -> None:
         self._is_from_open_stream = False

@@ -29,7 +29,7 @@ class Writer:
         self._session: _Session | None = None
         self._granting = Slots(1)
 
-    async def write(self, method: str, request: Json, deadline: float) -> Json:
+    async def write(self, method: str, request: Json, deadline: float, names_lease: bool = False) -> Json:
         while True:
             try:
                 session = await self._current(deadline)
@@ -47,8 +47,7 @@ class Writer:
             try:
                 return await self._transport.call(method, {**request, "call": call}, deadline, Write())
             except RejectedError as error:
-                # No write of this SDK names another lease, so the missing lease is the session.
-                if error.code != "lease_not_found":
+                if error.code != "lease_not_found" or (names_lease and error.reason != "session_expired"):
                     raise
                 self._leases.end(session.lease)
             finally:

@@ -3,7 +3,7 @@ from __future__ import annotations
 
 from abc import abstractmethod
 from collections.abc import Callable, ItemsView, Iterable, Iterator, Mapping, ValuesView
-from typing import TypeVar
+from typing import Generic, TypeVar
 
 from ._model import Change
 from ._runtime import logger
@@ -27,13 +27,13 @@ class Scope:
     """The followed prefix. All snapshots share this object, so a key outside the prefix is reported only once."""
 
     def __init__(self, prefix: str) -> None:
-        self._prefix = prefix
+        self.prefix = prefix
         self._is_reported = False
 
     def check(self, key: str) -> None:
-        if not self._is_reported and not str(key).startswith(self._prefix):
+        if not self._is_reported and not str(key).startswith(self.prefix):
             self._is_reported = True
-            logger.warning("the key %r is outside the followed prefix %r: use the full key", key, self._prefix)
+            logger.warning("the key %r is outside the followed prefix %r: use the full key", key, self.prefix)
 
 
 class TypedMapping(Mapping[str, str]):
@@ -96,11 +96,14 @@ class TypedMapping(Mapping[str, str]):
         try:
             return parse(value.text)
         except ValueError as error:
-            if not value.is_reported:
-                value.is_reported = True
-                # The value is left out, because it may be a secret.
-                logger.warning("the value of %r %s, so the default is used", key, error)
+            # The value is left out, because it may be a secret.
+            self._report_malformed(value, f"the value of {key!r} {error}")
             return default
+
+    def _report_malformed(self, value: StoredValue, problem: str) -> None:
+        if not value.is_reported:
+            value.is_reported = True
+            logger.warning("%s, so the default is used", problem)
 
 
 class Snapshot(TypedMapping):
@@ -128,3 +131,21 @@ class Snapshot(TypedMapping):
             else:
                 values[change.entry.key] = StoredValue(change.entry.text)
         return Snapshot(values, revision, self._scope)
+
+    def _validated(self, validate: Callable[[Snapshot], T]) -> ValidatedSnapshot[T]:
+        return ValidatedSnapshot(self, validate(_StrictSnapshot(self._values, self._revision, self._scope)))
+
+
+class _StrictSnapshot(Snapshot):
+    """The argument of a validation function. A default must not replace a valid setting after a bad edit."""
+
+    def _report_malformed(self, value: StoredValue, problem: str) -> None:
+        raise ValueError(problem) from None
+
+
+class ValidatedSnapshot(Snapshot, Generic[T]):
+    """A snapshot that the validation function has accepted. `value` is the function's result."""
+
+    def __init__(self, source: Snapshot, value: T) -> None:
+        super().__init__(source._values, source._revision, source._scope)
+        self.value = value

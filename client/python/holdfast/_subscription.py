@@ -6,9 +6,10 @@ import collections
 from collections.abc import Callable
 from typing import Generic, TypeVar
 
+from ._cache import CacheFile
 from ._clock import now
 from ._core import Core, Resource
-from ._errors import HoldfastError, code_of, is_transient, rejected, unavailable
+from ._errors import AUTH_CODES, HoldfastError, RejectedError, code_of, is_transient, rejected, unavailable
 from ._model import Json
 from ._runtime import Loop, Notifier
 from ._streams import Watcher
@@ -93,20 +94,95 @@ class Feed(Subscription, Generic[T]):
 class View(Subscription, Generic[T]):
     """Keeps an immutable `state` current, through any failure and in a forked child."""
 
-    def __init__(self, core: Core, label: str, on_change: Callable[[T], object] | None,
+    _reports_first_state = False
+
+    def __init__(self, core: Core, label: str, on_change: Callable[[T], object] | None, cache: CacheFile | None,
                  loop: Loop | None) -> None:
         super().__init__(core)
         self.state: T
         self._confirmed = now()
+        self._outdated_since: float | None = None  # set while `state` is older than the data of the watch
+        self._cache = cache
+        self._is_from_cache = False
         self._label = label
         self._on_change = callback("on_change", on_change)
         self._loop = loop
         self._notifier: Notifier[T] | None = None
         self._reported_code = ""
 
+    def age(self) -> float:
+        since = self._outdated_since
+        return now() - (self.confirmed if since is None else since)
+
+    def is_stale(self) -> bool:
+        raise NotImplementedError
+
+    def _encode(self, state: T) -> Json:
+        """Returns the data of the cache file."""
+        raise NotImplementedError
+
+    def _decode(self, data: Json) -> T:
+        raise NotImplementedError
+
+    # The methods above are for any thread, and the methods below are for the I/O thread.
+
+    def start(self) -> None:
+        super().start()
+        if self._cache:
+            self._cache.start(self.core.runtime, self)
+
+    async def _open(self, deadline: float) -> None:
+        try:
+            await super()._open(deadline)
+        except RejectedError as error:
+            if error.code != "unavailable":
+                await self.close(self.core.transport.deadline())  # waits for the deletion of the cache file
+                raise
+            await self._start_from_cache(error)
+
+    async def _start_from_cache(self, cause: RejectedError) -> None:
+        """Without a usable file, raises `cause` with the reason."""
+        if not self._cache:
+            raise cause
+        cache, runtime = self._cache, self.core.runtime
+        try:
+            data, current_at = await runtime.in_thread(cache.load)
+            state = await runtime.in_thread(lambda: self._decode(data))
+            if cache.is_denied:
+                raise ValueError("the cluster has denied the access")
+        except Exception as problem:
+            if self.is_open:  # The cluster has responded in the meantime.
+                return
+            message = f"{cause.message}; the cache file {cache.path} cannot be used: {problem}"
+            raise self.error or rejected(cause.code, message) from cause.__cause__
+        if self.error:
+            raise self.error
+        if not self.is_open:
+            self._outdated_since, self._is_from_cache = current_at, True
+            runtime.warn(f"{self._label} starts from the cache file {cache.path}, {self.age():.0f} s old: {cause}")
+            self.publish(state)
+
+    async def close(self, deadline: float) -> None:
+        self.stop()
+        if self._cache:
+            await self._cache.wait_closed(deadline)
+
+    def _end(self, error: HoldfastError) -> None:
+        super()._end(error)
+        if self._cache:
+            self._cache.close()
+
+    def publish_confirmed(self, state: T, outdated_since: float | None = None) -> None:
+        """Publishes and caches a state that comes from a member with a leader."""
+        self.state = state  # set first, so that no thread takes the previous state for current
+        self._outdated_since, self._is_from_cache = outdated_since, False
+        if self._cache:
+            self._cache.store(lambda: self._encode(state))
+        self.publish(state)
+
     def publish(self, state: T) -> None:
         self.state = state
-        if self.is_open and self._on_change:
+        if self._on_change and (self.is_open or self._reports_first_state):
             self._notifier = self._notifier or Notifier(self.core.runtime, self._on_change, self._loop, backlog=1)
             self._notifier.post(state)
         self.opened()
@@ -114,8 +190,15 @@ class View(Subscription, Generic[T]):
     def on_event(self, name: str, event: Json, size: int) -> None:
         if name == "watching":
             self._reported_code = ""
+            if self._cache:
+                self._cache.set_denied(False)
+
+    def _check_denial(self, error: HoldfastError | None) -> None:
+        if self._cache and error and code_of(error) in AUTH_CODES:
+            self._cache.set_denied(True)
 
     def recover(self, error: HoldfastError) -> bool:
+        self._check_denial(error)
         if self.is_open and not is_transient(error) and code_of(error) != self._reported_code:
             self._reported_code = code_of(error)
             self.core.runtime.warn(f"{self._label} is not being updated, and keeps retrying: {error}")

@@ -2,24 +2,28 @@
 from __future__ import annotations
 
 import contextlib
+import inspect
 import threading
 import time
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
-from typing import Any, TypeVar, cast
+from typing import Any, TypeVar, cast, overload
 
 from . import _keys, _locks
 from ._core import Call, Core, Operation, Resource
-from ._errors import HoldfastError, LockLostError, RejectedError
-from ._front import (BaseClient, BaseLock, BaseRegistration, BaseResolver, BaseSettings, BaseWatch, Blocking,
-                     Handle, deadline_after, instance_json, replaces)
+from ._errors import HoldfastError, LockLostError, RejectedError, invalid, rejected
+from ._front import (BaseClient, BaseLock, BaseRegistration, BaseResolver, BaseSettings, BaseValidatedSettings,
+                     BaseWatch, Blocking, Handle, deadline_after, instance_json, replaces)
 from ._locks import Candidacy, Hold, LeaderFeed, lock_terms
-from ._model import (Compare, Data, Entry, Health, Leader, Listing, Revision, Step, TransactionResult, key_range,
-                     transaction_json)
-from ._services import Registrar, ServiceView
-from ._settings import Snapshot
+from ._model import (Compare, Data, Entry, Health, Leader, Listing, Revision, RunOutcome, Step, TransactionResult,
+                     key_range, transaction_json)
+from ._options import Path
+from ._recipes import Campaigns, outcome_of_failed_claim, run_claim
+from ._services import InstanceListener, Registrar, ServiceView
+from ._settings import Snapshot, ValidatedSnapshot
 from ._subscription import Feed
-from ._values import callback
+from ._validation import ValidatedView
+from ._values import callback, require_function, seconds
 
 T = TypeVar("T")
 R = TypeVar("R", bound=Resource)
@@ -30,14 +34,17 @@ _SIGNAL_INTERVAL = 0.05
 _OTHER_INTERVAL = 1  # Only the main thread runs signal handlers, and thousands of other threads may be waiting.
 
 
-def _run(operation: Operation[T]) -> T:
+def _run(operation: Operation[T], stop: threading.Event | None = None) -> T:
+    """Polls `stop`, because a signal handler that sets an event can deadlock with a wait for that event."""
     done = threading.Lock()  # Unlike an Event, a plain lock stays consistent if KeyboardInterrupt is raised.
     done.acquire()
     call = Call(operation, done.release)
     try:
         call.submit()
-        interval = _SIGNAL_INTERVAL if threading.get_ident() == threading.main_thread().ident else _OTHER_INTERVAL
-        while not done.acquire(timeout=interval):
+        is_polling = stop or threading.get_ident() == threading.main_thread().ident
+        while not done.acquire(timeout=_SIGNAL_INTERVAL if is_polling else _OTHER_INTERVAL):
+            if stop and stop.is_set():
+                raise rejected("cancelled", "the stop event is set")
             if operation.core.runtime.is_inherited:  # A signal handler has forked.
                 raise operation.core.closed_error()
     except BaseException:
@@ -46,9 +53,9 @@ def _run(operation: Operation[T]) -> T:
     return call.result()
 
 
-def _open(handle: H) -> H:
+def _open(handle: H, stop: threading.Event | None = None) -> H:
     try:
-        _run(handle._opening())
+        _run(handle._opening(), stop)
         return handle
     except BaseException:
         handle._resource.core.runtime.post(handle._resource.abandon)
@@ -59,6 +66,11 @@ def _await_shutdown(core: Core) -> None:
     deadline = time.monotonic() + core.options.timeout
     while core.is_closing(deadline):
         time.sleep(0.001)
+
+
+def _reject_coroutine_function(name: str, function: object) -> None:
+    if inspect.iscoroutinefunction(function):
+        raise invalid(f"{name} is async def, but this client is blocking: create a holdfast.aio.Client")
 
 
 class _Closing(Handle[R], Blocking):
@@ -87,8 +99,8 @@ class Lock(BaseLock, _Closing[Hold]):
         """Sleeps until the lock is not safe, and returns False if the timeout passes first."""
         hold, deadline = self._resource, deadline_after(timeout)
         try:
-            return not self.is_safe() or _run(Operation(hold.core, lambda _: hold.wait_lost(deadline)))
-        except RejectedError:  # The client was closed.
+            return not self.is_safe() or _run(Operation(hold.core, lambda _: hold.wait_lost(deadline)), hold.stop_event)
+        except RejectedError:  # The client was closed, or lead() was stopped.
             return True
 
     def transact(self, then: Iterable[Step], *, compares: Iterable[Compare] = (),
@@ -118,6 +130,11 @@ class Lock(BaseLock, _Closing[Hold]):
         except LockLostError:
             if replaces(error):
                 raise
+
+    def _release_quietly(self) -> None:
+        """Only logs a failure, which must not replace the result of finished work."""
+        with contextlib.suppress(LockLostError):
+            self._close(in_block=True)
 
     def _close(self, in_block: bool) -> None:
         hold = self._resource
@@ -183,6 +200,10 @@ class Settings(BaseSettings, _Closing[_keys.KeyView]):
         self._close(in_block=False)
 
 
+class ValidatedSettings(BaseValidatedSettings[T], Settings):
+    """Settings that keep their last valid state if the validation function rejects an update."""
+
+
 class Registration(BaseRegistration, _Closing[Registrar]):
     """Keeps an instance registered until the registration or its client is closed."""
 
@@ -190,6 +211,20 @@ class Registration(BaseRegistration, _Closing[Registrar]):
         """Reports the instance's health. After UnknownOutcomeError, the client keeps sending the report."""
         registrar = self._resource
         _run(Operation(registrar.core, partial(registrar.set_health, health, note), is_write=True))
+
+    def drain(self, wait: float) -> None:
+        """Deregisters the instance, and sleeps for `wait` seconds while callers notice. Keep serving meanwhile.
+
+        A failure to deregister is raised after the wait.
+        """
+        seconds("wait", wait)
+        try:
+            self.close()
+        except HoldfastError:
+            self._is_drained = True
+            time.sleep(wait)
+            raise
+        time.sleep(wait)
 
     def close(self) -> None:
         """Deregisters the instance."""
@@ -231,10 +266,13 @@ class Client(BaseClient, Blocking):
         core = self._core
         return _run(Operation(core, partial(_keys.list_prefix, core, prefix)))
 
-    def put(self, key: Data, value: Data, *, expected: int | None = None) -> int:
-        """Returns the new revision. `expected` is the `mod_revision` that the key must have, or 0 for a new key."""
+    def put(self, key: Data, value: Data, *, expected: int | None = None, ttl: float | None = None) -> int:
+        """Returns the new revision. `expected` is the `mod_revision` that the key must have, or 0 for a new key.
+
+        ttl: The key is deleted after this time, even if the client has closed. A later put replaces the TTL.
+        """
         core = self._core
-        return _run(Operation(core, partial(_keys.put, core, key, value, expected), is_write=True))
+        return _run(Operation(core, partial(_keys.put, core, key, value, expected, ttl), is_write=True))
 
     def delete(self, key: Data, *, prefix: bool = False, expected: int | None = None) -> int:
         """Returns the number of deleted keys."""
@@ -251,9 +289,26 @@ class Client(BaseClient, Blocking):
         """Delivers each revision once. A gap raises RejectedError with "compacted" or "history_changed"."""
         return _open(Watch(self, _keys.KeyFeed(self._core, key_range(key, prefix), start_revision)))
 
-    def follow(self, prefix: str, *, on_change: Callable[[Snapshot], object] | None = None) -> Settings:
-        """Reads the keys and keeps the copy current. A slow `on_change` skips to the newest snapshot."""
-        return _open(Settings(self, _keys.KeyView(self._core, prefix, on_change, None)))
+    @overload
+    def follow(self, prefix: str, *, validate: None = None, on_change: Callable[[Snapshot], object] | None = None,
+               cache_file: Path | None = None) -> Settings: ...
+
+    @overload
+    def follow(self, prefix: str, *, validate: Callable[[Snapshot], T],
+               on_change: Callable[[ValidatedSnapshot[T]], object] | None = None,
+               cache_file: Path | None = None) -> ValidatedSettings[T]: ...
+
+    def follow(self, prefix: str, *, validate: Callable[[Snapshot], object] | None = None,
+               on_change: Callable[[Any], object] | None = None, cache_file: Path | None = None) -> Settings:
+        """Reads the keys and keeps the copy current. A slow `on_change` skips to the newest snapshot.
+
+        validate: Converts a snapshot to the application's type, on a separate thread. An exception rejects the
+            update, and the last valid settings stay. The snapshot's getters raise ValueError for a malformed value.
+        cache_file: Stores the last valid settings, for a start during an outage or after a bad edit.
+        """
+        if validate is None:
+            return _open(Settings(self, _keys.KeyView(self._core, prefix, on_change, cache_file, None)))
+        return _open(ValidatedSettings(self, ValidatedView(self._core, prefix, validate, on_change, cache_file, None)))
 
     def lock(self, name: str, *, ttl: float = 10, wait: float | None = None, shared: bool = False,
              permits: int | None = None, also: Iterable[str] = (), delay: float = 0, once: str | None = None,
@@ -283,6 +338,67 @@ class Client(BaseClient, Blocking):
         hold.on_resign = callback("on_resign", on_resign)
         return _open(Leadership(self, hold))
 
+    def lead(self, name: str, work: Callable[[Leadership], T], *, value: str = "", ttl: float = 10,
+             owner: str | None = None, stop: threading.Event | None = None) -> T | None:
+        """Runs `work` on this thread whenever this candidate is elected.
+
+        The work must return when `is_safe()` is false or `wait_lost()` returns True. That happens after a loss, a
+        request to resign, `stop` and `close()`. The leadership is released only after the work has returned.
+
+        The client campaigns again after a loss, a resignation and a temporary error of the SDK. Work that ends
+        for another reason ends this call with its result or exception.
+
+        stop: Makes this call return None. Another thread or a signal handler may set the event. With asyncio,
+            cancel the task instead.
+        """
+        require_function("work", work, "the leadership")
+        _reject_coroutine_function("work", work)
+        campaigns = Campaigns(self._core, name, value, ttl, owner, stop)
+        while not campaigns.is_stopped:
+            term = campaigns.next_term()
+            try:
+                _run(campaigns.pause(), stop)
+                leadership = _open(Leadership(self, term), stop)
+            except HoldfastError as error:
+                if campaigns.survives_campaign_error(error):
+                    continue
+                raise
+            try:
+                campaigns.elected()
+                if leadership.is_safe():
+                    result = work(leadership)
+                    if not term.is_over():
+                        return result
+            except Exception as error:
+                if not campaigns.survives_work_error(term, error):
+                    raise
+            finally:
+                leadership._release_quietly()
+        return None
+
+    def run_once(self, name: str, run: str, job: Callable[[Lock], object], *, ttl: float = 10,
+                 wait: float | None = None, owner: str | None = None) -> RunOutcome:
+        """Runs `job` under the lock `name`, unless a client has already claimed `run`. A failed job is not repeated.
+
+        Returns "ran", "claimed_elsewhere", or "unknown" if a lost response may have claimed the run for this
+        client. The job has then not run here, and may never run.
+
+        wait: The longest wait for an earlier run that still holds the lock, after which LockBusyError is raised.
+        """
+        require_function("job", job, "the lock")
+        _reject_coroutine_function("job", job)
+        try:
+            lock = _open(Lock(self, run_claim(self._core, name, run, ttl, wait, owner)))
+        except HoldfastError as error:
+            if outcome := outcome_of_failed_claim(error):
+                return outcome
+            raise
+        try:
+            job(lock)
+        finally:
+            lock._release_quietly()
+        return "ran"
+
     def leader(self, name: str) -> Leader | None:
         core = self._core
         return _run(Operation(core, partial(_locks.leader, core, name)))
@@ -311,6 +427,11 @@ class Client(BaseClient, Blocking):
         return _open(Registration(
             self, Registrar(self._core, service, instance, health, ttl, shared, outlast_outages, on_lost, None)))
 
-    def resolver(self, service: str, *, tags: Iterable[str] = ()) -> Resolver:
-        """Follows the routable instances that have all the tags. Keep the resolver for later requests."""
-        return _open(Resolver(self, ServiceView(self._core, service, tags)))
+    def resolver(self, service: str, *, tags: Iterable[str] = (), on_change: InstanceListener | None = None,
+                 cache_file: Path | None = None) -> Resolver:
+        """Follows the routable instances that have all the tags. Keep the resolver for later requests.
+
+        on_change: Receives the first list of instances, and then each different list.
+        cache_file: Stores the list, for a start during an outage.
+        """
+        return _open(Resolver(self, ServiceView(self._core, service, tags, on_change, cache_file)))

@@ -18,7 +18,7 @@ from ._members import Loan, Members, Use
 from ._model import Json
 from ._options import Options
 from ._outage import Outage
-from ._runtime import Runtime
+from ._runtime import Notifier, Runtime
 from ._values import milliseconds
 from ._waiting import Backoff, Slots
 
@@ -103,7 +103,9 @@ async def _start(connection: Connection, method: str, body: bytes, token: str, d
 
 class Transport:
     def __init__(self, runtime: Runtime, options: Options) -> None:
-        self.outage = Outage(runtime.warn)
+        listener = options.on_availability
+        notifier = Notifier(runtime, listener, options.callback_loop, backlog=None) if listener else None
+        self.outage = Outage(runtime.warn, notifier.post if notifier else lambda _: None)
         self.members = Members(runtime, options, self.outage)
         self.login = Login(runtime, options, lambda request: self.call("auth/logIn", request))
         self._options = options

@@ -85,6 +85,18 @@ def callback(name: str, value: T) -> T:
     return value
 
 
+def require_function(name: str, value: object, argument: str) -> None:
+    """Rejects a wrong signature early. The call would fail only after an election, or would use up a run."""
+    if not callable(value):
+        raise invalid(f"{name} must be a function, not {type(value).__name__}")
+    try:
+        inspect.signature(value, follow_wrapped=False).bind(None)
+    except TypeError:
+        raise invalid(f"{name} must accept one argument, {argument}") from None
+    except ValueError:
+        pass  # Some built-in functions have no signature.
+
+
 def names(name: str, values: Iterable[str]) -> list[str]:
     """A string is iterable too, and would silently become one name per character."""
     if isinstance(values, (str, bytes)):

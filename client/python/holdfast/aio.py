@@ -8,26 +8,30 @@ import asyncio
 import contextlib
 import inspect
 import time
-from collections.abc import Callable, Coroutine, Generator, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterable, Mapping
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, TypeVar, cast, overload
 
 from . import _keys, _locks
 from ._core import Call, Core, Operation, Resource
 from ._errors import HoldfastError, LockLostError, RejectedError, invalid
 from ._front import (ONE_BLOCK, Asynchronous, BaseClient, BaseLock, BaseRegistration, BaseResolver, BaseSettings,
-                     BaseWatch, Handle, deadline_after, instance_json, misuse, replaces)
+                     BaseValidatedSettings, BaseWatch, Handle, deadline_after, instance_json, misuse, replaces)
 from ._locks import Candidacy, Hold, LeaderFeed, lock_terms
-from ._model import (Compare, Data, Entry, Health, Leader, Listing, Revision, Step, TransactionResult, key_range,
-                     transaction_json)
-from ._runtime import Loop
-from ._services import Registrar, ServiceView
-from ._settings import Snapshot
+from ._model import (Compare, Data, Entry, Health, Leader, Listing, Revision, RunOutcome, Step, TransactionResult,
+                     key_range, transaction_json)
+from ._options import Path
+from ._recipes import Campaigns, outcome_of_failed_claim, run_claim
+from ._runtime import Loop, logger
+from ._services import InstanceListener, Registrar, ServiceView
+from ._settings import Snapshot, ValidatedSnapshot
 from ._subscription import Feed
-from ._values import callback
+from ._validation import ValidatedView
+from ._values import callback, require_function, seconds
 from ._waiting import settle
 
-__all__ = ["Client", "Leadership", "Lock", "Opening", "Registration", "Resolver", "Settings", "Watch"]
+__all__ = ["Client", "Leadership", "Lock", "Opening", "Registration", "Resolver", "Settings", "ValidatedSettings",
+           "Watch"]
 
 T = TypeVar("T")
 R = TypeVar("R", bound=Resource)
@@ -118,9 +122,9 @@ class Opening(Coroutine[Any, Any, H], Asynchronous):
 class _Block:
     """Cancels the task that runs the block of a lock, but never after the block has been left."""
 
-    def __init__(self) -> None:
+    def __init__(self, task: asyncio.Task[Any] | None) -> None:
         self._loop = asyncio.get_running_loop()
-        self._task = asyncio.current_task()
+        self._task = task
         self._has_cancelled = False
         self._earlier_requests: int = getattr(self._task, "cancelling", int)()
 
@@ -163,7 +167,7 @@ class Lock(BaseLock, _Closing[Hold]):
 
     async def __aenter__(self: L) -> L:
         self._enter()
-        self._block = block = _Block()
+        self._block = block = _Block(asyncio.current_task())
         self._resource.on_signal = block.interrupt
         if not self.is_safe():
             error = self._lost_before_block()
@@ -179,6 +183,39 @@ class Lock(BaseLock, _Closing[Hold]):
         except LockLostError:
             if is_own_cancellation or replaces(error):
                 raise
+
+    async def _supervise(self: L, work: Callable[[L], Awaitable[T]]) -> T:
+        """Runs the work to its end. Raises LockLostError if the lock's signal has cancelled the work.
+
+        The work has its own task, so it cannot swallow the caller's cancellation or confuse it with the signal.
+        """
+        async def run() -> T:
+            return await work(self)
+
+        task, cancellation = asyncio.create_task(run()), None
+        block = _Block(task)
+        self._resource.on_signal = block.interrupt
+        if not self.is_safe():
+            task.cancel()
+        while not task.done():
+            try:
+                await asyncio.wait([task])
+            except asyncio.CancelledError as error:
+                cancellation = error
+                block.leave()  # A later signal must not interrupt the work's cleanup.
+                task.cancel()
+        if cancellation:
+            if not task.cancelled() and (failure := task.exception()):
+                logger.warning("the work under %r failed while it was stopping", self, exc_info=failure)
+            raise cancellation
+        if task.cancelled() and not self.is_safe():
+            raise self._resource.loss()
+        return task.result()
+
+    async def _release_quietly(self) -> None:
+        """Only logs a failure, which must not replace the result of finished work."""
+        with contextlib.suppress(LockLostError):
+            await self._close(in_block=True)
 
     async def _close(self, in_block: bool) -> None:
         hold = self._resource
@@ -235,10 +272,24 @@ class Settings(BaseSettings, _Closing[_keys.KeyView]):
         await self._close(in_block=False)
 
 
+class ValidatedSettings(BaseValidatedSettings[T], Settings):
+    """Settings that keep their last valid state if the validation function rejects an update."""
+
+
 class Registration(BaseRegistration, _Closing[Registrar]):
     async def set_health(self, health: Health, note: str = "") -> None:
         registrar = self._resource
         await _run(Operation(registrar.core, partial(registrar.set_health, health, note), is_write=True))
+
+    async def drain(self, wait: float) -> None:
+        seconds("wait", wait)
+        try:
+            await self.close()
+        except HoldfastError:
+            self._is_drained = True
+            await asyncio.sleep(wait)
+            raise
+        await asyncio.sleep(wait)
 
     async def close(self) -> None:
         await self._close(in_block=False)
@@ -251,6 +302,12 @@ class Resolver(BaseResolver, _Closing[ServiceView]):
 
 class Client(BaseClient, Asynchronous):
     """A connection to a cluster, for any event loop. A callback runs on the loop of the call that set it."""
+
+    def _callback_loop(self) -> Loop | None:
+        try:
+            return asyncio.get_running_loop()
+        except RuntimeError:
+            return None
 
     async def __aenter__(self) -> Client:
         return self
@@ -271,9 +328,9 @@ class Client(BaseClient, Asynchronous):
         core = self._core
         return await _run(Operation(core, partial(_keys.list_prefix, core, prefix)))
 
-    async def put(self, key: Data, value: Data, *, expected: int | None = None) -> int:
+    async def put(self, key: Data, value: Data, *, expected: int | None = None, ttl: float | None = None) -> int:
         core = self._core
-        return await _run(Operation(core, partial(_keys.put, core, key, value, expected), is_write=True))
+        return await _run(Operation(core, partial(_keys.put, core, key, value, expected, ttl), is_write=True))
 
     async def delete(self, key: Data, *, prefix: bool = False, expected: int | None = None) -> int:
         core = self._core
@@ -288,8 +345,23 @@ class Client(BaseClient, Asynchronous):
               start_revision: int | None = None) -> Opening[Watch[Revision]]:
         return Opening(lambda _: Watch(self, _keys.KeyFeed(self._core, key_range(key, prefix), start_revision)))
 
-    def follow(self, prefix: str, *, on_change: Callable[[Snapshot], object] | None = None) -> Opening[Settings]:
-        return Opening(lambda loop: Settings(self, _keys.KeyView(self._core, prefix, on_change, loop)))
+    @overload
+    def follow(self, prefix: str, *, validate: None = None, on_change: Callable[[Snapshot], object] | None = None,
+               cache_file: Path | None = None) -> Opening[Settings]: ...
+
+    @overload
+    def follow(self, prefix: str, *, validate: Callable[[Snapshot], T],
+               on_change: Callable[[ValidatedSnapshot[T]], object] | None = None,
+               cache_file: Path | None = None) -> Opening[ValidatedSettings[T]]: ...
+
+    def follow(self, prefix: str, *, validate: Callable[[Snapshot], object] | None = None,
+               on_change: Callable[[Any], object] | None = None, cache_file: Path | None = None) -> Opening[Any]:
+        def create(loop: Loop) -> Settings:
+            if validate is None:
+                return Settings(self, _keys.KeyView(self._core, prefix, on_change, cache_file, loop))
+            return ValidatedSettings(self, ValidatedView(self._core, prefix, validate, on_change, cache_file, loop))
+
+        return Opening(create)
 
     def lock(self, name: str, *, ttl: float = 10, wait: float | None = None, shared: bool = False,
              permits: int | None = None, also: Iterable[str] = (), delay: float = 0, once: str | None = None,
@@ -309,6 +381,47 @@ class Client(BaseClient, Asynchronous):
 
         return Opening(create)
 
+    async def lead(self, name: str, work: Callable[[Leadership], Awaitable[T]], *, value: str = "", ttl: float = 10,
+                   owner: str | None = None) -> T:
+        """The work is cancelled when it must stop. A cancelled call waits for the work, and then resigns."""
+        require_function("work", work, "the leadership")
+        campaigns = Campaigns(self._core, name, value, ttl, owner)
+        while True:
+            term = campaigns.next_term()
+            try:
+                await _run(campaigns.pause())
+                leadership = await Opening(lambda _: Leadership(self, term))
+            except HoldfastError as error:
+                if campaigns.survives_campaign_error(error):
+                    continue
+                raise
+            try:
+                campaigns.elected()
+                result = await leadership._supervise(work)
+                if not term.is_over():
+                    return result
+            except Exception as error:
+                if not campaigns.survives_work_error(term, error):
+                    raise
+            finally:
+                await leadership._release_quietly()
+
+    async def run_once(self, name: str, run: str, job: Callable[[Lock], Awaitable[object]], *, ttl: float = 10,
+                       wait: float | None = None, owner: str | None = None) -> RunOutcome:
+        """A loss of the lock cancels the job, and this call then raises LockLostError."""
+        require_function("job", job, "the lock")
+        try:
+            lock = await Opening(lambda _: Lock(self, run_claim(self._core, name, run, ttl, wait, owner)))
+        except HoldfastError as error:
+            if outcome := outcome_of_failed_claim(error):
+                return outcome
+            raise
+        try:
+            await lock._supervise(job)
+        finally:
+            await lock._release_quietly()
+        return "ran"
+
     async def leader(self, name: str) -> Leader | None:
         core = self._core
         return await _run(Operation(core, partial(_locks.leader, core, name)))
@@ -327,5 +440,6 @@ class Client(BaseClient, Asynchronous):
         return Opening(lambda loop: Registration(
             self, Registrar(self._core, service, instance, health, ttl, shared, outlast_outages, on_lost, loop)))
 
-    def resolver(self, service: str, *, tags: Iterable[str] = ()) -> Opening[Resolver]:
-        return Opening(lambda _: Resolver(self, ServiceView(self._core, service, tags)))
+    def resolver(self, service: str, *, tags: Iterable[str] = (), on_change: InstanceListener | None = None,
+                 cache_file: Path | None = None) -> Opening[Resolver]:
+        return Opening(lambda loop: Resolver(self, ServiceView(self._core, service, tags, on_change, cache_file, loop)))

@@ -6,9 +6,11 @@ import ctypes
 import inspect
 import json
 import os
+import queue
 import sys
 import threading
 import time
+from functools import partial
 
 import holdfast
 
@@ -62,21 +64,31 @@ async def result(value):
     return await value if inspect.isawaitable(value) else value
 
 
+class WorkError(Exception):
+    """The error of work that `finish` has made fail."""
+
+
 class Adapter:
     """Has a method for each `op`."""
 
     def __init__(self):
         self.client = None
         self.handles = {}
+        self.finishes = {}
 
     async def serve(self, request):
         try:
             emit(id=request["id"], ok=await getattr(self, request["op"])(request) or {})
+        except WorkError:
+            emit(id=request["id"], ok={"failed": True})
         except (Exception, KeyboardInterrupt, asyncio.CancelledError) as error:
             emit(id=request["id"], error=error_json(error))
 
     async def connect(self, request):
-        self.client = self.client_class(**arguments(
+        def on_availability(available):
+            emit(handle=request["id"], event="availability", available=available)
+
+        self.client = self.client_class(on_availability=on_availability, **arguments(
             request, endpoints="endpoints", timeout="timeout_ms", discover="discovery", certs="certs", ca="ca",
             user="user", password_file="password_file"))
 
@@ -87,11 +99,12 @@ class Adapter:
         return {"entry": entry_json(await result(self.client.get(request["key"])))}
 
     async def list(self, request):
-        return {"entries": [entry_json(entry) for entry in await result(self.client.list(request["prefix"]))]}
+        listing = await result(self.client.list(request["prefix"]))
+        return {"entries": [entry_json(entry) for entry in listing], "revision": listing.revision}
 
     async def put(self, request):
-        value = bytes.fromhex(request["value"])
-        return {"revision": await result(self.client.put(request["key"], value, expected=request.get("expected")))}
+        value, options = bytes.fromhex(request["value"]), arguments(request, expected="expected", ttl="ttl_ms")
+        return {"revision": await result(self.client.put(request["key"], value, **options))}
 
     async def delete(self, request):
         await result(self.client.delete(request["key"]))
@@ -125,11 +138,21 @@ class Adapter:
             emit(handle=request["id"], event="changed", **snapshot_json(snapshot))
             time.sleep(request.get("block_ms", 0) / 1000)
 
-        self.handles[request["id"]] = await result(self.client.follow(request["prefix"], on_change=on_change))
+        def validate(snapshot):
+            if (number := snapshot.get_int(request["validate"], 1)) < 1:
+                raise ValueError("must be positive")
+            return number
+
+        self.handles[request["id"]] = await result(self.client.follow(
+            request["prefix"], on_change=on_change, validate=validate if "validate" in request else None,
+            cache_file=request.get("cache_file")))
 
     async def snapshot(self, request):
         settings = self.handles[request["handle"]]
-        return {"age_ms": round(settings.age * 1000), **snapshot_json(settings.snapshot())}
+        state = {"age_ms": round(settings.age * 1000), "stale": settings.stale, **snapshot_json(settings.snapshot())}
+        if hasattr(settings, "value"):
+            state.update(value=settings.value, rejection=settings.rejection and str(settings.rejection))
+        return state
 
     async def setting(self, request):
         settings, kind = self.handles[request["handle"]], request["type"]
@@ -147,6 +170,13 @@ class Adapter:
 
     async def campaign(self, request):
         return await self.lock(request)
+
+    async def run_once(self, request):
+        job, options = partial(self.work, request["id"]), arguments(request, ttl="ttl_ms", wait="wait_ms")
+        return {"outcome": await result(self.client.run_once(request["name"], request["run"], job, **options))}
+
+    async def finish(self, request):
+        self.finishes[request["handle"]].put_nowait(request.get("fail"))
 
     async def contend(self, request):
         inside, overlaps, succeeded = collections.defaultdict(set), [], []
@@ -208,11 +238,20 @@ class Adapter:
     async def set_health(self, request):
         await result(self.handles[request["handle"]].set_health(request["health"]))
 
+    async def drain(self, request):
+        await result(self.handles[request["handle"]].drain(request["wait_ms"] / 1000))
+
     async def resolver(self, request):
-        self.handles[request["id"]] = await result(self.client.resolver(request["service"]))
+        def on_change(instances):
+            emit(handle=request["id"], event="instances", ids=[instance.id for instance in instances])
+
+        self.handles[request["id"]] = await result(self.client.resolver(
+            request["service"], on_change=on_change if request.get("listen") else None,
+            **arguments(request, tags="tags", cache_file="cache_file")))
 
     async def is_stale(self, request):
-        return {"stale": self.handles[request["handle"]].stale}
+        resolver = self.handles[request["handle"]]
+        return {"stale": resolver.stale, "age_ms": round(resolver.age * 1000)}
 
     async def pick(self, request):
         resolver = self.handles[request["handle"]]
@@ -233,7 +272,7 @@ class Interruption:
         self.thread = None
         self.is_requested = False
 
-    def request(self):
+    def set(self):
         with self.mutex:
             if self.thread and not self.is_requested:
                 ctypes.pythonapi.PyThreadState_SetAsyncExc(self.thread, ctypes.py_object(KeyboardInterrupt))
@@ -264,6 +303,8 @@ class SyncAdapter(Adapter):
         for request in map(json.loads, sys.stdin):
             if request["op"] in ("lock", "campaign"):
                 self.interruptions[request["id"]] = Interruption()
+            elif request["op"] == "lead":
+                self.interruptions[request["id"]] = threading.Event()
             self.start(self.serve(request))
 
     def start(self, coroutine):
@@ -287,7 +328,23 @@ class SyncAdapter(Adapter):
         return {"token": lock.token}
 
     async def cancel(self, request):
-        self.interruptions[request["handle"]].request()
+        self.interruptions[request["handle"]].set()
+
+    async def lead(self, request):
+        stop = self.interruptions[request["id"]]
+        self.client.lead(request["name"], partial(self.work, request["id"]), stop=stop, **arguments(request, value="value", ttl="ttl_ms"))
+        if stop.is_set():
+            raise asyncio.CancelledError
+
+    def work(self, handle, lock):
+        self.finishes[handle] = finish = queue.Queue()
+        emit(handle=handle, event="started", token=lock.token)
+        while finish.empty():
+            if lock.wait_lost(0.1):
+                emit(handle=handle, event="interrupted")
+                break
+        if finish.get():
+            raise WorkError
 
     async def release(self, request):
         handle = self.handles[request["handle"]]
@@ -346,6 +403,21 @@ class AsyncAdapter(Adapter):
 
     async def cancel(self, request):
         self.blocks[request["handle"]][0].cancel()
+
+    async def lead(self, request):
+        self.blocks[request["id"]] = asyncio.current_task(), None
+        await self.client.lead(request["name"], partial(self.work, request["id"]), **arguments(request, value="value", ttl="ttl_ms"))
+
+    async def work(self, handle, lock):
+        self.finishes[handle] = finish = asyncio.Queue()
+        emit(handle=handle, event="started", token=lock.token)
+        while True:
+            try:
+                if await finish.get():
+                    raise WorkError
+                return
+            except asyncio.CancelledError:
+                emit(handle=handle, event="interrupted")
 
     async def release(self, request):
         if request["handle"] not in self.blocks:

@@ -14,7 +14,8 @@ from sdk_case import PATIENCE, SdkCase, holdfast
 class Interface(SdkCase):
     def test_both_front_ends_have_the_same_methods_and_parameters(self):
         def surface(kind):
-            return {name: [(one.name, one.kind, one.default) for one in inspect.signature(member).parameters.values()]
+            return {name: [(one.name, one.kind, one.default) for one in inspect.signature(member).parameters.values()
+                           if (name, one.name) != ("lead", "stop")]  # With asyncio, cancellation stops lead().
                     if callable(member) else None for name, member in inspect.getmembers(kind) if not name.startswith("_")}
 
         for name in set(holdfast.aio.__all__) - {"Opening"}:

@@ -1,4 +1,4 @@
-"""The SDK as a user receives it: its types, its two ways of installation, and its README."""
+"""The SDK as a user receives it: its types, its ways of installation, and its README."""
 import os
 import pathlib
 import re
@@ -10,8 +10,10 @@ import tempfile
 from sdk_case import ROOT, SDK, SdkCase, holdfast
 
 EXAMPLES = re.findall(r"```python\n(.*?)```", (SDK / "README.md").read_text(), re.S)
-PIP = ["-m", "pip", "--isolated", "--disable-pip-version-check", "--no-cache-dir"]
-OFFLINE = ["--no-index", "--no-build-isolation"]
+FROM_CLONE, FROM_WHEEL, FROM_GIT = re.findall(r"^pip .*", (SDK / "README.md").read_text(), re.M)
+OFFLINE_PIP = '''pip() {
+    ../venv/bin/python -m pip --isolated --disable-pip-version-check --no-cache-dir "$@" --no-index --no-build-isolation
+}'''
 
 
 class Package(SdkCase):
@@ -33,26 +35,26 @@ class Package(SdkCase):
         self.command(sys.executable, "-m", "venv", "--system-site-packages", "--without-pip", "venv")
         return self.dir / "venv/bin/python"
 
-    def assert_installed(self, python):
+    def assert_installs(self, python, line):
+        self.command("sh", "-ec", f"{OFFLINE_PIP}; cd clone; {line}")
         place, version = self.command(python, "-c", "import holdfast.aio, holdfast.testing, importlib.metadata as m\n"
                                       "print(holdfast.__path__[0], m.version('holdfast-client'), sep='\\n')").splitlines()
         self.assertTrue(pathlib.Path(place).is_relative_to(self.dir / "venv"), place)
         self.assertTrue(pathlib.Path(place, "py.typed").exists())
         self.assertIn(f"project(holdfast VERSION {version} ", (ROOT / "CMakeLists.txt").read_text())
 
+    def test_a_clone_installs(self):
+        self.assert_installs(self.prepare_installation(), FROM_CLONE)
+
     def test_a_wheel_installs(self):
-        python = self.prepare_installation()
-        self.command(python, *PIP, "wheel", *OFFLINE, "--no-deps", "./clone/client/python")
-        self.command(python, *PIP, "install", *OFFLINE, *self.dir.glob("holdfast_client-*-py3-none-any.whl"))
-        self.assert_installed(python)
+        self.assert_installs(self.prepare_installation(), FROM_WHEEL)
 
     def test_a_local_git_url_installs(self):
         python = self.prepare_installation()
         git = ["git", "-C", "clone", "-c", "user.name=Test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false"]
         for words in (["init"], ["add", "."], ["commit", "-m", "Add the SDK"]):
             self.command(*git, *words)
-        self.command(python, *PIP, "install", *OFFLINE, f"git+file://{self.dir}/clone#subdirectory=client/python")
-        self.assert_installed(python)
+        self.assert_installs(python, FROM_GIT)
 
     def test_the_sdk_and_the_readme_pass_strict_type_checks(self):
         for number, example in enumerate(EXAMPLES):
@@ -61,10 +63,10 @@ class Package(SdkCase):
                      *self.dir.glob("example_*.py"))
 
     def test_the_code_in_the_readme_runs(self):
-        logs = ["", "", "lost the lock 'deploy': its lease has ended\n"]
+        logs = ["", "", "", "", "lost the lock 'deploy': its lease has ended\n"]
         outputs = [self.run_program(example.replace("127.0.0.1:2379", self.endpoint), log)
                    for example, log in zip(EXAMPLES, logs, strict=True)]
-        self.assertEqual(outputs, ["1 True 4\n8081\n", "deployed\n", "the loss was reported\n"])
+        self.assertEqual(outputs, ["1 True 4\n8081\n", "ran\nleading with 4 workers\n", "", "deployed\n", "the loss was reported\n"])
 
     def test_the_examples_in_the_guides_print_what_their_comments_state(self):
         for guide in ("keys", "locks", "services"):

@@ -1,4 +1,4 @@
-"""Registrations from the workers of real web servers: gunicorn and uWSGI."""
+"""Registrations from the workers of real web servers: gunicorn, uWSGI and uvicorn."""
 import contextlib
 import os
 import pathlib
@@ -7,9 +7,12 @@ import socket
 import subprocess
 import sys
 import tempfile
+import time
 
-from cluster import eventually
-from sdk_case import PATIENCE, SdkCase
+import httpx
+
+from cluster import eventually, free_ports
+from sdk_case import PATIENCE, ROOT, SdkCase
 
 # Each worker reports the health that the test writes to the worker's key.
 APPLICATION = """
@@ -78,6 +81,28 @@ class WebServers(SdkCase):
         self.report(running(), "critical")
         master.terminate()
         eventually(lambda: not self.health(), "the last worker deregisters the instance", PATIENCE)
+
+    def test_the_fastapi_example_elects_one_worker_calls_itself_and_drains(self) -> None:
+        port, self.name = free_ports(1)[0], "greeter-scheduler"
+        master = self.start("env", f"UVICORN_PORT={port}", "GREETER_CACHE=cache", sys.executable, "-m", "uvicorn", "--workers=2",
+                            "--log-level=warning", f"--app-dir={ROOT}/examples/fastapi", "greeter:app")
+        http = self.enterContext(httpx.Client(timeout=PATIENCE, trust_env=False))
+
+        def greeting() -> str:
+            with contextlib.suppress(httpx.ConnectError):
+                return http.get(f"http://127.0.0.1:{port}/relay?name=Ada").text
+            return ""
+
+        eventually(lambda: self.claims("queue") and self.client.get(self.name), "one worker leads, and one waits", 4 * PATIENCE)
+        self.client.put("greeter/greeting", "Welcome")
+        eventually(lambda: greeting() == '"Welcome, Ada"', "the greeting changes", PATIENCE)
+        self.assertEqual(len(self.client.resolver("greeter").instances), 1)
+        terminated = time.monotonic()
+        master.terminate()
+        self.assertEqual(master.wait(2 * PATIENCE), 0)
+        self.assertGreater(time.monotonic() - terminated, 2)
+        self.assertEqual((self.client.resolver("greeter").instances, self.claims("holders")), ((), []))
+        self.assertIn("Welcome", (self.directory / "cache").read_text())
 
     def test_uwsgi_without_threads_rejects_a_registration_and_names_the_option(self) -> None:
         version = subprocess.check_output(["uwsgi", "--version"], text=True, timeout=PATIENCE)

@@ -1,0 +1,97 @@
+"""Follows keys, and publishes only the snapshots that the application's function accepts."""
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from typing import Any
+
+from ._core import Core
+from ._errors import invalid, unavailable
+from ._keys import KeyView
+from ._model import Json
+from ._options import Path
+from ._runtime import Loop
+from ._settings import Snapshot
+from ._values import callback, require_function
+
+_THREAD_RETRY_PAUSE = 1
+
+
+class ValidatedView(KeyView):
+    """Validates on a thread, so that the settings stay current without the application's event loop.
+
+    Calls of the function never overlap: `_open()` makes the first calls, and one task makes all later calls.
+    """
+
+    def __init__(self, core: Core, prefix: str, validate: Callable[[Snapshot], object],
+                 on_change: Callable[[Any], object] | None, cache_file: Path | None, loop: Loop | None) -> None:
+        super().__init__(core, prefix, on_change, cache_file, loop)
+        require_function("validate", callback("validate", validate), "the snapshot")
+        self.rejection: BaseException | None = None
+        self._validate = validate
+        self._checked: Snapshot | None = None
+
+    def is_stale(self) -> bool:
+        return self.rejection is not None or super().is_stale()
+
+    def start(self) -> None:
+        super().start()
+        self.core.runtime.spawn(self._check_changes())
+
+    async def _await_open(self, deadline: float) -> None:
+        if not await self.changed.until(lambda: self._copy is not None or self.error, deadline):
+            raise unavailable(self._last_failure)
+        if not self.error:
+            await self._check_copy()
+        if self.error:
+            raise self.error
+        if self.rejection is not None:
+            error = invalid(f"the settings under {self._scope.prefix!r} are invalid: {_describe(self.rejection)}")
+            error.__cause__ = self.rejection
+            await self._start_from_cache(error)
+
+    def _update(self, copy: Snapshot) -> None:
+        if self._outdated_since is None:
+            self._outdated_since = self.confirmed
+        self._copy = copy
+        self.changed.notify()
+
+    async def _check_changes(self) -> None:
+        while True:
+            await self.changed.until(lambda: self.error or (self.is_open and self._copy is not self._checked))
+            if self.error:
+                return
+            try:
+                await self._check_copy()
+            except RuntimeError:  # No thread can be started.
+                await asyncio.sleep(_THREAD_RETRY_PAUSE)
+
+    async def _check_copy(self) -> None:
+        assert self._copy is not None
+        copy, confirmed = self._copy, self.confirmed
+        verdict = await self.core.runtime.in_thread(lambda: self._judge(copy))
+        if self.error:
+            return
+        if isinstance(verdict, Snapshot):
+            self.rejection = None
+            self.publish_confirmed(verdict, outdated_since=None if copy is self._copy else confirmed)
+        else:
+            self.rejection = verdict
+            self.core.runtime.warn(f"rejected the settings under {self._scope.prefix!r} at revision {copy.revision}: "
+                                   + _describe(verdict))
+        self._checked = copy  # set last, so that a child that was forked meanwhile repeats the check
+
+    def _judge(self, copy: Snapshot) -> Snapshot | BaseException:
+        try:
+            return copy._validated(self._validate)
+        except BaseException as error:  # A parser may call sys.exit().
+            return error
+
+    def _decode(self, data: Json) -> Snapshot:
+        if isinstance(verdict := self._judge(super()._decode(data)), Snapshot):
+            return verdict
+        raise ValueError(f"its settings are invalid: {_describe(verdict)}")
+
+
+def _describe(error: BaseException) -> str:
+    return f"{type(error).__name__}: {error}"

@@ -1,0 +1,92 @@
+"""The parts of the recipes that depend on Python: signals, forks, task cancellation and wrong functions."""
+import asyncio
+import threading
+
+from sdk_case import PATIENCE, SdkCase, holdfast
+
+
+class Recipes(SdkCase):
+    def test_a_signal_handler_stops_a_leader_and_a_candidate(self):
+        output = self.run_program("""
+            import signal
+            signal.signal(signal.SIGALRM, lambda *_: stop.set())
+
+            def work(leadership):
+                signal.setitimer(signal.ITIMER_REAL, 0.1)
+                print(leadership.wait_lost(), leadership.is_safe(), leadership.transact([]).succeeded)
+
+            with holdfast.Client() as client:
+                client.lead(NAME, work, ttl=600, stop=(stop := threading.Event()))
+                with client.campaign(NAME, "other", ttl=600, wait=0):
+                    stop.clear()
+                    signal.setitimer(signal.ITIMER_REAL, 0.3)
+                    print(client.lead(NAME, work, stop=stop))
+        """)
+        self.assertEqual(output, "True False True\nNone\n")
+
+    def test_lead_survives_a_temporary_error_and_ends_with_its_client(self):
+        client, tokens = self.connect(), []
+
+        def work(leadership):
+            tokens.append(leadership.token)
+            if len(tokens) == 1:
+                raise holdfast.UnknownOutcomeError("no response")
+            threading.Thread(target=client.close).start()
+            leadership.wait_lost()
+
+        with self.assertLogs("holdfast"), self.assertRaisesRegex(holdfast.RejectedError, "closed"):
+            client.lead(self.name, work, ttl=600)
+        self.assertEqual((len(set(tokens)), self.claims("holders")), (2, []))
+
+    def test_a_loss_cancels_asynchronous_work_but_not_its_caller(self):
+        async def lose(lock):
+            holdfast.testing.lose_lock(lock)
+            await asyncio.Event().wait()
+
+        async def main():
+            steps = [lose, lambda _: asyncio.sleep(0, "done")]
+            async with holdfast.aio.Client(self.endpoint, timeout=PATIENCE) as client:
+                with self.assertRaises(holdfast.LockLostError):
+                    await client.run_once(self.name + "/job", "monday", lose, ttl=600)
+                return await client.lead(self.name, lambda leadership: steps.pop(0)(leadership), ttl=600)
+
+        with self.assertLogs("holdfast"):
+            self.assertEqual(asyncio.run(main()), "done")
+
+    def test_a_wrong_function_or_a_busy_lock_does_not_use_up_a_run(self):
+        client = self.connect()
+        for job, hint in [(None, "must be a function"), (lambda: None, "one argument"), (asyncio.sleep, "holdfast.aio")]:
+            self.assertRaisesRegex(holdfast.InvalidArgumentError, hint, client.run_once, self.name, "monday", job)
+            self.assertRaisesRegex(holdfast.InvalidArgumentError, hint, client.lead, self.name, job)
+        with client.lock(self.name, ttl=600), self.assertRaisesRegex(holdfast.LockBusyError, "wait_timed_out"):
+            client.run_once(self.name, "monday", id, wait=0)
+        self.assertEqual([client.run_once(self.name, "monday", id, wait=0) for _ in range(2)], ["ran", "claimed_elsewhere"])
+
+    def test_a_child_that_is_forked_during_a_validation_validates_and_caches(self):
+        output = self.run_program("""
+            import pathlib, tempfile
+            parent, entered, leave = os.getpid(), threading.Event(), threading.Event()
+
+            def validate(snapshot):
+                if snapshot and os.getpid() == parent:
+                    entered.set()
+                    leave.wait()
+                return snapshot.get_str(NAME, "")
+
+            with tempfile.TemporaryDirectory() as folder, holdfast.Client() as client:
+                settings = client.follow(NAME, validate=validate, cache_file=(file := pathlib.Path(folder, "cache")))
+                while not file.exists():
+                    time.sleep(0.01)
+                client.put(NAME, "second")
+                entered.wait()
+                if not os.fork():
+                    deadline = time.monotonic() + 60
+                    while not settings.value and time.monotonic() < deadline:
+                        time.sleep(0.01)
+                    client.close()
+                    os._exit(0)
+                os.wait()
+                print(repr(settings.value), "second" in file.read_text())
+                leave.set()
+        """)
+        self.assertEqual(output, "'' True\n")
