@@ -51,11 +51,11 @@ class ForcedRecovery(unittest.TestCase):
         with Shared() as cluster:
             cluster.stop_all()
             shutil.rmtree(cluster.dir / "n1")
-            with Changing(members=1) as other:
+            with Changing(members=1, options=("--cluster-token", cluster.token)) as other:
                 other.ok("put", "k", "other")
                 other.kill("n1")
                 shutil.copytree(other.dir / "n1", cluster.dir / "n1")
-            cluster.start_with("n1", "--force-new-cluster=n1", "--cluster-token", "holdfast")
+            cluster.start_with("n1", "--force-new-cluster=n1")
             cluster.await_ready("n1")
             cluster.start_with("n2", "--force-new-cluster=n1")
             self.assertIn("with its data from this cluster", cluster.failure("n2"))
