@@ -1,51 +1,49 @@
 import holdfast.HoldfastClient;
-import holdfast.HoldfastException;
 import holdfast.Instance;
-import holdfast.Lock;
 import holdfast.LockOptions;
-import holdfast.Settings;
-import holdfast.Snapshot;
 import holdfast.Step;
 import holdfast.Transaction;
+import java.io.PrintStream;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.time.Duration;
 
-/** Registers an instance, follows its settings, and takes turns with the other copies at shipping orders. */
+/** Every copy serves requests, and the elected copy ships orders. */
 public final class Orders {
-    public static void main(String[] args) throws InterruptedException {
+    public static void main(String[] args) throws Exception {
         if (args.length != 2 || !args[1].matches("\\d{1,5}")) {
-            System.err.println("usage: Orders ID PORT");
-            System.exit(2);
+            throw new IllegalArgumentException("usage: Orders ID PORT");
         }
         String id = args[0];
-        try (var client = HoldfastClient.connect()) {
-            client.register("orders", Instance.of(id, "127.0.0.1", Integer.parseInt(args[1])));
-            Settings settings = client.follow("orders/");
-            System.out.print(id + " is ready\n");
-            while (true) {
-                boolean acquired = false;
-                try (var lock = client.lock("shipping", LockOptions.defaults().ttl(Duration.ofSeconds(2)))) {
-                    acquired = true;
-                    ship(id, lock, settings.snapshot());
-                } catch (HoldfastException e) {
-                    System.err.println(id + ": " + e.getMessage());
-                    Thread.sleep(acquired ? 0 : 1000);
-                }
+        var server = new ServerSocket(Integer.parseInt(args[1]), 0, InetAddress.getByName("127.0.0.1"));
+        var client = HoldfastClient.connect();
+        var pause = client.follow("orders/", settings -> {
+            Duration value = settings.getDuration("orders/pause", Duration.ofMillis(100));
+            if (value.isZero()) {
+                throw new IllegalArgumentException("orders/pause must be positive");
+            }
+            return value;
+        });
+        var registration = client.register("orders", Instance.of(id, "127.0.0.1", server.getLocalPort()));
+        var options = LockOptions.defaults().ttl(Duration.ofSeconds(2));
+        var leading = client.async().lead("shipping", id, options, leadership -> {
+            while (true) { // An interruption ends the loop.
+                leadership.transact(Transaction.of(Step.put("shipped", Long.toString(leadership.token()))));
+                System.out.print(id + " ships an order with token " + leadership.token() + "\n");
+                Thread.sleep(pause.value().toMillis());
+            }
+        });
+        leading.whenComplete((none, error) -> System.err.println(id + " has stopped leading: " + error));
+        Runtime.getRuntime().addShutdownHook(new Thread(() -> {
+            leading.cancel(true);
+            registration.drainAsync(Duration.ofSeconds(3)).join();
+            client.close();
+        }));
+        System.out.print(id + " is ready\n");
+        while (true) {
+            try (var connection = server.accept()) {
+                new PrintStream(connection.getOutputStream()).print(id + "\n"); // ignores a reset connection
             }
         }
-    }
-
-    private static void ship(String id, Lock lock, Snapshot settings) throws InterruptedException {
-        int batch = settings.getInt("orders/batch", 3);
-        Duration pause = settings.getDuration("orders/pause", Duration.ofMillis(100));
-        for (int order = 1; order <= batch; order++) {
-            // printf would write the line in pieces, which could mix with the lines of other copies.
-            String line = "%s ships order %s of %s with token %s\n".formatted(id, order, batch, lock.token());
-            if (!lock.isSafe()) {
-                return; // Closing the lock throws LockLostException.
-            }
-            System.out.print(line);
-            Thread.sleep(pause.toMillis());
-        }
-        lock.transact(Transaction.of(Step.put("shipped", Long.toString(lock.token()))));
     }
 }

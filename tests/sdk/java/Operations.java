@@ -7,6 +7,7 @@ import holdfast.HoldfastException;
 import holdfast.Instance;
 import holdfast.Leader;
 import holdfast.Leadership;
+import holdfast.Listing;
 import holdfast.Lock;
 import holdfast.LockOptions;
 import holdfast.Registration;
@@ -15,7 +16,9 @@ import holdfast.Revision;
 import holdfast.Settings;
 import holdfast.Snapshot;
 import holdfast.Transaction;
+import holdfast.ValidatedSettings;
 import holdfast.Watch;
+import java.time.Duration;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
@@ -27,25 +30,27 @@ import java.util.function.Function;
 final class Operations {
     private final Map<Long, AutoCloseable> handles = new ConcurrentHashMap<>();
     private final Set<Long> cancelled = ConcurrentHashMap.newKeySet();
+    private final Jobs jobs = new Jobs();
     private volatile HoldfastClient client;
 
     Message run(Message request) throws Exception {
         return switch (request.text("op")) {
             case "get" -> Message.of("entry",
                     client.get(request.text("key")).map(Operations::entry).orElse(null));
-            case "list" -> Message.of("entries",
-                    client.list(request.text("prefix")).stream().map(Operations::entry).toList());
+            case "list" -> listing(client.listWithRevision(request.text("prefix")));
             case "put" -> Message.of("revision", put(request));
             case "transact" -> Message.of("succeeded", transact(request).succeeded());
             case "snapshot" -> snapshot(handle(request, Settings.class));
             case "setting" -> Message.of("value", setting(request));
             case "lock" -> lock(request);
             case "campaign" -> campaign(request);
+            case "lead" -> jobs.lead(client, request);
+            case "run_once" -> jobs.runOnce(client, request);
             case "contend" -> Loads.contend(client, request);
             case "cycles" -> Loads.cycles(client, request);
             case "is_safe" -> Message.of("safe", handle(request, Lock.class).isSafe());
             case "leader" -> leader(client.leader(request.text("name")));
-            case "is_stale" -> Message.of("stale", handle(request, Resolver.class).isStale());
+            case "is_stale" -> staleness(handle(request, Resolver.class));
             case "pick" -> pick(request).map(Operations::instance).orElse(Message.of("instance", null));
             default -> {
                 runWithoutResult(request);
@@ -57,19 +62,23 @@ final class Operations {
     private void runWithoutResult(Message request) throws Exception {
         long id = request.integer("id");
         switch (request.text("op")) {
-            case "connect" -> client = Requests.clientBuilder(request).build();
+            case "connect" -> client = Requests.clientBuilder(request)
+                    .onAvailabilityChange(isUp -> emit(id, "availability", Message.of("available", isUp)))
+                    .build();
             case "close" -> client.close();
             case "release" -> release(request.integer("handle"));
             case "delete" -> client.delete(request.text("key"));
             case "watch" -> forward(id, watch(request), "revision", Operations::revision);
             case "follow" -> follow(id, request);
+            case "finish" -> jobs.finish(request);
             case "proclaim" -> handle(request, Leadership.class).proclaim(request.text("value"));
             case "observe" -> forward(id, client.observe(request.text("name")), "leader", Operations::leader);
             case "register" -> handles.put(id, client.register(
                     request.text("service"), Requests.instance(request), Requests.registerOptions(request)));
             case "set_health" -> handle(request, Registration.class)
                     .setHealth(Health.valueOf(request.text("health").toUpperCase(Locale.ROOT)));
-            case "resolver" -> handles.put(id, client.resolver(request.text("service")));
+            case "drain" -> handle(request, Registration.class).drain(request.millis("wait_ms"));
+            case "resolver" -> resolver(id, request);
             default -> throw new UnsupportedOperationException(request.text("op"));
         }
     }
@@ -90,7 +99,7 @@ final class Operations {
         return type.cast(handles.get(request.integer("handle")));
     }
 
-    private static void emit(long handle, String event, Message fields) {
+    static void emit(long handle, String event, Message fields) {
         fields.with("handle", handle).with("event", event).print();
     }
 
@@ -98,6 +107,12 @@ final class Operations {
 
     private long put(Message request) throws InterruptedException {
         String key = request.text("key");
+        if (request.has("ttl_ms")) {
+            Duration ttl = request.millis("ttl_ms");
+            return request.has("expected")
+                    ? client.compareAndSwap(key, request.bytes("value"), request.integer("expected"), ttl)
+                    : client.put(key, request.bytes("value"), ttl);
+        }
         return request.has("expected")
                 ? client.compareAndSwap(key, request.bytes("value"), request.integer("expected"))
                 : client.put(key, request.bytes("value"));
@@ -131,7 +146,10 @@ final class Operations {
     }
 
     private void follow(long handle, Message request) throws InterruptedException {
-        Settings settings = client.follow(request.text("prefix"));
+        String prefix = request.text("prefix");
+        Settings settings = request.has("validate")
+                ? client.follow(prefix, Requests.followOptions(request), Requests.validator(request))
+                : client.follow(prefix, Requests.followOptions(request));
         handles.put(handle, settings);
         settings.onChange(snapshot -> {
             emit(handle, "changed", snapshot(snapshot));
@@ -183,6 +201,15 @@ final class Operations {
 
     // Services
 
+    private void resolver(long handle, Message request) throws InterruptedException {
+        Resolver resolver = client.resolver(request.text("service"), Requests.resolverOptions(request));
+        handles.put(handle, resolver);
+        if (request.flag("listen")) {
+            resolver.onChange(instances -> emit(handle, "instances",
+                    Message.of("ids", instances.stream().map(Instance::id).sorted().toList())));
+        }
+    }
+
     private Optional<Instance> pick(Message request) {
         Resolver resolver = handle(request, Resolver.class);
         Optional<Instance> picked = resolver.pick();
@@ -199,6 +226,11 @@ final class Operations {
         return Message.of("key", entry.key()).with("value", entry.value()).with("revision", entry.revision());
     }
 
+    private static Message listing(Listing listing) {
+        return Message.of("revision", listing.revision())
+                .with("entries", listing.entries().stream().map(Operations::entry).toList());
+    }
+
     private static Message revision(Revision revision) {
         return Message.of("revision", revision.number())
                 .with("changes", revision.changes().stream().map(Operations::change).toList());
@@ -210,7 +242,12 @@ final class Operations {
     }
 
     private static Message snapshot(Settings settings) {
-        return snapshot(settings.snapshot()).with("age_ms", settings.age().toMillis());
+        Message result = snapshot(settings.snapshot()).with("age_ms", settings.age().toMillis());
+        if (settings instanceof ValidatedSettings<?> validated) {
+            result.with("value", validated.value())
+                    .with("rejection", validated.rejection().map(Throwable::getMessage).orElse(null));
+        }
+        return result.with("stale", settings.isStale());
     }
 
     private static Message snapshot(Snapshot snapshot) {
@@ -221,6 +258,10 @@ final class Operations {
 
     private static Message leader(Optional<Leader> leader) {
         return Message.of("value", leader.map(Leader::value).orElse(null));
+    }
+
+    private static Message staleness(Resolver resolver) {
+        return Message.of("stale", resolver.isStale()).with("age_ms", resolver.age().toMillis());
     }
 
     private static Message instance(Instance instance) {

@@ -1,11 +1,14 @@
 import holdfast.ClientBuilder;
 import holdfast.Compare;
+import holdfast.FollowOptions;
 import holdfast.HoldfastClient;
 import holdfast.Instance;
 import holdfast.LockOptions;
 import holdfast.RegisterOptions;
+import holdfast.ResolverOptions;
 import holdfast.Step;
 import holdfast.Transaction;
+import holdfast.Validator;
 import java.nio.file.Path;
 
 /** Converts the fields of a request into arguments for the SDK. */
@@ -58,6 +61,27 @@ final class Requests {
     private static Step step(Message step) {
         String key = step.text("key");
         return step.has("value") ? Step.put(key, step.bytes("value")) : Step.delete(key);
+    }
+
+    static FollowOptions followOptions(Message request) {
+        FollowOptions options = FollowOptions.defaults();
+        return request.has("cache_file") ? options.cacheFile(Path.of(request.text("cache_file"))) : options;
+    }
+
+    static Validator<Long> validator(Message request) {
+        return snapshot -> {
+            long value = snapshot.getLong(request.text("validate"), 1);
+            if (value < 1) {
+                throw new IllegalArgumentException("must be positive");
+            }
+            return value;
+        };
+    }
+
+    static ResolverOptions resolverOptions(Message request) {
+        String[] tags = request.list("tags", String.class).toArray(String[]::new);
+        ResolverOptions options = ResolverOptions.defaults().tags(tags);
+        return request.has("cache_file") ? options.cacheFile(Path.of(request.text("cache_file"))) : options;
     }
 
     static LockOptions lockOptions(Message request) {

@@ -30,7 +30,8 @@ check=${1-}
 case $check in
   build)
     rm -rf "$build/target" "${build:?}/lib" "$build/programs"
-    maven --quiet -DskipTests package "$@"
+    # PackageTest builds the jars with the sources and the Javadoc.
+    maven --quiet -DskipTests -Dmaven.source.skip -Dmaven.javadoc.skip package "$@"
     mkdir "$build/lib"
     cp "$build"/target/holdfast-client-*.jar /usr/share/java/jackson-core.jar "$build/lib"
     javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -Xlint:all -Werror -encoding UTF-8 -cp "$build/lib/*" \

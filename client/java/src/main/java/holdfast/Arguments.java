@@ -2,6 +2,7 @@ package holdfast;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Objects;
@@ -27,6 +28,12 @@ final class Arguments {
     static String name(String subject, String name) {
         require(!text(subject, name).isEmpty(), "%s is empty, but needs at least 1 character", subject);
         return name;
+    }
+
+    static Path file(String subject, Path path) {
+        Path name = Objects.requireNonNull(path, subject).getFileName();
+        require(name != null && !name.toString().isEmpty(), "%s \"%s\" needs a file name", subject, path);
+        return path;
     }
 
     static byte[] value(String value) {

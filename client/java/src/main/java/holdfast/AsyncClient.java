@@ -1,8 +1,11 @@
 package holdfast;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -16,6 +19,9 @@ import java.util.function.Supplier;
  * watch behind. A cancelled write may have taken effect. If {@code cancel} returns false, the caller must
  * close the result. As with every {@code CompletableFuture}, cancelling a dependent stage does not cancel the
  * call. All errors, including invalid arguments, are reported through the future.
+ *
+ * <p>{@code lead} and {@code runOnce} occupy a thread even while they wait. Cancelling their future
+ * interrupts the work, and the client releases the lock when the work has returned.
  */
 public final class AsyncClient {
     @FunctionalInterface
@@ -41,6 +47,11 @@ public final class AsyncClient {
         return enqueue(timed -> timed.list(prefix));
     }
 
+    /** See {@link HoldfastClient#listWithRevision(String)}. */
+    public CompletableFuture<Listing> listWithRevision(String prefix) {
+        return enqueue(timed -> timed.listWithRevision(prefix));
+    }
+
     /** See {@link HoldfastClient#put(String, String)}. */
     public CompletableFuture<Long> put(String key, String value) {
         return enqueue(timed -> timed.put(key, value));
@@ -52,6 +63,17 @@ public final class AsyncClient {
         return enqueue(timed -> timed.put(key, copy));
     }
 
+    /** See {@link HoldfastClient#put(String, String, Duration)}. */
+    public CompletableFuture<Long> put(String key, String value, Duration ttl) {
+        return enqueue(timed -> timed.put(key, value, ttl));
+    }
+
+    /** See {@link HoldfastClient#put(String, byte[], Duration)}. */
+    public CompletableFuture<Long> put(String key, byte[] value, Duration ttl) {
+        byte[] copy = copy(value);
+        return enqueue(timed -> timed.put(key, copy, ttl));
+    }
+
     /** See {@link HoldfastClient#compareAndSwap(String, String, long)}. */
     public CompletableFuture<Long> compareAndSwap(String key, String value, long expectedRevision) {
         return enqueue(timed -> timed.compareAndSwap(key, value, expectedRevision));
@@ -61,6 +83,19 @@ public final class AsyncClient {
     public CompletableFuture<Long> compareAndSwap(String key, byte[] value, long expectedRevision) {
         byte[] copy = copy(value);
         return enqueue(timed -> timed.compareAndSwap(key, copy, expectedRevision));
+    }
+
+    /** See {@link HoldfastClient#compareAndSwap(String, String, long, Duration)}. */
+    public CompletableFuture<Long> compareAndSwap(String key, String value, long expectedRevision,
+            Duration ttl) {
+        return enqueue(timed -> timed.compareAndSwap(key, value, expectedRevision, ttl));
+    }
+
+    /** See {@link HoldfastClient#compareAndSwap(String, byte[], long, Duration)}. */
+    public CompletableFuture<Long> compareAndSwap(String key, byte[] value, long expectedRevision,
+            Duration ttl) {
+        byte[] copy = copy(value);
+        return enqueue(timed -> timed.compareAndSwap(key, copy, expectedRevision, ttl));
     }
 
     /** See {@link HoldfastClient#delete}. */
@@ -92,9 +127,25 @@ public final class AsyncClient {
                 Arguments.atLeast("the revision", fromRevision, 1)));
     }
 
-    /** See {@link HoldfastClient#follow}. */
+    /** See {@link HoldfastClient#follow(String)}. */
     public CompletableFuture<Settings> follow(String prefix) {
         return enqueue(timed -> timed.follow(prefix), Settings::close);
+    }
+
+    /** See {@link HoldfastClient#follow(String, FollowOptions)}. */
+    public CompletableFuture<Settings> follow(String prefix, FollowOptions options) {
+        return enqueue(timed -> timed.follow(prefix, options), Settings::close);
+    }
+
+    /** See {@link HoldfastClient#follow(String, Validator)}. */
+    public <T> CompletableFuture<ValidatedSettings<T>> follow(String prefix, Validator<T> validator) {
+        return follow(prefix, FollowOptions.defaults(), validator);
+    }
+
+    /** See {@link HoldfastClient#follow(String, FollowOptions, Validator)}. */
+    public <T> CompletableFuture<ValidatedSettings<T>> follow(String prefix, FollowOptions options,
+            Validator<T> validator) {
+        return enqueue(timed -> timed.follow(prefix, options, validator), Settings::close);
     }
 
     /** See {@link HoldfastClient#lock(String)}. */
@@ -116,6 +167,31 @@ public final class AsyncClient {
     public CompletableFuture<Optional<Lock>> tryLock(String name, LockOptions options) {
         return acquire(() -> LockRequest.trying(name, options, core.deadline()),
                 hold -> Optional.of(new Lock(hold)), Optional.empty());
+    }
+
+    /** See {@link HoldfastClient#runOnce(String, String, Work)}. */
+    public CompletableFuture<RunOutcome> runOnce(String name, String run, Work<Lock, ?> job) {
+        return runOnce(name, run, LockOptions.defaults(), job);
+    }
+
+    /** See {@link HoldfastClient#runOnce(String, String, LockOptions, Work)}. */
+    public CompletableFuture<RunOutcome> runOnce(String name, String run, LockOptions options,
+            Work<Lock, ?> job) {
+        return onOwnThread(() -> new HoldfastClient(core).runOnce(name, run, options, job));
+    }
+
+    /** See {@link HoldfastClient#lead(String, String, Work)}. */
+    public CompletableFuture<Void> lead(String name, String value, Work<Leadership, ?> work) {
+        return lead(name, value, LockOptions.defaults(), work);
+    }
+
+    /** See {@link HoldfastClient#lead(String, String, LockOptions, Work)}. */
+    public CompletableFuture<Void> lead(String name, String value, LockOptions options,
+            Work<Leadership, ?> work) {
+        return onOwnThread(() -> {
+            new HoldfastClient(core).lead(name, value, options, work);
+            return null;
+        });
     }
 
     /** See {@link HoldfastClient#campaign(String, String)}. */
@@ -156,9 +232,26 @@ public final class AsyncClient {
         return result;
     }
 
-    /** See {@link HoldfastClient#resolver}. */
+    /** See {@link HoldfastClient#resolver(String)}. */
     public CompletableFuture<Resolver> resolver(String service) {
         return enqueue(timed -> timed.resolver(service), Resolver::close);
+    }
+
+    /** See {@link HoldfastClient#resolver(String, ResolverOptions)}. */
+    public CompletableFuture<Resolver> resolver(String service, ResolverOptions options) {
+        return enqueue(timed -> timed.resolver(service, options), Resolver::close);
+    }
+
+    private <T> CompletableFuture<T> onOwnThread(Callable<T> call) {
+        return core.tasks().call(() -> {
+            try {
+                return call.call();
+            } catch (InterruptedException | RuntimeException e) {
+                throw e;
+            } catch (Exception e) {
+                throw new CompletionException(e);
+            }
+        }, unused -> { });
     }
 
     private <T> CompletableFuture<T> enqueue(QueuedCall<T> call) {

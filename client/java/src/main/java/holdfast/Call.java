@@ -16,7 +16,9 @@ final class Call {
         /** A write that can be repeated. */
         IDEMPOTENT,
         /** A write that can be repeated only under a session. */
-        WRITE
+        WRITE,
+        /** A write that also names a lease other than its session. */
+        LEASED_WRITE
     }
 
     private final Core core;
@@ -100,7 +102,7 @@ final class Call {
     }
 
     private Json attempt(Deadline deadline) throws Failure, InterruptedException {
-        if (kind == Kind.WRITE && slot == null && !lacksSession) {
+        if (needsSession() && slot == null && !lacksSession) {
             slot = core.session().open(deadline).orElse(null);
             lacksSession = slot == null;
         }
@@ -156,7 +158,7 @@ final class Call {
     }
 
     private void recoverFromRejection(Failure failure) {
-        if (slot != null && failure.isSessionExpired()) {
+        if (slot != null && failure.isSessionExpired(kind == Kind.LEASED_WRITE)) {
             slot.expire();
             closeSlot();
             if (isAmbiguous) {
@@ -173,7 +175,11 @@ final class Call {
     }
 
     private boolean isWrite() {
-        return kind == Kind.IDEMPOTENT || kind == Kind.WRITE;
+        return kind == Kind.IDEMPOTENT || needsSession();
+    }
+
+    private boolean needsSession() {
+        return kind == Kind.WRITE || kind == Kind.LEASED_WRITE;
     }
 
     private void closeSlot() {

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLContext;
@@ -35,11 +36,15 @@ public final class ClientBuilder {
     private Path passwordFile;
     private String token;
     private Path tokenFile;
+    private Consumer<Boolean> availabilityListener = isAvailable -> { };
 
     ClientBuilder() {
     }
 
-    /** Sets the members as HOST:PORT or URLs. The default is HOLDFAST_ENDPOINTS, or 127.0.0.1:2379. */
+    /**
+     * Sets the members as HOST:PORT or URLs. Each argument can be a comma-separated list. The default is
+     * HOLDFAST_ENDPOINTS, or 127.0.0.1:2379.
+     */
     public ClientBuilder endpoints(String... members) {
         endpoints = List.of(members);
         return this;
@@ -63,6 +68,15 @@ public final class ClientBuilder {
     /** Connects through a proxy, and disables discovery. Without this option, proxy settings are ignored. */
     public ClientBuilder proxy(ProxySelector selector) {
         proxy = Objects.requireNonNull(selector, "selector");
+        return this;
+    }
+
+    /**
+     * Calls a listener with false when all attempts to reach the cluster have failed for 2 s, and with true
+     * when the cluster is available again. The calls run one at a time on a thread of the client.
+     */
+    public ClientBuilder onAvailabilityChange(Consumer<Boolean> listener) {
+        availabilityListener = Objects.requireNonNull(listener, "listener");
         return this;
     }
 
@@ -150,14 +164,15 @@ public final class ClientBuilder {
      * @throws IllegalArgumentException if an option, a variable or a file is unusable
      */
     public HoldfastClient build() {
-        List<String> members = endpoints.isEmpty() ? defaultEndpoints() : endpoints;
+        List<String> members = endpoints.isEmpty() ? split(variable("ENDPOINTS"), "127.0.0.1:2379")
+                : endpoints.stream().flatMap(list -> split(list, list).stream()).toList();
         List<Endpoint> parsed = members.stream().map(ClientBuilder::parse).toList();
         Tls tls = buildTls(members.stream().anyMatch(member -> member.matches("(?is)\\W*https:.*")));
         boolean hasToken = token != null || tokenFile != null;
         String name = user != null || hasToken ? Objects.requireNonNullElse(user, "") : variable("USER");
         Secret secret = secret(name, hasToken);
-        return new HoldfastClient(new Core(
-                new Config(parsed, timeout(), discovers() && proxy == null, proxy, tls, name, secret)));
+        return new HoldfastClient(new Core(new Config(parsed, timeout(), discovers() && proxy == null, proxy,
+                tls, name, secret, availabilityListener)));
     }
 
     private String variable(String name) {
@@ -184,15 +199,15 @@ public final class ClientBuilder {
         return discovery != null ? discovery : !flagVariable("NO_DISCOVERY");
     }
 
-    private List<String> defaultEndpoints() {
-        List<String> listed = Pattern.compile("[,\\s]+").splitAsStream(variable("ENDPOINTS"))
+    private static List<String> split(String list, String ifEmpty) {
+        // The message for a malformed endpoint would repeat a password.
+        Arguments.require(!list.contains("@"), "an endpoint contains a user; call user() instead");
+        List<String> listed = Pattern.compile("[,\\s]+").splitAsStream(Literals.trim(list))
                 .filter(endpoint -> !endpoint.isEmpty()).toList();
-        return listed.isEmpty() ? List.of("127.0.0.1:2379") : listed;
+        return listed.isEmpty() ? List.of(ifEmpty) : listed;
     }
 
     private static Endpoint parse(String endpoint) {
-        // The second message would repeat a password.
-        Arguments.require(!endpoint.contains("@"), "an endpoint contains a user; call user() instead");
         return Endpoint.parse(Literals.trim(endpoint)).orElseThrow(() -> new IllegalArgumentException(
                 "endpoint \"" + endpoint + "\" is not HOST:PORT, such as 127.0.0.1:2379 or [::1]:2379, "
                 + "with a port from 1 to 65535 and a host name without underscores"));

@@ -26,7 +26,7 @@ final class Core {
     private final Multiplexer multiplexer = new Multiplexer(this, threads.newPool("holdfast-stream"));
     private final Claims claims = new Claims(this);
     private final Threads.Pool callbacks = threads.newPool("holdfast-callback");
-    private final Outage outage = new Outage(tasks);
+    private final Outage outage;
     private final Members members;
     private final Discovery discovery;
     private final Transport transport;
@@ -47,6 +47,7 @@ final class Core {
 
     Core(Config config) {
         this.config = config;
+        outage = new Outage(tasks, config.onAvailabilityChange());
         members = new Members(config, tasks, outage);
         discovery = new Discovery(this, config);
         transport = new Transport(config.tls(), Route.Pool.CALLS);

@@ -25,6 +25,11 @@ public record Entry(String key, byte[] value, long revision, long createRevision
                 entry.number("modRevision"), entry.number("createRevision"), entry.number("version"));
     }
 
+    Json json() {
+        return Json.object().put("key", key).put("value", value).put("modRevision", revision)
+                .put("createRevision", createRevision).put("version", version);
+    }
+
     /** Returns a copy of the value. */
     @Override
     public byte[] value() {

@@ -88,9 +88,10 @@ final class Failure extends Exception {
         return is("invalid_token", "not_logged_in", "wrong_password");
     }
 
-    boolean isSessionExpired() {
-        // The SDK's writes name no lease except the session, so a missing reason means the same.
-        return is("lease_not_found") && (reason.isEmpty() || reason.equals("session_expired"));
+    /** If the request names no lease except the session, the error needs no reason. */
+    boolean isSessionExpired(boolean namesOtherLease) {
+        return is("lease_not_found")
+                && (reason.equals("session_expired") || reason.isEmpty() && !namesOtherLease);
     }
 
     /** Records that another address has not failed yet. */

@@ -1,6 +1,5 @@
 package holdfast;
 
-import java.time.Duration;
 import java.util.Optional;
 import java.util.function.Consumer;
 
@@ -57,8 +56,8 @@ final class Feed {
         return backoff;
     }
 
-    Duration age() {
-        return Duration.ofMillis(confirmed.elapsedMillis());
+    Timestamp confirmedAt() {
+        return confirmed;
     }
 
     Optional<Failure> lastFailure() {

@@ -3,6 +3,7 @@ package holdfast;
 import java.lang.System.Logger.Level;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /** A granted lock and its lease, from the grant to the release. */
 final class Hold {
@@ -10,7 +11,7 @@ final class Hold {
 
     private final Core core;
     private final String name;
-    private final long token;
+    private final long grantedToken;
     private final Claims.Key key;
     private final LockLeases.Use use;
     private final Lease lease;
@@ -21,13 +22,17 @@ final class Hold {
     private final AtomicBoolean isLossLogged = new AtomicBoolean();
     private final AtomicBoolean isReleasing = new AtomicBoolean();
     private final CompletableFuture<Void> released = new CompletableFuture<>();
+    /** Counts the downgrades that have or may have taken effect. */
+    private final AtomicInteger downgrades = new AtomicInteger();
+    /** The token after a downgrade, or 0 until a response has reported that token. */
+    private volatile long sharedToken;
 
     Hold(Core core, Claims.Key key, long token, LockLeases.Use use, boolean isReusable) {
         this.core = core;
         this.key = key;
-        this.token = token;
         this.use = use;
         this.isReusable = isReusable;
+        grantedToken = token;
         name = key.lock();
         lease = use.lease();
     }
@@ -65,7 +70,34 @@ final class Hold {
     }
 
     long token() {
-        return token;
+        return sharedToken == 0 ? grantedToken : sharedToken;
+    }
+
+    /** Returns the token that the cluster expects. Repeats a downgrade whose outcome is not known yet. */
+    long settledToken(Deadline deadline) throws InterruptedException {
+        if (isDowngradePending()) {
+            downgrade(deadline);
+        }
+        return token();
+    }
+
+    void downgrade(Deadline deadline) throws InterruptedException {
+        Tasks.checkInterruption();
+        downgrades.incrementAndGet(); // A concurrent release either sees the count or prevents the call.
+        try {
+            sharedToken = use(() -> downgradeCall().run(deadline)).number("token");
+        } catch (RejectedException e) {
+            downgrades.decrementAndGet();
+            throw e.is("not_holder", "lease_not_found") ? lose() : e;
+        }
+    }
+
+    private boolean isDowngradePending() {
+        return downgrades.get() > 0 && sharedToken == 0;
+    }
+
+    private Call downgradeCall() {
+        return new Call(core, Call.Kind.IDEMPOTENT, "locks/downgrade", identity().put("lease", lease.id()));
     }
 
     Core core() {
@@ -86,7 +118,7 @@ final class Hold {
 
     /** Returns the fields that identify the hold in a request. */
     Json identity() {
-        return Json.object().put("lock", name).put("token", token);
+        return Json.object().put("lock", name).put("token", token());
     }
 
     /** Runs a call that needs the lock. */
@@ -164,13 +196,18 @@ final class Hold {
     }
 
     private void sendRelease(boolean wasSafe, Deadline deadline) {
-        var call = new Call(core, Call.Kind.IDEMPOTENT, "locks/release", identity());
+        Json request = identity();
+        var call = new Call(core, Call.Kind.IDEMPOTENT, "locks/release", request);
         boolean isSettled = !wasSafe;
         boolean isConfirmed = false;
         try {
             if (!wasSafe) {
                 throw failRelease();
             }
+            if (isDowngradePending()) {
+                sharedToken = downgradeCall().runUninterruptibly(deadline).number("token");
+            }
+            request.put("token", token());
             call.runUninterruptibly(deadline);
             isConfirmed = !call.isAmbiguous();
             isSettled = true;
@@ -182,7 +219,7 @@ final class Hold {
                 throw failRelease();
             }
         } finally {
-            if (isConfirmed && isReusable) {
+            if (isConfirmed && isReusable && downgrades.get() == 0) {
                 core.leases().idle().put(use);
             } else if (isSettled) {
                 core.leases().dispose(lease);

@@ -1,6 +1,8 @@
 package holdfast;
 
+import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
@@ -43,7 +45,8 @@ public final class HoldfastClient implements AutoCloseable {
      * Creates a client, which connects at its first call. The other options come from the {@code HOLDFAST_*}
      * variables.
      *
-     * @param endpoints members as HOST:PORT or URLs, by default HOLDFAST_ENDPOINTS or 127.0.0.1:2379
+     * @param endpoints members as HOST:PORT or URLs, or comma-separated lists of them, by default
+     *     HOLDFAST_ENDPOINTS or 127.0.0.1:2379
      */
     public static HoldfastClient connect(String... endpoints) {
         return builder().endpoints(endpoints).build();
@@ -66,7 +69,13 @@ public final class HoldfastClient implements AutoCloseable {
 
     /** Reads all keys that start with a prefix, at one revision and in the order of their bytes. */
     public List<Entry> list(String prefix) throws InterruptedException {
-        return core.call(() -> keys().read(Keys.prefix(prefix))).entries();
+        return listWithRevision(prefix).entries();
+    }
+
+    /** Like {@link #list}, but also returns the revision, after which a watch can continue. */
+    public Listing listWithRevision(String prefix) throws InterruptedException {
+        Keys.Read read = core.call(() -> keys().read(Keys.prefix(prefix)));
+        return new Listing(read.entries(), read.revision());
     }
 
     /** Writes a key, and returns the revision of the write. */
@@ -77,6 +86,21 @@ public final class HoldfastClient implements AutoCloseable {
     /** Writes a key, and returns the revision of the write. */
     public long put(String key, byte[] value) throws InterruptedException {
         return core.call(() -> keys().put(Keys.pair(key, value)));
+    }
+
+    /** Like {@link #put(String, byte[], Duration)}, with a text value. */
+    public long put(String key, String value, Duration ttl) throws InterruptedException {
+        return put(key, Arguments.value(value), ttl);
+    }
+
+    /**
+     * Writes a key that expires, and returns the revision of the write. The key outlives the client, and a
+     * later write replaces or removes the TTL.
+     *
+     * @param ttl at least 100 ms
+     */
+    public long put(String key, byte[] value, Duration ttl) throws InterruptedException {
+        return core.call(() -> keys().put(Keys.pair(key, value), ttl));
     }
 
     /** Like {@link #compareAndSwap(String, byte[], long)}, with a text value. */
@@ -93,6 +117,19 @@ public final class HoldfastClient implements AutoCloseable {
     public long compareAndSwap(String key, byte[] value, long expectedRevision) throws InterruptedException {
         long expected = Arguments.atLeast("the expected revision", expectedRevision, 0);
         return core.call(() -> keys().put(Keys.pair(key, value).put("expected", expected)));
+    }
+
+    /** Like {@link #compareAndSwap(String, byte[], long, Duration)}, with a text value. */
+    public long compareAndSwap(String key, String value, long expectedRevision, Duration ttl)
+            throws InterruptedException {
+        return compareAndSwap(key, Arguments.value(value), expectedRevision, ttl);
+    }
+
+    /** Like {@link #compareAndSwap(String, byte[], long)}, but the key expires after the TTL. */
+    public long compareAndSwap(String key, byte[] value, long expectedRevision, Duration ttl)
+            throws InterruptedException {
+        long expected = Arguments.atLeast("the expected revision", expectedRevision, 0);
+        return core.call(() -> keys().put(Keys.pair(key, value).put("expected", expected), ttl));
     }
 
     /** Deletes a key, and returns whether the key existed. */
@@ -129,7 +166,31 @@ public final class HoldfastClient implements AutoCloseable {
 
     /** Reads the keys under a prefix, and keeps the copy current until it is closed. */
     public Settings follow(String prefix) throws InterruptedException {
-        return Settings.open(core, prefix, deadlines.get());
+        return follow(prefix, FollowOptions.defaults());
+    }
+
+    /** Like {@link #follow(String)}, with options such as a cache file. */
+    public Settings follow(String prefix, FollowOptions options) throws InterruptedException {
+        return new Settings(new Follower<Void>(core, prefix, options, null).open(deadlines.get()));
+    }
+
+    /** Follows validated settings with the default options. */
+    public <T> ValidatedSettings<T> follow(String prefix, Validator<T> validator)
+            throws InterruptedException {
+        return follow(prefix, FollowOptions.defaults(), validator);
+    }
+
+    /**
+     * Follows the keys under a prefix, and keeps the last valid settings if the validator rejects an update.
+     * The validator runs on the calling thread at the start, and on a thread of the client for each update.
+     *
+     * @throws RejectedException with {@code invalid_argument} if the validator rejects the first settings,
+     *     and no cache file contains valid settings
+     */
+    public <T> ValidatedSettings<T> follow(String prefix, FollowOptions options, Validator<T> validator)
+            throws InterruptedException {
+        var follower = new Follower<>(core, prefix, options, Objects.requireNonNull(validator, "validator"));
+        return new ValidatedSettings<>(follower.open(deadlines.get()));
     }
 
     /** Waits for an exclusive lock with the default options. */
@@ -161,6 +222,48 @@ public final class HoldfastClient implements AutoCloseable {
      */
     public Optional<Lock> tryLock(String name, LockOptions options) throws InterruptedException {
         return await(() -> direct.tryLock(name, options));
+    }
+
+    /** Runs a job at most once, with the default options. */
+    public <E extends Exception> RunOutcome runOnce(String name, String run, Work<Lock, E> job)
+            throws E, InterruptedException {
+        return runOnce(name, run, LockOptions.defaults(), job);
+    }
+
+    /**
+     * Runs a job on the calling thread, unless another call has claimed the same run. The call waits while an
+     * earlier run holds the lock. A run stays claimed even if its job fails.
+     *
+     * @param name the name of the lock
+     * @param run identifies the run, for example by its date
+     * @throws E if the job fails
+     */
+    public <E extends Exception> RunOutcome runOnce(String name, String run, LockOptions options,
+            Work<Lock, E> job) throws E, InterruptedException {
+        return new LockRecipes(core, this).runOnce(name, options.once(run), job);
+    }
+
+    /** Leads with the default options. */
+    public <E extends Exception> void lead(String name, String value, Work<Leadership, E> work)
+            throws E, InterruptedException {
+        lead(name, value, LockOptions.defaults(), work);
+    }
+
+    /**
+     * Campaigns, and runs the work on a thread of the client while elected. If the leadership is lost or the
+     * leader is asked to resign, the call interrupts the work, waits for the work to return, and campaigns
+     * again. It also campaigns again if the work throws a temporary or ambiguous error of this SDK. Otherwise
+     * the call resigns and ends when the work ends.
+     *
+     * <p>To stop leading, interrupt the calling thread or close the client. The call then stops the work,
+     * resigns, and throws {@link InterruptedException} or {@link ClientClosedException}.
+     *
+     * @param value what observers see, such as the leader's address
+     * @throws E if the work fails while this client is the leader
+     */
+    public <E extends Exception> void lead(String name, String value, LockOptions options,
+            Work<Leadership, E> work) throws E, InterruptedException {
+        new LockRecipes(core, this).lead(name, value, options, work);
     }
 
     /** Campaigns with the default options. */
@@ -201,7 +304,12 @@ public final class HoldfastClient implements AutoCloseable {
 
     /** Reads the instances of a service, and keeps the list current until the resolver is closed. */
     public Resolver resolver(String service) throws InterruptedException {
-        return Resolver.open(core, service, deadlines.get());
+        return resolver(service, ResolverOptions.defaults());
+    }
+
+    /** Like {@link #resolver(String)}, with options such as tags or a cache file. */
+    public Resolver resolver(String service, ResolverOptions options) throws InterruptedException {
+        return new Resolver(core, service, options).open(deadlines.get());
     }
 
     /**

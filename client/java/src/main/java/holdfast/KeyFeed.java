@@ -32,9 +32,9 @@ final class KeyFeed implements Feed.Listener {
     }
 
     /** Continues after a read. */
-    KeyFeed(Subscription subscription, Json range, Keys.Listing listing, Consumer<List<Revision>> sink) {
-        this(subscription, range, listing.revision() + 1, sink);
-        epoch = listing.epoch();
+    KeyFeed(Subscription subscription, Json range, Keys.Read read, Consumer<List<Revision>> sink) {
+        this(subscription, range, read.revision() + 1, sink);
+        epoch = read.epoch();
         knowsHistory = true;
     }
 

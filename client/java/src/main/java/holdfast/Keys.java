@@ -1,5 +1,6 @@
 package holdfast;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -7,7 +8,7 @@ import java.util.Objects;
 /** The requests that read and write keys. */
 final class Keys {
     /** The keys of a range at one revision. */
-    record Listing(List<Entry> entries, long revision, long epoch) {
+    record Read(List<Entry> entries, long revision, long epoch) {
     }
 
     private final Core core;
@@ -31,7 +32,7 @@ final class Keys {
         return key(key).put("value", Objects.requireNonNull(value, "value"));
     }
 
-    Listing read(Json range) throws InterruptedException {
+    Read read(Json range) throws InterruptedException {
         Json first = Json.object().put("get", Json.object().put("range", range));
         List<Entry> entries = new ArrayList<>();
         Json request = first;
@@ -40,7 +41,7 @@ final class Keys {
                 Json page = new Call(core, Call.Kind.READ, "config/get", request).run(limit);
                 page.list("entries").forEach(entry -> entries.add(Entry.from(entry)));
                 if (!page.has("next")) {
-                    return new Listing(List.copyOf(entries), page.number("revision"), page.number("epoch"));
+                    return new Read(List.copyOf(entries), page.number("revision"), page.number("epoch"));
                 }
                 request = page.get("next");
             } catch (RejectedException e) {
@@ -55,6 +56,24 @@ final class Keys {
 
     long put(Json put) throws InterruptedException {
         return write("put", "put", put).number("revision");
+    }
+
+    /** Attaches the key to a lease of its own, which is never renewed and outlives the client. */
+    long put(Json put, Duration ttl) throws InterruptedException {
+        long ttlMillis = Arguments.millis("the TTL", ttl, Leases.MIN_TTL_MILLIS);
+        while (true) {
+            long lease = core.leases().grantCall(ttlMillis).run(deadline).number("lease");
+            Json request = Json.object().put("put", put.put("lease", lease));
+            try {
+                return new Call(core, Call.Kind.LEASED_WRITE, "config/put", request).run(deadline)
+                        .number("revision");
+            } catch (RejectedException e) {
+                if (!e.is("lease_not_found")) {
+                    core.leases().revokeUnused(lease);
+                    throw e;
+                }
+            }
+        }
     }
 
     boolean delete(Json delete) throws InterruptedException {

@@ -58,4 +58,9 @@ public final class Leadership extends Lock {
         });
         hold().released().thenRun(() -> subscription.close("watch"));
     }
+
+    /** Returns whether the leadership was lost, the leader was asked to resign, or the client was closed. */
+    boolean mustStop() {
+        return !isSafe() || askedToResign.isDone() || hold().stopSignal().isDone();
+    }
 }

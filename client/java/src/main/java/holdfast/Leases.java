@@ -107,10 +107,18 @@ final class Leases {
     /** Stops the renewals, and revokes the lease in the background after the given requests. */
     void dispose(Lease lease, Call... before) {
         lease.end("it was released");
+        revoke(lease.id(), Deadline.in(Math.max(lease.ttlMillis(), cleanupMillis())), before);
+    }
+
+    /** Revokes a lease in the background. The lease holds nothing, so the attempts end after one timeout. */
+    void revokeUnused(long id) {
+        revoke(id, Deadline.in(cleanupMillis()));
+    }
+
+    private void revoke(long id, Deadline expiry, Call... before) {
         List<Call> calls = new ArrayList<>(List.of(before));
-        Json request = Json.object().put("lease", lease.id());
+        Json request = Json.object().put("lease", id);
         calls.add(new Call(core, Call.Kind.IDEMPOTENT, "leases/revoke", request));
-        Deadline expiry = Deadline.in(Math.max(lease.ttlMillis(), cleanupMillis()));
         core.background(core.lanes().cleanups(), () -> {
             for (Call call : calls) {
                 runUntil(expiry, call);

@@ -55,10 +55,14 @@ public class Lock implements AutoCloseable {
 
     private Transaction.Result transact(Transaction transaction, Deadline deadline)
             throws InterruptedException {
-        Transaction fenced = Transaction.when(Compare.holds(name(), token())).then(Step.nested(transaction));
+        long token = hold.settledToken(deadline);
+        Transaction fenced = Transaction.when(Compare.holds(name(), token)).then(Step.nested(transaction));
         Json outcome = hold.use(() -> new Keys(hold.core(), deadline).transact(fenced));
         if (!outcome.flag("succeeded")) {
-            throw hold.lose();
+            if (hold.settledToken(deadline) == token) {
+                throw hold.lose();
+            }
+            return transact(transaction, deadline); // A concurrent downgrade has replaced the token.
         }
         return Transaction.Result.from(outcome.list("steps").get(0).get("transaction"),
                 outcome.number("revision"));
@@ -68,6 +72,23 @@ public class Lock implements AutoCloseable {
     public final CompletableFuture<Transaction.Result> transactAsync(Transaction transaction) {
         Deadline deadline = hold.core().deadline();
         return hold.core().lanes().call(() -> transact(transaction, deadline), unused -> { });
+    }
+
+    /**
+     * Turns an exclusive lock into a shared lock atomically, and replaces the {@link #token}. Stop writing
+     * first. After an unknown outcome, treat the lock as shared. The call is idempotent.
+     *
+     * @throws LockLostException if the lock is not held
+     * @throws RejectedException with {@code invalid_argument} for a semaphore or an election
+     */
+    public final void downgrade() throws InterruptedException {
+        hold.downgrade(hold.core().deadline());
+    }
+
+    /** The asynchronous variant of {@link #downgrade}. */
+    public final CompletableFuture<Void> downgradeAsync() {
+        Deadline deadline = hold.core().deadline();
+        return hold.core().lanes().call((Tasks.Action) () -> hold.downgrade(deadline), unused -> { });
     }
 
     /**

@@ -5,13 +5,15 @@ import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Consumer;
 
-/** Tracks the results of all attempts of a client, and logs the start and the end of each outage once. */
+/** Tracks the results of all attempts of a client, and reports the start and the end of each outage. */
 final class Outage {
     private static final long MIN_MILLIS = 2000;
     private static final long RECOVERY_MILLIS = 1000;
 
     private final Tasks tasks;
+    private final Consumer<Boolean> listener;
     private final Monitor monitor = new Monitor();
 
     // Written under the monitor.
@@ -21,9 +23,11 @@ final class Outage {
     private Timestamp start;
     private boolean isLogged;
     private CompletableFuture<Void> logging = CompletableFuture.completedFuture(null);
+    private CompletableFuture<Void> notifying = CompletableFuture.completedFuture(null);
 
-    Outage(Tasks tasks) {
+    Outage(Tasks tasks, Consumer<Boolean> listener) {
         this.tasks = tasks;
+        this.listener = listener;
     }
 
     void failed(Failure failure) {
@@ -34,7 +38,7 @@ final class Outage {
             cause = failure.orMoreSpecific(cause);
             if (!isLogged && start.elapsedMillis() >= MIN_MILLIS) {
                 isLogged = true;
-                log("the cluster is unavailable: " + cause.getMessage());
+                report(false, "the cluster is unavailable: " + cause.getMessage());
             }
         });
     }
@@ -44,7 +48,7 @@ final class Outage {
         if (cause != null) {
             monitor.update(() -> {
                 if (isLogged) {
-                    log("the cluster is available again after " + start.elapsedMillis() + " ms");
+                    report(true, "the cluster is available again after " + start.elapsedMillis() + " ms");
                 }
                 isLogged = false;
                 cause = null;
@@ -81,8 +85,10 @@ final class Outage {
         return failure == null ? "the request is still pending" : failure.getMessage();
     }
 
-    /** Logs in order and on another thread, because a blocked log handler must not delay renewals. */
-    private void log(String message) {
+    /** Reports in order and on other threads, because application code must not delay renewals. */
+    private void report(boolean isAvailable, String message) {
+        notifying = notifying.whenCompleteAsync(
+                (none, error) -> Core.runCallback(() -> listener.accept(isAvailable)), tasks);
         logging = logging.whenCompleteAsync((none, error) -> Core.LOG.log(Level.WARNING, message), tasks);
     }
 }

@@ -1,6 +1,7 @@
 package holdfast;
 
 import java.lang.System.Logger.Level;
+import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -17,6 +18,8 @@ import java.util.concurrent.locks.ReentrantLock;
 public final class Registration implements AutoCloseable {
     /** A server socket that listens on all interfaces reports one of these addresses. */
     private static final Set<String> WILDCARDS = Set.of("0.0.0.0", "::", "[::]", "0:0:0:0:0:0:0:0");
+    private static final Set<String> NOT_LISTED =
+            Set.of("service_not_found", "instance_not_found", "lease_not_found", "not_holder");
 
     /** A call of setHealth. A later call has a higher number. */
     private record Report(long number, Health health, String note) {
@@ -31,7 +34,8 @@ public final class Registration implements AutoCloseable {
     private final RegisterOptions options;
     private final CompletableFuture<Void> deregistered = new CompletableFuture<>();
     private final CompletableFuture<Void> closing = new CompletableFuture<>();
-    private final CompletableFuture<Void> closed = new CompletableFuture<>();
+    /** Completes with the error of the deregistration, or with null. */
+    private final CompletableFuture<Throwable> closed = new CompletableFuture<>();
     private final Runnable stop = () -> closing.complete(null);
     private final AtomicLong reports = new AtomicLong();
     /** The latest report that the background task must send, or null. */
@@ -73,7 +77,7 @@ public final class Registration implements AutoCloseable {
         CompletableFuture<Void> maintenance = core.tasks().start(this::maintain);
         closing.thenRun(() -> {
             maintenance.cancel(true);
-            core.background(this::deregister).whenComplete((none, error) -> closed.complete(null));
+            core.background(this::deregister).whenComplete((none, error) -> closed.complete(error));
             core.forget(stop);
         });
         return this;
@@ -109,6 +113,25 @@ public final class Registration implements AutoCloseable {
         var report = new Report(reports.incrementAndGet(), health, "");
         Deadline deadline = core.deadline();
         return core.tasks().start(() -> send(report, deadline));
+    }
+
+    /**
+     * Deregisters the instance, and then waits so that callers can notice. Keep serving until this method
+     * returns. If the deregistration fails, the method waits too, and then throws the error.
+     */
+    public void drain(Duration wait) throws InterruptedException {
+        long millis = Arguments.millis("the wait", wait, 0);
+        stop.run();
+        Throwable error = Tasks.await(closed.copy());
+        Thread.sleep(millis);
+        if (error instanceof RuntimeException failure) {
+            throw failure;
+        }
+    }
+
+    /** The asynchronous variant of {@link #drain}. Cancelling the future ends only the wait. */
+    public CompletableFuture<Void> drainAsync(Duration wait) {
+        return core.tasks().start(() -> drain(wait));
     }
 
     /**
@@ -184,7 +207,7 @@ public final class Registration implements AutoCloseable {
             new Call(core, Call.Kind.IDEMPOTENT, "registry/mark", report.addTo(identity())).run(deadline);
             accepted(report);
         } catch (RejectedException e) {
-            if (!e.is("service_not_found", "instance_not_found", "lease_not_found", "not_holder")) {
+            if (!NOT_LISTED.contains(e.code())) {
                 throw e;
             }
             lose(e.detail());
@@ -275,6 +298,9 @@ public final class Registration implements AutoCloseable {
                 core.leases().dispose(lease);
             } catch (HoldfastException e) {
                 core.leases().dispose(lease, deregistration());
+                if (!NOT_LISTED.contains(codeOf(e))) {
+                    throw e;
+                }
             }
         });
         return null;

@@ -15,6 +15,11 @@ public final class RejectedException extends HoldfastException {
         this.detail = detail;
     }
 
+    RejectedException(String code, String detail, Throwable cause) {
+        this(code, detail);
+        initCause(cause);
+    }
+
     /** Returns a code from docs/reference/errors.md, such as {@code revision_mismatch}. */
     public String code() {
         return code;

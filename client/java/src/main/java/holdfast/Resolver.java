@@ -1,5 +1,6 @@
 package holdfast;
 
+import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -10,6 +11,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Consumer;
 
 /**
  * The instances of a service that should receive traffic, kept current in the background. The resolver keeps
@@ -17,11 +19,18 @@ import java.util.concurrent.ThreadLocalRandom;
  */
 public final class Resolver implements AutoCloseable {
     private final String service;
+    private final ResolverOptions options;
     private final Subscription subscription;
+    private final Listeners<List<Instance>> listeners;
+    private final Optional<CacheWriter> cache;
     private final Exclusions exclusions = new Exclusions(() -> System.nanoTime() / 1_000_000);
     private final CompletableFuture<Void> firstConfirmation = new CompletableFuture<>();
     /** Whether the current watch has delivered a linearizable list. */
     private volatile boolean isConfirmed;
+    /** The data for the cache file, or null before the first confirmation. */
+    private volatile List<Json> confirmedInstances;
+    /** The time in the cache file, or null unless the instances come from that file. */
+    private volatile Timestamp cachedAt;
 
     // Owned by the listener. The maps are indexed by instance ID.
     private final List<Json> incomplete = new ArrayList<>();
@@ -30,26 +39,29 @@ public final class Resolver implements AutoCloseable {
     private long clusterId;
     private boolean hasOpened;
 
-    private Resolver(Core core, String service) {
+    Resolver(Core core, String service, ResolverOptions options) {
         this.service = Arguments.name("the service name", service);
+        this.options = Objects.requireNonNull(options, "options");
         subscription = new Subscription(core);
+        listeners = new Listeners<>(core, subscription);
+        cache = options.cacheOf(service)
+                .map(file -> new CacheWriter(core, subscription, file, this::contents));
     }
 
-    /** Takes any member's list first, so that the resolver can start without a quorum. */
-    static Resolver open(Core core, String service, Deadline deadline) throws InterruptedException {
-        Deadline limit = deadline.halfway();
-        var resolver = new Resolver(core, service);
-        Subscription subscription = resolver.subscription;
-        subscription.restartWith("the instances of " + service, resolver::restart);
-        subscription.start("service", resolver.new Listener());
-        subscription.awaitReady(deadline);
+    Resolver open(Deadline deadline) throws InterruptedException {
+        subscription.restartWith("the instances of " + service, this::restart,
+                error -> cache.ifPresent(writer -> writer.readFailed(error)));
         try {
-            Tasks.completes(CompletableFuture.anyOf(resolver.firstConfirmation, subscription.ended()), limit);
-        } catch (InterruptedException e) {
-            resolver.close();
+            if (cache.isPresent()) {
+                startWithCache(cache.get().file(), deadline);
+            } else {
+                start(deadline);
+            }
+        } catch (InterruptedException | RuntimeException e) {
+            close();
             throw e;
         }
-        return resolver;
+        return this;
     }
 
     /**
@@ -87,6 +99,14 @@ public final class Resolver implements AutoCloseable {
         return exclusions.instances();
     }
 
+    /**
+     * Calls a listener with the current {@link #instances}, and again whenever they change. The calls run one
+     * at a time on a thread of the client. A slow listener skips to the newest list.
+     */
+    public void onChange(Consumer<List<Instance>> listener) {
+        listeners.add(Objects.requireNonNull(listener, "listener"));
+    }
+
     /** Returns whether the list may be out of date, because no member with a leader is updating it. */
     public boolean isStale() {
         return !subscription.feed().hasLeader() || !isConfirmed || subscription.ended().isDone();
@@ -94,13 +114,59 @@ public final class Resolver implements AutoCloseable {
 
     /** Returns the time since a member last confirmed that the list is current. It grows in an outage. */
     public Duration age() {
-        return subscription.feed().age();
+        Timestamp currentAt = Objects.requireNonNullElseGet(cachedAt, subscription::currentAt);
+        return Duration.ofMillis(currentAt.elapsedMillis());
     }
 
-    /** Stops the updates. The last instances remain readable. */
+    /** Stops the updates, and writes pending changes to the cache file. The instances remain readable. */
     @Override
     public void close() {
         subscription.close("watch");
+        cache.ifPresent(CacheWriter::awaitClosed);
+    }
+
+    /** Takes any member's list first, so that the resolver can start without a quorum. */
+    private void start(Deadline deadline) throws InterruptedException {
+        Deadline limit = deadline.halfway();
+        subscription.start("service", new Listener());
+        subscription.awaitReady(deadline);
+        awaitConfirmation(limit);
+    }
+
+    /** A usable file takes the place of the first member's list, so only a confirmed list replaces it. */
+    private void startWithCache(CacheFile file, Deadline deadline) throws InterruptedException {
+        try {
+            load(file.read());
+        } catch (IOException unusable) {
+            try {
+                start(deadline);
+                return;
+            } catch (RejectedException e) {
+                throw e.is("unavailable") ? file.explain(e, unusable) : e;
+            }
+        }
+        subscription.start("service", new Listener());
+        awaitConfirmation(deadline);
+        subscription.markReady();
+        subscription.awaitReady(deadline); // Throws the error if the watch was rejected.
+    }
+
+    private void awaitConfirmation(Deadline limit) throws InterruptedException {
+        Tasks.completes(CompletableFuture.anyOf(firstConfirmation, subscription.ended()), limit);
+    }
+
+    private void load(CacheFile.Contents contents) {
+        List<Json> instances = contents.data().list("instances");
+        instances.forEach(instance -> usable.put(instance.text("id"), instance));
+        cachedAt = contents.currentAt();
+        hasOpened = true;
+        publish(instances);
+    }
+
+    private Optional<CacheFile.Contents> contents() {
+        Timestamp currentAt = subscription.currentAt(); // A later reading could belong to a later list.
+        return Optional.ofNullable(confirmedInstances)
+                .map(list -> new CacheFile.Contents(Json.object().put("instances", list), currentAt));
     }
 
     private void restart() {
@@ -149,14 +215,32 @@ public final class Resolver implements AutoCloseable {
             usable.clear();
             usable.putAll(listed);
         }
-        exclusions.setInstances(usable.values().stream().map(Instance::from).toList());
+        List<Json> selected = usable.values().stream().filter(options::selects).toList();
+        publish(selected);
         if (hasOpened) {
-            isConfirmed = true;
-            firstConfirmation.complete(null);
+            confirm(selected);
         } else {
             hasOpened = true;
             subscription.resume(); // The next watch is linearizable.
             subscription.markReady();
         }
+    }
+
+    private void publish(List<Json> selected) {
+        List<Instance> instances = selected.stream().map(Instance::from).toList();
+        exclusions.setInstances(instances);
+        listeners.publish(instances);
+    }
+
+    private void confirm(List<Json> selected) {
+        confirmedInstances = selected;
+        if (!isConfirmed) {
+            subscription.markCurrent();
+            cachedAt = null;
+            isConfirmed = true;
+            cache.ifPresent(CacheWriter::readSucceeded);
+        }
+        cache.ifPresent(CacheWriter::changed);
+        firstConfirmation.complete(null);
     }
 }

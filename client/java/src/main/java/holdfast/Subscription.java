@@ -15,6 +15,7 @@ final class Subscription {
     private final CompletableFuture<Void> ready = new CompletableFuture<>();
     private final CompletableFuture<Throwable> ended = new CompletableFuture<>();
     private volatile Feed feed;
+    private volatile Timestamp lastRead = Timestamp.now();
     private volatile Consumer<RuntimeException> onError = ended::complete;
 
     // Used by one restart at a time.
@@ -38,6 +39,18 @@ final class Subscription {
         return feed;
     }
 
+    /** Records that a linearizable read has just returned the complete data. */
+    void markCurrent() {
+        lastRead = Timestamp.now();
+    }
+
+    /** Returns the last time at which a read or the feed confirmed that the data is current. */
+    Timestamp currentAt() {
+        Timestamp read = lastRead;
+        return Optional.ofNullable(feed).map(Feed::confirmedAt).filter(time -> time.isAfter(read))
+                .orElse(read);
+    }
+
     /** Completes with the reason why no more data will arrive. Dependent stages must not block. */
     CompletableFuture<Throwable> ended() {
         return ended;
@@ -45,12 +58,16 @@ final class Subscription {
 
     /** Starts the first feed, or replaces a feed that has ended. */
     void start(String kind, Feed.Listener listener) {
-        feed = new Feed(kind, listener, error -> onError.accept(error));
+        feed = new Feed(kind, listener, this::fail);
         core.discovery().start();
         resume();
         if (ended.isDone()) {
             core.multiplexer().close(feed);
         }
+    }
+
+    void fail(RuntimeException error) {
+        onError.accept(error);
     }
 
     void suspend() {
@@ -62,7 +79,9 @@ final class Subscription {
     }
 
     void markReady() {
-        ready.complete(null);
+        if (!ended.isDone()) {
+            ready.complete(null);
+        }
     }
 
     /** Ends the subscription unless it becomes ready in time. */
@@ -104,15 +123,22 @@ final class Subscription {
         ready.completeExceptionally(deadline.unavailable(cause));
     }
 
-    /** Once the subscription is ready, a rejection runs the action instead of ending the subscription. */
-    void restartWith(String subject, Tasks.Action restart) {
+    /**
+     * Once the subscription is ready, a rejection runs the action instead of ending the subscription.
+     *
+     * @param observer receives every rejection first, and must not block
+     */
+    void restartWith(String subject, Tasks.Action restart, Consumer<RejectedException> observer) {
         onError = error -> {
-            if (ready.isDone() && error instanceof RejectedException rejection) {
-                log(subject, rejection);
-                restartLater(restart);
-            } else {
-                ended.complete(error);
+            if (error instanceof RejectedException rejection) {
+                observer.accept(rejection);
+                if (!ready.completeExceptionally(error)) {
+                    log(subject, rejection);
+                    restartLater(restart);
+                    return;
+                }
             }
+            ended.complete(error);
         };
     }
 
@@ -124,7 +150,7 @@ final class Subscription {
     }
 
     private void restartLater(Tasks.Action restart) {
-        if (lastError.elapsedMillis() - feed.age().toMillis() > RECOVERED_MILLIS) {
+        if (lastError.elapsedMillis() - currentAt().elapsedMillis() > RECOVERED_MILLIS) {
             backoff.reset();
         }
         lastError = Timestamp.now();
@@ -136,7 +162,7 @@ final class Subscription {
             } catch (InterruptedException e) {
                 ended.complete(e);
             } catch (RuntimeException e) {
-                onError.accept(e);
+                fail(e);
             }
         }, core.lanes().calls());
     }

@@ -22,9 +22,14 @@ final class TextFile {
                     "the %s file %s is binary or UTF-16; save it as UTF-8 text", kind, file);
             return Literals.withoutByteOrderMark(text);
         } catch (IOException e) {
-            String cause = e instanceof NoSuchFileException ? "no such file"
-                    : e instanceof AccessDeniedException ? "permission denied" : e.getMessage();
-            throw new IllegalArgumentException("cannot read the " + kind + " file " + file + ": " + cause, e);
+            throw new IllegalArgumentException(
+                    "cannot read the " + kind + " file " + file + ": " + describe(e), e);
         }
+    }
+
+    /** The messages of the most common file errors contain only the path. */
+    static String describe(IOException error) {
+        return error instanceof NoSuchFileException ? "no such file or directory"
+                : error instanceof AccessDeniedException ? "permission denied" : error.getMessage();
     }
 }

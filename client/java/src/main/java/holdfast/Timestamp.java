@@ -9,6 +9,13 @@ record Timestamp(long nanos, long wallMillis) {
         return new Timestamp(System.nanoTime(), System.currentTimeMillis());
     }
 
+    /** Converts a time that another process has recorded. A time in the future becomes the present. */
+    static Timestamp ofWallMillis(long wallMillis) {
+        Timestamp now = now();
+        long age = Math.min(Math.max(0, now.wallMillis - wallMillis), Deadline.MAX_MILLIS);
+        return new Timestamp(now.nanos - age * 1_000_000, now.wallMillis - age);
+    }
+
     long elapsedMillis() {
         return Math.max((System.nanoTime() - nanos) / 1_000_000, System.currentTimeMillis() - wallMillis);
     }

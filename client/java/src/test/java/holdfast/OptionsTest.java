@@ -35,6 +35,14 @@ class OptionsTest extends ServerTestBase {
     }
 
     @Test
+    void anEndpointCanBeACommaSeparatedList() throws Exception {
+        try (var listed = builder(server.endpoint() + ", http://" + server.endpoint() + ",").build()) {
+            assertTrue(listed.get(name).isEmpty());
+        }
+        assertInvalid("\"second\" is not HOST:PORT", () -> builder(server.endpoint() + ",second").build());
+    }
+
+    @Test
     void conflictingOptionsAreExplained() {
         String endpoint = server.endpoint();
         assertInvalid("needs a user", () -> builder(endpoint).password("p").build());

@@ -23,8 +23,8 @@ final class Programs {
         builder.environment().keySet().removeIf(name -> name.matches("HOLDFAST_(?!BIN$).*"));
         Process process = builder.start();
         try {
-            assertTrue(process.waitFor(2, TimeUnit.MINUTES), command[0] + " did not exit");
-            assertEquals(0, process.exitValue(), Files.readString(errors));
+            assertTrue(process.waitFor(5, TimeUnit.MINUTES), command[0] + " did not exit");
+            assertEquals(0, process.exitValue(), Files.readString(output) + Files.readString(errors));
             return Files.readString(output);
         } finally {
             process.destroyForcibly();

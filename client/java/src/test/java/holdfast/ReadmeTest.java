@@ -27,6 +27,6 @@ class ReadmeTest extends ServerTestBase {
             outputs.add(Programs.java(directory, "Example.java").replaceAll("token [1-9]\\d*", "token N"));
         }
         assertEquals(List.of("workers: 4\nweb: 127.0.0.1:8081\ndeploying with token N\n1.4\n",
-                "the write was fenced off\n"), outputs);
+                "reporting\nleading with Pool[size=8]\n", "the write was fenced off\n"), outputs);
     }
 }

@@ -87,7 +87,8 @@ class TransportTest extends ServerTestBase {
     void leavingAMemberClosesEveryPoolOnce() throws Exception {
         try (var member = responding(OK + BODY, false)) {
             var endpoint = new Endpoint("127.0.0.1", member.address().getPort());
-            var core = new Core(new Config(List.of(endpoint), 1000, false, null, Tls.off(), "", null));
+            var core = new Core(new Config(List.of(endpoint), 1000, false, null, Tls.off(), "", null,
+                    isAvailable -> { }));
             Route old = core.members().current(limit());
             for (Route.Pool pool : Route.Pool.values()) {
                 new Transport(Tls.off(), pool).post(old, "m", Json.object(), "", limit());

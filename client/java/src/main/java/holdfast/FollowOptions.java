@@ -1,0 +1,33 @@
+package holdfast;
+
+import java.nio.file.Path;
+import java.util.Optional;
+
+/** The immutable options of {@link HoldfastClient#follow}. Each method returns a changed copy. */
+public final class FollowOptions {
+    private static final FollowOptions DEFAULTS = new FollowOptions(null);
+
+    private final Path cacheFile;
+
+    private FollowOptions(Path cacheFile) {
+        this.cacheFile = cacheFile;
+    }
+
+    /** Returns options without a cache file. */
+    public static FollowOptions defaults() {
+        return DEFAULTS;
+    }
+
+    /**
+     * Keeps the last valid settings in a file in an existing directory. The settings start from that file if
+     * the cluster is unavailable, or if the validator rejects the cluster's settings.
+     */
+    public FollowOptions cacheFile(Path file) {
+        return new FollowOptions(Arguments.file("the cache file", file));
+    }
+
+    Optional<CacheFile> cacheOf(String prefix) {
+        Json query = Json.object().put("prefix", prefix);
+        return Optional.ofNullable(cacheFile).map(path -> new CacheFile(path, query));
+    }
+}

@@ -1,0 +1,264 @@
+package holdfast;
+
+import java.io.IOException;
+import java.lang.System.Logger.Level;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiConsumer;
+
+/**
+ * Maintains {@link Settings}. Every change creates a copy of the keys, and only valid copies are published.
+ *
+ * <pre>
+ * read, watch -> latest copy -> validator -> published copy -> getters, listeners, cache file
+ * </pre>
+ *
+ * @param <T> the type to which the validator converts the settings
+ */
+final class Follower<T> {
+    /** A watch that is silent for this long is broken or has no leader. */
+    private static final long STALE_MILLIS = 3000;
+
+    private static final class Copy<T> {
+        private final Snapshot snapshot;
+        private final boolean isCached;
+        /** Set before the copy is published. */
+        private T value;
+        /** Null while this copy is the latest. */
+        private volatile Timestamp currentUntil;
+
+        Copy(Snapshot snapshot, boolean isCached) {
+            this.snapshot = snapshot;
+            this.isCached = isCached;
+        }
+    }
+
+    /** The last valid copy, and the rejection of a later copy or null. */
+    private record State<T>(Copy<T> published, RejectedException rejection) {
+    }
+
+    private final Core core;
+    private final String prefix;
+    private final Json range;
+    /** Null if every copy is valid. */
+    private final Validator<T> validator;
+    private final Subscription subscription;
+    private final Optional<CacheWriter> cache;
+    private final Listeners<Copy<T>> validation;
+    private final Listeners<Copy<T>> listeners;
+    /** The last malformed revision that was logged for each key. */
+    private final Map<String, Long> reported = new ConcurrentHashMap<>();
+    private volatile Copy<T> latest;
+    private volatile State<T> state = new State<>(null, null);
+
+    Follower(Core core, String prefix, FollowOptions options, Validator<T> validator) {
+        this.core = core;
+        this.prefix = prefix;
+        this.validator = validator;
+        range = Keys.prefix(prefix);
+        Optional<CacheFile> cacheFile = Objects.requireNonNull(options, "options").cacheOf(prefix);
+        subscription = new Subscription(core);
+        validation = new Listeners<>(core, subscription);
+        listeners = new Listeners<>(core, subscription);
+        cache = cacheFile.map(file -> new CacheWriter(core, subscription, file, this::contents));
+    }
+
+    Follower<T> open(Deadline deadline) throws InterruptedException {
+        subscription.restartWith("the settings under " + prefix, this::restart, this::readFailed);
+        validation.add(this::validateUpdate);
+        try {
+            start(deadline);
+        } catch (InterruptedException | RuntimeException e) {
+            close();
+            throw e;
+        }
+        return this;
+    }
+
+    Snapshot snapshot() {
+        return state.published().snapshot;
+    }
+
+    T value() {
+        return state.published().value;
+    }
+
+    Optional<RejectedException> rejection() {
+        return Optional.ofNullable(state.rejection());
+    }
+
+    Duration age() {
+        return Duration.ofMillis(currentAt(state.published()).elapsedMillis());
+    }
+
+    boolean isStale() {
+        State<T> now = state;
+        return now.rejection() != null || now.published().isCached || subscription.ended().isDone()
+                || currentAt(now.published()).elapsedMillis() > STALE_MILLIS;
+    }
+
+    void onChange(BiConsumer<Snapshot, T> listener) {
+        listeners.add(copy -> listener.accept(copy.snapshot, copy.value));
+    }
+
+    void close() {
+        subscription.close("watch");
+        cache.ifPresent(CacheWriter::awaitClosed);
+    }
+
+    private void start(Deadline deadline) throws InterruptedException {
+        Keys.Read first;
+        try {
+            first = read(deadline);
+        } catch (RejectedException e) {
+            readFailed(e);
+            if (!e.is("unavailable")) {
+                throw e;
+            }
+            startFromCache(e);
+            subscription.markReady();
+            subscription.fail(e); // Repeats the read in the background.
+            return;
+        }
+        try {
+            publish(validate(latest));
+        } catch (RejectedException e) {
+            if (e.getCause() instanceof InterruptedException interruption) {
+                throw interruption;
+            }
+            startFromCache(e);
+            reject(e);
+        }
+        subscription.markReady();
+        watchAfter(first);
+    }
+
+    private void restart() throws InterruptedException {
+        Keys.Read read = read(core.deadline());
+        submitLatest();
+        watchAfter(read);
+    }
+
+    private Keys.Read read(Deadline deadline) throws InterruptedException {
+        Keys.Read read = new Keys(core, deadline).read(range);
+        replaceLatest(snapshotOf(read.revision(), read.entries()));
+        subscription.markCurrent();
+        cache.ifPresent(CacheWriter::readSucceeded);
+        return read;
+    }
+
+    private void readFailed(RejectedException error) {
+        cache.ifPresent(writer -> writer.readFailed(error));
+    }
+
+    private void watchAfter(Keys.Read read) {
+        subscription.start("keys", new KeyFeed(subscription, range, read, this::apply));
+    }
+
+    private void apply(List<Revision> revisions) {
+        SortedMap<String, Entry> entries = new TreeMap<>(latest.snapshot.entries());
+        for (Revision revision : revisions) {
+            for (Change change : revision.changes()) {
+                entries.compute(change.key(), (key, old) -> change.deleted() ? null : change.entry());
+            }
+        }
+        long last = revisions.get(revisions.size() - 1).number();
+        replaceLatest(new Snapshot(prefix, last, entries, this::logMalformed));
+        submitLatest();
+    }
+
+    private void replaceLatest(Snapshot snapshot) {
+        if (latest != null) {
+            latest.currentUntil = subscription.currentAt();
+        }
+        latest = new Copy<>(snapshot, false);
+    }
+
+    /** A validator is application code, so it must not run on the stream's thread. */
+    private void submitLatest() {
+        if (validator == null) {
+            publish(latest);
+        } else {
+            validation.publish(latest);
+        }
+    }
+
+    private void validateUpdate(Copy<T> copy) {
+        try {
+            publish(validate(copy));
+        } catch (RejectedException e) {
+            reject(e);
+        }
+    }
+
+    private Copy<T> validate(Copy<T> copy) {
+        try {
+            copy.value = validator == null ? null : copy.snapshot.validate(validator);
+            return copy;
+        } catch (Exception | Error e) {
+            throw new RejectedException("invalid_argument", "the application rejected the settings under \""
+                    + prefix + "\" at revision " + copy.snapshot.revision() + ": "
+                    + Objects.requireNonNullElseGet(e.getMessage(), e::toString), e);
+        }
+    }
+
+    private void publish(Copy<T> copy) {
+        state = new State<>(copy, null);
+        listeners.publish(copy);
+        if (!copy.isCached) {
+            cache.ifPresent(CacheWriter::changed);
+        }
+    }
+
+    private void reject(RejectedException rejection) {
+        state = new State<>(state.published(), rejection);
+        core.lanes().log(Level.WARNING, rejection.detail() + "; keeping the last valid settings");
+    }
+
+    /** Throws the error unless the cache file contains valid settings. */
+    private void startFromCache(RejectedException error) {
+        CacheFile file = cache.orElseThrow(() -> error).file();
+        try {
+            CacheFile.Contents contents = file.read();
+            List<Entry> entries = contents.data().list("entries").stream().map(Entry::from).toList();
+            var copy = new Copy<T>(snapshotOf(contents.data().number("revision"), entries), true);
+            copy.currentUntil = contents.currentAt();
+            publish(validate(copy));
+        } catch (IOException e) {
+            throw file.explain(error, e);
+        } catch (RejectedException e) {
+            throw file.explain(error, new IOException(e.detail()));
+        }
+    }
+
+    private Optional<CacheFile.Contents> contents() {
+        return Optional.ofNullable(state.published()).filter(copy -> !copy.isCached).map(copy -> {
+            Json data = Json.object().put("revision", copy.snapshot.revision())
+                    .put("entries", copy.snapshot.entries().values().stream().map(Entry::json).toList());
+            return new CacheFile.Contents(data, currentAt(copy));
+        });
+    }
+
+    private Timestamp currentAt(Copy<T> copy) {
+        Timestamp confirmed = subscription.currentAt(); // A later reading could belong to a later copy.
+        return Objects.requireNonNullElse(copy.currentUntil, confirmed);
+    }
+
+    private Snapshot snapshotOf(long revision, List<Entry> entries) {
+        SortedMap<String, Entry> byKey = new TreeMap<>();
+        entries.forEach(entry -> byKey.put(entry.key(), entry));
+        return new Snapshot(prefix, revision, byKey, this::logMalformed);
+    }
+
+    private void logMalformed(Entry entry, String problem) {
+        if (!Objects.equals(reported.put(entry.key(), entry.revision()), entry.revision())) {
+            Core.LOG.log(Level.WARNING, problem + "; using the default");
+        }
+    }
+}

@@ -1,0 +1,157 @@
+package holdfast;
+
+import java.lang.System.Logger.Level;
+import java.nio.channels.ClosedByInterruptException;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+
+/** Runs the application's work under a lock. docs/internals/client-recipes.md specifies the rules. */
+final class LockRecipes {
+    /** A leadership that has lasted this long resets the pause between campaigns. */
+    private static final long STABLE_MILLIS = 5000;
+
+    private final Core core;
+    private final HoldfastClient client;
+
+    LockRecipes(Core core, HoldfastClient client) {
+        this.core = core;
+        this.client = client;
+    }
+
+    <E extends Exception> RunOutcome runOnce(String name, LockOptions options, Work<Lock, E> job)
+            throws E, InterruptedException {
+        Objects.requireNonNull(job, "job");
+        Lock lock;
+        try {
+            lock = client.lock(name, options);
+        } catch (UnknownOutcomeException e) {
+            Core.LOG.log(Level.WARNING, e.getMessage());
+            return RunOutcome.UNKNOWN;
+        } catch (RejectedException e) {
+            if (e.is("lock_held")) {
+                return RunOutcome.CLAIMED_ELSEWHERE;
+            }
+            throw e;
+        }
+        try {
+            job.run(lock);
+            return RunOutcome.RAN;
+        } finally {
+            release(lock);
+        }
+    }
+
+    <E extends Exception> void lead(String name, String value, LockOptions options, Work<Leadership, E> work)
+            throws E, InterruptedException {
+        Objects.requireNonNull(work, "work");
+        Arguments.require(!options.hasMaxWait() && !options.fields().has("once"),
+                "lead campaigns repeatedly and without a limit; remove maxWait and once, or call campaign");
+        var backoff = Backoff.forBackground();
+        while (true) {
+            Leadership leadership = null;
+            try {
+                leadership = client.campaign(name, value, options);
+                if (serveTerm(leadership, work, backoff)) {
+                    return;
+                }
+            } catch (RejectedException | UnknownOutcomeException e) {
+                if (e instanceof RejectedException rejection && !isTemporary(rejection, leadership == null)) {
+                    throw e;
+                }
+                Core.LOG.log(Level.WARNING, "campaigning for \"" + name + "\" again: " + e.getMessage());
+                pause(backoff);
+            }
+        }
+    }
+
+    private static boolean isTemporary(RejectedException error, boolean isFromCampaign) {
+        return Failure.of(error).kind() != Failure.Kind.REJECTED
+                || isFromCampaign && error.is("cancelled", "disk_full");
+    }
+
+    /** Runs the work, and then resigns. Returns false if the work had to stop early. */
+    @SuppressWarnings("unchecked") // E and InterruptedException are the work's only checked exceptions.
+    private <E extends Exception> boolean serveTerm(Leadership leadership, Work<Leadership, E> work,
+            Backoff backoff) throws E, InterruptedException {
+        Deadline stable = Deadline.in(STABLE_MILLIS);
+        try {
+            Throwable error = supervise(leadership, work);
+            if (error instanceof Error fatal) {
+                throw fatal;
+            } else if (leadership.mustStop()) {
+                logUnlessStopped(leadership, error);
+                return false;
+            } else if (error != null) {
+                throw (E) error;
+            }
+            return true;
+        } finally {
+            if (stable.hasPassed()) {
+                backoff.reset();
+            }
+            release(leadership);
+        }
+    }
+
+    /**
+     * Waits until the work has returned, and returns its error or null. The work needs its own thread,
+     * because one interrupt status could not distinguish the caller's cancellation from a lost leadership.
+     */
+    private Throwable supervise(Leadership leadership, Work<Leadership, ?> work) throws InterruptedException {
+        Tasks.checkInterruption();
+        var worker = new Tasks.Worker();
+        leadership.onLost(worker::interrupt);
+        leadership.onAskedToResign(worker::interrupt);
+        CompletableFuture<Throwable> ended =
+                core.tasks().call(() -> worker.run(() -> errorOf(work, leadership)), unused -> { });
+        try {
+            Tasks.completes(ended, Deadline.never());
+            Tasks.checkInterruption();
+        } catch (InterruptedException e) {
+            worker.interrupt();
+            logUnlessStopped(leadership, ended.exceptionally(notStarted -> null).join());
+            throw e;
+        }
+        return Tasks.join(ended);
+    }
+
+    private static Throwable errorOf(Work<Leadership, ?> work, Leadership leadership) {
+        try {
+            work.run(leadership);
+            return null;
+        } catch (Exception | Error e) {
+            return e;
+        }
+    }
+
+    private static void logUnlessStopped(Leadership leadership, Throwable error) {
+        if (error != null && !isCausedByStop(error) && !isCausedByStop(error.getCause())) {
+            Core.LOG.log(Level.WARNING, "the work of \"" + leadership.name() + "\" has failed", error);
+        }
+    }
+
+    private static boolean isCausedByStop(Throwable error) {
+        return error instanceof InterruptedException || error instanceof ClosedByInterruptException
+                || error instanceof LockLostException || error instanceof ClientClosedException;
+    }
+
+    /** Closing the client ends the pause. */
+    private void pause(Backoff backoff) throws InterruptedException {
+        CompletableFuture<Void> pause = core.outage().pause(Backoff.jitter(backoff.nextMillis()));
+        Runnable onEnd = core.addRequest(pause);
+        try {
+            Tasks.await(pause);
+        } finally {
+            onEnd.run();
+        }
+    }
+
+    /** A failure must not replace the work's result. The client logs losses and outages elsewhere. */
+    private static void release(Lock lock) {
+        try {
+            lock.close();
+        } catch (HoldfastException e) {
+            Core.LOG.log(Level.DEBUG, "cannot release " + lock + ": " + e.getMessage());
+        }
+    }
+}
