@@ -272,8 +272,10 @@ void add_events_command(CLI::App& app, Chosen& chosen) {
       "The newest event is printed last. If you combine --service, --lock and --prefix, the events of each "
       "are shown. Events of subjects that you may not read are omitted. The table shortens long text, and "
       "-o json prints it in full.");
-  add_start_time(*command, "--since", options.since, "Show events from this time on, such as 1h or 03:00");
-  CLI::Option* until = add_time(*command, "--until", options.until, "Show events up to this time");
+  const CLI::Option* since = add_start_time(*command, "--since", options.since,
+                                            "Show events from this time on, such as 1h or 03:00");
+  CLI::Option* until =
+      add_end_time(*command, "--until", options.until, "Show events up to this time", *since, options.since);
   add_filter(*command, "--service", options.service, "Show the events of this service")->type_name("NAME");
   add_filter(*command, "--lock", options.lock, "Show the events of this lock, election or Consul lock")
       ->type_name("NAME");

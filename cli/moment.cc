@@ -158,14 +158,17 @@ std::optional<std::chrono::sys_days> read_date(TimeReader& reader) {
   return date.ok() ? std::optional(std::chrono::sys_days(date)) : std::nullopt;
 }
 
-/// What a calendar and a clock show: a date, a time, or both.
-std::optional<Moment> read_calendar(std::string_view text, Moment now, const LocalOffset& offset) {
+bool is_time_of_day(std::string_view text) { return text.size() > 2 && text[2] == ':'; }
+
+/// Reads a date, a time, or both. A time without a date is `days_ahead` days from today.
+std::optional<Moment> read_calendar(std::string_view text, Moment now, const LocalOffset& offset,
+                                    int days_ahead) {
   TimeReader reader(text);
   std::chrono::sys_days day;
   milliseconds time{0};
-  if (text.size() > 2 && text[2] == ':') {
+  if (is_time_of_day(text)) {
     const auto shown_now = now + offset(std::chrono::floor<seconds>(now));
-    day = std::chrono::floor<std::chrono::days>(shown_now);
+    day = std::chrono::floor<std::chrono::days>(shown_now) + std::chrono::days(days_ahead);
   } else {
     const auto date = read_date(reader);
     if (!date) return std::nullopt;
@@ -195,6 +198,21 @@ std::string normalized(std::string_view text) {
   return result;
 }
 
+/// Requires: `read` is normalized.
+client::Result<Moment> read_moment(const std::string& read, Moment now, const LocalOffset& offset,
+                                   int days_ahead) {
+  if (read == "now") return now;
+  if (const auto age = read_age(read)) return now - *age;
+  std::optional<Moment> moment = read_unix_time(read);
+  if (!moment) moment = read_calendar(read, now, offset, days_ahead);
+  if (!moment) {
+    return invalid(
+        "is not a valid time; use a form such as '2 hours ago', 10m, 12:00, '2026-05-01 12:00' or "
+        "2026-05-01T12:00:00Z");
+  }
+  return *moment;
+}
+
 }  // namespace
 
 seconds local_offset(sys_seconds shown) {
@@ -206,18 +224,29 @@ seconds local_offset(sys_seconds shown) {
 }
 
 client::Result<Moment> parse_moment(std::string_view text, Moment now, const LocalOffset& offset) {
+  auto moment = read_moment(normalized(text), now, offset, 0);
+  if (moment && *moment > now + kClocksDiffer) return invalid("is in the future");
+  return moment;
+}
+
+client::Result<Moment> parse_start(std::string_view text, Moment now, const LocalOffset& offset) {
   const std::string read = normalized(text);
-  if (read == "now") return now;
-  if (const auto age = read_age(read)) return now - *age;
-  std::optional<Moment> moment = read_unix_time(read);
-  if (!moment) moment = read_calendar(read, now, offset);
-  if (!moment) {
-    return invalid(
-        "is not a valid time; use a form such as '2 hours ago', 10m, 12:00, '2026-05-01 12:00' or "
-        "2026-05-01T12:00:00Z");
+  auto moment = is_time_of_day(read) ? read_moment(read, now, offset, 0) : parse_moment(text, now, offset);
+  if (moment && std::chrono::floor<seconds>(*moment) > now) moment = read_moment(read, now, offset, -1);
+  const bool is_exact = read == "now" || read_age(read) || read.find('.') != std::string::npos;
+  if (!moment || is_exact) return moment;
+  return Moment(std::chrono::floor<seconds>(*moment));
+}
+
+client::Result<Moment> parse_end(std::string_view text, Moment now, const LocalOffset& offset,
+                                 std::optional<Moment> start) {
+  const std::string read = normalized(text);
+  if (!start) return read_moment(read, now, offset, 0);
+  for (const int days_ahead : {-1, 0}) {
+    auto moment = read_moment(read, now, offset, days_ahead);
+    if (!moment || *moment >= *start) return moment;
   }
-  if (*moment > now + kClocksDiffer) return invalid("is in the future");
-  return *moment;
+  return read_moment(read, now, offset, 1);
 }
 
 std::string moment_text(Moment moment) {
@@ -231,23 +260,16 @@ std::string moment_text(Moment moment) {
 
 namespace {
 
-Moment read_time(const std::string& name, const std::string& text) {
+Moment read_time(const std::string& name, const std::string& text, const auto& parse) {
   const auto now = std::chrono::floor<milliseconds>(std::chrono::system_clock::now());
-  const auto moment = parse_moment(text, now, local_offset);
+  const auto moment = parse(text, now, local_offset);
   if (!moment) throw CLI::ValidationError(name, "'" + abbreviated(text) + "' " + moment.error().message);
   return *moment;
 }
 
-Moment read_start_time(const std::string& name, const std::string& text) {
-  const Moment moment = read_time(name, text);
-  const std::string read = normalized(text);
-  const bool is_exact = read == "now" || read_age(read) || read.find('.') != std::string::npos;
-  return is_exact ? moment : Moment(std::chrono::floor<seconds>(moment));
-}
-
 PointInTime read_point(const std::string& name, const std::string& text) {
   const bool is_number = !text.empty() && text.find_first_not_of("0123456789") == std::string::npos;
-  if (!is_number) return {0, read_time(name, text)};
+  if (!is_number) return {0, read_time(name, text, parse_moment)};
   const std::uint64_t revision = parse_number(name, text);
   if (revision == 0) throw CLI::ValidationError(name, "the first revision is 1");
   return {revision};
@@ -259,7 +281,8 @@ CLI::Option* add_time(CLI::App& app, const std::string& name, std::optional<Mome
                       const std::string& description) {
   return app
       .add_option_function<std::string>(
-          name, [&target, name](const std::string& text) { target = read_time(name, text); }, description)
+          name, [&target, name](const std::string& text) { target = read_time(name, text, parse_moment); },
+          description)
       ->type_name("TIME");
 }
 
@@ -267,9 +290,22 @@ CLI::Option* add_start_time(CLI::App& app, const std::string& name, std::optiona
                             const std::string& description) {
   return app
       .add_option_function<std::string>(
-          name, [&target, name](const std::string& text) { target = read_start_time(name, text); },
+          name, [&target, name](const std::string& text) { target = read_time(name, text, parse_start); },
           description)
       ->type_name("TIME");
+}
+
+CLI::Option* add_end_time(CLI::App& app, const std::string& name, std::optional<Moment>& target,
+                          const std::string& description, const CLI::Option& start_option,
+                          const std::optional<Moment>& start) {
+  const auto parse = [&start_option, &start](std::string_view text, Moment now, const LocalOffset& offset) {
+    const bool follows_start = start && is_time_of_day(normalized(start_option.results().back()));
+    return parse_end(text, now, offset, follows_start ? start : std::nullopt);
+  };
+  const auto read = [&target, name, parse](const std::string& text) {
+    target = read_time(name, text, parse);
+  };
+  return app.add_option_function<std::string>(name, read, description)->type_name("TIME");
 }
 
 CLI::Option* add_point_in_time(CLI::App& app, const std::string& name, PointInTime& target,

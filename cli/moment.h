@@ -27,6 +27,14 @@ std::chrono::seconds local_offset(std::chrono::sys_seconds shown);
 /// Errors: kInvalidArgument, the end of a sentence that begins with the text.
 client::Result<Moment> parse_moment(std::string_view text, Moment now, const LocalOffset& offset);
 
+/// Like parse_moment(), for the start of a period. A time in whole seconds means the start of that second,
+/// and a time of day that is still to come means yesterday.
+client::Result<Moment> parse_start(std::string_view text, Moment now, const LocalOffset& offset);
+/// Like parse_moment(), for the end of a period, which may be in the future. With a `start`, a time of day
+/// means its first occurrence from then on. Requires: `start` is within the last day.
+client::Result<Moment> parse_end(std::string_view text, Moment now, const LocalOffset& offset,
+                                 std::optional<Moment> start);
+
 /// "2026-05-01 12:00:03 +0200", or "UTC"; parse_moment reads it.
 std::string moment_text(Moment moment);
 
@@ -40,9 +48,13 @@ struct PointInTime {
 
 CLI::Option* add_time(CLI::App& app, const std::string& name, std::optional<Moment>& target,
                       const std::string& description);
-/// Like add_time(), for the start of a period: a time in whole seconds means the start of that second.
+/// Like add_time(), with parse_start().
 CLI::Option* add_start_time(CLI::App& app, const std::string& name, std::optional<Moment>& target,
                             const std::string& description);
+/// Like add_time(), with parse_end(). `start_option` is the earlier option that sets `start`.
+CLI::Option* add_end_time(CLI::App& app, const std::string& name, std::optional<Moment>& target,
+                          const std::string& description, const CLI::Option& start_option,
+                          const std::optional<Moment>& start);
 /// REVISION or TIME: a number alone is a revision.
 CLI::Option* add_point_in_time(CLI::App& app, const std::string& name, PointInTime& target,
                                const std::string& description);

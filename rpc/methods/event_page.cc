@@ -27,19 +27,25 @@ std::optional<std::uint64_t> take_number(std::string_view& text) {
 }
 
 /// The time after which the key history is complete. The history's marks have only cluster time, which can
-/// fall behind, so the result can be too late but not too early.
-WallTime keys_complete_since(const state::Machine& machine) {
+/// fall behind, so the result can be too late but not too early. Zero if no change above `after` is missing.
+WallTime keys_complete_since(const state::Machine& machine, Revision after) {
   const Revision first = std::max(machine.first_watchable(), machine.first_known_change());
   if (first <= Revision(2)) return WallTime(0);  // the first write of a cluster has revision 2
+  if (first <= after.next()) return WallTime(0);
   const state::HistoryMarks& marks = machine.history_marks();
   const auto mark = marks.all().lower_bound(first);
-  return machine.wall_time() -
-         (machine.time() - (mark != marks.all().end() ? mark->second : marks.end()).time);
+  const WallTime marked =
+      machine.wall_time() - (machine.time() - (mark != marks.all().end() ? mark->second : marks.end()).time);
+  // A client can compact between two marks. The oldest remaining change is then a closer bound.
+  const auto [oldest, end] = machine.history().since(std::max(first, machine.history().first_in_memory()));
+  return oldest == end ? marked : std::min(marked, oldest->time());
 }
 
-WallTime complete_since(const node::Node& node, const EventSelection& selection, EventKind kind) {
+WallTime complete_since(const node::Node& node, const EventSelection& selection, EventKind kind,
+                        Revision after) {
   const WallTime now = node.wall_time();
-  if (kind == EventKind::kKey) return std::clamp(keys_complete_since(node.machine()), WallTime(0), now);
+  if (kind == EventKind::kKey)
+    return std::clamp(keys_complete_since(node.machine(), after), WallTime(0), now);
   const auto& gaps = node.machine().tables().timeline.rows().gaps.all();
   WallTime since = gaps.empty() ? now : now - timeline::Timeline::kMaxAge;
   for (const auto& [subject, time] : gaps) {
@@ -134,7 +140,9 @@ EventSelection::EventSelection(const ServiceContext& context, const EventFilter&
 }
 
 bool EventSelection::has(Group group, const std::string& subject) const {
-  const bool has_lock = has(EventKind::kLock) && (filter_.lock.empty() || filter_.lock == subject);
+  const bool has_lock =
+      has(EventKind::kLock) && (filter_.lock.empty() ? filter_.prefix.empty() : filter_.lock == subject);
+  const bool has_prefix = (has(EventKind::kKey) || has(EventKind::kLock)) && !filter_.prefix.empty();
   switch (group) {
     case Group::kServices:
       return has(EventKind::kService) && (filter_.service.empty() || filter_.service == subject) &&
@@ -142,9 +150,7 @@ bool EventSelection::has(Group group, const std::string& subject) const {
     case Group::kLocks:
       return has_lock && locks_.contains(subject);
     case Group::kKeyLocks:
-      return (has_lock ||
-              (has(EventKind::kKey) && !filter_.prefix.empty() && subject.starts_with(filter_.prefix))) &&
-             keys_.contains(subject);
+      return (has_lock || (has_prefix && subject.starts_with(filter_.prefix))) && keys_.contains(subject);
     case Group::kCluster:
       break;
   }
@@ -154,6 +160,29 @@ bool EventSelection::has(Group group, const std::string& subject) const {
 bool EventSelection::matches(WallTime time, std::string_view user) const {
   return time >= filter_.since && (filter_.until == WallTime(0) || time <= filter_.until) &&
          (filter_.user.empty() || filter_.user == user);
+}
+
+Result<void> check_event_access(const state::Tables& tables, const EventFilter& filter, UserId user) {
+  if (tables.auth.mode() != auth::Mode::kOn) return {};
+  const auto names_kind = [&](EventKind kind) { return std::ranges::count(filter.kinds, kind) > 0; };
+  const auto read_of = [](Use::What what, const std::string& name) {
+    return Use{Use::How::kRead,
+               what,
+               name.empty() ? config::KeyRange::prefix("") : config::KeyRange::one(name),
+               {},
+               true};
+  };
+  state::Uses uses;
+  if (!filter.service.empty() || names_kind(EventKind::kService))
+    uses.found.push_back(read_of(Use::What::kServices, filter.service));
+  // Consul's locks are keys, so either permission is enough.
+  if ((!filter.lock.empty() || names_kind(EventKind::kLock)) &&
+      !state::has_access(tables, user, read_of(Use::What::kKeys, filter.lock)))
+    uses.found.push_back(read_of(Use::What::kLocks, filter.lock));
+  if (!filter.prefix.empty() || names_kind(EventKind::kKey))
+    uses.any_of(Use::How::kRead, Use::What::kKeys, config::KeyRange::prefix(filter.prefix));
+  if (names_kind(EventKind::kCluster)) uses.cluster(Use::How::kRead);
+  return state::check_access(tables, user, uses.found);
 }
 
 std::optional<node::ChangesPage> recent_changes(const state::Machine& machine, const config::KeyRange& range,
@@ -181,7 +210,8 @@ EventList event_page(const node::Node& node, const EventSelection& selection, st
   list.newest = std::to_string(std::max(cursor.below, cursor.above + 1) - 1) + "." +
                 std::to_string(std::max(cursor.newest, cursor.after).value());
   for (const EventKind kind : {EventKind::kService, EventKind::kLock, EventKind::kKey, EventKind::kCluster}) {
-    if (selection.has(kind)) list.complete_since.emplace_back(kind, complete_since(node, selection, kind));
+    if (selection.has(kind))
+      list.complete_since.emplace_back(kind, complete_since(node, selection, kind, cursor.after));
   }
   Pager pager = *Pager::open(Page{{}, limit == 0 ? kDefaultEventLimit : limit});
   const auto add = [&](const timeline::Event& event) {

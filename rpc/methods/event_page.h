@@ -52,6 +52,10 @@ class EventSelection {
   std::optional<config::KeyRange> key_range_;
 };
 
+/// Rejects a filter that names a subject or a kind of which the user may read nothing, because an empty list
+/// would suggest that nothing has happened. Errors: kPermissionDenied.
+Result<void> check_event_access(const state::Tables& tables, const EventFilter& filter, UserId user);
+
 /// The cursor's changes in the range, newest first, if they are few and in memory. Reading the history
 /// instead would examine every key of the range, which is too slow for a client that polls.
 std::optional<node::ChangesPage> recent_changes(const state::Machine& machine, const config::KeyRange& range,

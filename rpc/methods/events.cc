@@ -88,6 +88,9 @@ Result<void> ListEvents::validate() const {
 void ListEvents::start(ServiceContext& context, const CallOptions&, Duration within, Pending pending) const {
   if (Result<void> valid = validate(); !valid) return pending.end(fail(std::move(valid).error()));
   auto read = [&context, this](Pending scheduled) {
+    if (auto allowed = check_event_access(context.node.machine().tables(), filter, scheduled.user());
+        !allowed)
+      return scheduled.end(fail(std::move(allowed).error()));
     Result<EventCursor> cursor = EventCursor::open(context.node.machine(), page.value_or(Page()), after);
     if (!cursor) return scheduled.end(fail(std::move(cursor).error()));
     std::make_shared<EventReading>(context, *this, *std::move(cursor), std::move(scheduled))->start();

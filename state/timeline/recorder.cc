@@ -29,6 +29,10 @@ std::string maintenance_reason(const Tables& tables, const registry::InstanceKey
   return {};
 }
 
+std::string address_detail(const std::string& address, std::uint16_t port) {
+  return port == 0 ? address : Endpoint{address, port}.to_string();
+}
+
 /// Compares the instance before and after the command, because the catalog can change it several times.
 void record_instance(Tables& tables, const registry::Former& former, Cause cause) {
   const auto add = [&](Type type, std::string detail = {}) {
@@ -37,13 +41,15 @@ void record_instance(Tables& tables, const registry::Former& former, Cause cause
   const registry::Instance* const now = tables.registry.find(former.key.first, former.key.second);
   if (now == nullptr) {
     return add(cause == Cause::kLeaseExpired ? Type::kInstanceExpired : Type::kInstanceDeregistered,
-               former.existed ? Endpoint{former.address, former.port}.to_string() : "");
+               former.existed ? address_detail(former.address, former.port) : "");
   }
-  const std::string endpoint = Endpoint{now->address, now->port}.to_string();
+  const std::string endpoint = address_detail(now->address, now->port);
   const bool is_new = !former.existed || former.address != now->address || former.port != now->port ||
                       (former.lease != now->lease && now->workers == 0);
-  if (is_new) add(Type::kInstanceRegistered, endpoint);
-  if (now->health != (is_new ? registry::Health::kPassing : former.health)) {
+  // An instance is critical until its first check or the end of its warm-up, which is not a failure.
+  const bool is_starting = is_new && now->health == registry::Health::kCritical && now->note.empty();
+  if (is_new) add(Type::kInstanceRegistered, is_starting ? endpoint + " (not ready yet)" : endpoint);
+  if (!is_starting && now->health != (is_new ? registry::Health::kPassing : former.health)) {
     constexpr std::array kTypes = {Type::kInstancePassing, Type::kInstanceWarning, Type::kInstanceCritical};
     add(kTypes.at(static_cast<std::size_t>(now->health)), now->note);
   }

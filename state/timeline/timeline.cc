@@ -21,6 +21,10 @@ bool is_loss(const Event& event) {
   return event.type == Type::kInstanceExpired || event.type == Type::kInstanceUnlisted;
 }
 
+bool is_maintenance(const Event& event) {
+  return event.type == Type::kMaintenanceStarted || event.type == Type::kMaintenanceEnded;
+}
+
 /// Cuts the text between two characters.
 void shorten(std::string& text) {
   if (text.size() <= Timeline::kMaxTextBytes) return;
@@ -46,7 +50,9 @@ void Timeline::start(WallTime now) {
 void Timeline::add(Event event) {
   shorten(event.detail);
   shorten(event.user);
-  const std::uint64_t number = last_number() + 1;
+  // A restore raises the revision far above the lost cluster's. The numbers follow the revision, so that new
+  // events come after every position that a reader has from the lost cluster.
+  const std::uint64_t number = std::max(last_number() + 1, event.revision.value());
   rows_.events.put(number, std::move(event));
   const Event& added = *rows_.events.find(number);
   index(number, added);
@@ -77,7 +83,13 @@ void Timeline::index(std::uint64_t number, const Event& event) {
   group.bytes += bytes_of(event);
 
   std::vector<std::uint64_t>& same_id = subject->second.by_id[event.id];
-  if (!same_id.empty()) lost_.erase({event.subject, same_id.back()});
+  // Maintenance does not bring a lost instance back.
+  if (!is_maintenance(event)) {
+    const auto previous = std::find_if(same_id.rbegin(), same_id.rend(), [this](std::uint64_t earlier) {
+      return !is_maintenance(*rows_.events.find(earlier));
+    });
+    if (previous != same_id.rend()) lost_.erase({event.subject, *previous});
+  }
   if (is_loss(event)) lost_.emplace(event.subject, number);
   same_id.push_back(number);
 }

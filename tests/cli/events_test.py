@@ -2,6 +2,7 @@
 import base64
 import json
 import re
+import shutil
 import signal
 import time
 import unittest
@@ -114,6 +115,7 @@ class Timeline(SingleNode):
         self.ok("unlock", "stuck", "--now", "--by", "on-call", "--reason", "host hangs")
         event = self.events("--lock", "stuck")[0]
         self.assertEqual(fields([event], "type", "cause", "name", "id"), [("lock_unlocked", "operator", "stuck", "job-2")])
+        self.assertEqual(self.events("--kind", "lock", "--prefix", "zzz/"), [])
         self.assertIn("on-call", event["detail"])
         self.assertIn("host hangs", event["detail"])
 
@@ -143,6 +145,7 @@ class Timeline(SingleNode):
                          [("key_lock_lost", "lease_revoked", "consul/a", "cron")])
         lost = [event["key"] for event in self.events("--prefix", "consul/") if event["type"] == "key_lock_lost"]
         self.assertEqual(sorted(lost), ["consul/a", "consul/b"])
+        self.assertEqual(fields(self.events("--kind", "lock", "--prefix", "consul/b"), "key"), [("consul/b",)])
 
     def test_puts_and_deletes_and_the_filters(self):
         put = self.ok("put", "mixed/a", "1")["revision"]
@@ -173,6 +176,8 @@ class Timeline(SingleNode):
                          [event for event in listed if event["time"] <= middle])
         self.assertEqual(self.events("--prefix", "period/", "--since", f"@{int(listed[0]['time'])}"), listed)
         self.assertEqual(self.events("--prefix", "period/", "--since", "1h"), listed)
+        since, until = (time.strftime("%H:%M", time.localtime(time.time() + hours * 3600)) for hours in (-18, 3))
+        self.assertEqual(self.events("--prefix", "period/", "--until", until, "--since", since), listed)
         changes = self.ok("history", "period/a", "--since", f"@{middle:.3f}")["changes"]
         self.assertEqual(fields(reversed(changes), "mod_revision"), fields(later, "revision"))
         self.assert_refused(self.run_cli("history", "period/a", "--since", f"@{listed[-1]['time'] + 1:.3f}"), 1, "no matching changes")
@@ -191,6 +196,11 @@ class Timeline(SingleNode):
         self.assertTrue(all(line.isprintable() and len(line) < 200 for line in lines), lines)
         self.assertIn(r'"odd/\xff\x1b[2J"', lines[1])
         self.assertIn(r'"first\nsecond\tline"', lines[4])
+
+    def test_a_wrapped_program_starts_without_a_critical_event(self):
+        self.spawn("register", "wrapped", "--id", "a", "--address", self.cluster.endpoints, "--", "sleep", "600")
+        listed = await_event(self.cluster, "instance_passing", "--service", "wrapped")
+        self.assertEqual(fields(listed[:2], "type"), [("instance_registered",), ("instance_passing",)])
 
     def test_a_watch_prints_the_titles_once(self):
         self.ok("put", "table/a", "v")
@@ -238,6 +248,17 @@ class LongLists(SingleNode):
         self.assertLess(abs(self.ok(*words)["complete_since"]["key"] - time.time()), 600)
         self.assertRegex(self.run_cli(*words, text=True).err, rb"key events are complete only since \d{4}-")
 
+    def test_writes_after_a_compaction_do_not_move_the_start_of_the_complete_period(self):
+        revisions = [self.ok("put", "steady", value)["revision"] for value in "123"]
+        with request(self.cluster.endpoints, "/v3/kv/compaction", {"revision": revisions[-1]}) as response:
+            self.assertEqual(response.status, 200)
+        watch = self.spawn("events", "--prefix", "steady", "--watch")
+        oldest = watch.json()
+        for value in "456":
+            self.assertEqual(self.ok("put", "steady", value)["revision"], watch.json()["revision"])
+        self.assertLessEqual(self.ok("events", "--prefix", "steady")["complete_since"]["key"], oldest["time"])
+        self.assertEqual(watch.errors(), "")
+
     def test_without_native_locks_the_text_mentions_the_others(self):
         done = self.run_cli("locks", text=True)
         self.assertEqual((done.status, done.out), (0, b""))
@@ -281,6 +302,20 @@ class Users(unittest.TestCase):
             self.assertEqual(fields(cluster.ok(*words)["changes"], "mod_revision"), [(last,), (first,)])
             self.assertEqual(fields(cluster.ok(*words, "--limit", 1)["changes"], "mod_revision"), [(last,)])
 
+    def test_naming_something_unreadable_is_denied(self):
+        with WithUsers(members=1) as cluster:
+            cluster.add_user("ana", "read keys:shop/")
+            cluster.add_user("ben", "read services:web locks:deploy")
+            cluster.enable()
+            ana, ben = cluster.issue("ana"), cluster.issue("ben")
+            for allowed, denied, options in ((ana, ben, ("--lock=shop/leader", "--prefix=sh", "--kind=key,lock")),
+                                             (ben, ana, ("--lock=deploy", "--service=web", "--kind=service,lock"))):
+                for option in options:
+                    cluster.ok_as(allowed, "events", option)
+                    self.assertIn("lacks the permission read", cluster.refusal(denied, "events", option))
+            for option in ("--kind=cluster", "--prefix=bank/"):
+                self.assertIn("lacks the permission read", cluster.refusal(ana, "events", option))
+
     def test_a_cursor_does_not_reveal_a_key_that_the_user_may_not_read(self):
         with WithUsers(members=1, options=("--max-txn-ops", "1500")) as cluster:
             cluster.add_user("ana", "read keys:a/ keys:z/")
@@ -312,6 +347,31 @@ class Members(unittest.TestCase):
             listed = await_event(cluster, "member_removed", "--kind", "cluster")
             self.assertEqual([event for event in fields(listed, "type", "name") if event[0].startswith("member_") and event[1] != "n1"],
                              [("member_added", "n2"), ("member_promoted", "n2"), ("member_removed", "n2")])
+
+    def test_a_watch_continues_after_a_restore(self):
+        with Cluster(1) as cluster:
+            def register(name):
+                cluster.ok("register", "web", "--id", name, "--address", "10.0.0.1:80", "--no-lease")
+
+            def types_before(name):
+                types = []
+                while (event := watch.json())["id"] != name:
+                    types.append(event["type"])
+                return types
+
+            await_events_level(cluster)
+            cluster.ok("snapshot", "save", cluster.dir / "backup")
+            for name in "abcd":
+                register(name)
+            watch = cluster.spawn("events", "--watch")
+            types_before("d")
+            cluster.kill("n1")
+            shutil.rmtree(cluster.dir / "n1")
+            cluster.options += ["--restore", cluster.dir / "backup"]
+            cluster.start("n1")
+            cluster.await_ready("n1")
+            register("e")
+            self.assertEqual(types_before("e").count("cluster_restored"), 1)
 
     def test_the_timeline_and_a_watch_survive_a_killed_leader_and_a_restart_of_all_members(self):
         with Cluster() as cluster:

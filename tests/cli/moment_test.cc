@@ -74,6 +74,25 @@ TEST_CASE("what is shown is read as the same second") {
   CHECK(read(shown) == kNow + kRestOfSecond);
 }
 
+TEST_CASE("a period starts in the past, and can cross midnight or end in the future") {
+  const auto start = [](const char* text) { return parse_start(text, kNow, two_hours_ahead); };
+  const auto end = [](const char* text, std::optional<Moment> from) {
+    return parse_end(text, kNow, two_hours_ahead, from).value();
+  };
+  CHECK(start("12:00:00").value() == kNow);
+  CHECK(end("12:45", kNow) == kNow + minutes(45));
+  CHECK(end("00:10", kNow) == kNow + hours(12) + minutes(10));
+  CHECK(end("12:45", std::nullopt) == kNow + minutes(45));
+
+  const Moment last_night = kNow - hours(12) - minutes(10);
+  CHECK(start("23:50").value() == last_night);
+  CHECK(end("23:55", last_night) == last_night + minutes(5));
+  CHECK(end("00:10", last_night) == last_night + minutes(20));
+  CHECK(end("2026-05-03 12:00", last_night) == kNow + hours(24));
+  CHECK_FALSE(start("2026-05-03").has_value());
+  CHECK_FALSE(start("24:00").has_value());
+}
+
 TEST_CASE("what could mean something else is refused") {
   for (const char* text : {"",
                            "ago",

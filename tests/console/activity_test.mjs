@@ -1,7 +1,8 @@
 // The Activity view, and the events on the pages of a service and a lock.
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { test } from "node:test";
-import { MARKUP, checkView, openPage, startCluster } from "./harness.mjs";
+import { MARKUP, checkView, expectFailedRequests, openPage, startCluster } from "./harness.mjs";
 import { incidentFixtures } from "./incident_fixtures.mjs";
 import { button, expectDiff, goTo, link, put, runShownCommand } from "./keys_fixtures.mjs";
 import { lockFixtures } from "./lock_fixtures.mjs";
@@ -111,6 +112,25 @@ test("a long search shows its progress and its partial result, and can be stoppe
   await expectRows(page, "Events", [/sparse\/old/]);
 });
 
+test("an open page replaces its events after a restore", async (t) => {
+  const backup = join(cluster.directory, "backup");
+  await register("shop", "saved");
+  await cluster.cli("snapshot", "save", backup);
+  await register("shop", "discarded");
+  const page = await openPage(t, cluster, "#/activity?service=shop");
+  await expectRows(page, "Events", [/discarded/, /saved/]);
+
+  const restored = await startCluster({ options: ["--restore", backup] });
+  await incidentFixtures(restored).register("shop", "fresh");
+  // No request fails, as in a tab that is hidden during the restore.
+  await page.route("**/v1/events/list", async (route) =>
+    route.fulfill({ json: await restored.call("events/list", route.request().postDataJSON()) }),
+  );
+  await expectRows(page, "Events", [/fresh/, /saved/]);
+  await page.unrouteAll({ behavior: "wait" });
+  await restored.stop();
+});
+
 test("a user sees only the events of what the user may read", async (t) => {
   const login = await cluster.addUser("ana", [["read", "keys:jobs/"]]);
   await cluster.enableAuth();
@@ -119,6 +139,11 @@ test("a user sees only the events of what the user may read", async (t) => {
   const page = await openPage(t, cluster, "#/activity", { login });
   await expectText(rowsOf(page, "Events").first(), /jobs\/import/);
   assert.doesNotMatch(await page.getByRole("main").innerText(), /secret|app\/|web|deploy|Cluster/);
+  await button(page, "Locks").click();
+  await expectRows(page, "Events", [/Lock lost .* jobs\/report/]);
+  expectFailedRequests(page, /events\/list/);
+  await goTo(page, "#/activity?service=web");
+  await expectText(page.getByRole("main"), /lacks the permission read service:web/);
   await link(page, "Locks").click();
   await expectRows(page, "Consul locks", [/^jobs\/import importer/]);
 });

@@ -8,7 +8,7 @@ import { lockFixtures } from "./lock_fixtures.mjs";
 import { expectRows, expectText, rowsOf } from "./page_text.mjs";
 
 const cluster = await startCluster();
-const { grant, register, holdConsulLock, joinEtcdLock } = incidentFixtures(cluster);
+const { grant, register, consul, holdConsulLock, joinEtcdLock } = incidentFixtures(cluster);
 const { hold } = lockFixtures(cluster);
 
 test("a Consul lock is listed, and its key shows the holder and warns before a change", async (t) => {
@@ -38,6 +38,17 @@ test("the key of an etcd lock shows that it holds the lock, and warns before a d
   await page.getByText("This key holds the etcd lock or election jobs/migrate").waitFor();
   await button(page, "Delete").click();
   await page.getByRole("dialog").getByText("This change can break a lock").waitFor();
+});
+
+test("a Consul session without a TTL has no remaining time", async (t) => {
+  const { ID } = await consul("session/create", { Name: "endless" });
+  const page = await openPage(t, cluster, "#/leases");
+  const row = rowsOf(page, "Leases").filter({ hasText: "endless" });
+  await expectText(row, /None Unlimited$/);
+  await row.getByRole("link").click();
+  await expectText(page.locator(".stats"), /^Remaining Unlimited TTL None$/);
+  expectFailedRequests(page, /leases\/show/);
+  await consul(`session/destroy/${ID}`);
 });
 
 test("leases are listed in pages, and a lease shows its remaining time and all attachments", async (t) => {

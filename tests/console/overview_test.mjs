@@ -48,7 +48,7 @@ test("a healthy cluster shows its members, totals and traffic", async (t) => {
       assert.equal(await page.getByRole("img", { name }).count(), 1, String(name));
     }
   });
-  assert.match(await page.locator(".stats").innerText(), /Keys\s+1\s/i);
+  assert.match(await page.locator(".stats").innerText(), /Native locks held\s.*Keys\s+1\s/is);
   await checkView(page, "overview");
 });
 

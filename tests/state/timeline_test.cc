@@ -68,6 +68,41 @@ TEST_CASE("the timeline records the life of an instance, and tells an expiry fro
   CHECK(cluster.recorded().lost().empty());
 }
 
+TEST_CASE("an instance that waits for its first check has no critical event") {
+  using enum timeline::Type;
+  using Types = RecordingCluster::Types;
+  RecordingCluster cluster;
+  RegisterInstance registration = RecordingCluster::native("web", "a");
+  registration.instance.health = registry::Health::kCritical;
+  CHECK(cluster.events_of(registration) == Types{kInstanceRegistered});
+  CHECK(cluster.last().detail == "10.0.0.1 (not ready yet)");
+  CHECK(cluster.events_of(MarkInstance{"web", "a", registry::Health::kPassing}) == Types{kInstancePassing});
+  CHECK(cluster.events_of(MarkInstance{"web", "a", registry::Health::kCritical}) == Types{kInstanceCritical});
+  registration.instance.id = "b";
+  registration.instance.note = "no disk";
+  CHECK(cluster.events_of(registration) == Types{kInstanceRegistered, kInstanceCritical});
+}
+
+TEST_CASE("an unlisted instance stays lost during maintenance, until it recovers") {
+  using enum timeline::Type;
+  using Types = RecordingCluster::Types;
+  RecordingCluster cluster;
+  RegisterInstance registration = RecordingCluster::native("web", "a");
+  registration.instance.check.remove_after = std::chrono::minutes(1);
+  cluster.apply(registration);
+  cluster.apply(RecordingCluster::native("web", "healthy"));
+  cluster.apply(MarkInstance{"web", "a", registry::Health::kCritical});
+  cluster.now += std::chrono::minutes(2);
+  CHECK(cluster.events_of(ExpireChecks{}) == Types{kInstanceUnlisted});
+  CHECK(cluster.last().cause == timeline::Cause::kDeadline);
+  CHECK(cluster.last().detail == "10.0.0.1");
+  CHECK(cluster.events_of(SetMaintenance{"web", "a", true}) == Types{kMaintenanceStarted});
+  CHECK(cluster.events_of(SetMaintenance{"web", "a", false}) == Types{kMaintenanceEnded});
+  CHECK(cluster.recorded().lost().size() == 1);
+  CHECK(cluster.events_of(MarkInstance{"web", "a", registry::Health::kPassing}) == Types{kInstancePassing});
+  CHECK(cluster.recorded().lost().empty());
+}
+
 TEST_CASE("the timeline records lost locks and elections, but no ordinary lock cycle") {
   using enum timeline::Type;
   using Types = RecordingCluster::Types;

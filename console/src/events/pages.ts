@@ -55,11 +55,23 @@ async function readEvents({ filter, limit, cursor }: Query, after: string, { sig
   return { complete: [], newest: "", ...first, ...found } satisfies EventPage;
 }
 
+/** A restore raises the revision, which is the second number in `newest`, by a million or more. */
+function wasRestored(before: EventPage, after: EventPage): boolean {
+  const revision = ({ newest }: EventPage) => Number(newest.split(".")[1]);
+  return revision(after) - revision(before) > 500_000;
+}
+
 /** Reads only the new events if they fit on the page. Otherwise the page needs a new cursor. */
 async function update(query: Query, known: EventPage, reading: Reading): Promise<EventPage> {
   const added = await readEvents(query, known.newest, { ...reading, report: () => undefined });
+  if (wasRestored(known, added)) return readEvents(query, "", reading);
   const items = [...added.items, ...known.items];
-  if (added.next === "" && items.length <= query.limit) return { ...added, items, next: known.next };
+  // A time of 0 means only that no new event is missing.
+  const complete = added.complete.map((kept, index) =>
+    Number(kept.sinceMs) > 0 ? kept : (known.complete[index] ?? kept),
+  );
+  if (added.next === "" && items.length <= query.limit)
+    return { ...added, items, complete, next: known.next };
   // The search finds most of these events again, so they stay on the page in the meantime.
   const found = items.slice(0, query.limit);
   return readEvents(query, "", { ...reading, report: (search) => reading.report({ ...search, found }) });
@@ -74,7 +86,7 @@ export function useEvents(query: Query, paused: boolean): { live: Live<EventPage
   const load = async (signal: AbortSignal) => {
     const known = cache.page;
     if (known && (paused || query.cursor !== "")) return known;
-    // A restored cluster can reject the known position, so the attempt after a failure starts afresh.
+    // The cluster may have been replaced during a failure, so the next attempt starts afresh.
     cache.page = undefined;
     const reading = { signal, report: (search: Search) => progress.set(search) };
     try {

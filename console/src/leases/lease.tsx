@@ -1,20 +1,7 @@
 // The page of one lease: its remaining time, and everything that is attached to it.
 import { type Int64, useLive, useStale } from "../api";
-import {
-  Card,
-  Command,
-  Empty,
-  formatDuration,
-  formatId,
-  href,
-  Loaded,
-  Page,
-  Pager,
-  Stat,
-  Table,
-  usePages,
-} from "../ui";
-import { AttachmentName, attachmentOf, Remaining } from "./parts";
+import { Card, Command, Empty, formatId, href, Loaded, Page, Pager, Stat, Table, usePages } from "../ui";
+import { AttachmentName, attachmentOf, formatTtl, hasTtl, Remaining } from "./parts";
 import { type Lease, readLease } from "./store";
 
 /** No watch reports renewals. */
@@ -44,8 +31,8 @@ function Times({ lease }: { lease: Lease }) {
   const hint = useStale() ? "Only the leader knows this time" : "unless the lease is renewed";
   return (
     <div class="stats">
-      <Stat label="Remaining" value={<Remaining lease={lease} />} hint={hint} />
-      <Stat label="TTL" value={formatDuration(Number(lease.ttlMs))} hint="after each renewal" />
+      <Stat label="Remaining" value={<Remaining lease={lease} />} hint={hasTtl(lease) && hint} />
+      <Stat label="TTL" value={formatTtl(lease)} hint={hasTtl(lease) && "after each renewal"} />
     </div>
   );
 }

@@ -6,7 +6,6 @@ import {
   Card,
   Command,
   Empty,
-  formatDuration,
   href,
   LeaseLink,
   Loaded,
@@ -17,7 +16,7 @@ import {
   Table,
   usePages,
 } from "../ui";
-import { AttachmentName, attachmentOf, Remaining } from "./parts";
+import { AttachmentName, attachmentOf, formatTtl, Remaining } from "./parts";
 import { type Lease, readLeases } from "./store";
 
 /** No watch reports leases. */
@@ -73,7 +72,7 @@ function LeaseTable({ leases }: { leases: Lease[] }) {
       columns={[
         { header: "Lease", cell: ({ lease }) => <LeaseLink id={lease} /> },
         { header: "Attached", cell: (lease) => <FirstAttachments lease={lease} /> },
-        { header: "TTL", numeric: true, secondary: true, cell: ({ ttlMs }) => formatDuration(Number(ttlMs)) },
+        { header: "TTL", numeric: true, secondary: true, cell: formatTtl },
         { header: "Remaining", numeric: true, cell: (lease) => <Remaining lease={lease} /> },
       ]}
     />

@@ -38,10 +38,18 @@ export function AttachmentName({ attachment: { name, target } }: { attachment: A
   return target ? <a href={target}>{text}</a> : text;
 }
 
+/** The longest possible TTL, which a Consul session without a TTL has. */
+const UNLIMITED_TTL_MS = 9e12;
+
+export const hasTtl = (lease: Lease) => Number(lease.ttlMs) < UNLIMITED_TTL_MS;
+export const formatTtl = (lease: Lease) => (hasTtl(lease) ? formatDuration(Number(lease.ttlMs)) : "None");
+
 /** Only the leader knows when a lease expires. */
 export function Remaining({ lease }: { lease: Lease }) {
   const elapsedMs = Math.max(0, useNow() - lease.readAt);
-  if (useStale()) return <span class="muted">Unknown</span>;
+  const stale = useStale();
+  if (!hasTtl(lease)) return <span class="muted">Unlimited</span>;
+  if (stale) return <span class="muted">Unknown</span>;
   const remainingMs = Number(lease.remainingMs) - elapsedMs;
   return <span class="age">{remainingMs < 1000 ? "<1 s" : formatDuration(remainingMs)}</span>;
 }

@@ -48,7 +48,7 @@ export function Totals({ live, incidents }: { live: Live<Metrics>; incidents: In
         value={count("services", lost)}
         hint={failing > 0 ? problem : counted("service_instances", "instance")}
       />
-      <Stat label="Locks held" value={count("locks_held")} hint={counted("lock_waiters", "waiter")} />
+      <Stat label="Native locks held" value={count("locks_held")} hint={counted("lock_waiters", "waiter")} />
       <Stat label="Keys" value={count("keys")} hint={live.data && `Revision ${total("revision")}`} />
       <Stat label="Leases" value={count("leases")} />
     </div>

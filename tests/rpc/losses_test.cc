@@ -1,0 +1,56 @@
+#include "node/leader/timeline_duty.h"
+#include "tests/catch.h"
+#include "tests/rpc/gates.h"
+
+namespace holdfast::rpc {
+namespace {
+
+struct LosingCluster : Gates {
+  LosingCluster() { change({{kDisable}}); }
+
+  /// Registers an instance of "web", and lets its lease expire.
+  void lose(const std::string& id) {
+    state::RegisterInstance registration{"web", {}};
+    registration.instance.id = id;
+    registration.instance.address = "10.0.0.1";
+    registration.instance.lease =
+        answer_to<state::LeaseGranted>(leader(), "", state::GrantLease{seconds(5)}).lease;
+    REQUIRE(ask(leader(), "", registration) == "ok");
+    pass(minutes(1));
+  }
+};
+
+TEST_CASE_METHOD(LosingCluster, "a lost instance is listed for 24 hours") {
+  lose("a");
+  GatedMember& member = leader();
+  const auto losses = [&] {
+    return ListLosses().read(member.node, member.context.gate, {}).value().services;
+  };
+  member.loop.pass(std::chrono::hours(24) - minutes(2));
+  CHECK(losses().size() == 1);
+  member.loop.pass(minutes(2));
+  CHECK(losses().empty());
+}
+
+TEST_CASE_METHOD(LosingCluster, "losses are logged at most every 10 seconds, and all of them are counted") {
+  GateLog log;
+  node::Counters counters;
+  node::TimelineDuty duty("n1", leader().node.machine(), counters, log);
+  duty.start_leading();
+  const auto lines_at = [&](int second) {
+    duty.run(Instant(seconds(second)), leader().node.membership(), 0);
+    return std::exchange(log.lines, {});
+  };
+  lose("a");
+  CHECK(lines_at(1) == std::vector<std::string>{"instances_expired 1 web a"});
+  lose("b");
+  CHECK(lines_at(2).empty());
+  lose("c");
+  CHECK(lines_at(10).empty());
+  CHECK(duty.due() == Instant(seconds(11)));
+  CHECK(lines_at(11) == std::vector<std::string>{"instances_expired 2 web c"});
+  CHECK(duty.due() == kNever);
+}
+
+}  // namespace
+}  // namespace holdfast::rpc
