@@ -198,7 +198,9 @@ class Timeline(SingleNode):
         self.assertIn(r'"first\nsecond\tline"', lines[4])
 
     def test_a_wrapped_program_starts_without_a_critical_event(self):
-        self.spawn("register", "wrapped", "--id", "a", "--address", self.cluster.endpoints, "--", "sleep", "600")
+        wrapper = self.spawn("register", "wrapped", "--id", "a", "--address", self.cluster.endpoints, "--", "sleep", "600")
+        self.addCleanup(wrapper.end)
+        self.addCleanup(wrapper.send, signal.SIGTERM)
         listed = await_event(self.cluster, "instance_passing", "--service", "wrapped")
         self.assertEqual(fields(listed[:2], "type"), [("instance_registered",), ("instance_passing",)])
 
