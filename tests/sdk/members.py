@@ -176,6 +176,10 @@ class Members(WithUsers):
     def waiters(self, name):
         return [waiter["lease"] for waiter in self.lock_state(name)["queue"]]
 
+    def register(self, service, instance, lease=None, **fields):
+        self.call("registry/register", service=service,
+                  instance={"id": instance, "address": "127.0.0.1", "port": 8081, "weight": 1, "lease": lease or self.grant()} | fields)
+
     def instances(self, service):
         found = self.call("registry/resolve", service=service, tolerate=["service_not_found"])
         return {instance["id"]: instance for instance in found.get("instances", [])}

@@ -58,8 +58,7 @@ class Resolver(Scenario):
         self.client, self.lease = self.connect(), self.cluster.grant()
 
     def add(self, instance, **fields):
-        self.cluster.call("registry/register", service=self.name,
-                          instance={"id": instance, "address": "127.0.0.1", "port": 8081, "weight": 1, "lease": self.lease} | fields)
+        self.cluster.register(self.name, instance, **{"lease": self.lease} | fields)
 
     def picks(self, resolver, count):
         return collections.Counter(self.client.call("pick", handle=resolver)["instance"] for _ in range(count))

@@ -1,4 +1,4 @@
-// Orders serves requests, follows its settings, and ships orders while elected. Usage: orders ID PORT
+// Orders serves requests, follows its settings, and ships orders while elected.
 package main
 
 import (
@@ -15,16 +15,17 @@ import (
 )
 
 func main() {
+	if len(os.Args) != 3 {
+		log.Fatal("usage: orders ID PORT")
+	}
 	ctx, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
-	id, listener := os.Args[1], must(net.Listen("tcp", "127.0.0.1:"+os.Args[2]))
+	id, client, listener := os.Args[1], must(holdfast.New(holdfast.Options{})), must(net.Listen("tcp", "127.0.0.1:"+os.Args[2]))
 	go func() {
-		for {
-			connection := must(listener.Accept())
+		for connection, err := listener.Accept(); err == nil; connection, err = listener.Accept() {
 			fmt.Fprintln(connection, id)
 			connection.Close()
 		}
 	}()
-	client := must(holdfast.New(holdfast.Options{}))
 	pause := must(holdfast.FollowAs(ctx, client, "orders/", func(s *holdfast.Snapshot) (time.Duration, error) {
 		if pause := s.Duration("orders/pause", 100*time.Millisecond); pause > 0 {
 			return pause, nil
@@ -35,10 +36,9 @@ func main() {
 	defer must(client.Register(ctx, "orders", instance, holdfast.RegisterOptions{})).Drain(context.Background(), 3*time.Second)
 	fmt.Println(id, "is ready")
 	log.Print(client.Lead(ctx, "shipping", id, func(ctx context.Context, leader *holdfast.Leadership) error {
-		record := holdfast.Txn{Then: []holdfast.Step{holdfast.PutStep("shipped", fmt.Sprint(leader.Token()))}}
-		for ; ; time.Sleep(pause.Value()) {
-			if _, err := leader.Transact(ctx, record); err != nil { // also fails once ctx is cancelled
-				return err
+		for record := holdfast.PutStep("shipped", fmt.Sprint(leader.Token())); ; time.Sleep(pause.Value()) {
+			if _, err := leader.Transact(ctx, holdfast.Txn{Then: []holdfast.Step{record}}); err != nil {
+				return err // also once ctx is cancelled
 			}
 			fmt.Println(id, "ships an order with token", leader.Token())
 		}

@@ -69,7 +69,7 @@ class Package(SdkCase):
         self.assertEqual(outputs, ["1 True 4\n8081\n", "ran\nleading with 4 workers\n", "", "deployed\n", "the loss was reported\n"])
 
     def test_the_examples_in_the_guides_print_what_their_comments_state(self):
-        for guide in ("keys", "locks", "services"):
+        for guide in ("keys", "locks", "services", "recipes"):
             with self.subTest(guide), holdfast.testing.start_server() as server:
                 self.endpoint = server.endpoints[0]  # The comments assume an empty cluster.
                 (example,) = re.findall(r"```python\n(import .*?)```", (ROOT / f"docs/guides/{guide}.md").read_text(), re.S)
