@@ -332,7 +332,8 @@ Result<Resolver> Resolver::open(Client& client, std::string service, ResolverOpt
   // Also if a member serves: the file has the instances that the member names as lost.
   const auto cached = has_cache ? impl->state->load_cache() : holdfast::Result<void>();
   // The cache file may be newer than the list of a member without a leader.
-  if (auto followed = impl->follow(may_start_stale && !(has_cache && cached)); !followed) {
+  const bool has_cached_instances = has_cache && cached && !impl->state->resolution().instances.empty();
+  if (auto followed = impl->follow(may_start_stale && !has_cached_instances); !followed) {
     Error& error = followed.error();
     impl->state->cache().source_failed(error.code);
     if (may_fall_back && !cached && error.code == Errc::kUnavailable)

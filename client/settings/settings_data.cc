@@ -30,6 +30,10 @@ struct Validation {
 /// Not a member of the snapshot, because the function's value may keep the snapshot and read it later.
 thread_local Validation* running_validation = nullptr;
 
+bool is_being_validated(const SettingsData& data) {
+  return running_validation != nullptr && running_validation->data == &data;
+}
+
 bool is_before_key(const SharedSetting& setting, std::string_view key) { return setting->key < key; }
 
 /// Accepts the whole text or nothing, whatever the locale is.
@@ -54,12 +58,15 @@ std::optional<bool> parse_setting_bool(std::string_view text) {
 
 SharedSetting look_up_setting(const client::SettingsSnapshot::Data& data, std::string_view key) {
   const SettingsSource& source = *data.source;
-  if (!key.starts_with(source.prefix) && !source.is_foreign_key_reported.exchange(true)) {
-    source.report({client::Errc::kInvalidArgument,
-                   "setting \"" + abbreviated(key) + "\" is outside the followed prefix \"" +
-                       abbreviated(source.prefix) + "\", so the default is used; pass the full key"});
+  if (key.starts_with(source.prefix)) return data.find(key);
+  const std::string problem = "setting \"" + abbreviated(key) + "\" is outside the followed prefix \"" +
+                              abbreviated(source.prefix) + "\"";
+  if (is_being_validated(data)) {
+    running_validation->reject(problem + "; pass the full key");
+  } else if (!source.is_foreign_key_reported.exchange(true)) {
+    source.report({client::Errc::kInvalidArgument, problem + ", so the default is used; pass the full key"});
   }
-  return data.find(key);
+  return nullptr;
 }
 
 /// The report leaves out the value, which may be a secret.
@@ -72,7 +79,7 @@ T read_setting(const client::SettingsSnapshot::Data& data, std::string_view key,
   if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
   if (const std::optional<T> parsed = parse(trimmed(text))) return *parsed;
   const auto problem = [&] { return "setting \"" + abbreviated(key) + "\" is not " + expected; };
-  if (running_validation != nullptr && running_validation->data == &data) {
+  if (is_being_validated(data)) {
     running_validation->reject(problem());
   } else if (!setting->is_reported.exchange(true)) {
     data.source->report({client::Errc::kInvalidArgument, problem() + ", so the default is used"});
