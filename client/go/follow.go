@@ -77,6 +77,7 @@ func (c *Client) follow(ctx context.Context, prefix string, validate validator,
 				if at, err = f.reread(ctx, c, prefix); err != nil {
 					return err
 				}
+				cache.markChanged() // A denial may have deleted the file.
 			}
 			w.ofKeys(Prefix(prefix), at, func() {}, f.apply)
 			at = position{}

@@ -45,7 +45,7 @@ func (c *Client) Resolver(ctx context.Context, service string, tags ...string) (
 }
 
 // ResolverWith is like Resolver, but accepts options. Without a quorum, the resolver prefers the cache file to
-// the stale list of a member.
+// the stale list of a member, unless the file has no instances.
 func (c *Client) ResolverWith(ctx context.Context, service string, options ResolverOptions) (*Resolver, error) {
 	tags := append([]string(nil), options.Tags...)
 	sort.Strings(tags)
@@ -62,6 +62,7 @@ func (c *Client) ResolverWith(ctx context.Context, service string, options Resol
 		limit = shorter(limit, time.Until(deadline))
 	}
 	err = r.subscription.start(ctx, c, &w.watch, func(ctx context.Context) error {
+		w.loadCache()
 		stopWriter := cache.startWriter(w.cacheContents)
 		defer stopWriter()
 		name := fmt.Sprintf("the instances of service %q", service)

@@ -50,35 +50,54 @@ func (w *serviceWatch) run(ctx context.Context, quorumWait time.Duration) error 
 		return err
 	}
 	if !isDone(ready) {
-		if !w.loadCache() {
-			if err := w.readStale(ctx); err != nil {
-				return err
-			}
+		if err := w.startStale(ctx, quorumWait/2); err != nil {
+			return err
 		}
 		w.watch.established = true
 	}
 	return c.runWatch(ctx, &w.watch)
 }
 
-// loadCache reports whether the resolver has started from the cache file.
-func (w *serviceWatch) loadCache() bool {
-	if w.cache == nil {
-		return false
+// startStale prefers the cache file to a member's list. If the file has no instances, the members get
+// memberWait to send a list.
+func (w *serviceWatch) startStale(ctx context.Context, memberWait time.Duration) error {
+	instances, currentAt, ok := w.loadCache()
+	if !ok {
+		return w.readStale(ctx)
 	}
-	var data cachedInstances
-	currentAt, err := w.cache.load(&data)
-	if w.cacheErr = err; err != nil {
-		return false
+	if len(instances) == 0 {
+		limited, cancel := context.WithTimeout(ctx, memberWait)
+		defer cancel()
+		err := w.readStale(limited)
+		if isDone(w.resolver.subscription.ready) {
+			return nil
+		}
+		if limited.Err() == nil || ctx.Err() != nil || isDenial(err) {
+			return err
+		}
 	}
-	w.view.reset(data.ClusterID)
-	for _, instance := range data.Instances { // The first list from a member may report them as lost.
-		w.view.listed[instance.ID] = instance
-	}
-	w.resolver.replace(data.Instances)
+	w.resolver.replace(instances)
 	w.resolver.freshness.confirmAt(currentAt)
 	w.resolver.subscription.setReady()
 	w.cache.logStart(currentAt)
-	return true
+	return nil
+}
+
+// loadCache adds the cached instances to the view without publishing them, because the first list from a member
+// may report them as lost.
+func (w *serviceWatch) loadCache() (instances []Instance, currentAt instant, ok bool) {
+	if w.cache == nil {
+		return nil, instant{}, false
+	}
+	var data cachedInstances
+	if currentAt, w.cacheErr = w.cache.load(&data); w.cacheErr != nil {
+		return nil, instant{}, false
+	}
+	w.view.reset(data.ClusterID)
+	for _, instance := range data.Instances {
+		w.view.listed[instance.ID] = instance
+	}
+	return data.Instances, currentAt, true
 }
 
 // cacheContents is the cacheSource of the resolver.

@@ -35,7 +35,7 @@ type scope struct {
 	reported map[string]bool // keys outside the prefix
 }
 
-func (s *scope) reportOutside(key string) {
+func (s *scope) reportOutside(key string, err error) {
 	s.mu.Lock()
 	isNew := !s.reported[key] && len(s.reported) < maxReportedKeys
 	if isNew {
@@ -43,8 +43,7 @@ func (s *scope) reportOutside(key string) {
 	}
 	s.mu.Unlock()
 	if isNew {
-		s.log.Printf("holdfast: setting %q is outside the followed prefix %q; use the full key",
-			key, s.prefix)
+		s.log.Printf("holdfast: %v", err)
 	}
 }
 
@@ -63,7 +62,10 @@ func (s *Snapshot) Keys() []string { return s.values.appendKeys(nil) }
 
 func (s *Snapshot) find(key string) *setting {
 	if !strings.HasPrefix(key, s.scope.prefix) {
-		s.scope.reportOutside(key)
+		err := fmt.Errorf("setting %q is outside the followed prefix %q; use the full key", key, s.scope.prefix)
+		if !s.validation.fail(err) {
+			s.scope.reportOutside(key, err)
+		}
 	}
 	return s.values.find(key)
 }
@@ -118,10 +120,7 @@ func parseSetting[T any](s *Snapshot, key string, fallback T, expected string,
 		return value
 	}
 	// The value may be a secret, so the messages omit it.
-	if v := s.validation; v != nil && !v.finished.Load() {
-		err := fmt.Errorf("setting %q is not %s", key, expected)
-		v.malformed.CompareAndSwap(nil, &err)
-	} else if !found.reported.Swap(true) {
+	if !s.validation.fail(fmt.Errorf("setting %q is not %s", key, expected)) && !found.reported.Swap(true) {
 		s.scope.log.Printf("holdfast: setting %q (revision %d) is not %s; using the default %v",
 			key, found.revision, expected, fallback)
 	}

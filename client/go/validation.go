@@ -11,8 +11,9 @@ import (
 type TypedSettings[T any] struct{ *Settings }
 
 // FollowAs is like Client.FollowWith, but passes the first copy and each change through validate. The function
-// rejects a snapshot by returning an error, by panicking, or by reading a malformed value with a typed getter.
-// The last valid settings then stay in use, and the error is logged. Calls of validate never overlap.
+// rejects a snapshot by returning an error, by panicking, or by reading a malformed value with a typed getter
+// or a key outside the prefix. The last valid settings then stay in use, and the error is logged.
+// Calls of validate never overlap.
 //
 // If validate rejects the first copy and no cache file is usable, FollowAs fails with ErrInvalidArgument.
 func FollowAs[T any](ctx context.Context, c *Client, prefix string, validate func(*Snapshot) (T, error),
@@ -47,10 +48,19 @@ func (f *TypedSettings[T]) Rejection() error {
 // A validator is the application's function. A nil validator accepts every snapshot.
 type validator func(*Snapshot) (any, error)
 
-// A validation collects the first malformed value that one call of a validator reads.
+// A validation collects the first invalid read in one call of a validator.
 type validation struct {
-	malformed atomic.Pointer[error]
-	finished  atomic.Bool // The application can keep the snapshot, whose getters must then log as usual.
+	problem  atomic.Pointer[error]
+	finished atomic.Bool // The application can keep the snapshot, whose getters must then log as usual.
+}
+
+// fail rejects the snapshot, or returns false if no validator is running. The receiver can be nil.
+func (v *validation) fail(err error) bool {
+	if v == nil || v.finished.Load() {
+		return false
+	}
+	v.problem.CompareAndSwap(nil, &err)
+	return true
 }
 
 func (validate validator) run(s Snapshot) (converted any, err error) {
@@ -63,8 +73,8 @@ func (validate validator) run(s Snapshot) (converted any, err error) {
 			err = fmt.Errorf("the validation function panicked: %v", cause)
 		}
 		s.validation.finished.Store(true)
-		if malformed := s.validation.malformed.Load(); malformed != nil {
-			err = *malformed
+		if problem := s.validation.problem.Load(); problem != nil {
+			err = *problem
 		}
 	}()
 	return validate(&s)

@@ -12,7 +12,8 @@ import holdfast
 from holdfast.httpx import SERVICES, AsyncTransport
 
 PORT = int(os.environ.get("UVICORN_PORT", "8000"))
-DRAIN_SECONDS = 2
+CACHE = os.environ.get("GREETER_CACHE") or None
+DRAIN_SECONDS = 5
 
 
 def parse_greeting(settings: holdfast.Snapshot) -> str:
@@ -44,14 +45,15 @@ async def lead_until_terminated(client: holdfast.aio.Client, registration: holdf
 
 @contextlib.asynccontextmanager
 async def lifespan(app: FastAPI) -> AsyncIterator[None]:
-    async with holdfast.aio.Client() as client, httpx.AsyncClient(mounts={SERVICES: AsyncTransport(client)}) as http:
-        app.state.http = http
-        app.state.greeting = await client.follow("greeter/", validate=parse_greeting,
-                                                 cache_file=os.environ.get("GREETER_CACHE"))
+    async with holdfast.aio.Client() as client:
+        app.state.greeting = await client.follow("greeter/", validate=parse_greeting, cache_file=CACHE)
         registration = await client.register("greeter", id=f"greeter-{PORT}", address="127.0.0.1", port=PORT,
                                              shared=True, outlast_outages=True)
+        resolver = await client.resolver("greeter", cache_file=f"{CACHE}.instances" if CACHE else None)
         background = asyncio.create_task(lead_until_terminated(client, registration))
-        yield
+        async with httpx.AsyncClient(mounts={SERVICES: AsyncTransport(client, resolvers=[resolver])}) as http:
+            app.state.http = http
+            yield
         background.cancel()
         with contextlib.suppress(asyncio.CancelledError):
             await background

@@ -9,6 +9,11 @@ from scenario import Scenario, encoded, throughout, until
 OUTAGE_TIMEOUT_MS = 3000
 
 
+def first_pick(client, resolver):
+    client.result(resolver)
+    return client.call("pick", handle=resolver)["instance"]
+
+
 class Cached(Scenario):
     def setUp(self):
         super().setUp()
@@ -62,12 +67,26 @@ class Files(Cached):
         for state in (settings, client.call("is_stale", handle=resolver)):
             self.assertTrue(state["stale"])
             self.assertTrue(elapsed_ms / 2 < state["age_ms"] < elapsed_ms + 120_000, state)
+        if self.sdk.logs_cache_start:
+            self.await_logged(client, "from the cache file", times=2)
 
         self.proxy.heal()
         self.await_copy(client, follower, {self.key: "5"})
         until(lambda: {client.call("pick", handle=resolver)["instance"] for _ in range(4)} == {"current"}, "the list is replaced")
         until(lambda: not client.call("snapshot", handle=follower)["stale"], "the settings are current")
         until(lambda: not client.call("is_stale", handle=resolver)["stale"], "the list is current")
+
+    def test_a_restart_keeps_the_cached_instances_whose_leases_have_expired(self):
+        client = self.connect()
+        self.fill(client)
+        self.cluster.revoke(self.cluster.instances(self.name)["cached"]["lease"])
+        for _ in range(2):  # The second start reads the file of the first start.
+            resolver = self.resolve(client)
+            self.assertEqual(first_pick(client, resolver), "cached")
+            client.release(resolver)
+        self.cluster.register(self.name, "cached", tags=["v2"])
+        self.cluster.call("registry/deregister", service=self.name, id="cached")
+        self.assertIsNone(first_pick(client, self.resolve(client)))
 
     def test_a_restart_after_a_bad_edit_uses_the_last_valid_settings(self):
         client = self.connect()
@@ -118,6 +137,29 @@ class Files(Cached):
         until(file.exists, "the file is written")
 
 
+class WithoutQuorum(Cached):
+    size = 3
+
+    def test_a_file_is_preferred_to_a_member_unless_the_file_is_empty(self):
+        writer, empty = self.connect(), {"file": self.folder / "empty", "service": "late"}
+        self.fill(writer)
+        self.assertIsNone(first_pick(writer, self.resolve(writer, **empty)))
+        until(empty["file"].exists, "the empty list is written")
+        writer.call("close")
+        self.cluster.call("registry/deregister", service=self.name, id="cached")
+        for service in (self.name, "late"):
+            self.cluster.register(service, "current", tags=["v2"])
+        self.cluster.call("cluster/revision", members=["n3"])  # The surviving member has applied the changes.
+        self.cluster.crash("n1")
+        self.cluster.crash("n2")
+
+        near, cut_off = self.connect(), self.connect(endpoints=[self.proxy.address])
+        for client, resolver, expected in [(near, self.resolve(near), "cached"), (near, self.resolve(near, **empty), "current"),
+                                           (cut_off, self.resolve(cut_off, **empty), None)]:
+            self.assertEqual(first_pick(client, resolver), expected)
+            self.assertTrue(client.call("is_stale", handle=resolver)["stale"])
+
+
 class Permissions(Cached):
     @classmethod
     def setUpClass(cls):
@@ -148,9 +190,14 @@ class Permissions(Cached):
         self.proxy.heal()
         until(self.has_no_files, "the files are deleted")
 
-    def test_a_permission_that_is_revoked_later_deletes_the_files(self):
+    def test_a_running_client_has_files_only_while_it_has_the_permission(self):
         client = self.connect(**self.login)
         handles = self.open_both(client)
+        if self.sdk.resumes_after_denial:
+            self.cluster.ok("user", "revoke", self.name, self.name)
+            until(self.has_no_files, "the files are deleted")
+            self.cluster.ok("user", "grant", self.name, self.name)
+            until(lambda: self.settings_file.exists() and self.instances_file.exists(), "both files are written again")
         self.cluster.ok("user", "revoke", self.name, self.name)
         until(self.has_no_files, "the files are deleted")
         for handle in handles:

@@ -166,6 +166,10 @@ class Keys(Scenario):
         self.assertEqual([state()[field] for field in ("value", "rejection")], [8, None])
         until(lambda: not state()["stale"], "the settings are current")
 
+    def test_a_validator_that_reads_outside_the_prefix_rejects_the_settings(self):
+        error = self.connect().rejected("invalid_argument", "follow", prefix=self.prefix, validate="workers")
+        self.assertRegex(error["message"], "workers.*outside")
+
     def test_a_listener_is_notified_of_an_outage_and_its_end(self):
         client = self.start()
         listener = client.open("connect", endpoints=self.route.endpoints(), timeout_ms=20_000)

@@ -1,7 +1,7 @@
 // Ref: docs/internals/client-recipes.md, "Cache files".
 import { resolve } from "node:path";
 
-import { deleteCacheFile, readCacheFile, writeCacheFile } from "./cachefile.js";
+import { type Contents, deleteCacheFile, readCacheFile, writeCacheFile } from "./cachefile.js";
 import type { Core } from "./core.js";
 import { hasCode, messageOf, RejectedError } from "./errors.js";
 import { CREDENTIALS } from "./failure.js";
@@ -33,12 +33,24 @@ export class Cache<T> {
     this.#scope.signal.addEventListener("abort", () => void this.#write());
   }
 
+  get isDenied(): boolean {
+    return this.#isDenied;
+  }
+
+  /** Returns the file's data, or undefined if the file is unusable. */
+  peek(): Promise<T | undefined> {
+    return this.#read().then(({ data }) => data as T, () => undefined);
+  }
+
   /** Passes the file's data to `use`. If either step fails, rejects with `cause` and the reason. */
   async load(cause: RejectedError, use: (data: T, currentAt: Instant) => unknown): Promise<void> {
     try {
-      const { data, currentAtMs } = await this.#core.accessFile(() => readCacheFile(this.#path, this.#query));
+      const { data, currentAtMs } = await this.#read();
       if (this.#isDenied) throw new Error("the cluster has denied access to its data");
-      await use(data as T, new Instant(Math.max(unixMs() - currentAtMs, 0)));
+      const ageMs = Math.max(unixMs() - currentAtMs, 0);
+      await use(data as T, new Instant(ageMs));
+      this.#core.config.warn(
+        `starting from the cache file ${this.#path}, which was current ${Math.round(ageMs / 1000)} s ago`);
     } catch (error) {
       throw new RejectedError(cause.code,
         `${cause.message}; cannot use the cache file ${this.#path}: ${messageOf(error)}`);
@@ -54,16 +66,26 @@ export class Cache<T> {
     else this.#changed.wakeAll();
   }
 
-  /** Deletes the file for good if the error of a read or a watch is a denial. Never rejects. */
+  /** Writes the file again if a denial has deleted it. */
+  readSucceeded(): void {
+    if (!this.#isDenied) return;
+    this.#isDenied = false;
+    if (this.#source) this.store(this.#source);
+  }
+
+  /** Deletes the file if the error of a read or a watch is a denial. Never rejects. */
   async deleteIfDenied(error: unknown): Promise<void> {
     if (this.#isDenied || !hasCode(error, "permission_denied", ...CREDENTIALS)) return;
     this.#isDenied = true;
-    this.#scope.abort();
     try {
       await this.#core.accessFile(() => deleteCacheFile(this.#path));
     } catch (failure) {
       this.#core.config.warn(`cannot delete the cache file ${this.#path}: ${messageOf(failure)}`);
     }
+  }
+
+  #read(): Promise<Contents> {
+    return this.#core.accessFile(() => readCacheFile(this.#path, this.#query));
   }
 
   async #maintain(): Promise<void> {

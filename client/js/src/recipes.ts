@@ -2,7 +2,7 @@
 import { acquire, campaignChecks, type CampaignOptions, lockChecks, type LockOptions } from "./acquire.js";
 import type { Core } from "./core.js";
 import type { Leadership } from "./election.js";
-import { hasCode, isOutage, LockLostError, messageOf, UnknownOutcomeError } from "./errors.js";
+import { hasCode, HoldfastError, isOutage, LockLostError, messageOf, UnknownOutcomeError } from "./errors.js";
 import { Lock } from "./lock.js";
 import { now } from "./time.js";
 import * as check from "./validate.js";
@@ -33,6 +33,8 @@ const runOnceChecks = { ...campaignChecks, atLeastMs: lockChecks.atLeastMs };
 
 /** A term that lasts this long resets the pause between campaigns. */
 const STABLE_TERM_MS = 5000;
+/** Causes can form a cycle. */
+const MAX_CAUSES = 16;
 
 /** @internal Campaigns until the work finishes without an interruption. */
 export async function lead<T>(core: Core, name: string, signal: AbortSignal | undefined,
@@ -51,7 +53,7 @@ export async function lead<T>(core: Core, name: string, signal: AbortSignal | un
         failures = 0;
       } catch (error) {
         const isDisplaced = electedAt === undefined && hasCode(error, "cancelled", "disk_full");
-        if (!isOutage(error) && !isDisplaced) throw error;
+        if (!isCausedByOutage(error) && !isDisplaced) throw error;
         if (electedAt !== undefined && now() - electedAt > STABLE_TERM_MS) failures = 0;
         if (failures === 0) core.config.warn(`campaigning for ${name} again: ${messageOf(error)}`);
         await core.rpc.backOff(++failures, scope.signal);
@@ -63,6 +65,13 @@ export async function lead<T>(core: Core, name: string, signal: AbortSignal | un
   } finally {
     scope.detach();
   }
+}
+
+function isCausedByOutage(error: unknown, depth = 0): boolean {
+  if (error instanceof HoldfastError) return isOutage(error);
+  if (!check.isObject(error) || depth === MAX_CAUSES) return false;
+  const causes: unknown[] = error instanceof AggregateError ? error.errors : [error["cause"]];
+  return causes.length > 0 && causes.every((cause) => isCausedByOutage(cause, depth + 1));
 }
 
 /** Runs the work and then resigns. Returns undefined if the work was interrupted. */

@@ -126,7 +126,7 @@ export class Resolver implements Disposable {
     const resolver = new Resolver(core, service, options);
     let firstRun: Promise<void> | undefined;
     const first = new Promise<void>((resolve, reject) => {
-      firstRun = resolver.#watch(resolve);
+      firstRun = resolver.#loadFallback().then(() => resolver.#watch(resolve));
       firstRun.catch(reject);
     });
     try {
@@ -181,6 +181,11 @@ export class Resolver implements Disposable {
     this.close();
   }
 
+  /** The first list may report the cached instances as lost. */
+  async #loadFallback(): Promise<void> {
+    for (const instance of await this.#cache?.peek() ?? []) this.#fallback.set(instance.id, instance);
+  }
+
   /** Waits for the first linearizable list. Falls back to the cache file, and then to any member's list. */
   async #start(core: Core, first: Promise<void>, limits: Limits): Promise<void> {
     const { rpc } = core;
@@ -199,17 +204,20 @@ export class Resolver implements Disposable {
       opening.abort();
     }
     try {
-      await rpc.within(Promise.race([first, this.#startFromCache(rpc.timedOut())]), untilAborted);
+      const loading = this.#startFromCache(rpc.timedOut(), staleList !== undefined);
+      await rpc.within(Promise.race([first, loading]), untilAborted);
     } catch (error) {
       if (!staleList || !hasCode(error, "unavailable")) throw error;
       if (!this.#hasCurrentList) this.#apply(staleList, new Set());
     }
   }
 
-  async #startFromCache(cause: RejectedError): Promise<void> {
+  async #startFromCache(cause: RejectedError, hasStaleList: boolean): Promise<void> {
     if (!this.#cache) throw cause;
     await this.#cache.load(cause, (instances, currentAt) => {
-      if (this.#hasCurrentList) return;
+      if (this.#hasCurrentList || (hasStaleList && instances.length === 0)) {
+        throw new Error("a member's list takes precedence");
+      }
       this.#apply(instances.map((instance) => ({ instance, removed: false })), new Set());
       this.#subscription.confirm(currentAt);
     });
@@ -236,6 +244,7 @@ export class Resolver implements Disposable {
         this.#routable.clear();
         this.#subscription.confirm();
         this.#hasCurrentList = true;
+        this.#cache?.readSucceeded();
       }
       this.#apply(changes, new Set(lost));
       onUpdate();

@@ -17,8 +17,8 @@ import { type Int64, type KeyValue, range } from "./wire.js";
 export interface FollowOptions<T = unknown> extends CallOptions {
   /**
    * Converts each snapshot to the application's type, or throws to reject it. A malformed value in a typed
-   * getter also rejects the snapshot. The last valid settings then stay in place. If the first snapshot is
-   * rejected and no cache file is usable, follow() fails with `invalid_argument`.
+   * getter, or a key outside the prefix, also rejects the snapshot. The last valid settings then stay in use.
+   * If the first snapshot is rejected and no cache file is usable, follow() fails with `invalid_argument`.
    */
   validate?: ((snapshot: Snapshot) => T | Promise<T>) | undefined;
   /**
@@ -169,6 +169,7 @@ export class Settings<T = unknown> extends Values implements Disposable {
     const { revision, epoch, entries } = await readRange(this.#core.rpc, range(this.#prefix, true), limits);
     this.#advance(revision, Entries.from(entries));
     this.#subscription.confirm();
+    this.#cache?.readSucceeded();
     return this.#position = { startRevision: revision + 1n, epoch };
   }
 
@@ -180,6 +181,7 @@ export class Settings<T = unknown> extends Values implements Disposable {
   }
 
   async #follow(): Promise<void> {
+    if (this.#cache?.isDenied) this.#position = undefined; // Only a successful read restores the file.
     const position = this.#position ?? await this.#readAgain();
     try {
       const source = keyChanges(range(this.#prefix, true), position, (changes) => { this.#apply(changes); });
@@ -208,7 +210,7 @@ export class Settings<T = unknown> extends Values implements Disposable {
   }
 
   async #valueOf(copy: Copy): Promise<T> {
-    return this.#validate ? validateCopy(copy, this.#validate) : undefined as T;
+    return this.#validate ? validateCopy(copy, this.#prefix, this.#validate) : undefined as T;
   }
 
   async #publishIfValid(version: Version): Promise<void> {

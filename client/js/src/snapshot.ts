@@ -9,6 +9,10 @@ function describeMalformed({ key }: Entry, expected: string): string {
   return `the value of ${JSON.stringify(key)} is not ${expected}`;
 }
 
+function describeOutside(key: string, prefix: string): string {
+  return `the key "${key}" is outside the followed prefix "${prefix}": use the full key`;
+}
+
 /** @internal Reports each mistake once. All snapshots of one follow() share a reporter. */
 export class Reporter {
   readonly #prefix: string;
@@ -24,7 +28,7 @@ export class Reporter {
   missing(key: string): void {
     if (this.#hasReportedPrefix || key.startsWith(this.#prefix)) return;
     this.#hasReportedPrefix = true;
-    this.#warn(`the key "${key}" is outside the followed prefix "${this.#prefix}": use the full key`);
+    this.#warn(describeOutside(key, this.#prefix));
   }
 
   malformed(entry: Entry, expected: string): void {
@@ -135,12 +139,12 @@ export class Snapshot extends Values {
   }
 }
 
-/** @internal Runs the application's function, and rejects if it throws or reads a malformed value. */
-export async function validateCopy<T>(copy: Copy, validate: (snapshot: Snapshot) => T | Promise<T>):
-    Promise<T> {
+/** @internal Runs the application's function, and rejects if it throws or makes an invalid read. */
+export async function validateCopy<T>(copy: Copy, prefix: string,
+  validate: (snapshot: Snapshot) => T | Promise<T>): Promise<T> {
   const problems = new Set<string>();
   const reporter: Copy["reporter"] = {
-    missing: (key) => { copy.reporter.missing(key); },
+    missing: (key) => { if (!key.startsWith(prefix)) problems.add(describeOutside(key, prefix)); },
     malformed: (entry, expected) => problems.add(describeMalformed(entry, expected)),
   };
   const strict = { ...copy, reporter };

@@ -12,6 +12,7 @@ from ._runtime import logger
 from ._waiting import BackgroundBackoff
 
 _HEALTHY_TERM = 1  # A term of this length resets the pause between campaigns.
+_MAX_CAUSES = 16  # Causes can form a cycle.
 
 
 class Term(Candidacy):
@@ -78,7 +79,7 @@ class Campaigns:
 
     def survives_work_error(self, term: Term, error: Exception) -> bool:
         if not term.is_over():
-            return is_transient(error) and self._retry_later(error)
+            return _is_caused_by_outage(error) and self._retry_later(error)
         if not isinstance(error, LockLostError) and code_of(error) != "closed":
             logger.warning("the work of the leader of %r failed while it was stopping", self._name, exc_info=error)
         return True
@@ -89,6 +90,16 @@ class Campaigns:
             self._backoff = BackgroundBackoff(self._core.transport.outage.pauses)
         self._elected_at, self._needs_pause = None, True
         return True
+
+
+def _is_caused_by_outage(error: BaseException | None, depth: int = 0) -> bool:
+    if error is None or depth == _MAX_CAUSES:
+        return False
+    if isinstance(error, HoldfastError):
+        return is_transient(error)
+    group = getattr(error, "exceptions", None)  # Python 3.10 has ExceptionGroup only as a backport.
+    causes = group if group and isinstance(group, tuple) else (getattr(error, "__cause__", None),)
+    return all(_is_caused_by_outage(cause, depth + 1) for cause in causes)
 
 
 def run_claim(core: Core, name: str, run: str, ttl: float, wait: float | None, owner: str | None) -> Hold:

@@ -239,6 +239,13 @@ class ServiceView(View[Rotation]):
     def _decode(self, data: Json) -> Rotation:
         return Rotation(Instance(**one | {"tags": tuple(one["tags"])}) for one in data["instances"])
 
+    async def _open(self, deadline: float) -> None:
+        if self._cache:  # The first list may report the cached instances as lost.
+            with contextlib.suppress(Exception):  # An unusable file is reported only if the start depends on it.
+                data, _ = await self.core.runtime.in_thread(self._cache.load)
+                self._listed = {one.id: one for one in self._decode(data).instances}
+        await super()._open(deadline)
+
     async def _await_open(self, deadline: float) -> None:
         halfway = (now() + deadline) / 2
         # The fallback is requested early, because hung members can take up the second half of the time.
@@ -258,8 +265,9 @@ class ServiceView(View[Rotation]):
         if not self.is_open:
             self._check_denial(fallback.error)
         if fallback.is_open and not await self.changed.until(lambda: self.is_open or self.error, halfway):
-            with contextlib.suppress(HoldfastError):
-                await self._start_from_cache(unavailable("no member with a leader has responded"))
+            if self._listed:  # An empty file must not hide the member's instances.
+                with contextlib.suppress(HoldfastError):
+                    await self._start_from_cache(unavailable("no member with a leader has responded"))
             if not self.is_open and not self.error:
                 self._listed = fallback._listed
                 self.publish(fallback.state)

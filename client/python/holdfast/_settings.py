@@ -11,6 +11,7 @@ from ._values import parse_bool, parse_duration, parse_float, parse_int, parse_s
 
 T = TypeVar("T")
 Default = TypeVar("Default")
+_OUTSIDE_PREFIX = "the key %r is outside the followed prefix %r: use the full key"
 
 
 class StoredValue:
@@ -33,7 +34,7 @@ class Scope:
     def check(self, key: str) -> None:
         if not self._is_reported and not str(key).startswith(self.prefix):
             self._is_reported = True
-            logger.warning("the key %r is outside the followed prefix %r: use the full key", key, self.prefix)
+            logger.warning(_OUTSIDE_PREFIX, key, self.prefix)
 
 
 class TypedMapping(Mapping[str, str]):
@@ -138,6 +139,11 @@ class Snapshot(TypedMapping):
 
 class _StrictSnapshot(Snapshot):
     """The argument of a validation function. A default must not replace a valid setting after a bad edit."""
+
+    def _find(self, key: str) -> StoredValue | None:
+        if not str(key).startswith(self._scope.prefix):
+            raise ValueError(_OUTSIDE_PREFIX % (key, self._scope.prefix))
+        return super()._find(key)
 
     def _report_malformed(self, value: StoredValue, problem: str) -> None:
         raise ValueError(problem) from None

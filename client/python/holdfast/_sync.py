@@ -73,6 +73,15 @@ def _reject_coroutine_function(name: str, function: object) -> None:
         raise invalid(f"{name} is async def, but this client is blocking: create a holdfast.aio.Client")
 
 
+def _require_finished(name: str, result: T) -> T:
+    """A lambda can hide a coroutine function. The error is not a rejection, because the lock was granted."""
+    if inspect.iscoroutine(result):
+        result.close()
+    if inspect.isawaitable(result):
+        raise TypeError(f"{name} returned an awaitable, which a blocking client cannot run: use holdfast.aio.Client")
+    return result
+
+
 class _Closing(Handle[R], Blocking):
     def __enter__(self: H) -> H:
         self._enter()
@@ -366,7 +375,7 @@ class Client(BaseClient, Blocking):
             try:
                 campaigns.elected()
                 if leadership.is_safe():
-                    result = work(leadership)
+                    result = _require_finished("work", work(leadership))
                     if not term.is_over():
                         return result
             except Exception as error:
@@ -394,7 +403,7 @@ class Client(BaseClient, Blocking):
                 return outcome
             raise
         try:
-            job(lock)
+            _require_finished("job", job(lock))
         finally:
             lock._release_quietly()
         return "ran"

@@ -130,9 +130,9 @@ class _Block:
 
     def interrupt(self) -> None:
         with contextlib.suppress(RuntimeError):  # The loop is closed.
-            self._loop.call_soon_threadsafe(self._cancel)
+            self._loop.call_soon_threadsafe(self.cancel_once)
 
-    def _cancel(self) -> None:
+    def cancel_once(self) -> None:
         if self._task and not self._has_cancelled:
             self._has_cancelled = self._task.cancel()
 
@@ -190,7 +190,8 @@ class Lock(BaseLock, _Closing[Hold]):
         The work has its own task, so it cannot swallow the caller's cancellation or confuse it with the signal.
         """
         async def run() -> T:
-            return await work(self)
+            result = work(self)
+            return cast(T, await result if inspect.isawaitable(result) else result)
 
         task, cancellation = asyncio.create_task(run()), None
         block = _Block(task)
@@ -201,9 +202,10 @@ class Lock(BaseLock, _Closing[Hold]):
             try:
                 await asyncio.wait([task])
             except asyncio.CancelledError as error:
+                if cancellation:  # Only a repeated cancellation interrupts the work's cleanup.
+                    task.cancel()
+                block.cancel_once()
                 cancellation = error
-                block.leave()  # A later signal must not interrupt the work's cleanup.
-                task.cancel()
         if cancellation:
             if not task.cancelled() and (failure := task.exception()):
                 logger.warning("the work under %r failed while it was stopping", self, exc_info=failure)

@@ -51,6 +51,15 @@ describeWithMember("recipes", (member) => {
     assert.deepEqual(getEventListeners(signal, "abort"), []);
   });
 
+  it("lead follows the causes and groups of an error", async (test) => {
+    const wrapped = new Error("wrapped", { cause: new UnknownOutcomeError("no response") });
+    const cyclic = new Error("cyclic");
+    cyclic.cause = cyclic;
+    const errors = [new AggregateError([wrapped]), new AggregateError([wrapped, cyclic], "mixed")];
+    const work = () => Promise.reject(errors.shift());
+    await assert.rejects(member.connect(test, quiet).lead("wrapped", work, { ttlMs }), { message: "mixed" });
+  });
+
   it("close() signals the work and ends lead", async (test) => {
     const client = member.connect(test);
     const work = ({ signal }) => Promise.all([once(signal, "abort"), client.close()]);

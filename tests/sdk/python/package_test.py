@@ -73,6 +73,8 @@ class Package(SdkCase):
             with self.subTest(guide), holdfast.testing.start_server() as server:
                 self.endpoint = server.endpoints[0]  # The comments assume an empty cluster.
                 (example,) = re.findall(r"```python\n(import .*?)```", (ROOT / f"docs/guides/{guide}.md").read_text(), re.S)
+                if guide == "recipes":  # The example can exit before or after its bad edit is logged.
+                    example = "import logging\nlogging.disable(logging.WARNING)\n" + example
                 self.assertEqual(self.run_program(example), re.search(r"# prints (.*\n)", example)[1])
 
     def test_the_top_level_readme_shows_code_that_tests_run(self):

@@ -38,6 +38,48 @@ class Recipes(SdkCase):
             client.lead(self.name, work, ttl=600)
         self.assertEqual((len(set(tokens)), self.claims("holders")), (2, []))
 
+    def test_lead_follows_the_causes_and_groups_of_an_error(self):
+        temporary, wrapped, cyclic = holdfast.UnknownOutcomeError("no response"), RuntimeError(), RuntimeError()
+        wrapped.__cause__, cyclic.__cause__ = temporary, cyclic
+        errors = [ExceptionGroup("temporary", [temporary, wrapped]), ExceptionGroup("mixed", [temporary, cyclic])]
+
+        def work(_):
+            raise errors.pop(0)
+
+        with self.assertLogs("holdfast"), self.assertRaisesRegex(ExceptionGroup, "mixed"):
+            self.connect().lead(self.name, work, ttl=600)
+
+    def test_a_cancellation_after_the_signal_does_not_interrupt_the_cleanup(self):
+        flushed = []
+
+        async def work(leadership, caller):
+            try:
+                holdfast.testing.lose_lock(leadership)
+                await asyncio.Event().wait()
+            finally:
+                caller.cancel()
+                for _ in range(10):  # lets the caller handle its cancellation
+                    await asyncio.sleep(0)
+                flushed.append(True)
+
+        async def main():
+            async with holdfast.aio.Client(self.endpoint, timeout=PATIENCE) as client:
+                task = asyncio.create_task(client.lead(self.name, lambda leadership: work(leadership, task), ttl=600))
+                await asyncio.wait([task])
+                return task.cancelled()
+
+        self.assertEqual((asyncio.run(main()), flushed), (True, [True]))
+
+    def test_only_a_job_that_has_run_is_reported_as_ran(self):
+        async def run_plain_function():
+            async with holdfast.aio.Client(self.endpoint, timeout=PATIENCE) as client:
+                return await client.run_once(self.name, "tuesday", lambda _: None, ttl=600)
+
+        blocking = self.connect()
+        self.assertRaisesRegex(TypeError, "holdfast.aio", blocking.run_once, self.name, "monday", lambda _: asyncio.sleep(0), ttl=600)
+        self.assertRaisesRegex(TypeError, "holdfast.aio", blocking.lead, self.name + "/leader", lambda _: asyncio.sleep(0), ttl=600)
+        self.assertEqual(asyncio.run(run_plain_function()), "ran")
+
     def test_a_loss_cancels_asynchronous_work_but_not_its_caller(self):
         async def lose(lock):
             holdfast.testing.lose_lock(lock)

@@ -100,9 +100,10 @@ class WebServers(SdkCase):
         terminated = time.monotonic()
         master.terminate()
         self.assertEqual(master.wait(2 * PATIENCE), 0)
-        self.assertGreater(time.monotonic() - terminated, 2)
+        self.assertGreater(time.monotonic() - terminated, 5)
         self.assertEqual((self.client.resolver("greeter").instances, self.claims("holders")), ((), []))
         self.assertIn("Welcome", (self.directory / "cache").read_text())
+        self.assertTrue((self.directory / "cache.instances").exists())
 
     def test_uwsgi_without_threads_rejects_a_registration_and_names_the_option(self) -> None:
         version = subprocess.check_output(["uwsgi", "--version"], text=True, timeout=PATIENCE)

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import java.io.FileOutputStream;
 import java.io.IOException;
+import java.lang.System.Logger.Level;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -71,6 +72,11 @@ final class CacheFile {
         if (Files.isRegularFile(path)) {
             Files.deleteIfExists(path);
         }
+    }
+
+    void logStart(Timestamp currentAt) {
+        Core.LOG.log(Level.WARNING, "starting from the cache file " + path + ", which was current "
+                + currentAt.elapsedMillis() / 1000 + " s ago");
     }
 
     /** Returns the message for a failed operation, such as "write". */

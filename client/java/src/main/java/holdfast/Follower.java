@@ -230,6 +230,7 @@ final class Follower<T> {
             var copy = new Copy<T>(snapshotOf(contents.data().number("revision"), entries), true);
             copy.currentUntil = contents.currentAt();
             publish(validate(copy));
+            file.logStart(contents.currentAt());
         } catch (IOException e) {
             throw file.explain(error, e);
         } catch (RejectedException e) {

@@ -4,11 +4,14 @@ import java.lang.System.Logger.Level;
 import java.nio.channels.ClosedByInterruptException;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 
 /** Runs the application's work under a lock. docs/internals/client-recipes.md specifies the rules. */
 final class LockRecipes {
     /** A leadership that has lasted this long resets the pause between campaigns. */
     private static final long STABLE_MILLIS = 5000;
+    /** Causes can form a cycle. */
+    private static final int MAX_CAUSES = 16;
 
     private final Core core;
     private final HoldfastClient client;
@@ -54,14 +57,22 @@ final class LockRecipes {
                 if (serveTerm(leadership, work, backoff)) {
                     return;
                 }
-            } catch (RejectedException | UnknownOutcomeException e) {
-                if (e instanceof RejectedException rejection && !isTemporary(rejection, leadership == null)) {
+            } catch (Exception e) {
+                if (!isCausedByOutage(e, leadership == null)) {
                     throw e;
                 }
                 Core.LOG.log(Level.WARNING, "campaigning for \"" + name + "\" again: " + e.getMessage());
                 pause(backoff);
             }
         }
+    }
+
+    /** The outermost exception of the SDK decides. Futures wrap that exception, and so can the work. */
+    private static boolean isCausedByOutage(Throwable error, boolean isFromCampaign) {
+        Throwable cause = Stream.iterate(error, Objects::nonNull, Throwable::getCause).limit(MAX_CAUSES)
+                .filter(HoldfastException.class::isInstance).findFirst().orElse(error);
+        return cause instanceof UnknownOutcomeException
+                || cause instanceof RejectedException rejection && isTemporary(rejection, isFromCampaign);
     }
 
     private static boolean isTemporary(RejectedException error, boolean isFromCampaign) {

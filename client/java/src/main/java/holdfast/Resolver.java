@@ -133,7 +133,7 @@ public final class Resolver implements AutoCloseable {
         awaitConfirmation(limit);
     }
 
-    /** A usable file takes the place of the first member's list, so only a confirmed list replaces it. */
+    /** Only a confirmed list replaces cached instances, but any member's list replaces an empty file. */
     private void startWithCache(CacheFile file, Deadline deadline) throws InterruptedException {
         try {
             load(file.read());
@@ -149,6 +149,7 @@ public final class Resolver implements AutoCloseable {
         awaitConfirmation(deadline);
         subscription.markReady();
         subscription.awaitReady(deadline); // Throws the error if the watch was rejected.
+        Optional.ofNullable(cachedAt).ifPresent(file::logStart);
     }
 
     private void awaitConfirmation(Deadline limit) throws InterruptedException {
@@ -159,7 +160,7 @@ public final class Resolver implements AutoCloseable {
         List<Json> instances = contents.data().list("instances");
         instances.forEach(instance -> usable.put(instance.text("id"), instance));
         cachedAt = contents.currentAt();
-        hasOpened = true;
+        hasOpened = !instances.isEmpty();
         publish(instances);
     }
 
@@ -221,6 +222,7 @@ public final class Resolver implements AutoCloseable {
             confirm(selected);
         } else {
             hasOpened = true;
+            cachedAt = null;
             subscription.resume(); // The next watch is linearizable.
             subscription.markReady();
         }

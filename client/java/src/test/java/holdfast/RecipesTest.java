@@ -10,6 +10,8 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
@@ -19,7 +21,9 @@ class RecipesTest extends ServerTestBase {
     @Test
     void leadRepeatsTheWorkOnlyAfterATemporaryOrAmbiguousError() throws Exception {
         var own = new IOException("the work has failed");
-        var errors = new ArrayList<>(List.of(limit().unavailable(""), new UnknownOutcomeException(""), own));
+        own.initCause(new IOException("the causes form a cycle", own));
+        var wrapped = new ExecutionException(new CompletionException(new UnknownOutcomeException("")));
+        var errors = new ArrayList<>(List.of(limit().unavailable(""), wrapped, own));
         assertSame(own, assertFails(IOException.class, client.async().lead(name, "me", LONG_TTL, leader -> {
             throw errors.remove(0);
         })));
