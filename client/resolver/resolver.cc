@@ -7,6 +7,7 @@
 #include <mutex>
 #include <utility>
 
+#include "base/text.h"
 #include "client/cache/cache_writer.h"
 #include "client/cache/envelope.h"
 #include "client/client_impl.h"
@@ -340,6 +341,9 @@ Result<Resolver> Resolver::open(Client& client, std::string service, ResolverOpt
       error.message += "; " + cached.error().message;
     if (!may_fall_back || !cached || error.code != Errc::kUnavailable)
       return tl::unexpected(std::move(error));
+    client.impl_->runtime->logger()(error.message + "; starting from the cache file " +
+                                    impl->state->cache().path() + ", which is " +
+                                    duration_text(impl->state->resolution().age) + " old");
   }
   if (const auto started = impl->state->cache().start(); !started) return tl::unexpected(started.error());
   impl->report_first_list();

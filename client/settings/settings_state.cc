@@ -34,7 +34,9 @@ client::Result<void> SettingsState::open(const client::Result<void>& first_read)
       failure->message += "; " + loaded.error().message;
       return tl::unexpected(*std::move(failure));
     }
-    warn_(failure->message + "; using the cache file " + cache_.path());
+    const auto age = std::chrono::ceil<milliseconds>(now() - published().current_at);
+    warn_(failure->message + "; starting from the cache file " + cache_.path() + ", which is " +
+          duration_text(age) + " old");
   }
   if (on_change_) last_reported_ = published().data;
   return cache_.start();

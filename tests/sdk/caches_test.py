@@ -67,8 +67,7 @@ class Files(Cached):
         for state in (settings, client.call("is_stale", handle=resolver)):
             self.assertTrue(state["stale"])
             self.assertTrue(elapsed_ms / 2 < state["age_ms"] < elapsed_ms + 120_000, state)
-        if self.sdk.logs_cache_start:
-            self.await_logged(client, "from the cache file", times=2)
+        self.await_logged(client, "from the cache file", times=2)
 
         self.proxy.heal()
         self.await_copy(client, follower, {self.key: "5"})

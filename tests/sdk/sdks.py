@@ -62,7 +62,6 @@ class Sdk:
     close_releases_locks: bool = False
     uses_http: bool = True
     resumes_after_denial: bool = True
-    logs_cache_start: bool = True
     # The adapter runs each task of `contend` in a thread, because it uses blocking calls.
     needs_thread_per_task: bool = False
 
@@ -76,7 +75,7 @@ SDKS = {
     "java": Sdk(lambda: [*JAVA, "-Dsun.net.inetaddr.ttl=0", "-cp", build_java(), "Adapter"], cancel_reaches_held_lock=False),
     "js": Sdk(lambda: ["node", build_js() / "adapter.mjs"]),
     "cpp": Sdk(lambda: [BIN / "sdk_adapter"], cancel_reaches_held_lock=False, close_releases_locks=True, uses_http=False,
-               needs_thread_per_task=True, resumes_after_denial=False, logs_cache_start=False),
+               needs_thread_per_task=True, resumes_after_denial=False),
 }
 
 # The commands that start the copies of examples/orders.
