@@ -70,8 +70,12 @@ class RuntimeTest extends ServerTestBase {
                     notified.addAndGet(snapshot.getString(name, "").equals("during") ? 1 : 0);
                 });
             }
-            eventually("a call that needs a thread fails", () -> client.async().get(name)
-                    .handle((entry, error) -> error instanceof RejectedException).getNow(false));
+            eventually("a call that needs a thread fails", () -> {
+                // A call may get a thread before the listeners do. Frequent calls would keep that thread.
+                Thread.sleep(4 * Threads.START_INTERVAL_MILLIS);
+                return client.async().get(name)
+                        .handle((entry, error) -> error instanceof RejectedException).getNow(false);
+            });
             client.put(name, "during");
             released.close();
             new Call(core, Call.Kind.WRITE, "locks/unlock", Json.object().put("lock", lost.name()))
