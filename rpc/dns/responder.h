@@ -17,10 +17,10 @@
 #include "rpc/dns/rate_limit.h"
 #include "rpc/dns/service_records.h"
 #include "rpc/dns/zone.h"
+#include "rpc/methods.h"
 
 namespace holdfast::rpc {
 struct Caller;
-struct ListedInstances;
 struct ServiceContext;
 class CallSequence;
 }  // namespace holdfast::rpc
