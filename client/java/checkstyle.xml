@@ -5,13 +5,7 @@
   <property name="charset" value="UTF-8"/>
   <property name="fileExtensions" value="java"/>
 
-  <module name="FileLength"><property name="id" value="usualLength"/><property name="max" value="300"/></module>
-  <!-- These public classes get more lines for their overloads and their Javadoc. -->
-  <module name="SuppressionSingleFilter">
-    <property name="id" value="usualLength"/>
-    <property name="files" value="/(HoldfastClient|Registration)\.java$"/>
-  </module>
-  <module name="FileLength"><property name="max" value="350"/></module>
+  <module name="FileLength"><property name="max" value="300"/></module>
   <module name="LineLength"><property name="max" value="110"/></module>
   <module name="FileTabCharacter"/>
   <module name="NewlineAtEndOfFile"/>

@@ -1,5 +1,6 @@
 package holdfast;
 
+import holdfast.HealthReports.Report;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.Objects;
@@ -7,8 +8,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
@@ -21,13 +20,6 @@ public final class Registration implements AutoCloseable {
     private static final Set<String> NOT_LISTED =
             Set.of("service_not_found", "instance_not_found", "lease_not_found", "not_holder");
 
-    /** A call of setHealth. A later call has a higher number. */
-    private record Report(long number, Health health, String note) {
-        Json addTo(Json json) {
-            return json.put("health", health.json()).put("note", note);
-        }
-    }
-
     private final Core core;
     private final String service;
     private final String id;
@@ -37,9 +29,7 @@ public final class Registration implements AutoCloseable {
     /** Completes with the error of the deregistration, or with null. */
     private final CompletableFuture<Throwable> closed = new CompletableFuture<>();
     private final Runnable stop = () -> closing.complete(null);
-    private final AtomicLong reports = new AtomicLong();
-    /** The latest report that the background task must send, or null. */
-    private final AtomicReference<Report> pending = new AtomicReference<>();
+    private final HealthReports reports = new HealthReports();
     private volatile boolean needsRepair;
 
     /** Sends one request at a time, so that an older health cannot overwrite a newer one. */
@@ -48,7 +38,6 @@ public final class Registration implements AutoCloseable {
     private final Json instance;
     private volatile Lease lease;
     private volatile boolean isListed;
-    private long acceptedReport;
     private String loggedCode = "";
     private long revision;
     private Timestamp listedSince;
@@ -105,12 +94,12 @@ public final class Registration implements AutoCloseable {
      * @throws RejectedException with {@code instance_not_found} if an operator has deregistered the instance
      */
     public void setHealth(Health health, String note) throws InterruptedException {
-        send(new Report(reports.incrementAndGet(), health, note), core.deadline());
+        send(reports.create(health, note), core.deadline());
     }
 
     /** The asynchronous variant of {@link #setHealth(Health)}. */
     public CompletableFuture<Void> setHealthAsync(Health health) {
-        var report = new Report(reports.incrementAndGet(), health, "");
+        var report = reports.create(health, "");
         Deadline deadline = core.deadline();
         return core.tasks().start(() -> send(report, deadline));
     }
@@ -181,18 +170,14 @@ public final class Registration implements AutoCloseable {
     }
 
     private void defer(Report report) {
-        pending.updateAndGet(other -> other == null || other.number() < report.number() ? report : other);
+        reports.defer(report);
         needsRepair = true;
         lease.wake();
     }
 
-    private Optional<Report> pendingReport() {
-        return Optional.ofNullable(pending.get()).filter(report -> report.number() > acceptedReport);
-    }
-
     private void accepted(Report report) {
         report.addTo(instance);
-        acceptedReport = report.number();
+        reports.accept(report);
     }
 
     private void mark(Report report, Deadline deadline) throws InterruptedException {
@@ -200,7 +185,7 @@ public final class Registration implements AutoCloseable {
             throw new ClientClosedException("registration");
         } else if (deregistered.isDone()) {
             throw new RejectedException("instance_not_found", this + " was deregistered by an operator");
-        } else if (report.number() < acceptedReport) {
+        } else if (reports.isSuperseded(report)) {
             return;
         }
         try {
@@ -228,7 +213,7 @@ public final class Registration implements AutoCloseable {
             lease = core.leases().grant(options.ttlMillis(), deadline);
         }
         Json fields = instance.copy().put("lease", lease.id());
-        Optional<Report> report = pendingReport();
+        Optional<Report> report = reports.pending();
         report.ifPresent(latest -> latest.addTo(fields));
         Json request = Json.object().put("service", service).putIf(revision != 0, "registeredAt", revision)
                 .putIf(options.isShared(), "shared", true).put("instance", fields);
@@ -263,7 +248,7 @@ public final class Registration implements AutoCloseable {
         } else if (renewal.instances() == 0 && renewal.sent().isAfter(listedSince)) {
             lose("another client has replaced or deregistered the instance");
         }
-        Report report = pendingReport().orElse(null);
+        Report report = reports.pending().orElse(null);
         try {
             if (!isListed) {
                 register();
@@ -283,7 +268,7 @@ public final class Registration implements AutoCloseable {
                             "cannot update " + this + ": " + e.getMessage());
                     loggedCode = code;
                     if (code.equals("invalid_argument")) { // An invalid note would block every registration.
-                        pending.compareAndSet(report, null);
+                        reports.discard(report);
                     }
                 }
             }
