@@ -79,8 +79,8 @@ BANNED = [
     (r"\b(?:system|steady|high_resolution)_clock::now|\bclock_gettime\s*\(|\bgettimeofday\s*\(",
      "time comes in as an argument", {"net", "server", "client", "cli", "examples", "bench", "tests"}),
     (r"\brandom_device\b|(?<!\w)s?rand\s*\(", "randomness comes in as a seed", {"server", "client", "bench"}),
-    (r"\bstd::(?:j?thread|async)\b", "threads start in server, storage, the SDK, its examples and where names are resolved",
-     {"server", "storage", "client", "examples", "net", "tests", "bench"}),
+    (r"\bstd::(?:j?thread|async)\b", "threads start in server, storage, the SDK, the orders example and where names are resolved",
+     {"server", "storage", "client", "examples/orders", "net", "tests", "bench"}),
     (rf'^(?!.*R"\()[^"]*(?:"{IN_STRING}"[^"]*)*"(?!\)){IN_STRING}\bk[A-Z][a-z]+[A-Z]{IN_STRING}"|KJ_REQUIRE\(.*\bk[A-Z]',
      "a message says a limit's number, not its identifier", {"tests"}),
     (r"\[=\]", "a capture names what it takes", set()),
@@ -203,7 +203,7 @@ def banned_words(root):
         text = path.read_text()
         for pattern, why, homes in BANNED:
             lines = text.splitlines() if "TODO" in pattern else without_comments(text)
-            if relative.parts[0] in homes or (path.suffix not in (".h", ".cc") and "TODO" not in pattern):
+            if any(map(relative.is_relative_to, homes)) or (path.suffix not in (".h", ".cc") and "TODO" not in pattern):
                 continue
             for number, line in enumerate(lines, 1):
                 if re.search(pattern, line):
