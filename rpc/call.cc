@@ -134,6 +134,8 @@ void Call::forward_to(const node::LeaderInfo& leader) {
   metrics_.mark_forwarded(context_.loop.recent(), leader.id, request_);
   auto responded = [this](ForwardResult result) {
     const auto forwarded = std::move(forwarded_);  // released when this function returns
+    // This member may not have applied the login yet, and the token may be revoked before its next use.
+    if (result.token_user && options_.caller) options_.caller->proven = result.token_user;
     if (result.answer) record_acknowledgement(context_.read_fence, request_, *result.answer);
     attempt_ended(routing_.classify_forwarded(request_, std::move(result)));
   };

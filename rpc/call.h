@@ -40,6 +40,7 @@ class Call {
 
  protected:
   const Request& request() const { return request_; }
+  const CallOptions& options() const { return options_; }
   /// Runs once. Must not destroy the call.
   virtual void answered(Result<Answer> answer) = 0;
   /// Backpressure: false while the connection has too much unsent output to build a large response.

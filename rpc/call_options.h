@@ -68,6 +68,7 @@ struct CallOptions {
   std::optional<Wait> wait = {};
 
   node::FairTaskQueue::Owner connection() const { return caller ? caller->connection : 0; }
+  UserId token_user() const { return caller ? caller->proven : UserId(); }
 };
 
 }  // namespace holdfast::rpc

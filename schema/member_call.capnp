@@ -30,6 +30,7 @@ struct MemberAnswer {
     results @0 :AnyPointer;
     unknownMethod @1 :Void;        # the answering member's version has no such method, and did nothing
   }
+  tokenUser @2 :UInt64;            # the user of the caller's token, for the next `Caller.proven`; 0: unknown
 }
 
 # Methods that members forward to each other, and that are not public API. No capability has this interface, so only a

@@ -134,8 +134,7 @@ class MemberClients::PassedCall final : public Waiting {
     number_ =
         clients_.calls_->call(to_.id, encode_member_call(request, options), [this](Result<Blob> answer) {
           number_ = 0;
-          end(answer ? ForwardResult{ForwardResult::Fate::kAnswered, decode_member_answer(method_, *answer)}
-                     : failed(std::move(answer.error())));
+          end(answer ? decode_member_answer(method_, *answer) : failed(std::move(answer.error())));
         });
   }
 

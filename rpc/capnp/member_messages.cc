@@ -82,9 +82,11 @@ Result<MemberCall> decode_member_call(const Blob& call) {
       });
 }
 
-Blob encode_member_answer(const ApiMethod& method, const Result<Answer>& answer) {
+Blob encode_member_answer(const ApiMethod& method, const Result<Answer>& answer, UserId token_user) {
   ShortMessage message;
-  method.fill(answer, message.builder.initRoot<schema::MemberAnswer>().initResults());
+  auto out = message.builder.initRoot<schema::MemberAnswer>();
+  out.setTokenUser(token_user.value());
+  method.fill(answer, out.initResults());
   return state::blob_of(message.builder);
 }
 
@@ -94,12 +96,17 @@ Blob encode_unknown_method() {
   return state::blob_of(message.builder);
 }
 
-Result<Answer> decode_member_answer(const ApiMethod& method, const Blob& answer) {
-  return state::read_message<schema::MemberAnswer>(
-      answer, [&method](schema::MemberAnswer::Reader in) -> Result<Answer> {
-        if (!in.isResults()) return fail(unknown_method({}));
-        return method.parse(in.getResults());
-      });
+ForwardResult decode_member_answer(const ApiMethod& method, const Blob& answer) {
+  UserId token_user;
+  const auto read = [&method, &token_user](schema::MemberAnswer::Reader in) -> Result<Answer> {
+    if (!in.isResults()) return fail(unknown_method({}));
+    token_user = UserId(in.getTokenUser());
+    return method.parse(in.getResults());
+  };
+  ForwardResult result{ForwardResult::Fate::kAnswered,
+                       state::read_message<schema::MemberAnswer>(answer, read)};
+  result.token_user = token_user;
+  return result;
 }
 
 }  // namespace holdfast::rpc

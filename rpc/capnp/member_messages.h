@@ -6,6 +6,7 @@
 #include "base/blob.h"
 #include "base/result.h"
 #include "rpc/capnp/api_method.h"
+#include "rpc/other_members.h"
 
 /// Calls and answers between members as bytes: schema/member_call.capnp.
 namespace holdfast::rpc {
@@ -21,10 +22,10 @@ struct MemberCall {
 /// Errors: kCorrupt.
 Result<MemberCall> decode_member_call(const Blob& call);
 
-Blob encode_member_answer(const ApiMethod& method, const Result<Answer>& answer);
+Blob encode_member_answer(const ApiMethod& method, const Result<Answer>& answer, UserId token_user = {});
 Blob encode_unknown_method();
-/// Errors: the other member's; kNotEnabled if its version has no such method; kCorrupt.
-Result<Answer> decode_member_answer(const ApiMethod& method, const Blob& answer);
+/// Errors in `answer`: the other member's; kNotEnabled if its version has no such method; kCorrupt.
+ForwardResult decode_member_answer(const ApiMethod& method, const Blob& answer);
 
 Error unknown_method(const std::string& why);
 

@@ -30,7 +30,7 @@ TEST_CASE("a refusal by the state comes through a follower as it is") {
 
 TEST_CASE("a leader that does not know a call did nothing, whatever the call does") {
   const rpc::Request write{config::Put{"a", Blob("1"), {}, {}}};
-  const auto answer = rpc::decode_member_answer(rpc::method_for(write), rpc::encode_unknown_method());
+  const auto answer = rpc::decode_member_answer(rpc::method_for(write), rpc::encode_unknown_method()).answer;
   REQUIRE_FALSE(answer);
   CHECK(answer.error().code == Errc::kNotEnabled);
 }

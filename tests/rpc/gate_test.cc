@@ -113,6 +113,21 @@ TEST_CASE_METHOD(Gates, "the leader rejects a write with a revoked token that a 
   CHECK(begin(follower(), stream, kGet)->verdict() == "ok");
 }
 
+TEST_CASE_METHOD(Gates, "renewals outlast a token that was used before the member applied its login") {
+  GatedMember& lagging = follower();
+  lagging.is_cut_off = true;
+  const std::string token = log_in();
+  const KeepAlive renewal{{lease_of(token)}};
+  const auto connection = showing(lagging, token, GENERATE(true, false));
+  REQUIRE(begin(lagging, connection, renewal)->verdict() == "ok");
+  change({{kEndTokens, "ana"}});
+  lagging.is_cut_off = false;
+  pass(seconds(1));
+  CHECK(begin(lagging, connection, renewal)->verdict() == "ok");
+  CHECK(begin(lagging, connection, state::GrantLease{seconds(5)})->verdict() == "invalid_token");
+  CHECK(ask(lagging, token, renewal) == "invalid_token");
+}
+
 TEST_CASE_METHOD(Gates, "a user lists their own live tokens page by page, and revokes one") {
   const std::string root = log_in("root");
   const auto issue = [&](milliseconds ttl) {

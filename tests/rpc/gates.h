@@ -202,13 +202,13 @@ class Gates : private OtherMembers {
     auto passed = std::make_unique<Passed>(member.context);
     CallOptions there = options;
     if (options.caller) there.caller = std::make_shared<const Caller>(*options.caller);
-    passed->calls.ask(
-        request, there,
-        [&member, &lifetime = passed->lifetime, done = std::move(done)](Result<Answer> answer) mutable {
-          member.loop.post(lifetime.guard([done = std::move(done), answer = std::move(answer)]() mutable {
-            done({ForwardResult::Fate::kAnswered, std::move(answer)});
-          }));
-        });
+    auto respond = [&member, &lifetime = passed->lifetime, there,
+                    done = std::move(done)](Result<Answer> answer) mutable {
+      ForwardResult result{ForwardResult::Fate::kAnswered, std::move(answer), there.token_user()};
+      member.loop.post(lifetime.guard(
+          [done = std::move(done), result = std::move(result)]() mutable { done(std::move(result)); }));
+    };
+    passed->calls.ask(request, there, std::move(respond));
     return passed;
   }
 

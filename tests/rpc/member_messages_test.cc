@@ -201,7 +201,7 @@ TEST_CASE("every answer of another member is the same on this side") {
     left.erase(given.index());
     const Request& request = request_for(given, all);
     const Blob bytes = encode_member_answer(method_for(request), given);
-    const auto answer = decode_member_answer(method_for(request), bytes);
+    const auto answer = decode_member_answer(method_for(request), bytes).answer;
     REQUIRE(answer);
     CHECK(answer->index() == given.index());
     CHECK(encode_member_answer(method_for(request), *answer) == bytes);
@@ -214,15 +214,23 @@ TEST_CASE("an error comes back as it was") {
   const Error error{Errc::kUnavailable, "no quorum", Revision(4),
                     GENERATE(Reason::kNone, Reason::kSessionExpired)};
   const auto answer =
-      decode_member_answer(method_for(request), encode_member_answer(method_for(request), fail(error)));
+      decode_member_answer(method_for(request), encode_member_answer(method_for(request), fail(error)))
+          .answer;
   REQUIRE_FALSE(answer);
   CHECK(answer.error() == error);
+}
+
+TEST_CASE("a response names the user of the caller's token") {
+  const ApiMethod& method = method_for(NewestRevision{});
+  const UserId user(GENERATE(0U, 7U));
+  CHECK(decode_member_answer(method, encode_member_answer(method, fail(Errc::kUnavailable, ""), user))
+            .token_user == user);
 }
 
 TEST_CASE("what is no message is refused") {
   CHECK_FALSE(decode_member_call(Blob("no message at all")));
   CHECK_FALSE(decode_member_call(Blob()));
-  CHECK_FALSE(decode_member_answer(method_for(NewestRevision{}), Blob(std::string(64, '\xff'))));
+  CHECK_FALSE(decode_member_answer(method_for(NewestRevision{}), Blob(std::string(64, '\xff'))).answer);
 }
 
 }  // namespace holdfast::rpc

@@ -32,7 +32,7 @@ Blob encode_outcome(const ProbeOutcome& outcome) {
   return encode_member_answer(method_for(RunProbe{}), Answer(outcome));
 }
 ProbeOutcome decode_outcome(const Blob& response) {
-  return std::get<ProbeOutcome>(decode_member_answer(method_for(RunProbe{}), response).value());
+  return std::get<ProbeOutcome>(decode_member_answer(method_for(RunProbe{}), response).answer.value());
 }
 
 /// The fields of a response that 0.4.0 writes and reads.

@@ -64,7 +64,7 @@ TEST_CASE("transactions are nested as deep as messages take them, there and back
     answer = {Revision(2), true, {std::move(step)}};
   }
   const ApiMethod& method = method_for(*deep);
-  CHECK(decode_member_answer(method, encode_member_answer(method, Answer(answer))));
+  CHECK(decode_member_answer(method, encode_member_answer(method, Answer(answer))).answer);
 
   innermost.initThen(1)[0].initTransaction();
   const auto too_deep = read_transact(transaction);

@@ -29,8 +29,8 @@ class PassedCalls::Call final : public Waiting {
           rpc::Caller{caller->address, caller->user, caller->names, caller->connection, caller->token_hash,
                       Index(), caller->lasts, caller->proven});
     }
-    auto answered = lifetime_.guard([this](Result<rpc::Answer> answer) {
-      if (is_connected()) end_soon({Fate::kAnswered, std::move(answer)});
+    auto answered = lifetime_.guard([this, options](Result<rpc::Answer> answer) {
+      if (is_connected()) end_soon({Fate::kAnswered, std::move(answer), options.token_user()});
     });
     calls_.schedule_.after(calls_.network_.delay(),
                            [to = &to_, incarnation = incarnation_, request, options, answered] {
