@@ -141,16 +141,24 @@ class OneMember(unittest.TestCase):
 
 class Faults(unittest.TestCase):
     def test_a_report_that_is_lost_in_a_restart_costs_no_lock(self):
+        self.lose_a_report(ConsulCluster.follower, signal.SIGTERM)
+
+    def test_a_report_that_is_lost_in_an_election_costs_no_lock(self):
+        self.lose_a_report(ConsulCluster.leader, signal.SIGKILL)
+
+    def lose_a_report(self, choose_member, how):
         ttl = 6
         with ConsulCluster() as cluster:
-            follower = cluster.follower()
-            api, observer = cluster.api(follower, "127.0.0.2"), cluster.api(cluster.leader(), "127.0.0.2")
+            member = choose_member(cluster)
+            other = next(name for name in cluster.names if name != member)
+            api, observer = cluster.api(member, "127.0.0.2"), cluster.api(other, "127.0.0.2")
             api.register("web", Check={"TTL": f"{ttl}s", "Status": "passing"})
             start = time.monotonic()
             session = api.session(Checks=["service:web"])
             time.sleep(ttl / 2)
-            cluster.kill(follower, signal.SIGTERM)
-            cluster.start(follower)
+            cluster.kill(member, how)
+            cluster.start(member)
+            cluster.leader()
             time.sleep(max(0, start + ttl + 1 - time.monotonic()))
             self.assertEqual(len(observer.read(f"session/info/{session}")), 1)
             observer.await_check("service:web", "critical", "TTL expired", ttl + PATIENCE)
