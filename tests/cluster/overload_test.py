@@ -94,7 +94,8 @@ class Overload(unittest.TestCase):
             granted = time.monotonic()
 
             def is_overdue():
-                socket.create_connection(address).close()
+                # The connection stays open, because it may get the slot of an earlier client that has disconnected.
+                stack.enter_context(socket.create_connection(address)).sendall(b"GET /")
                 return time.monotonic() > granted + 4.3
             eventually(is_overdue, "the TTL has passed")
             self.assertEqual(self.call("leases/keepAlive", leases=[lease])["ended"], [])
