@@ -147,19 +147,19 @@ class Faults(unittest.TestCase):
         self.lose_a_report(ConsulCluster.leader, signal.SIGKILL)
 
     def lose_a_report(self, choose_member, how):
-        ttl = 6
+        ttl = 8
         with ConsulCluster() as cluster:
             member = choose_member(cluster)
             other = next(name for name in cluster.names if name != member)
             api, observer = cluster.api(member, "127.0.0.2"), cluster.api(other, "127.0.0.2")
             api.register("web", Check={"TTL": f"{ttl}s", "Status": "passing"})
-            start = time.monotonic()
             session = api.session(Checks=["service:web"])
-            time.sleep(ttl / 2)
+            time.sleep(ttl / 2 + 1)
+            api.write("kv/clock")  # A new leader continues from the time of the last log entry.
             cluster.kill(member, how)
             cluster.start(member)
             cluster.leader()
-            time.sleep(max(0, start + ttl + 1 - time.monotonic()))
+            time.sleep(ttl / 2)
             self.assertEqual(len(observer.read(f"session/info/{session}")), 1)
             observer.await_check("service:web", "critical", "TTL expired", ttl + PATIENCE)
 
