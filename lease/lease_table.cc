@@ -30,6 +30,17 @@ void LeaseTable::stop_renewals(LeaseId id) {
   found->second.is_unlocked = true;
 }
 
+Order LeaseTable::advance(LeaseId id, std::uint64_t sequence) {
+  if (sequence == 0) return Order::kUnordered;
+  const auto found = leases_.find(id);
+  if (found == leases_.end() || found->second.ending) return Order::kUnordered;
+  Lease& lease = found->second;
+  if (sequence <= lease.sequence) return sequence == lease.sequence ? Order::kRepeated : Order::kOutdated;
+  changes_.touch(id, &lease);
+  lease.sequence = sequence;
+  return Order::kNew;
+}
+
 void LeaseTable::remove(LeaseId id) {
   const auto found = leases_.find(id);
   INVARIANT(found != leases_.end() && found->second.ending,

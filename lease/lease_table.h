@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <set>
 #include <vector>
@@ -27,11 +28,20 @@ struct Lease {
   LeaseId id;
   milliseconds ttl{0};
   bool ending = false;
-  bool chosen = false;       ///< a client chose its id, which may come again: it cannot be a session
-  UserId owner = {};         ///< who granted it; zero: nobody who was logged in
-  bool is_unlocked = false;  ///< an operator has taken a lock from it: it is not renewed, and runs out
+  bool chosen = false;         ///< a client chose its id, which may come again: it cannot be a session
+  UserId owner = {};           ///< who granted it; zero: nobody who was logged in
+  bool is_unlocked = false;    ///< an operator has taken a lock from it: it is not renewed, and runs out
+  std::uint64_t sequence = 0;  ///< of the newest ordered request under this lease
 
   friend bool operator==(const Lease&, const Lease&) = default;
+};
+
+/// How the sequence number of a request compares with that of its lease.
+enum class Order {
+  kUnordered,  ///< the request has no number, or the lease is not live
+  kNew,
+  kRepeated,
+  kOutdated,
 };
 
 class LeaseTable {
@@ -47,6 +57,8 @@ class LeaseTable {
   bool end(LeaseId id);
   /// See Lease::is_unlocked. Nothing if there is none.
   void stop_renewals(LeaseId id);
+  /// Compares the number with the lease's, and stores it if it is higher.
+  Order advance(LeaseId id, std::uint64_t sequence);
   /// Removes an ending lease whose attachments are gone.
   void remove(LeaseId id);
 

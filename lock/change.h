@@ -41,6 +41,7 @@ struct Acquire {
   /// Further locks, in the same mode: all are granted together, under one token.
   std::vector<std::string> also = {};
   Terms terms = {};
+  std::uint64_t sequence = 0;  ///< see lease::Order. The lock table ignores it.
 };
 
 /// What came of an acquire: granted if the token is not zero, else waiting at `position` (the first waiter

@@ -131,6 +131,16 @@ Result<Acquired> LockTable::acquire(const Acquire& acquire, Ticket ticket, const
   return Acquired{Token(), position};
 }
 
+Result<Acquired> LockTable::repeat(const Acquire& acquire, const Moment& moment,
+                                   std::vector<Change>& changes) {
+  if (claim_of(acquire.lock, acquire.lease) != nullptr)
+    return acquire_again(acquire, names_of(acquire), moment, changes);
+  const Run* const run = runs_.find(acquire.lock, acquire.terms.once, moment.now);
+  const Holder* const outer = run == nullptr ? find_outer_hold(*this, acquire) : nullptr;
+  if (outer != nullptr) return Acquired{outer->token, 0, outer->lease};
+  return finished(acquire, run);
+}
+
 /// Only a new nested waiter can close a cycle of waits. Any nested waiter in the cycle may be the one that
 /// can overtake.
 void LockTable::break_deadlock(const Acquire& acquire, Ticket ticket, const Moment& moment,
@@ -190,17 +200,28 @@ void LockTable::take_over(const Acquire& acquire, const std::string& lock, Ticke
 void LockTable::cancel(std::string_view name, LeaseId lease, std::uint64_t attempt, const Moment& moment,
                        std::vector<Change>& changes) {
   const Claim* const own = claim_of(name, lease);
-  if (own == nullptr) return;
-  if (own->holds) {
-    const Token token(own->number);
-    if (HOLDFAST_SEEDED_BUG(cancel_keeps_the_grant) || find_holder(name, token)->attempt != attempt) return;
-    // The client did not use the lock, so other clients must not skip their run.
-    for (const std::string& one : locks_of(name, *own))
-      update_holder(one, token, [](Holder& held) { held.terms.at_least = {}; });
-    advance(end_hold(name, token, Ending::kReleased, moment, changes), moment, changes);
-  } else if (find(name)->queue.find(own->number)->attempt == attempt) {
-    advance(end_wait(name, own->number, ChangeType::kCancelled, moment, changes), moment, changes);
+  if (own == nullptr || (own->holds && HOLDFAST_SEEDED_BUG(cancel_keeps_the_grant))) return;
+  const std::uint64_t current = own->holds ? find_holder(name, Token(own->number))->attempt
+                                           : find(name)->queue.find(own->number)->attempt;
+  if (current == attempt) cancel_claim(name, *own, moment, changes);
+}
+
+void LockTable::cancel_all(LeaseId lease, const Moment& moment, std::vector<Change>& changes) {
+  while (const Claims* const claims = attached_to(lease)) {
+    const auto [name, claim] = *claims->begin();
+    cancel_claim(name, claim, moment, changes);
   }
+}
+
+void LockTable::cancel_claim(std::string_view name, Claim claim, const Moment& moment,
+                             std::vector<Change>& changes) {
+  if (!claim.holds)
+    return advance(end_wait(name, claim.number, ChangeType::kCancelled, moment, changes), moment, changes);
+  // The client did not use the lock, so other clients must not skip their run.
+  const Token token(claim.number);
+  for (const std::string& one : locks_of(name, claim))
+    update_holder(one, token, [](Holder& held) { held.terms.at_least = {}; });
+  advance(end_hold(name, token, Ending::kReleased, moment, changes), moment, changes);
 }
 
 Result<void> LockTable::release(std::string_view name, Token token, const Moment& moment,

@@ -58,8 +58,13 @@ class LockTable {
   /// are mixed with other modes, or the lease has a claim on the lock with other terms or another owner).
   Result<Acquired> acquire(const Acquire& acquire, Ticket ticket, const Moment& moment,
                            std::vector<Change>& changes);
+  /// For a request that was applied before. Like acquire(), but never creates a claim.
+  /// Errors: as acquire(); if the lease has no claim on the lock, see finished().
+  Result<Acquired> repeat(const Acquire& acquire, const Moment& moment, std::vector<Change>& changes);
+  /// Cancels every claim of the lease.
+  void cancel_all(LeaseId lease, const Moment& moment, std::vector<Change>& changes);
   /// Ends the claim of exactly that attempt, if any: leaves the queue, or releases without a minimum hold
-  /// time. It cannot stop an acquire that is committed later: a session's acknowledged_below does that.
+  /// time. It cannot stop an acquire that is committed later: the lease's sequence number does that.
   void cancel(std::string_view lock, LeaseId lease, std::uint64_t attempt, const Moment& moment,
               std::vector<Change>& changes);
   /// A leader's release passes the queue for `successor`, or else for the one that it was asked to resign
@@ -140,6 +145,7 @@ class LockTable {
                                  std::vector<Change>& changes);
   void take_over(const Acquire& acquire, const std::string& lock, Ticket ticket, const Moment& moment,
                  std::vector<Change>& changes);
+  void cancel_claim(std::string_view lock, Claim claim, const Moment& moment, std::vector<Change>& changes);
   /// Grants what can be granted after a claim has left these locks, and removes those that nobody uses.
   void advance(Names locks, const Moment& moment, std::vector<Change>& changes);
   /// Returns: the locks of the waiter if it was granted or had to leave; none: it waits on.

@@ -44,6 +44,14 @@ tl::unexpected<Error> other_owner(const Acquire& acquire, const std::string& own
                                           "\" cannot use it; grant a separate lease for each acquire");
 }
 
+tl::unexpected<Error> finished(const Acquire& acquire, const Run* run) {
+  if (run != nullptr) return fail(already_run(acquire.lock, acquire.terms.once, run->owner));
+  if (!acquire.queue)
+    return fail(Errc::kLockHeld, "lock \"" + acquire.lock + "\" was busy, or this request has already ended");
+  return fail(acquire.wait ? Errc::kWaitTimedOut : Errc::kCancelled,
+              "the wait for lock \"" + acquire.lock + "\" timed out or was cancelled");
+}
+
 tl::unexpected<Error> outdated(const Acquire& acquire) {
   return fail(Errc::kCancelled, "attempt " + std::to_string(acquire.attempt) + " to acquire lock \"" +
                                     acquire.lock + "\" was replaced by a newer attempt with the same lease");

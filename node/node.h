@@ -88,9 +88,9 @@ class Node {
   /// Errors: kNotLeader (nobody leads who is heard of), kUnavailable (not confirmed in time), kStopping.
   void linearizable_read(Duration timeout, Callback<void(Result<void>)> ready);
   /// Renews leases, once a majority has confirmed the leader since the call came. Only on the leader.
-  /// Errors: as linearizable_read.
+  /// `claims` is empty, or has an entry for each lease. Errors: as linearizable_read.
   void keep_alive(std::vector<LeaseId> leases, Duration timeout,
-                  Callback<void(Result<std::vector<KeptAlive>>)> done);
+                  Callback<void(Result<std::vector<KeptAlive>>)> done, std::vector<ClaimBelief> claims = {});
   /// What is left of a lease by this leader's clock; the full TTL on a follower.
   milliseconds remaining(LeaseId lease) const;
   /// Runs `done` once a leader is known that is not silent, and where clients reach it, at once if so; or

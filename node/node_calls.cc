@@ -119,18 +119,21 @@ void Node::Impl::when_confirmed_with_others(Duration timeout, std::size_t weight
   settle();
 }
 
-void Node::Impl::keep_alive(std::vector<LeaseId> leases, Duration timeout, KeepAlives::Done done) {
+void Node::Impl::keep_alive(std::vector<LeaseId> leases, std::vector<ClaimBelief> claims, Duration timeout,
+                            KeepAlives::Done done) {
   Instant deadline = deadline_of(timeout);
   if (HOLDFAST_SEEDED_BUG(keepalive_before_the_no_op) && is_leader() && !is_serving_leader_) {
     // As counted from its election on, by the leases that it knows of.
     lease_clock_.start(machine_->leases(), now());
-    return keep_alives_.renew(std::move(leases), deadline, now(), std::move(done));
+    return keep_alives_.renew(judge_claims(*machine_, leases, claims, cluster_time()), deadline, now(),
+                              std::move(done));
   }
   const std::size_t weight = leases.size();
-  auto ready = [this, leases = std::move(leases), deadline,
+  auto ready = [this, leases = std::move(leases), claims = std::move(claims), deadline,
                 done = std::move(done)](Result<void> confirmed) mutable {
     if (!confirmed) return done(fail(confirmed.error()));
-    keep_alives_.renew(std::move(leases), deadline, now(), std::move(done));
+    keep_alives_.renew(judge_claims(*machine_, leases, claims, cluster_time()), deadline, now(),
+                       std::move(done));
   };
   if (HOLDFAST_SEEDED_BUG(keepalive_without_asking) && is_serving_leader_) return ready({});
   when_confirmed_with_others(timeout, weight, std::move(ready));

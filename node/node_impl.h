@@ -37,7 +37,8 @@ class Node::Impl final : public DriverListener {
   void report_overload(milliseconds busy);
   void propose(state::Command&& command, Duration timeout, Proposals::Done done);
   void linearizable_read(Duration timeout, Reads::Ready ready);
-  void keep_alive(std::vector<LeaseId> leases, Duration timeout, KeepAlives::Done done);
+  void keep_alive(std::vector<LeaseId> leases, std::vector<ClaimBelief> claims, Duration timeout,
+                  KeepAlives::Done done);
   void when_leader_known(Duration timeout, LeaderWaiters::Done done);
   void change_membership(raft::Membership target, Duration timeout, MembershipCalls::Changed done,
                          std::string user);

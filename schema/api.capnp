@@ -126,9 +126,11 @@ interface Leases {
   # - ttlMs: Required. The time to live in milliseconds, at least 100.
   # - lease: The ID for the new lease. 0 lets the cluster choose. A lease with an ID from the client cannot be a session.
 
-  keepAlive @1 (call :Call, leases :List(UInt64)) -> (outcome :Outcome(KeptAlive));
+  keepAlive @1 (call :Call, leases :List(UInt64), claims :List(Claim)) -> (outcome :Outcome(KeptAlive));
   # Renews leases. The request succeeds even if a lease has expired, so always check `ended`.
   # - leases: Required. The IDs of the leases, at most 10,000.
+  # - claims: For each lease, the lock claim that the client believes it has. A lease whose claim is `lost` is not extended.
+  #   Ignored below feature level 12. See docs/internals/client-protocol.md.
 
   revoke @2 (call :Call, lease :UInt64) -> (outcome :Outcome(Done));
   # Ends a lease and removes everything that is attached to it.
@@ -148,17 +150,46 @@ interface Leases {
 
     lease @0 :UInt64;               # The ID of the lease.
     ttlMs @1 :UInt64;               # The granted time to live in milliseconds. Use this value to schedule renewals.
+    featureLevel @2 :UInt16;        # The cluster's feature level, or 0 below level 12.
+  }
+
+  struct Claim {
+    # What a client believes about the lock claim of a lease.
+
+    attempt @0 :UInt64;             # The `attempt` of the claim. 0 means that the lease has no claim.
+    token @1 :UInt64;               # The fencing token. 0 means that the application has not received the grant.
+    downgrading @2 :Bool;           # True if a downgrade may have replaced the token.
+  }
+
+  struct Verdict {
+    # The true state of a lock claim.
+
+    status @0 :ClaimStatus;         # The state of the claim.
+    token @1 :UInt64;               # With the status `held`, the fencing token.
+  }
+
+  enum ClaimStatus {
+    # The state of a lock claim.
+
+    none @0;                        # The request named no claim, or the lease has ended.
+    absent @1;                      # The cluster has no such claim.
+    waiting @2;                     # The claim is in the queue.
+    held @3;                        # The claim holds its lock.
+    lost @4;                        # The client must not use the lock, and the lease was not extended.
   }
 
   struct KeptAlive {
     # The result of a renewal.
 
     ttlMs @0 :List(UInt64);
-    # The time to live in milliseconds of each requested lease, in the order of the request. 0 means that the lease has
-    # ended or never existed.
+    # The time to live in milliseconds of each requested lease, in the order of the request. 0 means that the lease was
+    # not extended, because it has ended or never existed, or because its claim is `lost`.
     ended @1 :List(UInt64);         # The requested leases that have ended or never existed.
     instances @2 :List(UInt32);
     # The number of service instances that are registered under each requested lease. Empty below feature level 6.
+    featureLevel @3 :UInt16;        # The cluster's feature level, or 0 below level 12.
+    sequences @4 :List(UInt64);     # The highest `sequence` of a request under each lease. Empty below feature level 12.
+    claims @5 :List(Verdict);       # The state of each claim in the request. Empty below feature level 12.
   }
 
   struct Lease {
@@ -505,8 +536,8 @@ interface Handle {
 interface Registry {
   # Service discovery: instances, their health, and watches. See docs/guides/services.md.
 
-  register @0 (call :Call, service :Text, instance :Instance, registeredAt :UInt64, withoutLease :Bool, shared :Bool)
-      -> (outcome :Outcome(Done));
+  register @0 (call :Call, service :Text, instance :Instance, registeredAt :UInt64, withoutLease :Bool, shared :Bool,
+               sequence :UInt64) -> (outcome :Outcome(Done));
   # Registers a service instance.
   # - service: Required. The name of the service.
   # - instance: Required. The instance.
@@ -516,13 +547,17 @@ interface Registry {
   # - withoutLease: If true, the instance stays until it is deregistered. `instance.lease` must be 0.
   # - shared: If true, the lease joins the other workers that share this instance, provided that they have the same user,
   #   address and port. The instance stays until its last worker leaves.
+  # - sequence: Orders the requests of the lease, so that a late copy fails with `cancelled`. 0 leaves the request unordered.
+  #   Needs feature level 12. See docs/internals/client-protocol.md.
 
-  deregister @1 (call :Call, service :Text, id :Text, lease :UInt64) -> (outcome :Outcome(Done));
+  deregister @1 (call :Call, service :Text, id :Text, lease :UInt64, sequence :UInt64) -> (outcome :Outcome(Done));
   # Removes a service instance.
   # - service: Required. The name of the service.
   # - id: Required. The ID of the instance.
   # - lease: Removes the instance only if it is registered under this lease. 0 removes it regardless of its lease.
   #   A worker's lease removes only that worker from a shared instance.
+  # - sequence: Orders the requests of the lease, so that a late copy fails with `cancelled`. 0 leaves the request unordered.
+  #   Needs feature level 12. See docs/internals/client-protocol.md.
 
   services @2 (call :Call, serializable :Bool, page :Page, search :Text) -> (outcome :Outcome(ServiceList));
   # Lists the services with their numbers of instances.
@@ -557,13 +592,16 @@ interface Registry {
   #   `registry/resolve` shows it in `maintenances`.
   # - reason: Why the maintenance starts, for people.
 
-  mark @6 (call :Call, service :Text, id :Text, health :Health, note :Text, lease :UInt64) -> (outcome :Outcome(Done));
+  mark @6 (call :Call, service :Text, id :Text, health :Health, note :Text, lease :UInt64, sequence :UInt64)
+      -> (outcome :Outcome(Done));
   # Sets the health of an instance. Health checkers call this method, and so do programs that report their own health.
   # - service: Required. The name of the service.
   # - id: Required. The ID of the instance.
   # - health: The new health. The default is `passing`.
   # - note: The reason for this health, for people.
   # - lease: Marks the instance only if it is registered under this lease. 0 accepts any lease.
+  # - sequence: Orders the requests of the lease, so that a late copy fails with `cancelled`. 0 leaves the request unordered.
+  #   Needs feature level 12. See docs/internals/client-protocol.md.
 
   struct Instance {
     # An instance of a service.
@@ -774,12 +812,13 @@ interface Locks {
   # the claim: call `locks/cancel`.
   # - acquire: Required. The lock request.
 
-  cancel @1 (call :Call, lock :Text, lease :UInt64, attempt :UInt64) -> (outcome :Outcome(Done));
+  cancel @1 (call :Call, lock :Text, lease :UInt64, attempt :UInt64, sequence :UInt64) -> (outcome :Outcome(Done));
   # Cancels a lock request. If the lock has already been granted, it is released and its minimum hold time is cleared. This
   # method is idempotent.
   # - lock: Required. The name of the lock.
   # - lease: Required. The lease of the request.
   # - attempt: The `attempt` of the request.
+  # - sequence: The `sequence` of the request, which then creates no claim if it arrives later. Needs feature level 12.
 
   release @2 (call :Call, lock :Text, token :UInt64, successor :Text) -> (outcome :Outcome(Done));
   # Releases a lock.
@@ -893,6 +932,9 @@ interface Locks {
     inside @14 :List(UInt64);       # The leases of the holds in which this request is nested. See docs/guides/locks.md.
     atLeastMs @15 :UInt64;          # The minimum hold time in milliseconds, counted from the grant. 0 sets none.
     actualMode @16 :Mode;           # With the mode `withMinimumHold`, the mode in which the lock is held.
+    sequence @17 :UInt64;
+    # Orders the requests of the lease, which then serves one claim at a time. A higher number cancels the lease's older
+    # claims, and a late copy creates no claim. 0 leaves the request unordered. Needs feature level 12.
   }
 
   enum Mode {

@@ -61,6 +61,8 @@ struct Command {
     registerShared @50 :RegisterWithRouting;   # from feature level 11 on
     expireChecksAfterOutage @51 :UInt64;  # from feature level 11 on: the end of the outage in cluster time
     recordCluster @52 :RecordCluster;     # from feature level 11 on
+    # From feature level 12 on: an operation with its lease's sequence number. Only the union of `operation` is set.
+    ordered :group { leaseSequence @53 :UInt64; operation @54 :Command; }
   }
   wallTimeMs @23 :UInt64;          # Unix time by the leader's clock, from feature level 5 on: for people only
   byClient @31 :Bool;              # from feature level 7 on: rights are checked. Not set in the members' own commands
@@ -189,7 +191,7 @@ struct PutWithFlags { key @0 :Data; value @1 :Data; lease @2 :UInt64; keepValue 
 struct StoredReply {
   union {
     done :group { revision @0 :UInt64; }
-    leaseGranted :group { lease @1 :UInt64; ttlMs @2 :UInt64; }
+    leaseGranted :group { lease @1 :UInt64; ttlMs @2 :UInt64; featureLevel @17 :UInt16; }
     deleted :group { deletedRevision @3 :UInt64; count @4 :UInt64; more @11 :Bool; }
     lock :group { lockRevision @5 :UInt64; token @6 :UInt64; position @7 :UInt64; }
     error :group { code @8 :UInt16; message @9 :Text; errorRevision @10 :UInt64; }

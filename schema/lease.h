@@ -1,5 +1,8 @@
 #pragma once
 
+#include <vector>
+
+#include "base/claim_verdict.h"
 #include "schema/fields.h"
 
 /// What is told of a lease. `Record`: the call layer's, or the library's.
@@ -26,5 +29,20 @@ Record read_lease(auto in) {
   if constexpr (requires { lease.more; }) lease.more = in.getMore();
   return lease;
 }
+
+/// `params`: those of Leases.keepAlive.
+void write_renewal(const std::vector<LeaseId>& leases, const std::vector<ClaimBelief>& claims, auto params) {
+  auto ids = params.initLeases(static_cast<unsigned>(leases.size()));
+  for (unsigned i = 0; i < ids.size(); ++i) ids.set(i, leases[i].value());
+  if (claims.empty()) return;
+  auto out = params.initClaims(static_cast<unsigned>(claims.size()));
+  for (unsigned i = 0; i < out.size(); ++i) {
+    out[i].setAttempt(claims[i].attempt);
+    out[i].setToken(claims[i].token.value());
+    out[i].setDowngrading(claims[i].is_downgrading);
+  }
+}
+
+ClaimVerdict read_verdict(auto in) { return {enum_of<ClaimStatus>(in.getStatus()), Token(in.getToken())}; }
 
 }  // namespace holdfast

@@ -55,16 +55,16 @@ class Uses {
   void add(const GrantLease&) { login(); }
   void add(const RevokeLease& revoke) { lease(How::kWrite, revoke.lease); }
   void add(const lock::Acquire& acquire);
-  void add(const CancelAcquire& cancel) { names(How::kWrite, What::kLocks, cancel.lock); }
+  void add(const CancelAcquire& cancel) { add_ordered(cancel, What::kLocks, cancel.lock); }
   void add(const ReleaseLock& release) { names(How::kWrite, What::kLocks, release.lock); }
   void add(const lock::Downgrade& downgrade) { names(How::kWrite, What::kLocks, downgrade.lock); }
   void add(const Proclaim& proclaim) { names(How::kWrite, What::kLocks, proclaim.lock); }
   void add(const AskToResign& ask) { names(How::kWrite, What::kLocks, ask.lock); }
   void add(const lock::Unlock& unlock) { names(How::kAdminister, What::kLocks, unlock.lock); }
   void add(const RegisterInstance& wish);
-  void add(const DeregisterInstance& wish) { names(How::kWrite, What::kServices, wish.service); }
+  void add(const DeregisterInstance& wish) { add_ordered(wish, What::kServices, wish.service); }
   void add(const SetMaintenance& wish) { names(How::kWrite, What::kServices, wish.service); }
-  void add(const MarkInstance& mark) { names(How::kWrite, What::kServices, mark.service); }
+  void add(const MarkInstance& mark) { add_ordered(mark, What::kServices, mark.service); }
   /// Only the service that a registration names. The operation checks the others when it is applied.
   void add(const ChangeCatalog& change);
   void add(const CreateSession&) { login(); }
@@ -88,6 +88,11 @@ class Uses {
  private:
   /// What is attached to a lease ends with it.
   void attach(LeaseId id);
+  /// A sequence number changes the lease, and can make the later requests of its owner fail.
+  void add_ordered(const auto& request, What what, const std::string& name) {
+    names(How::kWrite, what, name);
+    if (request.sequence != 0) attach(request.lease);
+  }
 };
 
 /// The one decision, whatever the mode. `user`: zero, or removed: nobody.

@@ -28,6 +28,24 @@ Result<Operation> read_operation(schema::Command::Reader from, const Blob& bytes
   }
 }
 
+Result<Operation> read_ordered(schema::Command::Ordered::Reader from, const Blob& bytes) {
+  auto operation = read_operation(from.getOperation(), bytes);
+  const auto set_sequence = [&from]<typename T>(T& ordered) {
+    if constexpr (Ordered<T>) ordered.sequence = from.getLeaseSequence();
+    return sequence_of(ordered) != 0;
+  };
+  if (!operation || std::visit(set_sequence, *operation)) return operation;
+  return fail(Errc::kCorrupt, "an ordered command has no sequence number, or an operation that accepts none");
+}
+
+/// Returns: the struct whose union takes the operation.
+schema::Command::Builder write_sequence(std::uint64_t sequence, schema::Command::Builder to) {
+  if (sequence == 0) return to;
+  auto ordered = to.initOrdered();
+  ordered.setLeaseSequence(sequence);
+  return ordered.initOperation();
+}
+
 /// Asked before anything else is read, so that what another version meant is not mistaken for garbage.
 Result<void> check_readable(std::uint16_t format, std::uint16_t supported) {
   if (format == 0) return fail(Errc::kCorrupt, "a command has no format version");
@@ -57,7 +75,7 @@ std::optional<Author> read_author(schema::Command::Reader from) {
 Result<Decoded> read_command(schema::Command::Reader from, const Blob& bytes, std::uint16_t supported) {
   const std::uint16_t level = from.getFormatVersion();
   if (auto readable = check_readable(level, supported); !readable) return fail(readable.error());
-  auto operation = read_operation(from, bytes);
+  auto operation = from.isOrdered() ? read_ordered(from.getOrdered(), bytes) : read_operation(from, bytes);
   if (!operation) return fail(std::move(operation).error());
   if (const auto* raise = std::get_if<RaiseFeatureLevel>(&*operation)) {
     // Whoever cannot follow is to stop here, not at the first command of that level.
@@ -78,7 +96,7 @@ Result<Decoded> read_command(schema::Command::Reader from, const Blob& bytes, st
 }  // namespace
 
 std::uint16_t level_of(const Operation& operation) {
-  return std::visit([]<typename T>(const T& of) { return OperationTraits<T>::level_of(of); }, operation);
+  return std::visit([](const auto& of) { return level_with_order(of); }, operation);
 }
 
 Result<Blob> encode(const Command& command) {
@@ -93,7 +111,9 @@ Result<Blob> encode(const Command& command) {
   to.setSession(command.stamp.session.value());
   to.setSequence(command.stamp.sequence);
   to.setAcknowledgedBelow(command.stamp.acknowledged_below);
-  std::visit([&]<typename T>(const T& of) { OperationTraits<T>::encode(of, to); }, command.operation);
+  std::visit(
+      [&]<typename T>(const T& of) { OperationTraits<T>::encode(of, write_sequence(sequence_of(of), to)); },
+      command.operation);
   const std::size_t size = capnp::computeSerializedSizeInWords(message) * sizeof(capnp::word);
   if (size > limits::kMaxEntryBytes) {
     return fail(Errc::kLimitExceeded, "the request needs " + std::to_string(size) +

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 
+#include "base/claim_verdict.h"
 #include "base/result.h"
 
 /// What may be proposed in a cluster whose members do not all run the same version.
@@ -41,15 +42,22 @@ constexpr std::uint16_t kManagedMembership = kClocks;
 constexpr std::uint16_t kSharedCatalog = kClocks;
 constexpr std::uint16_t kMaintenanceReasons = kClocks;
 constexpr std::uint16_t kTimeline = kClocks;  ///< events of instances, locks and members are recorded
+/// Leases have sequence numbers, and renewals are judged against the claims of their leases.
+constexpr std::uint16_t kLeaseOrder = kJudgedClaimsLevel;
 }  // namespace level
 
 /// The highest level that this version understands.
-constexpr std::uint16_t kSupportedLevel = level::kClocks;
+constexpr std::uint16_t kSupportedLevel = level::kLeaseOrder;
 
 /// What a member announces that is to hold the cluster's level: the one that it found in its state when it
 /// started, so that the version that left it so can come back. No release knows less than the first.
 constexpr std::uint16_t held_level(std::uint16_t found) {
   return found > level::kFirstRelease ? found : level::kFirstRelease;
+}
+
+/// The level that grants and renewals report. Below kLeaseOrder it is zero, as in older versions' responses.
+constexpr std::uint16_t level_for_leases(std::uint16_t cluster_level) {
+  return cluster_level >= level::kLeaseOrder ? cluster_level : 0;
 }
 
 /// Errors: kNotEnabled, for an operation that needs more than the cluster's level.

@@ -38,6 +38,7 @@ struct BodyWriter {
     auto out = to.initLeaseGranted();
     out.setLease(from.lease.value());
     out.setTtlMs(static_cast<std::uint64_t>(from.ttl.count()));
+    out.setFeatureLevel(from.feature_level);
   }
   void operator()(const Deleted& from) {
     auto out = to.initDeleted();
@@ -69,7 +70,8 @@ Result<Reply> read_reply(schema::StoredReply::Reader from) {
     case schema::StoredReply::LEASE_GRANTED: {
       const auto granted = from.getLeaseGranted();
       return Reply(LeaseGranted{LeaseId(granted.getLease()),
-                                milliseconds(static_cast<milliseconds::rep>(granted.getTtlMs()))});
+                                milliseconds(static_cast<milliseconds::rep>(granted.getTtlMs())),
+                                granted.getFeatureLevel()});
     }
     case schema::StoredReply::DELETED: {
       const auto deleted = from.getDeleted();

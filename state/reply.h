@@ -20,6 +20,7 @@ struct Done {
 struct LeaseGranted {
   LeaseId lease;
   milliseconds ttl{0};
+  std::uint16_t feature_level = 0;  ///< zero below level::kLeaseOrder
   friend bool operator==(const LeaseGranted&, const LeaseGranted&) = default;
 };
 struct Deleted {

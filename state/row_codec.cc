@@ -199,7 +199,7 @@ void add_cells(Row& row, ClusterTime end) { add(row, cell(end)); }
 
 void add_cells(Row& row, const lease::Lease& lease) {
   add(row, cell(lease.ttl), cell(std::uint64_t{lease.ending}), cell(std::uint64_t{lease.chosen}),
-      cell(lease.owner.value()), cell(std::uint64_t{lease.is_unlocked}));
+      cell(lease.owner.value()), cell(std::uint64_t{lease.is_unlocked}), cell(lease.sequence));
 }
 
 void add_cells(Row& row, const config::KeyValue& put) {
@@ -318,7 +318,8 @@ Result<void> RowReader::complete(std::size_t table) const {
 lease::Lease read_lease(RowReader& row, LeaseId id) {
   const milliseconds ttl = row.time();
   const bool ending = row.number() != 0;
-  return lease::Lease{id, ttl, ending, row.number() != 0, UserId(row.number()), row.number() != 0};
+  return lease::Lease{id,          ttl, ending, row.number() != 0, UserId(row.number()), row.number() != 0,
+                      row.number()};
 }
 
 config::KeyValue read_put(RowReader& row, std::string_view key) {

@@ -114,6 +114,12 @@ Result<void> check_not_in_catalog(const Tables& tables, const std::string& servi
                   "health; use holdfast maintenance or holdfast deregister");
 }
 
+bool is_registered_under(const Tables& tables, LeaseId lease, const std::string& service,
+                         const std::string& id) {
+  const auto* const instances = tables.registry.attached_to(lease);
+  return instances != nullptr && instances->contains(registry::InstanceKey(service, id));
+}
+
 tl::unexpected<Error> no_lease(LeaseId lease) {
   return fail(Errc::kLeaseNotFound,
               "lease " + text_of(lease) + " has expired, was revoked or never existed; grant a new one");
@@ -123,6 +129,16 @@ tl::unexpected<Error> session_expired(LeaseId session) {
   Error error = no_lease(session).value();
   error.reason = Reason::kSessionExpired;
   return fail(std::move(error));
+}
+
+tl::unexpected<Error> unlocked_lease() {
+  return fail(Errc::kLeaseNotFound,
+              "an operator has unlocked this lease, so it cannot be renewed; use a new lease");
+}
+
+tl::unexpected<Error> outdated_request(LeaseId lease, std::uint64_t sequence) {
+  return fail(Errc::kCancelled, "request " + std::to_string(sequence) + " of lease " + text_of(lease) +
+                                    " arrived after a request with a higher sequence number");
 }
 
 tl::unexpected<Error> lease_exists(LeaseId lease) {

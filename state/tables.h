@@ -133,10 +133,18 @@ struct Tables {
 /// Errors: kInvalidArgument if the instance mirrors a service of the catalog, which alone may change it.
 Result<void> check_not_in_catalog(const Tables& tables, const std::string& service, const std::string& id);
 
+/// Whether the lease keeps the instance registered, alone or as one of its workers.
+bool is_registered_under(const Tables& tables, LeaseId lease, const std::string& service,
+                         const std::string& id);
+
 /// The refusal of what needs a live lease.
 tl::unexpected<Error> no_lease(LeaseId lease);
 /// The same as no_lease(), with Reason::kSessionExpired. This error is never a stored outcome.
 tl::unexpected<Error> session_expired(LeaseId session);
+/// The rejection of a new claim under a lease that cannot be renewed.
+tl::unexpected<Error> unlocked_lease();
+/// The rejection of a request whose sequence number is lease::Order::kOutdated.
+tl::unexpected<Error> outdated_request(LeaseId lease, std::uint64_t sequence);
 /// The refusal of an id that is taken.
 tl::unexpected<Error> lease_exists(LeaseId lease);
 /// The refusal of a lease whose id was chosen.

@@ -33,6 +33,7 @@ struct AcquireRecord {
   std::uint64_t attempt;
   std::vector<std::string> also;
   Terms terms;
+  std::uint64_t sequence = 0;
 };
 
 schema::Locks::Mode mode_of(const LockWish& request) {

@@ -2,17 +2,36 @@
 
 #include <utility>
 
+#include "base/seeded_bug.h"
+#include "lock/judgement.h"
+
 namespace holdfast::node {
 
-void KeepAlives::renew(std::vector<LeaseId> leases, Instant deadline, Instant now, Done done) {
+std::vector<KeptAlive> judge_claims(const state::Machine& machine, const std::vector<LeaseId>& leases,
+                                    const std::vector<ClaimBelief>& claims, ClusterTime now) {
+  const bool judges = !claims.empty() && machine.feature_level() >= state::level::kLeaseOrder &&
+                      !HOLDFAST_SEEDED_BUG(renewal_ignores_the_claim);
+  std::vector<KeptAlive> judged;
+  judged.reserve(leases.size());
+  for (std::size_t i = 0; i < leases.size(); ++i) {
+    judged.push_back({leases[i]});
+    if (!judges || claims[i].attempt == 0) continue;
+    const lease::Lease* const lease = machine.leases().find(leases[i]);
+    if (lease != nullptr && !lease->ending && !lease->is_unlocked)
+      judged.back().claim = lock::judge_claim(machine.locks(), leases[i], claims[i], lease->ttl, now);
+  }
+  return judged;
+}
+
+void KeepAlives::renew(std::vector<KeptAlive> leases, Instant deadline, Instant now, Done done) {
   std::uint64_t id = ++last_id_;
   Call call;
   call.deadline = deadline;
-  call.answers.reserve(leases.size());
-  for (LeaseId lease : leases) {
-    call.answers.push_back({lease, milliseconds(0)});
-    if (answer(call.answers.back(), now)) continue;
-    missing_.emplace(lease, Missing{id, call.answers.size() - 1});
+  call.answers = std::move(leases);
+  for (std::size_t i = 0; i < call.answers.size(); ++i) {
+    KeptAlive& kept = call.answers[i];
+    if (kept.claim.status == ClaimStatus::kLost || answer(kept, now)) continue;
+    missing_.emplace(kept.lease, Missing{id, i});
     ++call.undecided;
   }
   if (call.undecided == 0) {
@@ -73,6 +92,7 @@ bool KeepAlives::answer(KeptAlive& answer, Instant now) {
       answer.ttl = clock_.ttl(answer.lease);
       return true;
     case LeaseClock::Renewal::kGone:
+      answer.claim = {};
       return true;
     case LeaseClock::Renewal::kUndecided:
       return false;

@@ -5,20 +5,27 @@
 #include <vector>
 
 #include "base/callback.h"
+#include "base/claim_verdict.h"
 #include "base/counters.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/time.h"
 #include "node/earliest.h"
 #include "node/leader/lease_clock.h"
+#include "state/machine.h"
 
 namespace holdfast::node {
 
-/// One answer of a keepalive; ttl zero: the lease has ended or never was.
+/// The result of a renewal for one lease.
 struct KeptAlive {
   LeaseId lease;
-  milliseconds ttl{0};
+  milliseconds ttl{0};  ///< zero: the lease has ended or never existed, or its claim is lost
+  ClaimVerdict claim = {};
 };
+
+/// Prepares KeepAlives::renew(). `claims` is empty, or has an entry for each lease.
+std::vector<KeptAlive> judge_claims(const state::Machine& machine, const std::vector<LeaseId>& leases,
+                                    const std::vector<ClaimBelief>& claims, ClusterTime now);
 
 /// Renewals that a leader, confirmed since they came, may now carry out; and those among them that wait for
 /// the fate of a lease whose end is in the log undecided: no lease is renewed that has ended.
@@ -29,8 +36,9 @@ class KeepAlives {
   /// `renewed` counts leases.
   KeepAlives(LeaseClock& clock, Counter& renewed) : clock_(clock), renewed_(renewed) {}
 
+  /// Renews the leases whose claims are not lost, and sets their `ttl`.
   /// Requires: leadership was confirmed since the call came, and this term's no-op is applied.
-  void renew(std::vector<LeaseId> leases, Instant deadline, Instant now, Done done);
+  void renew(std::vector<KeptAlive> leases, Instant deadline, Instant now, Done done);
   /// An end of that lease was decided: whoever waits for it goes on.
   void end_decided(LeaseId lease, Instant now);
 

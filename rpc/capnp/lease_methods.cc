@@ -23,9 +23,10 @@ struct GrantMethod {
   static void fill(const state::LeaseGranted& granted, Leases::Granted::Builder ok) {
     ok.setLease(granted.lease.value());
     ok.setTtlMs(count_of(granted.ttl));
+    ok.setFeatureLevel(granted.feature_level);
   }
   static state::LeaseGranted parse(Leases::Granted::Reader ok) {
-    return {LeaseId(ok.getLease()), time_of(ok.getTtlMs())};
+    return {LeaseId(ok.getLease()), time_of(ok.getTtlMs()), ok.getFeatureLevel()};
   }
 };
 
@@ -45,23 +46,38 @@ struct KeepAliveMethod {
   using Results = Leases::KeepAliveResults;
   using Request = KeepAlive;
 
-  static KeepAlive read(Params::Reader params) {
+  static Result<KeepAlive> read(Params::Reader params) {
+    // A list of empty structs can claim any length without taking space.
+    if (auto few =
+            state::check_count("the renewal", params.getClaims().size(), "claims", limits::kMaxLeasesPerCall);
+        !few)
+      return fail(few.error());
     KeepAlive request;
+    for (const auto claim : params.getClaims())
+      request.claims.push_back({claim.getAttempt(), Token(claim.getToken()), claim.getDowngrading()});
     for (const std::uint64_t lease : params.getLeases()) request.leases.emplace_back(lease);
     return request;
   }
   static void write(const KeepAlive& request, Params::Builder params) {
-    auto leases = params.initLeases(static_cast<unsigned>(request.leases.size()));
-    for (unsigned i = 0; i < leases.size(); ++i) leases.set(i, request.leases[i].value());
+    write_renewal(request.leases, request.claims, params);
   }
   static std::size_t words(const KeptAlive& kept) {
-    return kept.ttls.size() + kept.ended.size() + (kept.instances.size() + 1) / 2;
+    return kept.ttls.size() + kept.ended.size() + (kept.instances.size() + 1) / 2 + kept.sequences.size() +
+           2 * kept.claims.size();
   }
   static void fill(const KeptAlive& kept, Leases::KeptAlive::Builder ok) {
     auto ttls = ok.initTtlMs(static_cast<unsigned>(kept.ttls.size()));
     for (unsigned i = 0; i < ttls.size(); ++i) ttls.set(i, count_of(kept.ttls[i]));
     auto instances = ok.initInstances(static_cast<unsigned>(kept.instances.size()));
     for (unsigned i = 0; i < instances.size(); ++i) instances.set(i, kept.instances[i]);
+    ok.setFeatureLevel(kept.feature_level);
+    auto sequences = ok.initSequences(static_cast<unsigned>(kept.sequences.size()));
+    for (unsigned i = 0; i < sequences.size(); ++i) sequences.set(i, kept.sequences[i]);
+    auto claims = ok.initClaims(static_cast<unsigned>(kept.claims.size()));
+    for (unsigned i = 0; i < claims.size(); ++i) {
+      claims[i].setStatus(static_cast<Leases::ClaimStatus>(kept.claims[i].status));
+      claims[i].setToken(kept.claims[i].token.value());
+    }
     if (kept.ended.empty()) return;
     auto ended = ok.initEnded(static_cast<unsigned>(kept.ended.size()));
     for (unsigned i = 0; i < ended.size(); ++i) ended.set(i, kept.ended[i].value());
@@ -71,6 +87,9 @@ struct KeepAliveMethod {
     for (const std::uint64_t ttl : ok.getTtlMs()) kept.ttls.push_back(time_of(ttl));
     for (const std::uint64_t lease : ok.getEnded()) kept.ended.emplace_back(lease);
     for (const std::uint32_t instances : ok.getInstances()) kept.instances.push_back(instances);
+    kept.feature_level = ok.getFeatureLevel();
+    for (const std::uint64_t sequence : ok.getSequences()) kept.sequences.push_back(sequence);
+    for (const auto claim : ok.getClaims()) kept.claims.push_back(read_verdict(claim));
     return kept;
   }
 };

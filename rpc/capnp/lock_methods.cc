@@ -62,12 +62,14 @@ struct CancelMethod : AnsweredWithRevision {
   using Request = state::CancelAcquire;
 
   static state::CancelAcquire read(Params::Reader params) {
-    return {string_of(params.getLock()), LeaseId(params.getLease()), params.getAttempt()};
+    return {string_of(params.getLock()), LeaseId(params.getLease()), params.getAttempt(),
+            params.getSequence()};
   }
   static void write(const state::CancelAcquire& cancel, Params::Builder params) {
     params.setLock(as_text(cancel.lock));
     params.setLease(cancel.lease.value());
     params.setAttempt(cancel.attempt);
+    params.setSequence(cancel.sequence);
   }
 };
 

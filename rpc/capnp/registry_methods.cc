@@ -50,8 +50,12 @@ struct RegisterMethod : AnsweredWithRevision {
         !few) {
       return fail(few.error());
     }
-    Request request{string_of(params.getService()), read_instance<registry::Instance>(params.getInstance()),
-                    Revision(params.getRegisteredAt()), params.getWithoutLease(), params.getShared()};
+    Request request{string_of(params.getService()),
+                    read_instance<registry::Instance>(params.getInstance()),
+                    Revision(params.getRegisteredAt()),
+                    params.getWithoutLease(),
+                    params.getShared(),
+                    params.getSequence()};
     // What the tables add is theirs.
     request.instance.mod_revision = {};
     request.instance.since = {};
@@ -69,6 +73,7 @@ struct RegisterMethod : AnsweredWithRevision {
     params.setRegisteredAt(request.registered_at.value());
     params.setWithoutLease(request.is_without_lease);
     params.setShared(request.is_shared);
+    params.setSequence(request.sequence);
   }
 };
 
@@ -78,12 +83,14 @@ struct DeregisterMethod : AnsweredWithRevision {
   using Request = state::DeregisterInstance;
 
   static Request read(Params::Reader params) {
-    return {string_of(params.getService()), string_of(params.getId()), LeaseId(params.getLease())};
+    return {string_of(params.getService()), string_of(params.getId()), LeaseId(params.getLease()),
+            params.getSequence()};
   }
   static void write(const Request& request, Params::Builder params) {
     params.setService(as_text(request.service));
     params.setId(as_text(request.id));
     params.setLease(request.lease.value());
+    params.setSequence(request.sequence);
   }
 };
 
@@ -110,9 +117,12 @@ struct MarkMethod : AnsweredWithRevision {
   using Request = state::MarkInstance;
 
   static Request read(Params::Reader params) {
-    return {string_of(params.getService()), string_of(params.getId()),
-            enum_of<registry::Health>(params.getHealth()), string_of(params.getNote()),
-            LeaseId(params.getLease())};
+    return {string_of(params.getService()),
+            string_of(params.getId()),
+            enum_of<registry::Health>(params.getHealth()),
+            string_of(params.getNote()),
+            LeaseId(params.getLease()),
+            params.getSequence()};
   }
   static void write(const Request& request, Params::Builder params) {
     params.setService(as_text(request.service));
@@ -120,6 +130,7 @@ struct MarkMethod : AnsweredWithRevision {
     params.setHealth(static_cast<Registry::Health>(request.health));
     params.setNote(as_text(request.note));
     params.setLease(request.lease.value());
+    params.setSequence(request.sequence);
   }
 };
 

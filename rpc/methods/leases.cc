@@ -59,18 +59,38 @@ void add_attachments(const state::Machine& machine, Pager& pager, LeaseDetails& 
   }
 }
 
-KeptAlive answer_of(const std::vector<node::KeptAlive>& kept, const state::Machine& machine) {
+KeptAlive answer_of(const std::vector<node::KeptAlive>& kept, const state::Machine& machine,
+                    bool has_claims) {
   const bool counts_instances = machine.feature_level() >= state::level::kThirdRelease;
   KeptAlive answer;
+  answer.feature_level = state::level_for_leases(machine.feature_level());
   answer.ttls.reserve(kept.size());
   for (const node::KeptAlive& lease : kept) {
     answer.ttls.push_back(lease.ttl);
-    if (lease.ttl == milliseconds(0)) answer.ended.push_back(lease.lease);
+    if (lease.ttl == milliseconds(0) && lease.claim.status != ClaimStatus::kLost)
+      answer.ended.push_back(lease.lease);
     if (!counts_instances) continue;
     const auto* const instances = machine.registry().attached_to(lease.lease);
     answer.instances.push_back(instances ? static_cast<std::uint32_t>(instances->size()) : 0);
+    if (answer.feature_level == 0) continue;
+    const lease::Lease* const row = machine.leases().find(lease.lease);
+    answer.sequences.push_back(row != nullptr ? row->sequence : 0);
+    if (has_claims) answer.claims.push_back(lease.claim);
   }
   return answer;
+}
+
+Result<void> check_claims(const KeepAlive& request) {
+  if (request.claims.size() != request.leases.size()) {
+    return fail(Errc::kInvalidArgument, "the request has " + std::to_string(request.claims.size()) +
+                                            " claims for " + std::to_string(request.leases.size()) +
+                                            " leases; send one entry for each lease, or no claims");
+  }
+  // Judging a lease scans its claims, so repetitions would multiply that work.
+  std::vector<LeaseId> sorted = request.leases;
+  std::ranges::sort(sorted);
+  if (std::ranges::adjacent_find(sorted) == sorted.end()) return {};
+  return fail(Errc::kInvalidArgument, "a renewal with claims must list each lease only once");
 }
 
 bool may_read(const node::Node& node, UserId user, LeaseId lease) {
@@ -80,7 +100,8 @@ bool may_read(const node::Node& node, UserId user, LeaseId lease) {
 }  // namespace
 
 Result<void> KeepAlive::validate() const {
-  if (leases.size() <= limits::kMaxLeasesPerCall) return {};
+  if (leases.size() <= limits::kMaxLeasesPerCall)
+    return claims.empty() ? Result<void>() : check_claims(*this);
   return fail(Errc::kLimitExceeded, "a request can renew at most " +
                                         std::to_string(limits::kMaxLeasesPerCall) + " leases, not " +
                                         std::to_string(leases.size()) + "; use several requests");
@@ -88,10 +109,11 @@ Result<void> KeepAlive::validate() const {
 
 void KeepAlive::start(node::Node& node, const CallOptions&, Duration within, Pending pending) const {
   if (Result<void> valid = validate(); !valid) return pending.end(fail(std::move(valid.error())));
-  node.keep_alive(leases, within, [&node, pending = std::move(pending)](auto kept) mutable {
+  auto done = [&node, has_claims = !claims.empty(), pending = std::move(pending)](auto kept) mutable {
     if (!kept) return pending.end(fail(std::move(kept.error())));
-    pending.end(Answer(answer_of(*kept, node.machine())));
-  });
+    pending.end(Answer(answer_of(*kept, node.machine(), has_claims)));
+  };
+  node.keep_alive(leases, within, std::move(done), claims);
 }
 
 Result<LeaseDetails> ShowLease::read(const node::Node& node) const {

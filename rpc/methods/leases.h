@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "base/claim_verdict.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/time.h"
@@ -18,12 +19,17 @@ class Gate;
 class Pending;
 
 struct KeptAlive {
-  std::vector<milliseconds> ttls;        ///< of each lease asked for, in that order; zero: it has ended
-  std::vector<LeaseId> ended;            ///< these, and those that never were
-  std::vector<std::uint32_t> instances;  ///< registered under each; empty below level::kThirdRelease
+  std::vector<milliseconds> ttls;  ///< of each lease asked for, in that order; zero: it was not extended
+  std::vector<LeaseId> ended;      ///< the leases that have ended or never existed
+  std::vector<std::uint32_t> instances;       ///< registered under each; empty below level::kThirdRelease
+  std::uint16_t feature_level = 0;            ///< see state::level_for_leases()
+  std::vector<std::uint64_t> sequences = {};  ///< of each lease; empty below level::kLeaseOrder
+  std::vector<ClaimVerdict> claims = {};      ///< for KeepAlive::claims; empty below level::kLeaseOrder
 };
 struct KeepAlive {
   std::vector<LeaseId> leases;
+  /// Empty, or one for each lease. An older leader ignores the field, and reports no feature level.
+  std::vector<ClaimBelief> claims = {};
 
   Result<void> validate() const;
   void start(node::Node& node, const CallOptions& options, Duration within, Pending pending) const;

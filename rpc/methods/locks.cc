@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "lock/rejections.h"
 #include "rpc/propose.h"
 
 namespace holdfast::rpc {
@@ -36,12 +37,8 @@ std::optional<Outcome> standing(const state::Machine& machine, const lock::Acqui
     return Outcome(fail(Errc::kLeaseNotFound,
                         "the lease expired or was revoked while waiting for lock \"" + acquire.lock + "\""));
   }
-  if (const lock::Run* const run =
-          machine.locks().runs().find(acquire.lock, acquire.terms.once, machine.time())) {
-    return Outcome(fail(lock::already_run(acquire.lock, acquire.terms.once, run->owner)));
-  }
-  return Outcome(fail(acquire.wait ? Errc::kWaitTimedOut : Errc::kCancelled,
-                      "the wait for lock \"" + acquire.lock + "\" timed out or was cancelled"));
+  const lock::Run* const run = machine.locks().runs().find(acquire.lock, acquire.terms.once, machine.time());
+  return Outcome(lock::finished(acquire, run));
 }
 
 /// Goes with the call that waits.
@@ -112,10 +109,8 @@ void AcquireLock::start(ServiceContext& context, const CallOptions& options, Dur
   if (returns_when_queued) {
     if (auto able = check_can_enqueue(context.node); !able) return pending.end(fail(std::move(able).error()));
   }
-  if (is_new_claim_of_unlocked_lease(context.node.machine(), acquire)) {
-    return pending.end(fail(Errc::kLeaseNotFound,
-                            "an operator has unlocked this lease, so it cannot be renewed; use a new lease"));
-  }
+  if (is_new_claim_of_unlocked_lease(context.node.machine(), acquire))
+    return pending.end(state::unlocked_lease());
   lock::Acquire proposed = acquire;
   // They serve only to show cycles: a lock is not refused for them.
   const std::uint16_t level = context.node.machine().feature_level();

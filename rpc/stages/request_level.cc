@@ -11,22 +11,20 @@ namespace {
 
 template <typename Operation>
 requires requires(const Operation& operation) { state::OperationTraits<Operation>::level_of(operation); }
-std::uint16_t level_of_request(const Operation& operation) {
-  return state::OperationTraits<Operation>::level_of(operation);
-}
+std::uint16_t level_of_request(const Operation& operation) { return state::level_with_order(operation); }
 
 std::uint16_t level_of_request(const AcquireLock& request) {
-  if (request.returns_when_queued) return state::level::kClaimGroups;
   // A leader may ignore these two terms, as AcquireLock::start() does below their levels.
   lock::Acquire acquire = request.acquire;
   acquire.terms.around.clear();
   acquire.terms.inside.clear();
-  return level_of_request(acquire);
+  const std::uint16_t level = level_of_request(acquire);
+  return request.returns_when_queued ? std::max(level, state::level::kClaimGroups) : level;
 }
 
 std::uint16_t level_of_request(const state::RegisterInstance& request) {
   // A client that registers again after an outage must succeed with a leader that ignores registered_at.
-  const std::uint16_t level = state::OperationTraits<state::RegisterInstance>::level_of(request);
+  const std::uint16_t level = state::level_with_order(request);
   return level == state::level::kThirdRelease ? state::level::kFirst : level;
 }
 

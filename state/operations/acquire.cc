@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/seeded_bug.h"
 #include "base/text.h"
 
 namespace holdfast::state {
@@ -63,6 +64,22 @@ Result<void> check_terms(const lock::Acquire& acquire) {
       check_count("the lock request", terms.inside.size(), "outer leases", lock::kMostLeasesAround));
 }
 
+/// An ordered lease serves one claim at a time, so its client has finished with the older claims. A restore
+/// can bring such a claim back, and the new request must not inherit its token or its place.
+Result<void> cancel_older_claims(LeaseId lease, Tables& tables) {
+  if (tables.leases.find(lease)->is_unlocked) return unlocked_lease();
+  const auto* const claims = tables.locks.attached_to(lease);
+  if (claims == nullptr || HOLDFAST_SEEDED_BUG(new_acquisition_keeps_older_claims)) return {};
+  if (claims->size() > lock::kMostLocksOfClaim) {
+    return fail(Errc::kInvalidArgument,
+                "a lease with sequence numbers serves one lock request at a time, but "
+                "this lease has claims on " +
+                    std::to_string(claims->size()) + " locks; use a new lease");
+  }
+  tables.locks.cancel_all(lease, tables.moment(), tables.lock_changes);
+  return {};
+}
+
 }  // namespace
 
 Result<void> OperationTraits<lock::Acquire>::validate(const lock::Acquire& acquire) {
@@ -73,6 +90,28 @@ Result<void> OperationTraits<lock::Acquire>::validate(const lock::Acquire& acqui
                 check_text("the owner's label", acquire.owner, limits::kMaxNameBytes),
                 check_lease("a lock", acquire.lease),
                 has_terms(acquire) ? check_terms(acquire) : Result<void>());
+}
+
+Reply OperationTraits<lock::Acquire>::apply(lock::Acquire& acquire, Tables& tables) {
+  if (!tables.leases.is_live(acquire.lease) && !HOLDFAST_SEEDED_BUG(grant_without_looking_at_the_lease))
+    return no_lease(acquire.lease);
+  const lease::Order order = tables.leases.advance(acquire.lease, acquire.sequence);
+  if (order == lease::Order::kOutdated && !HOLDFAST_SEEDED_BUG(outdated_acquire_is_applied))
+    return outdated_request(acquire.lease, acquire.sequence);
+  if (order == lease::Order::kNew) {
+    if (auto done = cancel_older_claims(acquire.lease, tables); !done) return fail(std::move(done).error());
+  }
+  // Lease IDs are public, so naming another user's lease must give no advantage.
+  std::erase_if(acquire.terms.inside, [&tables](LeaseId outer) {
+    if (!tables.leases.is_live(outer)) return true;
+    return tables.auth.mode() == auth::Mode::kOn && tables.leases.find(outer)->owner != tables.author;
+  });
+  auto acquired =
+      order == lease::Order::kRepeated && !HOLDFAST_SEEDED_BUG(repeated_acquire_claims_again)
+          ? tables.locks.repeat(acquire, tables.moment(), tables.lock_changes)
+          : tables.locks.acquire(acquire, tables.applied.value(), tables.moment(), tables.lock_changes);
+  if (!acquired) return fail(std::move(acquired).error());
+  return LockAnswer{tables.left_at(), *acquired};
 }
 
 }  // namespace holdfast::state

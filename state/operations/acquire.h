@@ -1,6 +1,5 @@
 #pragma once
 
-#include "base/seeded_bug.h"
 #include "schema/lock.h"
 #include "state/operations/operation.h"
 
@@ -42,19 +41,7 @@ struct OperationTraits<lock::Acquire> {
     return acquire;
   }
 
-  static Reply apply(lock::Acquire& acquire, Tables& tables) {
-    if (!tables.leases.is_live(acquire.lease) && !HOLDFAST_SEEDED_BUG(grant_without_looking_at_the_lease))
-      return no_lease(acquire.lease);
-    // Lease IDs are public, so naming another user's lease must give no advantage.
-    std::erase_if(acquire.terms.inside, [&tables](LeaseId outer) {
-      if (!tables.leases.is_live(outer)) return true;
-      return tables.auth.mode() == auth::Mode::kOn && tables.leases.find(outer)->owner != tables.author;
-    });
-    auto acquired =
-        tables.locks.acquire(acquire, tables.applied.value(), tables.moment(), tables.lock_changes);
-    if (!acquired) return fail(std::move(acquired).error());
-    return LockAnswer{tables.left_at(), *acquired};
-  }
+  static Reply apply(lock::Acquire& acquire, Tables& tables);
 
  private:
   static void write_with_terms(const lock::Acquire& acquire, auto out) {

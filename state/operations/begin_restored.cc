@@ -9,9 +9,6 @@ namespace holdfast::state {
 
 namespace {
 
-// More than a cluster hands out between a backup and its loss.
-// Ref: docs/internals/decisions/0053-restoring.md
-constexpr std::uint64_t kFarAbove = std::uint64_t{1} << 32;
 // No clock shows so much, and numbers can go on from here.
 constexpr std::uint64_t kHighestFloor = std::uint64_t{1} << 62;
 
@@ -20,7 +17,7 @@ constexpr std::uint64_t kHighestFloor = std::uint64_t{1} << 62;
 Reply OperationTraits<BeginRestored>::apply(const BeginRestored& begin, Tables& tables) {
   if (std::exchange(tables.backup_made, 0) == 0) return Done{tables.revision};
   const auto raised = [floor = std::min(begin.floor, kHighestFloor)](std::uint64_t number) {
-    return std::max(number + kFarAbove, floor);
+    return std::max(number + limits::kRestoreJump, floor);
   };
   tables.revision = Revision(raised(tables.revision.value()));
   if (!HOLDFAST_SEEDED_BUG(restored_tokens_count_on)) {

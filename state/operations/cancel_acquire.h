@@ -10,6 +10,7 @@ struct CancelAcquire {
   std::string lock;
   LeaseId lease;
   std::uint64_t attempt = 0;
+  std::uint64_t sequence = 0;  ///< of the acquire, which is then rejected if it arrives later
 };
 
 template <>
@@ -33,6 +34,7 @@ struct OperationTraits<CancelAcquire> {
   }
 
   static Reply apply(const CancelAcquire& cancel, Tables& tables) {
+    tables.leases.advance(cancel.lease, cancel.sequence);
     tables.locks.cancel(cancel.lock, cancel.lease, cancel.attempt, tables.moment(), tables.lock_changes);
     return Done{tables.left_at()};
   }

@@ -10,6 +10,7 @@ struct DeregisterInstance {
   std::string service;
   std::string id;
   LeaseId lease;  ///< none: whoever registered it; its owner then does not register it again by itself
+  std::uint64_t sequence = 0;  ///< see lease::Order
 };
 
 template <>
@@ -17,7 +18,8 @@ struct OperationTraits<DeregisterInstance> {
   static std::uint16_t level_of(const DeregisterInstance&) { return level::kFirst; }
 
   static Result<void> validate(const DeregisterInstance& wish) {
-    return all_of(check_name("the service's name", wish.service), check_name("the instance's id", wish.id));
+    return all_of(check_name("the service's name", wish.service), check_name("the instance's id", wish.id),
+                  check_sequence(wish.sequence, wish.lease));
   }
 
   static void encode(const DeregisterInstance& wish, auto to) {
@@ -33,6 +35,8 @@ struct OperationTraits<DeregisterInstance> {
   }
 
   static Reply apply(const DeregisterInstance& wish, Tables& tables) {
+    if (tables.leases.advance(wish.lease, wish.sequence) == lease::Order::kOutdated)
+      return outdated_request(wish.lease, wish.sequence);
     auto done = tables.registry.remove(wish.service, wish.id, wish.lease, tables.registry_moment(),
                                        tables.registry_changes);
     if (!done) return fail(std::move(done).error());

@@ -41,7 +41,7 @@ struct OperationTraits<GrantLease> {
     const LeaseId id = grant.id ? grant.id : tables.new_lease_id();
     tables.leases.grant(id, grant.ttl, bool(grant.id),
                         tables.auth.mode() == auth::Mode::kOff ? UserId() : tables.author);
-    return LeaseGranted{id, grant.ttl};
+    return LeaseGranted{id, grant.ttl, level_for_leases(tables.feature_level)};
   }
 };
 

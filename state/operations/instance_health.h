@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "base/seeded_bug.h"
 #include "state/operations/operation.h"
 
 namespace holdfast::state {
@@ -12,7 +13,8 @@ struct MarkInstance {
   std::string id;
   registry::Health health = registry::Health::kPassing;
   std::string note = {};
-  LeaseId lease = {};  ///< only if it is registered under this one; none: under any
+  LeaseId lease = {};          ///< only if it is registered under this one; none: under any
+  std::uint64_t sequence = 0;  ///< see lease::Order
 };
 
 template <>
@@ -24,7 +26,8 @@ struct OperationTraits<MarkInstance> {
       return fail(Errc::kInvalidArgument, "the health must be passing, warning or critical");
     }
     return all_of(check_name("the service's name", mark.service), check_name("the instance's id", mark.id),
-                  check_text("the note", mark.note, limits::kMaxNameBytes));
+                  check_text("the note", mark.note, limits::kMaxNameBytes),
+                  check_sequence(mark.sequence, mark.lease));
   }
 
   static void encode(const MarkInstance& mark, auto to) {
@@ -47,6 +50,11 @@ struct OperationTraits<MarkInstance> {
   }
 
   static Reply apply(const MarkInstance& mark, Tables& tables) {
+    const lease::Order order = tables.leases.advance(mark.lease, mark.sequence);
+    if (order == lease::Order::kOutdated && !HOLDFAST_SEEDED_BUG(outdated_health_report_is_applied))
+      return outdated_request(mark.lease, mark.sequence);
+    if (order == lease::Order::kRepeated && is_registered_under(tables, mark.lease, mark.service, mark.id))
+      return Done{tables.left_at()};
     if (auto own = check_not_in_catalog(tables, mark.service, mark.id); !own) return fail(own.error());
     auto done = tables.registry.mark({mark.service, mark.id}, mark.health, mark.note, mark.lease,
                                      tables.registry_moment(), tables.registry_changes);

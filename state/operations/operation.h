@@ -33,4 +33,28 @@ namespace holdfast::state {
 template <typename T>
 struct OperationTraits;
 
+/// An operation that can carry the sequence number of its lease. state/command.cc encodes that number.
+template <typename T>
+concept Ordered = requires(T operation) {
+  operation.sequence;
+};
+
+template <typename T>
+std::uint64_t sequence_of(const T& operation) {
+  if constexpr (Ordered<T>) return operation.sequence;
+  return 0;
+}
+
+/// The feature level of an operation, including its sequence number.
+template <typename T>
+std::uint16_t level_with_order(const T& operation) {
+  const std::uint16_t own = OperationTraits<T>::level_of(operation);
+  return sequence_of(operation) != 0 && own < level::kLeaseOrder ? level::kLeaseOrder : own;
+}
+
+inline Result<void> check_sequence(std::uint64_t sequence, LeaseId lease) {
+  if (sequence == 0 || lease) return {};
+  return fail(Errc::kInvalidArgument, "a sequence number orders the requests of a lease; name the lease");
+}
+
 }  // namespace holdfast::state

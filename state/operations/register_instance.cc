@@ -126,7 +126,8 @@ Result<void> OperationTraits<RegisterInstance>::validate(const RegisterInstance&
                 check_tags(instance), check_metadata(instance), check_ownership(wish), check_ports(instance),
                 check_text("the zone", instance.zone, kMaxNameBytes),
                 check_text("the version", instance.version, kMaxNameBytes),
-                check_text("the note", instance.note, kMaxNameBytes), check_health_check(instance));
+                check_text("the note", instance.note, kMaxNameBytes), check_health_check(instance),
+                check_sequence(wish.sequence, instance.lease));
 }
 
 Result<void> OperationTraits<RegisterInstance>::check_return(const RegisterInstance& wish,
@@ -168,6 +169,32 @@ Result<void> OperationTraits<RegisterInstance>::add_worker(RegisterInstance& req
   instance.health = deciding.health;
   instance.note = deciding.note;
   return {};
+}
+
+Reply OperationTraits<RegisterInstance>::apply(RegisterInstance& request, Tables& tables) {
+  const LeaseId lease = request.instance.lease;
+  if (!request.is_without_lease && !tables.leases.is_live(lease)) return no_lease(lease);
+  const lease::Order order = tables.leases.advance(lease, request.sequence);
+  if (order == lease::Order::kOutdated && !HOLDFAST_SEEDED_BUG(outdated_registration_is_applied))
+    return outdated_request(lease, request.sequence);
+  if (auto allowed = check_return(request, tables); !allowed) return fail(std::move(allowed).error());
+  if (auto own = check_not_in_catalog(tables, request.service, request.instance.id); !own)
+    return fail(own.error());
+  if (request.is_shared) {
+    if (auto added = add_worker(request, tables); !added) return fail(std::move(added).error());
+  }
+  if (order == lease::Order::kRepeated) {
+    if (is_registered_under(tables, lease, request.service, request.instance.id))
+      return Done{tables.left_at()};
+    return fail(Errc::kNotHolder,
+                "instance \"" + request.instance.id + "\" of service \"" + request.service +
+                    "\" was replaced or deregistered after an earlier copy of this request");
+  }
+  if (!tables.catalog.all_failing().empty())
+    tables.catalog_editor().take_address(request.instance.address, request.instance.port);
+  tables.registry.put(request.service, std::move(request.instance), tables.registry_moment(),
+                      tables.registry_changes, bool(request.registered_at));
+  return Done{tables.left_at()};
 }
 
 }  // namespace holdfast::state

@@ -15,6 +15,7 @@ struct RegisterInstance {
   Revision registered_at = {};
   bool is_without_lease = false;  ///< said, so that a forgotten lease does not make an instance for ever
   bool is_shared = false;         ///< the lease is one of several workers that keep the instance registered
+  std::uint64_t sequence = 0;     ///< see lease::Order
 };
 
 constexpr std::size_t kMaxNamedPorts = 64;
@@ -94,21 +95,7 @@ struct OperationTraits<RegisterInstance> {
   static Result<void> check_return(const RegisterInstance& wish, const Tables& tables);
   /// Combines the request's instance with the workers that it joins. Errors: kLimitExceeded.
   static Result<void> add_worker(RegisterInstance& request, const Tables& tables);
-  static Reply apply(RegisterInstance& wish, Tables& tables) {
-    if (!wish.is_without_lease && !tables.leases.is_live(wish.instance.lease))
-      return no_lease(wish.instance.lease);
-    if (auto allowed = check_return(wish, tables); !allowed) return fail(std::move(allowed).error());
-    if (auto own = check_not_in_catalog(tables, wish.service, wish.instance.id); !own)
-      return fail(own.error());
-    if (wish.is_shared) {
-      if (auto added = add_worker(wish, tables); !added) return fail(std::move(added).error());
-    }
-    if (!tables.catalog.all_failing().empty())
-      tables.catalog_editor().take_address(wish.instance.address, wish.instance.port);
-    tables.registry.put(wish.service, std::move(wish.instance), tables.registry_moment(),
-                        tables.registry_changes, bool(wish.registered_at));
-    return Done{tables.left_at()};
-  }
+  static Reply apply(RegisterInstance& request, Tables& tables);
 };
 
 }  // namespace holdfast::state
