@@ -128,8 +128,9 @@ class WorkGate {
  public:
   struct Failure : std::exception {};
 
-  void finish(bool fail) {
+  void finish(bool fail, Result<void> result) {
     const std::lock_guard guard(mutex_);
+    result_ = std::move(result);
     fail_ = fail;
     finished_.notify_one();
   }
@@ -138,13 +139,14 @@ class WorkGate {
     std::unique_lock guard(mutex_);
     finished_.wait(guard, [this] { return fail_.has_value(); });
     if (std::exchange(fail_, std::nullopt) == true) throw Failure();
-    return {};
+    return result_;
   }
 
  private:
   std::mutex mutex_;
   std::condition_variable finished_;
   std::optional<bool> fail_;
+  Result<void> result_;
 };
 
 /// The object that one request has opened. Each member is set before the response to that request.
@@ -464,7 +466,9 @@ class Adapter {
   }
 
   Json finish_work(const Json& request) {
-    find(request)->work.finish(request.value("fail", false));
+    Result<void> result;
+    if (request.contains("release")) result = find(request, "release")->held().release();
+    find(request)->work.finish(request.value("fail", false), std::move(result));
     return {};
   }
 

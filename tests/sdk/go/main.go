@@ -53,7 +53,7 @@ type request struct {
 	Op, Key, Prefix, Name, Once, Type  string
 	Service, Instance, Address, Health string
 	Certs, CA, User, Run, Validate     string
-	Handle                             *int
+	Handle, Release                    *int
 	Endpoints, Also, Failing, Tags     []string
 	Discovery                          *bool
 	Try, Shared, Fail, Listen          bool

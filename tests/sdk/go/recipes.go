@@ -27,6 +27,9 @@ func finish(c *call) (object, error) {
 	var result error
 	if c.Fail {
 		result = errWorkFailed
+	} else if c.Release != nil {
+		other := &request{Handle: c.Release, ctx: c.ctx}
+		_, result = release(&call{c.adapter, other, c.client})
 	}
 	c.opened().(chan error) <- result
 	return nil, nil

@@ -14,6 +14,11 @@ final class Jobs {
     }
 
     private final Map<Long, BlockingQueue<Message>> finishes = new ConcurrentHashMap<>();
+    private final Map<Long, AutoCloseable> handles;
+
+    Jobs(Map<Long, AutoCloseable> handles) {
+        this.handles = handles;
+    }
 
     Message lead(HoldfastClient client, Message request) throws InterruptedException {
         try {
@@ -44,7 +49,11 @@ final class Jobs {
         Operations.emit(handle, "started", Message.of("token", lock.token()));
         while (true) {
             try {
-                if (finishes.get(handle).take().flag("fail")) {
+                Message finish = finishes.get(handle).take();
+                if (finish.has("release")) {
+                    ((Lock) handles.get(finish.integer("release"))).close();
+                }
+                if (finish.flag("fail")) {
                     throw new Failed();
                 }
                 return;

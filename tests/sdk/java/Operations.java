@@ -30,7 +30,7 @@ import java.util.function.Function;
 final class Operations {
     private final Map<Long, AutoCloseable> handles = new ConcurrentHashMap<>();
     private final Set<Long> cancelled = ConcurrentHashMap.newKeySet();
-    private final Jobs jobs = new Jobs();
+    private final Jobs jobs = new Jobs(handles);
     private volatile HoldfastClient client;
 
     Message run(Message request) throws Exception {

@@ -95,9 +95,10 @@ function workOf(handle) {
     let isFinished = false;
     emit({ handle, event: "started", token });
     emitOnAbort(signal, { handle, event: "interrupted" }, () => isFinished);
-    const fails = await new Promise((finish) => handles.set(handle, { finish }));
+    const { fail, release } = await new Promise((finish) => handles.set(handle, { finish }));
     isFinished = true;
-    if (fails) throw FAILED;
+    if (release) await operations.release({ handle: release });
+    if (fail) throw FAILED;
   };
 }
 
@@ -204,7 +205,7 @@ const operations = {
   run_once: (request) => client.runOnce(request.name, request.run, workOf(request.id), lockOptions(request))
     .then((outcome) => ({ outcome }), reportFailedWork),
 
-  finish: ({ handle, fail }) => handles.get(handle).finish(fail),
+  finish: (request) => handles.get(request.handle).finish(request),
 
   async contend({ tasks, locks, ttl_ms }) {
     const result = { succeeded: 0, overlaps: 0, error: "" };

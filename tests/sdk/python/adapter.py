@@ -176,7 +176,13 @@ class Adapter:
         return {"outcome": await result(self.client.run_once(request["name"], request["run"], job, **options))}
 
     async def finish(self, request):
-        self.finishes[request["handle"]].put_nowait(request.get("fail"))
+        self.finishes[request["handle"]].put_nowait(request)
+
+    async def end_work(self, finish):
+        if "release" in finish:
+            await self.release({"handle": finish["release"]})
+        if finish.get("fail"):
+            raise WorkError
 
     async def contend(self, request):
         inside, overlaps, succeeded = collections.defaultdict(set), [], []
@@ -307,12 +313,12 @@ class SyncAdapter(Adapter):
                 self.interruptions[request["id"]] = threading.Event()
             self.start(self.serve(request))
 
-    def start(self, coroutine):
-        def run():
-            with contextlib.suppress(StopIteration):
-                coroutine.send(None)
+    def complete(self, coroutine):
+        with contextlib.suppress(StopIteration):
+            coroutine.send(None)
 
-        thread = threading.Thread(target=run, daemon=True)
+    def start(self, coroutine):
+        thread = threading.Thread(target=self.complete, args=(coroutine,), daemon=True)
         thread.start()
         return thread
 
@@ -343,8 +349,7 @@ class SyncAdapter(Adapter):
             if lock.wait_lost(0.1):
                 emit(handle=handle, event="interrupted")
                 break
-        if finish.get():
-            raise WorkError
+        self.complete(self.end_work(finish.get()))
 
     async def release(self, request):
         handle = self.handles[request["handle"]]
@@ -413,9 +418,7 @@ class AsyncAdapter(Adapter):
         emit(handle=handle, event="started", token=lock.token)
         while True:
             try:
-                if await finish.get():
-                    raise WorkError
-                return
+                return await self.end_work(await finish.get())
             except asyncio.CancelledError:
                 emit(handle=handle, event="interrupted")
 
