@@ -33,15 +33,15 @@ class Mutations(unittest.TestCase):
                    "keys_test: stays_unknown", "put must fail as unknown")
 
     def test_a_lost_run_is_forgotten_with_its_lease(self):
-        self.check("_locks.py", "self._may_have_lost_grant = self._may_have_claim", "pass",
+        self.check("_acquisition.py", "self._may_have_lost_grant |= self._may_have_claim()", "pass",
                    "outages_test: grant_and_lease_are_lost", "lock must fail as unknown")
 
     def test_an_unlocked_run_is_reported_as_held(self):
-        self.check("_locks.py", "await self.core.leases.is_renewable(self.lease, end)", "True",
+        self.check("_acquisition.py", "await self._core.leases.is_renewable(claim.lease, end)", "True",
                    "outages_test: lost_and_unlocked", "lock must fail as unknown")
 
     def test_a_lease_is_trusted_beyond_its_ttl(self):
-        self.check("_leases.py", "_SAFE_FRACTION = 0.9", "_SAFE_FRACTION = 9",
+        self.check("_lease_state.py", "_SAFE_FRACTION = 0.9", "_SAFE_FRACTION = 9",
                    "locks_test: paused_past_its_ttl", "an expired lock is reported as safe")
 
     def test_a_transaction_is_not_fenced(self):
@@ -49,7 +49,7 @@ class Mutations(unittest.TestCase):
                    "locks_test: a_fenced_transaction", "transact must fail as lost")
 
     def test_a_cancelled_request_only_revokes_its_lease(self):
-        self.check("_locks.py", "if lease and self._may_have_claim:", "if False:",
+        self.check("_acquisition.py", "if claim.state is ClaimState.NEW:", "if True:",
                    "cancellation_test: never_received", "the cancellation started the lock delay")
 
     def test_a_partial_revision_is_delivered(self):

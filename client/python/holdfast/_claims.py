@@ -5,8 +5,8 @@ import asyncio
 import secrets
 
 from ._clock import now
-from ._errors import HoldfastError, UnknownOutcomeError, is_transient, rejected
-from ._leases import Lease
+from ._errors import HoldfastError, UnknownOutcomeError, is_transient
+from ._lease_state import Claim
 from ._model import Json
 from ._runtime import Runtime
 from ._streams import Streams, Watcher
@@ -48,10 +48,10 @@ class Claims(Watcher):
         # Held from the lease grant until the request is queued. A burst of requests waits here instead of in the
         # connection pool, where the timeout of a call would apply.
         self.admission = Slots(MAX_CONCURRENT_CALLS)
+        self.group = 1 + secrets.randbelow(2 ** 31 - 1)  # The application may have seeded `random`.
         self._runtime = runtime
         self._transport = transport
         self._streams = streams
-        self._group = 1 + secrets.randbelow(2 ** 31 - 1)  # The application may have seeded `random`.
         self._waiters: dict[_Key, Waiter] = {}
         self._queued = 0
         self._snapshot: dict[_Key, Json] = {}
@@ -61,9 +61,6 @@ class Claims(Watcher):
         self._task: asyncio.Task[None] | None = None
         self._linger_timer = Timer(self._stop_if_idle)
 
-    def attempt(self, lease: Lease) -> int:
-        return self._group << 32 | lease.acquisitions
-
     def can_enqueue(self) -> bool:
         return now() >= self._fallback_end
 
@@ -71,33 +68,29 @@ class Claims(Watcher):
         """Makes the requests use streams/acquire for a while."""
         self._fallback_end = now() + _FALLBACK_TIME
 
-    def add(self, lock: str, lease: Lease) -> Waiter:
+    def add(self, claim: Claim) -> Waiter:
         """Must precede the request, because an event can arrive before the response."""
-        waiter = Waiter((lock, lease.id, self.attempt(lease)))
+        waiter = Waiter((claim.lock, claim.lease.id, claim.attempt))
         self._waiters[waiter.key] = waiter
         return waiter
 
     def remove(self, waiter: Waiter) -> None:
         del self._waiters[waiter.key]
 
-    async def wait(self, waiter: Waiter, lease: Lease, revision: int, deadline: float) -> int:
+    async def wait(self, waiter: Waiter, revision: int, deadline: float) -> int:
         """Returns the token of a claim that was queued at `revision`, or 0 if the claims cannot be watched."""
         if self._login != self._transport.login.current:  # A watch reports only what its own user may see.
             self._login = self._transport.login.current
             self._streams.suspend(self)
         task = self._task = self._task or self._runtime.spawn(self._watch())
-        lease.on_change = waiter.changed.notify
         self._queued += 1
         try:
-            if not await waiter.changed.until(
-                    lambda: waiter.token_since(revision) or lease.has_ended or self._task is not task, deadline):
+            if not await waiter.changed.until(lambda: waiter.token_since(revision) or self._task is not task, deadline):
                 raise UnknownOutcomeError("no response in time")
         finally:
             self._queued -= 1
             if not self._queued:
                 self._linger_timer.set(_LINGER_TIME)
-        if lease.has_ended:
-            raise rejected("lease_not_found", "the lease ended during the wait")
         return waiter.token_since(revision)
 
     async def _watch(self) -> None:
@@ -114,7 +107,7 @@ class Claims(Watcher):
 
     def request(self) -> Json:
         self._snapshot = {}
-        return {"claims": {"group": self._group}}
+        return {"claims": {"group": self.group}}
 
     def on_event(self, name: str, event: Json, size: int) -> None:
         if name != "claims":

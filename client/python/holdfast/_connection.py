@@ -48,6 +48,7 @@ def _parser(method: str) -> h11.Connection:
 class Connection:
     def __init__(self, runtime: Runtime, address: Address, target: Target, for_renewal: bool) -> None:
         self.address = address  # for TLS and the Host header
+        self.is_open = False
         self._target = target
         self._response: h11.Response | None = None
         self._for_renewal = for_renewal
@@ -56,7 +57,6 @@ class Connection:
         self._http: h11.Connection | None = None
         self._plain_body: bytes | None = None  # of a response that needed no parser
         self._host = str(address)
-        self._is_open = False
         self._events: collections.deque[tuple[str, bytes]] = collections.deque()
         self._unparsed = bytearray()
 
@@ -86,7 +86,7 @@ class Connection:
             self._runtime.prepare_connection(self._for_renewal)
             self._socket = socket.socket(self._target.family, socket.SOCK_STREAM)
             self._runtime.sockets.add(self._socket)
-            self._is_open = True
+            self.is_open = True
         self._socket.setblocking(False)
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         with contextlib.suppress(BlockingIOError):
@@ -101,9 +101,9 @@ class Connection:
             self._http = None
 
     def close(self) -> None:
-        if self._is_open:
+        if self.is_open:
             with FORK_GUARD:
-                self._is_open = False
+                self.is_open = False
                 self._socket.close()
                 self._runtime.sockets.discard(self._socket)
 
@@ -149,7 +149,12 @@ class Connection:
         return body
 
     async def read_event(self, deadline: Callable[[], float]) -> tuple[str, bytes]:
-        """Returns the name and data of a server-sent event. Each read of the socket gets a new deadline."""
+        """Returns the name and data of a server-sent event."""
+        await self.await_event(deadline)
+        return self._events.popleft()
+
+    async def await_event(self, deadline: Callable[[], float]) -> None:
+        """Returns when a complete event has arrived. Each read of the socket gets a new deadline."""
         while not self._events:
             part = await self._next(deadline())
             if not isinstance(part, h11.Data):
@@ -164,7 +169,6 @@ class Connection:
                 searched = 0
             if len(self._unparsed) > MAX_MESSAGE_BYTES:
                 raise OSError(f"an event is larger than {MAX_MESSAGE_BYTES} bytes")
-        return self._events.popleft()
 
     async def _send(self, request: bytes, deadline: float) -> None:
         # The tasks that are ready now prepare their requests first. The member commits such a burst together.

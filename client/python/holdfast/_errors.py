@@ -35,11 +35,14 @@ class UnknownOutcomeError(HoldfastError):
 class LockLostError(HoldfastError):
     """The lock does not protect the work any more. Another client may hold the lock."""
 
+    _is_misuse = False  # The lock was used after its release, or outside its process or client.
+
 
 _CLASSES = {"invalid_argument": InvalidArgumentError, "lock_held": LockBusyError,
             "wait_timed_out": LockBusyError}
 _TEMPORARY = {"unavailable", "not_leader", "not_committed", "stopping", "overloaded", "session_window_full"}
 AUTH_CODES = {"not_logged_in", "invalid_token", "wrong_password", "permission_denied"}
+UNSUPPORTED_CODES = {"not_enabled", "invalid_argument"}  # for a field above the cluster's feature level
 HISTORY_CODES = {"compacted", "history_changed"}
 # Any other rejection proves nothing about an earlier attempt of the same write.
 STATE_MACHINE_CODES = {"key_not_found", "revision_mismatch", "lease_not_found", "lock_held", "lease_exists",

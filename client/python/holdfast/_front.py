@@ -157,7 +157,7 @@ class BaseLock(Handle[Hold]):
         return f"<{type(self).__name__} {self.name!r} with token {self.token}>"
 
     def _lost_before_block(self) -> LockLostError:
-        return LockLostError(f"{self._resource.loss()}: {ONE_BLOCK}")
+        return self._resource.loss(f": {ONE_BLOCK}")
 
     def _transaction(self, compares: Iterable[Compare], then: Iterable[Step],
                      otherwise: Iterable[Step]) -> Operation[TransactionResult]:

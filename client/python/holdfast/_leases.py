@@ -1,4 +1,4 @@
-"""Grants, renews and revokes leases, and tracks how long each lease is safe."""
+"""Grants, renews, reuses and revokes leases."""
 from __future__ import annotations
 
 import asyncio
@@ -6,51 +6,39 @@ import collections
 import contextlib
 import math
 import random
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
+from functools import partial
 
 from ._clock import now
-from ._errors import HoldfastError, unavailable
+from ._errors import UNSUPPORTED_CODES, HoldfastError, RejectedError, code_of, unavailable
+from ._lease_state import ClaimState, Lease, supports_order
+from ._members import Loan
 from ._model import Json
 from ._runtime import AtClose, Runtime
 from ._transport import Transport
 from ._values import milliseconds
 from ._waiting import Backoff, Timer
 
-_SAFE_FRACTION = 0.9
 _MAX_BATCH = 10_000
 # Timers stop while the machine is suspended, so a timer must not be long if a loss is to be reported soon.
 _MAX_TIMER = 0.25
+_MAX_LATE_TIME = 5
+_MAX_RENEWAL_TIME = 30
 _LATE_GRANT_TIME = 2
 _SPARE_TIME = 1
 _MAX_ACQUISITIONS = 2 ** 32 - 1
 
 
-class Lease:
-    def __init__(self, lease_id: int, ttl: float, sent: float, login: str) -> None:
-        self.id = lease_id
-        self.ttl = ttl
-        self.renewed = sent  # when the last acknowledged request was sent
-        self.due = sent + ttl / 3
-        self.instances: int | None = None  # the number of registered instances, as of `renewed`
-        self.login = login  # the access token at the time of the grant
-        self.acquisitions = 0  # counts the lock requests under this lease
-        self.failures = 0  # of renewals in a row
-        self.has_ended = False
-        self.guards_lock = False
-        self.on_change: Callable[[], None] = lambda: None  # called after a renewal, a lapse and the end
-        self._has_lapsed = False
-
-    def safe_for(self) -> float:
-        """Returns seconds. Any thread may call this method."""
-        remaining = self.renewed + _SAFE_FRACTION * self.ttl - now()
-        if remaining <= 0 and self.guards_lock:
-            self._has_lapsed = True
-        return 0 if self.has_ended or self._has_lapsed else max(0, remaining)
-
-    def retry_pause(self) -> float:
-        """Only a held lock needs a quick renewal. A new leader restarts the TTLs of the other leases."""
-        first = min(max(self.ttl / 20, 0.005), 0.25)
-        return first if self.guards_lock else min(first * (1 << min(self.failures, 20)), self.ttl / 6)
+async def send_in_order(lease: Lease, send: Callable[[Json], Awaitable[Json]], request: Json) -> Json:
+    """Repeats the request without its `sequence` if a restore has lowered the feature level."""
+    try:
+        return await send(request)
+    except RejectedError as error:
+        if "sequence" not in request or error.code not in UNSUPPORTED_CODES:
+            raise
+    result = await send({name: value for name, value in request.items() if name != "sequence"})
+    lease.is_ordered = False  # only now, because another field may have been invalid
+    return result
 
 
 class Leases:
@@ -62,6 +50,7 @@ class Leases:
         self._spares: dict[int, collections.deque[tuple[float, Lease]]] = collections.defaultdict(collections.deque)
         self._spare_timer = Timer(lambda: self.revoke_spares(now()))
         self._timer = Timer(self._tick)
+        self._round_trip = 0.0  # of the last acknowledged renewal
 
     async def grant(self, ttl: float, deadline: float, give_up: float = math.inf,
                     backoff: Backoff | None = None) -> Lease:
@@ -80,7 +69,8 @@ class Leases:
     async def _grant(self, ttl: float, deadline: float, backoff: Backoff | None) -> Lease:
         sent = now()
         granted = await self._transport.call("leases/grant", {"ttlMs": milliseconds(ttl)}, deadline, backoff=backoff)
-        lease = Lease(int(granted["lease"]), int(granted["ttlMs"]) / 1000, sent, self._transport.login.current)
+        lease = Lease(int(granted["lease"]), int(granted["ttlMs"]) / 1000, sent, self._transport.login.current,
+                      supports_order(granted))
         self._leases.add(lease)
         self._wake_at(lease.due)
         return lease
@@ -99,8 +89,7 @@ class Leases:
         return any(map(int, result["ttlMs"]))
 
     def monitor(self, lease: Lease) -> None:
-        """Makes the lease guard a lock: a lapse is final, and is reported on time."""
-        lease.guards_lock = True
+        """Reports a lapse on time, once the lease guards a lock."""
         self._wake_at(now() + lease.safe_for())
 
     def stop_renewing(self, lease: Lease) -> None:
@@ -117,8 +106,9 @@ class Leases:
         async def send() -> None:
             deadline = max(now() + lease.ttl, self._transport.deadline())
             for method, request in [*first, ("leases/revoke", {"lease": lease.id})]:
+                call = partial(self._transport.call, method, deadline=deadline, attempt_limit=min(lease.ttl / 2, 2))
                 with contextlib.suppress(HoldfastError):  # The lease expires anyway.
-                    await self._transport.call(method, request, deadline, attempt_limit=min(lease.ttl / 3, 2))
+                    await send_in_order(lease, call, request)
 
         self.stop_renewing(lease)
         if not lease.has_ended:
@@ -126,7 +116,10 @@ class Leases:
 
     def keep_spare(self, lease: Lease) -> None:
         """Delays the revocation after a confirmed release, so that the next lock request needs no grant."""
-        lease.guards_lock, lease.on_change = False, lambda: None
+        # Without a sequence number, a late copy of the request could revive the claim.
+        if not (lease.claim and lease.claim.order and lease in self._leases):
+            return self.revoke(lease)
+        lease.claim, lease.on_change = None, lambda: None
         self._spares[milliseconds(lease.ttl)].append((end := now() + _SPARE_TIME, lease))
         self._spare_timer.set_by(end)
 
@@ -136,7 +129,7 @@ class Leases:
         while spares:
             _, lease = spares.pop()
             if (lease.safe_for() > lease.ttl / 2 and lease.login == self._transport.login.current
-                    and lease.acquisitions < _MAX_ACQUISITIONS):
+                    and lease.is_ordered and lease.sequence < _MAX_ACQUISITIONS):
                 return lease
             self.revoke(lease)
         return None
@@ -161,34 +154,80 @@ class Leases:
         if any(lease.due <= time for lease in self._leases):
             batch = [lease for lease in self._leases if lease.due <= time + lease.ttl / 6][:_MAX_BATCH]
             for lease in batch:
-                lease.due = math.inf
+                lease.requested, lease.due = time, math.inf
             # Batches run concurrently, so that a short lease never waits for the attempt of a long lease.
-            self._runtime.spawn(self._renew(batch), AtClose.KEEP)
+            self._runtime.spawn(self._renew(batch, time), AtClose.KEEP)
         if self._leases:
             lapses = [time + lease.safe_for() for lease in self._leases if lease.guards_lock]
             self._wake_at(min(lapses + [lease.due for lease in self._leases]))
 
-    async def _renew(self, batch: list[Lease]) -> None:
-        sent = now()
+    async def _renew(self, batch: list[Lease], sent: float) -> None:
+        """Makes one attempt. A late attempt stays open, because a slow link looks like a hung member."""
+        loan: Loan | None = None
+
+        def track(borrowed: Loan) -> None:
+            nonlocal loan
+            loan = borrowed
+
+        def try_another_member() -> None:
+            if self._retry(batch, sent, 0) and loan:
+                self._transport.members.leave_late_renewal(loan)
+
+        beliefs = [lease.belief() for lease in batch]
+        request = {"leases": [lease.id for lease in batch]} | ({"claims": beliefs} if any(beliefs) else {})
         shortest = min(lease.ttl for lease in batch)
-        timeout = min(max(shortest / 6, 0.05), 5)
+        late = max(min(shortest / 6, _MAX_LATE_TIME), min(1.25 * self._round_trip, shortest / 3), 0.05)
+        pause = random.uniform(0.5, 1) * min(lease.retry_pause() for lease in batch)
+        timer = self._runtime.loop.call_later(late + pause, try_another_member)
         try:
-            result = await self._transport.attempt("leases/keepAlive", {"leases": [one.id for one in batch]},
-                                                   sent + timeout)
-            for lease, ttl_ms, count in zip(batch, result["ttlMs"], result.get("instances") or [None] * len(batch)):
-                if not int(ttl_ms):
-                    self.end(lease)
-                elif lease.safe_for() or not lease.guards_lock:
-                    lease.renewed, lease.instances, lease.failures = sent, count, 0
-                    lease.ttl = int(ttl_ms) / 1000
-                    lease.due = sent + lease.ttl / 3
-                    lease.on_change()
-        except HoldfastError:
-            pass
+            result = await self._transport.renew(request, late, min(shortest * 2 / 3, _MAX_RENEWAL_TIME), track)
+            for index, lease in enumerate(batch):
+                if lease in self._leases:
+                    self._apply(lease, sent, beliefs[index], result, index)
+        except HoldfastError as error:
+            if "claims" in request and code_of(error) == "invalid_argument":  # A restore has lowered the level.
+                for lease in batch:
+                    lease.is_ordered = False
+                pause = 0
         finally:
-            jitter = random.uniform(0.5, 1)
-            for lease in batch:
-                if lease.due == math.inf:
-                    lease.due = now() + jitter * lease.retry_pause()
-                    lease.failures += 1
-            self._wake_at(min(lease.due for lease in batch))
+            timer.cancel()
+            self._retry(batch, sent, pause)
+
+    def _retry(self, batch: list[Lease], sent: float, pause: float) -> bool:
+        """Schedules another attempt for the leases that still wait for this attempt. Returns False without any."""
+        waiting = [lease for lease in batch if lease.requested == sent and lease.due == math.inf]
+        for lease in waiting:
+            lease.failures += 1
+            self._schedule(lease, now() + pause)
+        return bool(waiting)
+
+    def _schedule(self, lease: Lease, due: float) -> None:
+        lease.due = due
+        self._wake_at(due)
+
+    def _apply(self, lease: Lease, sent: float, belief: Json, result: Json, index: int) -> None:
+        """Applies the lease's part of a response. Responses can arrive in any order."""
+        ttl, claim = int(result["ttlMs"][index]) / 1000, lease.claim
+        verdict = result["claims"][index] if result.get("claims") else {}
+        is_lost = verdict.get("status") == "lost"
+        is_current = belief == lease.belief()  # Otherwise the renewal has crossed a change of the claim.
+        if not ttl and not is_lost:
+            self.end(lease)
+        elif claim and ((is_lost and is_current) or (claim.order and not supports_order(result))):
+            claim.state = ClaimState.LOST
+            self.stop_renewing(lease)
+            lease.on_change()
+        elif not ttl:
+            self._schedule(lease, now())
+        elif sent > lease.renewed and (lease.safe_for() or not lease.guards_lock):
+            self._round_trip = now() - sent
+            lease.renewed, lease.ttl, lease.is_ordered = sent, ttl, supports_order(result)
+            lease.instances, lease.stored_sequence = (int(result[name][index]) if result.get(name) else None
+                                                      for name in ("instances", "sequences"))
+            # A response supersedes the retries of its attempt, but not a newer regular attempt.
+            if lease.failures or lease.requested == sent:
+                lease.failures = 0
+                self._schedule(lease, sent + ttl / 3)
+            if claim and is_current:
+                claim.confirm(verdict)
+            lease.on_change()

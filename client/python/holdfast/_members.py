@@ -6,8 +6,9 @@ import contextlib
 import enum
 import errno
 import json
+import math
 import random
-from collections.abc import Container, Iterable
+from collections.abc import Callable, Container, Iterable
 from dataclasses import dataclass, field
 
 from ._clock import now
@@ -27,6 +28,10 @@ _LIST_TIMEOUT = 1  # limits a call of cluster/endpoints and the lookup of the re
 _random = random.SystemRandom()  # Processes that seed `random` alike must still choose different members.
 
 
+class SilentStreamError(TimeoutError):
+    """A stream has not delivered its first event."""
+
+
 class Use(enum.IntEnum):
     CALL = enum.auto()
     STREAM = enum.auto()
@@ -42,6 +47,7 @@ class Endpoint:
     target: Target
     failures: int = 0
     avoid_until: float = 0
+    last_success: float = -math.inf  # of a call or a renewal
     # How often the connections were dropped.
     generations: collections.Counter[Use] = field(default_factory=collections.Counter)
     rank: float = field(default_factory=_random.random)  # breaks ties
@@ -83,6 +89,7 @@ class Loan:
         self.endpoint = endpoint
         self.connection = connection
         self.use = use
+        self.started = now()
         self._generation = endpoint.generations[use]
 
     def is_current(self) -> bool:
@@ -90,7 +97,7 @@ class Loan:
         return self._generation == self.endpoint.generations[self.use]
 
     def confirm(self) -> None:
-        """Records that a stream still works, so that its next failure counts as a new failure."""
+        """Records that the connection still works, so that its next failure counts as a new failure."""
         self._generation = self.endpoint.generations[self.use]
 
 
@@ -103,6 +110,7 @@ class Members:
         self._endpoints: dict[tuple[Address, Target], Endpoint] = {}
         self._current: Endpoint | None = None
         self._renewing: Endpoint | None = None  # differs from `_current` after a call has failed to connect
+        self._late_renewals: set[Loan] = set()  # since a renewal last succeeded
         self._last_failed: Endpoint | None = None
         self._unreachable: set[Endpoint] = set()  # since the last attempt that had a connection
         self._needs_list = options.discover
@@ -127,20 +135,27 @@ class Members:
             hosts = ", ".join(address.host for address in self._names)
             raise unavailable("; ".join(errors()) or f"the host name {hosts} could not be resolved in time")
 
-    async def borrow(self, use: Use, deadline: float) -> Loan:
-        """Tries all addresses of a name, and the addresses that are not known to be unreachable, without a pause."""
+    async def borrow(self, use: Use, deadline: float, on_loan: Callable[[Loan], None] | None = None) -> Loan:
+        """Tries all addresses of a name, and the addresses that are not known to be unreachable, without a pause.
+
+        on_loan: Receives each loan before its connection is opened.
+        """
         errors: dict[Endpoint, str] = {}
         while True:
             await self.resolve(deadline)
             if use is Use.STREAM and self._needs_list and not self._accepts_streams():
                 await self._request_list(min(deadline, now() + _LIST_TIMEOUT))
             endpoint = self._choose(use, errors)
-            if idle := endpoint.borrow(use):
-                return Loan(endpoint, idle, use)
-            connection = Connection(self._runtime, endpoint.address, endpoint.target, use is Use.RENEWAL)
+            idle = endpoint.borrow(use)
+            connection = idle or Connection(self._runtime, endpoint.address, endpoint.target, use is Use.RENEWAL)
             loan = Loan(endpoint, connection, use)
+            if on_loan:
+                on_loan(loan)
+            if idle:
+                return loan
             try:
-                await connection.open(self._options, min(deadline, now() + _CONNECT_TIMEOUT))
+                await connection.open(self._options,
+                                      deadline if use is Use.RENEWAL else min(deadline, now() + _CONNECT_TIMEOUT))
                 return loan
             except OSError as error:
                 connection.close()
@@ -210,9 +225,23 @@ class Members:
 
     def succeeded(self, loan: Loan) -> None:
         self._outage.end()
-        if loan.is_current() and (loan.use is not Use.RENEWAL or loan.endpoint is self._current):
+        if loan.use is not Use.STREAM:
+            loan.endpoint.last_success = now()
+        is_late = loan in self._late_renewals and loan.endpoint in self._endpoints.values()
+        if is_late:  # The link is only slow, so the renewals return to it.
+            self._move_renewals(self._renewing or loan.endpoint)
+            self._renewing = loan.endpoint
+            loan.confirm()
+        if loan.use is Use.RENEWAL and loan.is_current():
+            self._late_renewals.clear()
+        if loan.is_current() and (loan.use is not Use.RENEWAL or loan.endpoint is self._current or is_late):
             loan.endpoint.failures, loan.endpoint.avoid_until = 0, 0
             self._unreachable.clear()
+
+    def leave_late_renewal(self, loan: Loan) -> None:
+        """The attempt continues, and keeps its connection if it is the next renewal to succeed."""
+        self.leave(loan, TimeoutError("no response in time"))
+        self._late_renewals = {one for one in self._late_renewals if one.connection.is_open} | {loan}
 
     def leave(self, loan: Loan, error: Exception, failed_to_connect: bool = False) -> None:
         """Makes the next attempt use a new connection. A burst of failures counts once."""
@@ -225,9 +254,14 @@ class Members:
         self._last_failed = endpoint = loan.endpoint
         endpoint.avoid_until = now() + min(0.05 * 2 ** endpoint.failures, 2) * random.uniform(0.5, 1)
         endpoint.failures = min(endpoint.failures + 1, 6)
-        # A member that accepts no new connection may still serve its established connections.
-        self._disconnect(endpoint, keeps_renewals=failed_to_connect and loan.use is not Use.RENEWAL)
-        self._outage.record_failure(f"{endpoint}: {error}")
+        # A member that accepts no new connection may still serve its established connections, and a proxy that
+        # buffers streams still forwards renewals.
+        is_silent = isinstance(error, SilentStreamError)
+        self._disconnect(endpoint, keeps_renewals=is_silent or (failed_to_connect and loan.use is not Use.RENEWAL))
+        if is_silent and endpoint.last_success > loan.started:
+            self._outage.record_buffered_stream(str(endpoint))
+        else:
+            self._outage.record_failure(f"{endpoint}: {error}")
         endpoint.name.refresh()
         self._refresh_unresolved()
 

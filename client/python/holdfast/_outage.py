@@ -19,6 +19,7 @@ class Outage:
         self._notify = notify
         self._start: float | None = None
         self._is_logged = False
+        self._buffered_streams = 0  # since a stream last delivered an event
 
     def inherit(self, parent: Outage) -> None:
         """A child that was forked during a reported outage must report the end of that outage."""
@@ -33,6 +34,16 @@ class Outage:
             self._is_logged = True
             self._warn(f"the cluster is unavailable: {error}")
             self._notify(False)
+
+    def record_buffered_stream(self, address: str) -> None:
+        """A stream has stayed silent while other requests to its address succeeded, which is not an outage."""
+        self._buffered_streams += 1
+        if self._buffered_streams == 2:
+            self._warn(f"streams from {address} stay silent while calls work, so a proxy probably buffers the "
+                       "responses: disable response buffering for /v1/streams/ in the proxy")
+
+    def record_stream_event(self) -> None:
+        self._buffered_streams = 0
 
     def end(self) -> None:
         """Call this only for a response that shows that the cluster has a leader."""

@@ -95,6 +95,8 @@ class Campaigns:
 def _is_caused_by_outage(error: BaseException | None, depth: int = 0) -> bool:
     if error is None or depth == _MAX_CAUSES:
         return False
+    if isinstance(error, LockLostError):  # The work has lost another lock.
+        return not error._is_misuse
     if isinstance(error, HoldfastError):
         return is_transient(error)
     group = getattr(error, "exceptions", None)  # Python 3.10 has ExceptionGroup only as a backport.

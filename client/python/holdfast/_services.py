@@ -5,13 +5,15 @@ import asyncio
 import contextlib
 import dataclasses
 from collections.abc import Callable, Iterable
+from functools import partial
 
 from ._cache import CacheFile
 from ._clock import now
 from ._core import Core, Resource
 from ._errors import (HoldfastError, RejectedError, UnknownOutcomeError, code_of, invalid, is_transient, rejected,
                       unavailable)
-from ._leases import Lease
+from ._lease_state import Lease
+from ._leases import send_in_order
 from ._model import Health, Instance, Json, instance_from
 from ._options import Path
 from ._rotation import Rotation
@@ -35,7 +37,7 @@ def _health(health: Health, note: str) -> Json:
 
 
 class Registrar(Resource):
-    """One task sends all registrations and marks, so that an older request cannot overwrite a newer one."""
+    """One task sends and numbers all registrations and marks, so that an older request cannot overwrite a newer one."""
 
     def __init__(self, core: Core, service: str, instance: Json, health: Health, ttl: float, shared: bool,
                  outlast_outages: bool, on_lost: Callable[[RejectedError], object] | None, loop: Loop | None) -> None:
@@ -53,7 +55,8 @@ class Registrar(Resource):
         self._wanted = self._stored = _health(health, "")  # compared by identity, because each mark counts
         self._refusal: tuple[Json, RejectedError] | None = None
         self._revision = 0
-        self._checked = 0.0  # Only a renewal that was sent later shows that the instance is missing.
+        self._sequence = 0  # of the last request that has succeeded
+        self._checked = 0.0  # Only a renewal that was sent later shows that the instance is missing or outdated.
         self._may_be_registered = False
         self._is_unsettled = False  # The last registration has neither succeeded nor been rejected.
         self.end: RejectedError | None = None  # why the registration has ended
@@ -85,12 +88,21 @@ class Registrar(Resource):
         if self._revision:
             request["registeredAt"] = self._revision
         self._may_be_registered = True
-        result = await self.core.transport.call("registry/register", request, deadline, Write(), backoff=backoff)
-        self._revision, self._stored, self._checked = int(result["revision"]), health, now()
+        result = await self._send("registry/register", request, deadline, backoff)
+        self._revision, self._stored = int(result["revision"]), health
         self.is_registered, self._is_unsettled, self._reported_code = True, False, ""
 
-    async def _register_again(self) -> None:
-        if self.is_registered:
+    async def _send(self, method: str, request: Json, deadline: float | None = None,
+                    backoff: Backoff | None = None) -> Json:
+        assert self.lease
+        order = self.lease.next_order()
+        call = partial(self.core.transport.call, method, deadline=deadline, write=Write(), backoff=backoff)
+        result = await send_in_order(self.lease, call, request | order)
+        self._sequence, self._checked = order.get("sequence", 0), now()
+        return result
+
+    async def _register_again(self, is_lost: bool) -> None:
+        if self.is_registered and is_lost:
             self.is_registered = False
             has_ended = self.lease and self.lease.has_ended
             reason = "its lease has ended" if has_ended else "the instance was removed or replaced"
@@ -100,33 +112,40 @@ class Registrar(Resource):
 
     def _is_missing(self) -> bool:
         lease = self.lease
-        return (self._is_unsettled or not lease or lease.has_ended
-                or (lease.instances == 0 and lease.renewed > self._checked))
+        return not lease or lease.has_ended or (lease.instances == 0 and lease.renewed > self._checked)
+
+    def _is_outdated(self) -> bool:
+        """True if the cluster was restored to a state before the last successful request."""
+        lease = self.lease
+        return (lease is not None and lease.stored_sequence is not None and lease.stored_sequence < self._sequence
+                and lease.renewed > self._checked)
+
+    def _must_register(self) -> bool:
+        return self._is_unsettled or self._is_missing() or self._is_outdated()
 
     async def _maintain(self) -> None:
         while not self.end:
             await self._changed.until(
-                lambda: self._is_missing() or (self.is_registered and self._wanted is not self._stored))
+                lambda: self._must_register() or (self.is_registered and self._wanted is not self._stored))
             try:
-                if self._is_missing():
-                    await self._register_again()
+                if self._must_register():
+                    await self._register_again(is_lost=self._is_missing())
                 else:
                     await self._mark()
             except HoldfastError as error:
                 self._handle(error)
-                await (self._backoff.pause() if self._is_missing() else asyncio.sleep(_RETRY_PAUSE))
+                await (self._backoff.pause() if self._must_register() else asyncio.sleep(_RETRY_PAUSE))
             self._changed.notify()
 
     async def _mark(self) -> None:
         assert self.lease
         health = self._wanted
         try:
-            await self.core.transport.call("registry/mark", {**self._names, **health, "lease": self.lease.id},
-                                           write=Write())
+            await self._send("registry/mark", {**self._names, **health, "lease": self.lease.id})
             self._stored = health
         except RejectedError as error:
             if error.code in _ABSENT_CODES:
-                return await self._register_again()
+                return await self._register_again(is_lost=True)
             if is_transient(error):
                 raise
             self._refusal = (health, error)
@@ -185,10 +204,11 @@ class Registrar(Resource):
 
     async def _deregister(self, lease: Lease, deadline: float | None) -> None:
         """An instance that disappears only with its lease counts as lost, and may keep receiving traffic."""
-        request, retries = {**self._names, "lease": lease.id}, []
+        request, retries = {**self._names, "lease": lease.id, **lease.next_order()}, []
         try:
             if self._may_be_registered:
-                await self.core.transport.call("registry/deregister", request, deadline, Write())
+                call = partial(self.core.transport.call, "registry/deregister", deadline=deadline, write=Write())
+                await send_in_order(lease, call, request)
         except HoldfastError as error:
             if code_of(error) not in _ABSENT_CODES:
                 retries.append(("registry/deregister", request))

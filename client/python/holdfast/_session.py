@@ -2,7 +2,8 @@
 from __future__ import annotations
 
 from ._errors import RejectedError, unavailable
-from ._leases import Lease, Leases
+from ._lease_state import Lease
+from ._leases import Leases
 from ._model import Json
 from ._transport import Transport, Write
 from ._waiting import Signal, Slots

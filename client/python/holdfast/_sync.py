@@ -354,8 +354,8 @@ class Client(BaseClient, Blocking):
         The work must return when `is_safe()` is false or `wait_lost()` returns True. That happens after a loss, a
         request to resign, `stop` and `close()`. The leadership is released only after the work has returned.
 
-        The client campaigns again after a loss, a resignation and a temporary error of the SDK. Work that ends
-        for another reason ends this call with its result or exception.
+        The client campaigns again after a loss, a resignation, a temporary error of the SDK, and the loss of another
+        lock that the work holds. Work that ends for another reason ends this call with its result or exception.
 
         stop: Makes this call return None. Another thread or a signal handler may set the event. With asyncio,
             cancel the task instead.

@@ -14,7 +14,7 @@ from ._connection import Connection
 from ._errors import (STATE_MACHINE_CODES, HoldfastError, RejectedError, UnknownOutcomeError, code_of, invalid,
                       is_transient, rejected, unavailable)
 from ._login import Login
-from ._members import Loan, Members, Use
+from ._members import Loan, Members, SilentStreamError, Use
 from ._model import Json
 from ._options import Options
 from ._outage import Outage
@@ -175,6 +175,15 @@ class Transport:
         use = Use.RENEWAL if method == "leases/keepAlive" else Use.CALL
         return await self._authenticated(exchange, deadline, method == "auth/logIn", use)
 
+    async def renew(self, request: Json, late: float, limit: float, on_loan: Callable[[Loan], None]) -> Json:
+        """Makes one attempt. The member has `late` seconds. A new connection and the response each have `limit`."""
+        async def exchange(loan: Loan, token: str) -> Json:
+            deadline = now() + limit
+            await _start(loan.connection, "leases/keepAlive", _encode(request, late), token, deadline)
+            return _decode(await loan.connection.read_body(deadline))
+
+        return await self._authenticated(exchange, now() + limit, False, Use.RENEWAL, on_loan)
+
     async def stream(self, method: str, request: Json, heartbeat: float,
                      on_event: Callable[[str, Json, int], bool], *,
                      on_ended: Callable[[str, HoldfastError, bool], bool] | None = None,
@@ -193,7 +202,14 @@ class Transport:
             def silence_limit() -> float:
                 return min(deadline, leave_at, now() + 3 * interval)
 
-            await _start(connection, method, body, token, min(silence_limit(), now() + 1.5))
+            try:
+                await _start(connection, method, body, token, min(silence_limit(), now() + 1.5))
+                await connection.await_event(silence_limit)
+            except TimeoutError:
+                if now() >= deadline:
+                    raise
+                raise SilentStreamError("no response in time") from None
+            self.outage.record_stream_event()
             started = now()
             while True:
                 try:
@@ -233,22 +249,22 @@ class Transport:
         await self._authenticated(exchange, min(deadline, self.deadline()), anonymous, Use.STREAM)
 
     async def _authenticated(self, exchange: Callable[[Loan, str], Awaitable[T]], deadline: float,
-                             anonymous: bool, use: Use) -> T:
+                             anonymous: bool, use: Use, on_loan: Callable[[Loan], None] | None = None) -> T:
         refreshes = 0
         while True:
             token = "" if anonymous else await self.login.token(deadline)
             try:
-                return await self._on_member(exchange, token, deadline, use)
+                return await self._on_member(exchange, token, deadline, use, on_loan)
             except RejectedError as error:
                 refreshes += 1
                 if anonymous or refreshes > 2 or not self.login.refresh(token, error):
                     raise
 
     async def _on_member(self, exchange: Callable[[Loan, str], Awaitable[T]], token: str, deadline: float,
-                         use: Use) -> T:
+                         use: Use, on_loan: Callable[[Loan], None] | None) -> T:
         if now() >= deadline:
             raise unavailable("the call timed out before its request was sent")
-        loan = await self.members.borrow(use, deadline)
+        loan = await self.members.borrow(use, deadline, on_loan)
         try:
             result = await exchange(loan, token)
             self.members.succeeded(loan)

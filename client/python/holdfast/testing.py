@@ -105,8 +105,8 @@ def lose_lock(lock: BaseLock) -> None:
     hold = lock._resource
 
     async def revoke(deadline: float) -> None:
-        if (lease := hold.lease) and not lease.has_ended and not hold.is_released:
-            hold._is_lease_reusable = False  # A concurrent release must not pass the lease to another lock.
+        if hold.claim and not (lease := hold.claim.lease).has_ended and not hold.is_released:
+            hold.core.leases.stop_renewing(lease)  # A concurrent release must not pass the lease to another lock.
             await hold.core.transport.call("leases/revoke", {"lease": lease.id}, deadline)
             hold.core.leases.end(lease)
 

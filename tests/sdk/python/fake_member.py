@@ -1,4 +1,4 @@
-"""A member whose streams and lock responses a test controls."""
+"""A member whose streams, renewals and lock responses a test controls."""
 import contextlib
 import http.server
 import itertools
@@ -16,10 +16,11 @@ class FakeMember(http.server.ThreadingHTTPServer):
     def __init__(self, case):
         super().__init__(("127.0.0.1", 0), Exchange)
         self.endpoint = f"127.0.0.1:{self.server_port}"
+        self.level = 12
         self.requests, self.streams, leases = [], [], itertools.count(1)
         self.methods = {
-            "leases/grant": lambda exchange: {"lease": next(leases), "ttlMs": exchange.body["ttlMs"]},
-            "leases/keepAlive": lambda exchange: {"ttlMs": [600_000] * len(exchange.body["leases"])},
+            "leases/grant": lambda exchange: {"lease": next(leases), "ttlMs": exchange.body["ttlMs"], "featureLevel": self.level},
+            "leases/keepAlive": lambda exchange: {"ttlMs": [600_000] * len(exchange.body["leases"]), "featureLevel": self.level},
             "locks/enqueue": lambda _: {"token": 0, "revision": QUEUED_AT},
             "streams/acquire": lambda exchange: exchange.start_stream() or exchange.event("granted", token=99),
             "streams/watch": Exchange.serve_watches,

@@ -59,6 +59,15 @@ class Interface(SdkCase):
         self.connect().lock(self.name).release()
         self.await_no_leases_except(before)
 
+    def test_a_minimum_hold_outlasts_the_reuse_of_its_lease(self):
+        client = self.connect()
+        with mock.patch("holdfast._leases._SPARE_TIME", 600):
+            with client.lock(self.name, at_least=600):
+                leases = self.leases()
+            self.assertRaises(holdfast.LockBusyError, client.lock, self.name, wait=0)
+        self.assertLessEqual(self.leases(), leases)
+        self.assertRaises(holdfast.LockBusyError, client.lock, self.name, wait=0)
+
     def test_a_lock_that_was_free_before_is_awaited_when_it_is_busy(self):
         client = self.connect()
         with mock.patch("holdfast._leases._SPARE_TIME", 600):

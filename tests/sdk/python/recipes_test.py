@@ -38,6 +38,21 @@ class Recipes(SdkCase):
             client.lead(self.name, work, ttl=600)
         self.assertEqual((len(set(tokens)), self.claims("holders")), (2, []))
 
+    def test_lead_survives_the_loss_of_another_lock_but_not_the_use_of_a_released_lock(self):
+        client, tokens = self.connect(), []
+
+        def work(leadership):
+            tokens.append(leadership.token)
+            with client.lock(self.name + "/other", ttl=600) as lock:
+                if len(tokens) == 1:
+                    holdfast.testing.lose_lock(lock)
+            if len(tokens) == 2:
+                lock.transact([])
+
+        with self.assertLogs("holdfast"), self.assertRaisesRegex(holdfast.LockLostError, "has been released"):
+            client.lead(self.name, work, ttl=600)
+        self.assertEqual(len(set(tokens)), 2)
+
     def test_lead_follows_the_causes_and_groups_of_an_error(self):
         temporary, wrapped, cyclic = holdfast.UnknownOutcomeError("no response"), RuntimeError(), RuntimeError()
         wrapped.__cause__, cyclic.__cause__ = temporary, cyclic

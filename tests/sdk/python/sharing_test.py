@@ -70,6 +70,7 @@ class Claims(FakeCase):
         self.assertRaises(holdfast.LockBusyError, missing.result, PATIENCE)
 
     def test_a_member_without_enqueue_is_asked_once(self):
+        self.member.level = 0
         self.member.methods["locks/enqueue"] = lambda exchange: exchange.reject(404, "invalid_argument")
         self.assertEqual([self.acquire().result(PATIENCE) for _ in range(2)], [99, 99])
         first, = self.member.received("locks/enqueue")
@@ -80,7 +81,7 @@ class Claims(FakeCase):
         self.send("ended", error={"code": "limit_exceeded"})
         self.assertEqual(token.result(PATIENCE), 99)
 
-    def test_a_lease_is_reused_for_any_lock_until_a_release_is_ambiguous(self):
+    def test_a_lease_is_reused_for_any_lock_but_only_from_level_12(self):
         def fail_once(exchange):
             del self.member.methods["locks/release"]
             exchange.reject(504, "unknown")
@@ -91,7 +92,12 @@ class Claims(FakeCase):
         self.member.methods["locks/release"] = fail_once
         for name in "bc":
             self.acquire(name).result(PATIENCE)
-        self.assertEqual([(one["lease"], one["attempt"] % 2 ** 32) for one in map(self.claim, range(3))], [(1, 1), (1, 2), (2, 1)])
+        self.member.level, self.client = 0, self.connect(self.member)
+        for name in "de":
+            self.acquire(name).result(PATIENCE)
+        requests = [request["acquire"] for request in self.member.received("locks/enqueue")]
+        self.assertEqual([(one["lease"], one["attempt"] % 2 ** 32, one.get("sequence")) for one in requests],
+                         [(1, 1, 1), (1, 2, 2), (1, 3, 3), (2, 1, None), (3, 1, None)])
         self.assertEqual(self.member.received("streams/watch"), [])
 
     def test_losing_a_released_lock_spares_the_next_lock(self):

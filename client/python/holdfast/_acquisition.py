@@ -1,0 +1,233 @@
+"""Requests a lock until the application can receive it, under as many leases as that takes."""
+from __future__ import annotations
+
+import math
+
+from ._clock import now
+from ._core import Core
+from ._errors import (STATE_MACHINE_CODES, UNSUPPORTED_CODES, HoldfastError, RejectedError, UnknownOutcomeError,
+                      code_of, is_transient, rejected, unavailable)
+from ._lease_state import Claim, ClaimState
+from ._model import Json
+from ._transport import MIN_ATTEMPT_TIME, UNKNOWN_METHOD
+from ._values import milliseconds
+from ._waiting import Backoff, Signal
+
+_HEARTBEAT = 1
+_MAX_ENQUEUE_TIME = 5  # A hung member must not delay a wait for half of a long timeout.
+_WAIT_MARGIN = 0.5  # The cluster's clock can lag during an election.
+
+
+def withdraw(core: Core, claim: Claim) -> None:
+    """Removes a claim that the application has not used, without a lock delay, and revokes its lease."""
+    if claim.state is ClaimState.NEW:
+        core.leases.revoke(claim.lease)
+    else:
+        request = {"lock": claim.lock, "lease": claim.lease.id, "attempt": claim.attempt, **claim.order}
+        core.leases.revoke(claim.lease, ("locks/cancel", request))
+
+
+class Acquisition:
+    """Any thread creates the object, which starts the wait limit. The I/O thread runs its methods."""
+
+    def __init__(self, core: Core, terms: Json, ttl: float, wait: float) -> None:
+        self._core = core
+        self._terms = terms
+        self._ttl = ttl
+        self._wait = wait
+        self._wait_end = now() + wait
+        self._may_queue = wait > 0 or "queue" in terms
+        self._claim: Claim | None = None
+        self._changed = Signal()
+        # These cover all leases of the acquisition.
+        self._has_had_lease = False
+        self._was_queued = False
+        self._may_have_lost_grant = False
+
+    async def run(self, deadline: float) -> Claim:
+        """Returns a held claim, or leaves no claim behind."""
+        end = self._wait_end + _WAIT_MARGIN if self._wait else deadline
+        backoff = Backoff()
+        try:
+            while True:
+                had_claim = self._may_have_claim()
+                try:
+                    await self._pursue(deadline, end)
+                    return await self._accept(end)
+                except HoldfastError as error:
+                    if not self._recover(error):
+                        raise self._outcome(error, await self._is_settled(error, had_claim, end)) from None
+                    await backoff.pause(end)
+                    if now() >= end - MIN_ATTEMPT_TIME:
+                        raise self._outcome(self._timeout(error), is_settled=False) from None
+                    deadline = self._core.transport.deadline()
+        except BaseException:
+            self._withdraw()
+            raise
+
+    async def _pursue(self, deadline: float, end: float) -> None:
+        """Makes one attempt. A renewal can end it, because a proxy may hold back the response or the stream."""
+        def is_decided() -> bool:
+            claim = self._claim
+            return claim is not None and (claim.lease.has_ended or claim.state in (
+                ClaimState.GRANTED, ClaimState.DISPUTED, ClaimState.LOST))
+
+        if self._claim and self._claim.state is ClaimState.DISPUTED:
+            self._claim.state = ClaimState.REQUESTED
+        if is_decided():
+            return
+        request = self._core.runtime.spawn(self._request(deadline, end))
+        request.add_done_callback(lambda _: self._changed.notify())
+        try:
+            await self._changed.until(lambda: request.done() or is_decided())
+        finally:
+            request.cancel()
+        if not is_decided():
+            request.result()
+
+    async def _accept(self, end: float) -> Claim:
+        """A grant can arrive long after it was made, so the work starts only under a recently renewed lease."""
+        assert self._claim
+        claim, lease = self._claim, self._claim.lease
+
+        def is_pending() -> bool:
+            return claim.state is ClaimState.GRANTED and not lease.has_ended and lease.safe_for() <= lease.ttl / 3
+
+        if not await self._changed.until(lambda: not is_pending(), min(end, claim.accept_by)):
+            if claim.accept_by < end:  # Otherwise a client with a very slow link would block the other waiters.
+                claim.state = ClaimState.LOST
+            raise unavailable("the lease could not be renewed")
+        if lease.has_ended:
+            raise rejected("lease_not_found", "the lease ended during the wait")
+        if claim.state is not ClaimState.GRANTED:
+            raise UnknownOutcomeError("the cluster has not confirmed the request")
+        claim.state = ClaimState.HELD
+        return claim
+
+    def _recover(self, error: HoldfastError) -> bool:
+        """Prepares the next attempt. Returns False if the error ends the acquisition."""
+        claim, transport, code = self._claim, self._core.transport, code_of(error)
+        if claim:
+            is_unsupported = bool(claim.order) and code in UNSUPPORTED_CODES  # A restore has lowered the level.
+            # A rotated token can belong to another user than a reused lease does.
+            is_foreign = code == "permission_denied" and claim.lease.login != transport.login.current
+            is_reused = claim.lease.sequence > 1
+            if (claim.state is ClaimState.LOST or code == "lease_not_found"
+                    or (is_reused and (is_unsupported or is_foreign))):
+                self._may_have_lost_grant |= self._may_have_claim()
+                self._withdraw()
+                return True
+            if is_unsupported:
+                claim.order, claim.lease.is_ordered = {}, False
+                return True
+        if not is_transient(error):
+            return self._was_queued and transport.login.awaits_secret(error)
+        # A wrong address fails quickly, but a candidate or a request that has had a lease outlasts outages.
+        # If other calls succeed, this request has only waited too long for a connection.
+        return (self._has_had_lease or self._terms["mode"] == "candidate"
+                or now() - transport.outage.last_success < self._core.options.timeout / 2)
+
+    def _withdraw(self) -> None:
+        claim, self._claim = self._claim, None
+        if claim:
+            withdraw(self._core, claim)
+
+    def _may_have_claim(self) -> bool:
+        return self._claim is not None and self._claim.state is not ClaimState.NEW
+
+    def _timeout(self, cause: object) -> HoldfastError:
+        if self._was_queued:
+            return rejected("wait_timed_out", f"lock {self._terms['lock']!r} was not acquired within {self._wait:g} s")
+        return unavailable(cause)
+
+    async def _is_settled(self, error: HoldfastError, had_claim: bool, end: float) -> bool:
+        """True if the error proves that the current claim was never granted."""
+        claim = self._claim
+        if code_of(error) not in STATE_MACHINE_CODES or not claim or claim.token:
+            return False
+        # The retry would have returned an earlier grant, unless an operator has unlocked that grant.
+        return not (had_claim and "once" in self._terms) or await self._core.leases.is_renewable(claim.lease, end)
+
+    def _outcome(self, error: HoldfastError, is_settled: bool) -> HoldfastError:
+        """The cleanup undoes a claim, but not a `once` run. A response settles only the claim of its own lease."""
+        if "once" in self._terms and (self._may_have_lost_grant or (self._may_have_claim() and not is_settled)):
+            return UnknownOutcomeError(f"the run {self._terms['once']!r} may have been granted to this client: {error}")
+        return error
+
+    async def _request(self, deadline: float, end: float) -> None:
+        """Returns when the lock is granted. `deadline` limits the lease grant, and `end` limits all steps."""
+        claims, had_claim, waiter = self._core.claims, self._may_have_claim(), None
+        if not await claims.admission.acquire(end - MIN_ATTEMPT_TIME):
+            raise unavailable(self._core.transport.outage.last_error or "other lock requests are in progress")
+        try:
+            try:
+                claim = self._claim = self._claim or await self._new_claim(deadline, end)
+                if claim.state in (ClaimState.NEW, ClaimState.QUEUED):
+                    claim.state = ClaimState.REQUESTED
+                waiter = claims.add(claim)
+                response = await self._send(claim, end)
+            finally:
+                claims.admission.release()
+            token = int(response["token"]) if response else 0
+            if response and not token:
+                self._queued(claim)
+                token = await claims.wait(waiter, int(response["revision"]), end)
+            claim.granted(token or await self._wait_on_own_stream(claim, end))
+        except RejectedError:
+            if self._claim and self._claim.state is ClaimState.REQUESTED and not had_claim:
+                self._claim.state = ClaimState.NEW
+            raise
+        finally:
+            if waiter:
+                claims.remove(waiter)
+
+    async def _new_claim(self, deadline: float, end: float) -> Claim:
+        core = self._core
+        if not (lease := None if self._has_had_lease else core.leases.take_spare(self._ttl)):
+            # The wait for admission does not count while the cluster responds.
+            deadline = max(deadline, core.transport.outage.last_success + core.options.timeout)
+            lease = await core.leases.grant(self._ttl, deadline, end)
+        self._has_had_lease = True
+        lease.on_change = self._changed.notify
+        lease.claim = Claim(self._terms["lock"], lease, core.claims.group)
+        return lease.claim
+
+    def _queued(self, claim: Claim) -> None:
+        self._was_queued = True
+        claim.queued()
+
+    def _body(self, claim: Claim) -> Json:
+        acquire: Json = {**self._terms, "lease": claim.lease.id, "attempt": claim.attempt, **claim.order}
+        if self._may_queue:
+            acquire["queue"] = True
+        if self._may_queue and self._wait < math.inf:
+            acquire["waitMs"] = max(1, milliseconds(self._wait_end - now()))
+        return {"acquire": acquire}
+
+    async def _send(self, claim: Claim, end: float) -> Json | None:
+        """Returns when the claim is granted or queued. Returns None if the cluster does not support locks/enqueue."""
+        if self._may_queue and not self._core.claims.can_enqueue():
+            return None
+        transport, method = self._core.transport, "locks/enqueue" if self._may_queue else "locks/acquire"
+        try:
+            return await transport.queued_attempt(method, self._body(claim), min(end, transport.deadline()),
+                                                  _MAX_ENQUEUE_TIME if self._may_queue else math.inf)
+        except RejectedError as error:
+            if claim.order or not self._may_queue or (error.code != "not_enabled" and error.reason != UNKNOWN_METHOD):
+                raise
+            self._core.claims.fall_back()
+            return None
+
+    async def _wait_on_own_stream(self, claim: Claim, end: float) -> int:
+        token = 0
+
+        def on_event(name: str, event: Json, _size: int) -> bool:
+            nonlocal token
+            if name == "queued":
+                self._queued(claim)
+            elif name == "granted":
+                token = int(event["token"])
+            return name == "granted"
+
+        await self._core.transport.stream("streams/acquire", self._body(claim), _HEARTBEAT, on_event, deadline=end)
+        return token
