@@ -150,7 +150,7 @@ func (c *Client) acquire(parent context.Context, cl *claim, options []LockOption
 	return lock, c.explain(err)
 }
 
-// claimWithin applies one deadline to all steps, and starts again if the lease expires during the wait.
+// claimWithin applies one deadline to all steps, and starts again if the lease ends during the wait.
 func (c *Client) claimWithin(ctx, parent context.Context, cl *claim) (*Lock, error) {
 	waiting, cancel := cl.limit(ctx, c.timeout)
 	defer cancel()
@@ -183,7 +183,8 @@ func (c *Client) claimWithin(ctx, parent context.Context, cl *claim) (*Lock, err
 			return nil, reject(ErrUnavailable, "lock %q was not granted in time: %s", cl.name,
 				failureOf(err).Message)
 		case isSpare && hasCode(err, ErrLeaseNotFound):
-		case isSpare && hasCode(err, ErrPermissionDenied): // A rotated token can belong to another user.
+		case isSpare && (hasCode(err, ErrPermissionDenied) || mayRejectSequence(err)):
+			// A rotated token can belong to another user, and a restore can lower the feature level.
 			mayReuse = false
 		case !hasCode(err, ErrLeaseNotFound) && !(outlastsOutages && hasCode(err, ErrUnavailable)):
 			return nil, err
@@ -203,24 +204,24 @@ func (cl *claim) timedOut() error {
 // claimUnder returns the lock, or removes the claim and the lease. The lock's context derives from parent.
 func (c *Client) claimUnder(waiting, parent context.Context, cl *claim, lease *lease) (*Lock, error) {
 	a := &acquisition{client: c, claim: cl, lease: lease}
-	token, err := a.run(waiting)
+	lock := &Lock{client: c, name: cl.name, lease: lease, lost: make(chan struct{})}
+	lock.work, lock.stopWork = c.untilClose(parent)
+	err := a.run(waiting, lock)
 	if err == nil {
-		var lock *Lock
-		if lock, err = c.holdWhenSafe(waiting, parent, cl.name, uint64(token), lease); err == nil {
-			lock.isSettled = !a.ambiguous && len(cl.also) == 0
-			return lock, nil
-		}
+		c.addUsers(1)
+		return lock, nil
 	}
+	lock.stopWork()
 	lease.end("the request was cancelled")
-	undecided := a.ambiguous || token != 0
-	if _, isRun := cl.fields["once"]; isRun && undecided && !cl.mayHaveRun {
+	if _, isRun := cl.fields["once"]; isRun && a.undecided && !cl.mayHaveRun {
 		// A grant lasts for as long as its lease can be renewed, and a retry would have returned that grant.
 		cl.mayHaveRun = !hasCode(err, ErrLockHeld, ErrWaitTimedOut) || !c.isRenewable(waiting, lease)
 	}
 	c.cleanUp(c.deadline(), func(ctx context.Context) {
-		if undecided { // Revoking the lease alone would start the lock delay and keep the minimum hold time.
-			body := object{"lock": cl.name, "lease": lease.id, "attempt": a.id().Attempt}
-			_ = c.retry(ctx, &request{method: "locks/cancel", body: body, timeout: lease.ttl})
+		if a.undecided { // Revoking the lease alone would start the lock delay and keep the minimum hold time.
+			body := object{"lock": cl.name, "lease": lease.id, "attempt": a.attempt}
+			_ = c.retryInOrder(ctx, lease, a.sequence,
+				&request{method: "locks/cancel", body: body, timeout: lease.ttl})
 		}
 		c.revoke(ctx, lease)
 	})
@@ -236,25 +237,4 @@ func (cl *claim) limit(ctx context.Context, timeout time.Duration) (context.Cont
 		return context.WithTimeout(ctx, timeout)
 	}
 	return ctx, func() {}
-}
-
-// holdWhenSafe waits for a renewal if necessary, because a grant can arrive long after it was made.
-func (c *Client) holdWhenSafe(ctx, parent context.Context, name string, token uint64,
-	lease *lease) (*Lock, error) {
-	l := &Lock{client: c, name: name, lease: lease, lost: make(chan struct{})}
-	l.token.Store(token)
-	l.work, l.stopWork = c.untilClose(parent)
-	for !lease.hold(l.signalLoss) {
-		select {
-		case <-lease.renewed:
-		case <-lease.ended:
-			l.stopWork()
-			return nil, reject(ErrLeaseNotFound, "the lease ended during the grant")
-		case <-ctx.Done():
-			l.stopWork()
-			return nil, waitEnded(ctx, "waiting for a lease renewal")
-		}
-	}
-	c.addUsers(1)
-	return l, nil
 }

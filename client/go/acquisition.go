@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"time"
 )
@@ -10,14 +11,15 @@ import (
 // attempt that reaches it.
 const firstClaimLimit = 2 * time.Second
 
-// An acquisition obtains the token for a claim under one lease and one attempt number.
+// An acquisition obtains the lock for a claim under one lease and one attempt number.
 type acquisition struct {
-	client *Client
-	claim  *claim
-	lease  *lease
+	client            *Client
+	claim             *claim
+	lease             *lease
+	attempt, sequence uint64
 
 	queued    bool // the claim has been in the queue, so a rejected secret is probably being rotated
-	ambiguous bool // a request may still arrive, or the client may have missed a grant
+	undecided bool // a request may still arrive, or the claim may have been granted
 }
 
 type claimResult struct {
@@ -26,18 +28,74 @@ type claimResult struct {
 }
 
 func (a *acquisition) id() claimID {
-	return claimID{a.claim.name, number(a.lease.id), number(a.client.claims.group<<32 | uint64(a.lease.attempt))}
+	return claimID{a.claim.name, number(a.lease.id), number(a.attempt)}
 }
 
 func (a *acquisition) body() object {
 	cl, f, id := a.claim, a.claim.fields, a.id()
 	f["lock"], f["lease"], f["attempt"], f["queue"] = id.Lock, id.Lease, id.Attempt, cl.queue
+	delete(f, "sequence") // The fields are shared with earlier requests.
+	f.setIf(a.sequence != 0, "sequence", a.sequence)
 	f.setIf(len(cl.also) > 0, "also", cl.also)
 	f.setIf(cl.queue && cl.bounded, "waitMs", milliseconds(time.Until(cl.deadline)))
 	return object{"acquire": f}
 }
 
-func (a *acquisition) run(ctx context.Context) (token number, err error) {
+// run takes the steps that the claim's phase requires, until lock is held. A renewal interrupts a step if it
+// changes the phase or ends the lease. ErrLeaseNotFound means that the request needs a new lease.
+func (a *acquisition) run(ctx context.Context, lock *Lock) error {
+	a.attempt, a.sequence = a.lease.startClaim(a.client.claims.group)
+	for {
+		var err error
+		step, interrupt := context.WithCancel(ctx)
+		phase := a.lease.advanceClaim(lock, interrupt)
+		switch phase {
+		case noClaim:
+			err = reject(ErrLeaseNotFound, "%s", a.lease.check())
+		case claimRequested, claimQueued:
+			err = a.request(step)
+		case claimGranted:
+			err = a.awaitSafety(step)
+		}
+		interrupt()
+		if phase == claimHeld || err != nil && (ctx.Err() != nil || !errors.Is(err, context.Canceled)) {
+			return err
+		}
+	}
+}
+
+// request waits for the grant.
+func (a *acquisition) request(ctx context.Context) error {
+	token, err := a.obtainToken(ctx)
+	if err == nil {
+		a.undecided = true
+		a.lease.recordResponse(token)
+	} else if a.sequence == 1 && mayRejectSequence(err) { // A reused lease must be replaced instead.
+		a.sequence = 0
+		a.lease.stopOrdering()
+		return nil
+	}
+	return err
+}
+
+// awaitSafety waits for renewals, because a grant can arrive long after it was made. After one TTL, the client
+// gives the lock back, so that a very slow link does not block the other waiters.
+func (a *acquisition) awaitSafety(ctx context.Context) error {
+	giveBack := time.NewTimer(a.lease.ttl)
+	defer giveBack.Stop()
+	for !a.lease.isSafeFor(a.lease.ttl / 3) {
+		select {
+		case <-a.lease.renewed:
+		case <-giveBack.C:
+			return reject(ErrLeaseNotFound, "the lease was not renewed in time after the grant")
+		case <-ctx.Done():
+			return waitEnded(ctx, "waiting for a lease renewal")
+		}
+	}
+	return nil
+}
+
+func (a *acquisition) obtainToken(ctx context.Context) (token number, err error) {
 	if !a.claim.queue {
 		result, f := a.send(ctx, "locks/acquire")
 		return result.Token, a.explain(ctx, f)
@@ -50,7 +108,8 @@ func (a *acquisition) run(ctx context.Context) (token number, err error) {
 	defer table.unregister(w)
 	for {
 		result, f := a.send(ctx, "locks/enqueue")
-		if f != nil && (f.Code == ErrNotEnabled || f.Code == ErrInvalidArgument && f.status == http.StatusNotFound) {
+		if f != nil && a.sequence == 0 &&
+			(f.Code == ErrNotEnabled || f.Code == ErrInvalidArgument && f.status == http.StatusNotFound) {
 			table.fallBack()
 			return a.waitOnStream(ctx)
 		}
@@ -58,14 +117,13 @@ func (a *acquisition) run(ctx context.Context) (token number, err error) {
 			return result.Token, a.explain(ctx, f)
 		}
 		a.queued = true
-		if token, f = table.await(ctx, w, a.lease, result); f == nil || f.class == refused {
+		a.lease.recordResponse(0)
+		if token, f = table.await(ctx, w, result); f == nil || f.class == refused {
 			return token, a.explain(ctx, f)
 		}
-		switch a.ambiguous = true; {
+		switch a.undecided = true; {
 		case ctx.Err() != nil:
 			return 0, waitEnded(ctx, "waiting in the queue")
-		case isDone(a.lease.ended):
-			return 0, reject(ErrLeaseNotFound, "the lease ended during the wait")
 		case f == errNoClaimsWatch:
 			return a.waitOnStream(ctx)
 		}
@@ -104,7 +162,7 @@ func (a *acquisition) send(ctx context.Context, method string) (claimResult, *fa
 			result.accessToken = r.token
 			return result, f
 		}
-		if a.ambiguous = a.ambiguous || f.class == ambiguous; last == nil || !hasEnded(ctx) {
+		if a.undecided = a.undecided || f.class == ambiguous; last == nil || !hasEnded(ctx) {
 			last = f
 		}
 		if time.Since(start) > r.limit/2 {
@@ -121,13 +179,16 @@ func (a *acquisition) send(ctx context.Context, method string) (claimResult, *fa
 func (a *acquisition) waitOnStream(ctx context.Context) (token number, err error) {
 	s := &stream{method: "streams/acquire", body: a.body, established: a.queued}
 	s.handle = func(e *event) error {
-		if e.name != "granted" {
-			return nil
+		switch e.name {
+		case "queued":
+			a.lease.recordResponse(0)
+		case "granted":
+			token = e.Token
+			return errFinished
 		}
-		token = e.Token
-		return errFinished
+		return nil
 	}
 	err = a.client.runStream(ctx, s)
-	a.ambiguous = a.ambiguous || s.ambiguous
+	a.undecided = a.undecided || s.ambiguous
 	return token, err
 }

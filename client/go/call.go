@@ -30,9 +30,12 @@ type request struct {
 	hasSlot    bool            // the caller holds a slot for all attempts
 	background bool            // the caller paces the retries, so the call ends instead of pausing
 	abandoned  <-chan struct{} // closing it prevents further attempts, but does not interrupt an attempt
+	lateAfter  time.Duration   // of a renewal, which stays open for longer than the member may work on it
 
 	sessionless bool                    // the client is closed, so no session is available
 	last        atomic.Pointer[failure] // of the most informative attempt
+	route       atomic.Pointer[route]   // of the last attempt
+	isLate      atomic.Bool             // the keeper has already counted the renewal as a failure
 	stamp       *stamp
 	token       string // of the last attempt
 	refreshes   int    // of the token
@@ -188,6 +191,10 @@ func (c *Client) exchange(parent context.Context, p pool, r *request) *failure {
 	}
 	ctx, cancel := context.WithTimeout(parent, limit)
 	defer cancel()
+	if p == renewalPool {
+		limit = r.lateAfter
+	}
+	r.route.Store(used)
 	call := object{"timeoutMs": memberTimeout(limit)}
 	r.stamp.addTo(call)
 	r.body["call"] = call
@@ -200,6 +207,9 @@ func (c *Client) exchange(parent context.Context, p pool, r *request) *failure {
 		if err := readJSON(body, r.result); err != nil {
 			f = fail(ambiguous, "incomplete response from %s: %v", used, err)
 		}
+	}
+	if f != nil && r.isLate.Load() {
+		return f
 	}
 	r.wasShed = f != nil && f.retryAfter > 0
 	if f != nil || !r.anonymous { // A login does not show that the cluster has a leader.
@@ -220,6 +230,9 @@ func (c *Client) record(ctx context.Context, used *route, f *failure) {
 		c.outages.end()
 	case f.retryAfter > 0:
 		c.members.overloaded(used, f.retryAfter)
+	case f.isBuffered: // The address works, so the renewals stay.
+		c.members.leave(used, true)
+		c.outages.streamBuffered(used)
 	case f.blamesMember() && ctx.Err() != context.Canceled:
 		c.members.leave(used, f.unsent)
 		f.skipsPause = f.unsent && !used.isDetour && c.members.hasUntried()

@@ -95,7 +95,7 @@ func (t *claimTable) fallBack() {
 
 // await waits for the outcome of a claim that locks/enqueue has put in the queue. The failure is ambiguous
 // unless the cluster has reported it. The caller must have entered the client.
-func (t *claimTable) await(ctx context.Context, w *waiter, l *lease, queued claimResult) (number, *failure) {
+func (t *claimTable) await(ctx context.Context, w *waiter, queued claimResult) (number, *failure) {
 	watch := t.retainWatch(queued.accessToken)
 	defer t.releaseWatch()
 	for {
@@ -106,8 +106,6 @@ func (t *claimTable) await(ctx context.Context, w *waiter, l *lease, queued clai
 		case <-w.changed:
 		case <-watch.failed:
 			return 0, errNoClaimsWatch
-		case <-l.ended:
-			return 0, errClaimUnknown
 		case <-ctx.Done():
 			return 0, errClaimUnknown
 		}

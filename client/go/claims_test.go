@@ -58,7 +58,7 @@ func TestOnlyAClaimThatACompleteSnapshotOmitsIsRepeated(t *testing.T) {
 	wantEqual(t, receive(t, missing), 3)
 
 	c, _ := m.lock("c")
-	wantEqual(t, c.Acquire.Lock == "c" && c.Acquire.Lease != b.Acquire.Lease, true)
+	wantEqual(t, c.Acquire.Lock, "c")
 	stream.event("claims", a.claim(`"token": 4`)+`, "revision": 4`)
 	wantEqual(t, receive(t, listed), 4)
 }
@@ -92,20 +92,24 @@ func TestLocksWorkWithoutEnqueue(t *testing.T) {
 	wantEqual(t, enqueues.Load() < cycles/2, true)
 }
 
-func TestAReusedLeaseOfAnotherUserIsReplaced(t *testing.T) {
-	m := startFakeMember(t)
-	eventually(t, "a lease is reused", func() bool {
-		a, result := m.lock("a")
-		isReused := uint32(a.Acquire.Attempt) > 1
-		if isReused {
-			a.reject(holdfast.ErrPermissionDenied)
-			a = m.expect("locks/enqueue")
-		}
-		wantEqual(t, uint32(a.Acquire.Attempt), 1)
-		a.respond(7, 7)
-		wantEqual(t, receive(t, result), 7)
-		return isReused
-	})
+func TestAReusedLeaseIsReplacedAfterAChangeOfUserOrFeatureLevel(t *testing.T) {
+	for _, code := range []holdfast.Code{holdfast.ErrPermissionDenied, holdfast.ErrNotEnabled,
+		holdfast.ErrInvalidArgument} {
+		m := startFakeMember(t)
+		eventually(t, "a lease is reused", func() bool {
+			a, result := m.lock("a")
+			wantEqual(t, a.Acquire.Sequence, uint32(a.Acquire.Attempt))
+			isReused := a.Acquire.Sequence > 1
+			if isReused {
+				a.reject(code)
+				a = m.expect("locks/enqueue")
+			}
+			wantEqual(t, uint32(a.Acquire.Attempt), 1)
+			a.respond(7, 7)
+			wantEqual(t, receive(t, result), 7)
+			return isReused
+		})
+	}
 }
 
 func TestANewTokenReopensTheClaimsWatch(t *testing.T) {

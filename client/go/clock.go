@@ -16,6 +16,7 @@ func (now instant) since(earlier instant) time.Duration {
 	return longer(now.steady-earlier.steady, now.wall-earlier.wall)
 }
 
+func (now instant) plus(d time.Duration) instant  { return now.minus(-d) }
 func (now instant) minus(d time.Duration) instant { return instant{now.steady - d, now.wall - d} }
 
 var processStart = time.Now()

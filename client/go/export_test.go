@@ -47,6 +47,25 @@ func (c *Client) SkipRebalanceDelay() (skipped time.Duration) {
 	return skipped
 }
 
+// OpenRenewals counts the renewals whose result the keeper has not processed.
+func (c *Client) OpenRenewals() int {
+	c.keeper.mu.Lock()
+	defer c.keeper.mu.Unlock()
+	return c.keeper.open
+}
+
+// HasPendingGrant reports whether a lock request waits for its lease to become safe.
+func (c *Client) HasPendingGrant() bool {
+	c.keeper.mu.Lock()
+	defer c.keeper.mu.Unlock()
+	for _, l := range c.keeper.leases {
+		if l.claim.phase == claimGranted {
+			return true
+		}
+	}
+	return false
+}
+
 // Renew reports whether one attempt on the renewal connection succeeds.
 func (c *Client) Renew(ctx context.Context) bool {
 	return c.attempt(ctx, renewalPool, &request{method: "leases/keepAlive", body: object{}}) == nil

@@ -4,8 +4,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"log"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -13,56 +15,103 @@ import (
 	"holdfast"
 )
 
-// A fakeMember handles leases, and lets the test write the responses to lock requests and streams.
+// A fakeMember lets the test write the responses to lock requests, streams and the scripted methods. It accepts
+// all other requests.
 type fakeMember struct {
 	t        *testing.T
 	client   *holdfast.Client
-	requests chan *fakeRequest
+	advance  func(time.Duration) // moves the client's clock
+	level    atomic.Int32        // in the responses to leases/grant
+	requests chan *fakeRequest   // lock requests and streams
+	calls    sync.Map            // a channel for each other method
+	held     []*holdfast.Lock    // released when the test ends
 }
 
 type fakeRequest struct {
 	Acquire struct {
-		Lock           string
-		Lease, Attempt uint64
+		Lock                     string
+		Lease, Attempt, Sequence uint64
 	}
 	Watches []struct {
 		ID     string
 		Claims struct{ Group uint64 }
 	}
+	Claims                          []fakeClaim
+	Instance                        struct{ Health string }
+	Lease, Attempt, Sequence, TTLMs uint64
 
-	path   string
-	output chan string
+	path, connection string
+	output           chan string
 }
 
-func startFakeMember(t *testing.T) *fakeMember { return startFakeMemberWith(t, holdfast.Options{}) }
+type fakeClaim struct {
+	Attempt, Token uint64
+	Downgrading    bool
+}
 
-func startFakeMemberWith(t *testing.T, options holdfast.Options) *fakeMember {
+func startFakeMember(t *testing.T, scripted ...string) *fakeMember {
+	return startFakeMemberWith(t, holdfast.Options{ErrorLog: log.New(io.Discard, "", 0)}, scripted...)
+}
+
+func startFakeMemberWith(t *testing.T, options holdfast.Options, scripted ...string) *fakeMember {
 	m := &fakeMember{t: t, requests: make(chan *fakeRequest, 100)}
+	m.level.Store(12)
 	var leases atomic.Int32
+	var isOver atomic.Bool
 	member := serve(t, func(w http.ResponseWriter, r *http.Request) {
-		request := &fakeRequest{path: r.URL.Path, output: make(chan string, 100)}
+		request := &fakeRequest{path: r.URL.Path, connection: r.RemoteAddr, output: make(chan string, 100)}
 		must(0, json.Unmarshal(must(io.ReadAll(r.Body)), request))
-		if request.Acquire.Lock == "" && request.Watches == nil {
-			fmt.Fprintf(w, `{"lease": %d, "ttlMs": 600000}`, leases.Add(1))
-			return
+		method := strings.TrimPrefix(r.URL.Path, "/v1/")
+		if request.Acquire.Lock != "" || request.Watches != nil {
+			m.requests <- request
+		} else if m.queue(method) <- request; isOver.Load() || !strings.Contains(fmt.Sprint(scripted), method) {
+			request.output <- fmt.Sprintf(`{"lease": %d, "ttlMs": %d, "featureLevel": %d}`,
+				leases.Add(1), request.TTLMs, m.level.Load())
 		}
-		for m.requests <- request; ; w.(http.Flusher).Flush() {
-			select {
-			case text := <-request.output:
-				if strings.HasPrefix(text, `{"error"`) {
-					w.WriteHeader(http.StatusForbidden)
-				}
-				if io.WriteString(w, text); !strings.HasPrefix(text, "event:") {
-					return
-				}
-			case <-r.Context().Done():
+		request.writeResponse(w, r.Context().Done())
+	})
+	options.Endpoints, options.DisableDiscovery = []string{member.URL}, true
+	if options.Timeout == 0 {
+		options.Timeout = patience
+	}
+	client, advance, err := holdfast.NewSuspendable(options)
+	m.client, m.advance = must(client, err), advance
+	t.Cleanup(func() {
+		isOver.Store(true)
+		member.CloseClientConnections()
+		for _, lock := range m.held {
+			lock.Release(background)
+		}
+		client.Close()
+	})
+	return m
+}
+
+func (r *fakeRequest) writeResponse(w http.ResponseWriter, closed <-chan struct{}) {
+	for ; ; w.(http.Flusher).Flush() {
+		select {
+		case text := <-r.output:
+			if strings.HasPrefix(text, `{"error"`) {
+				w.WriteHeader(http.StatusForbidden)
+			}
+			if io.WriteString(w, text); !strings.HasPrefix(text, "event:") {
 				return
 			}
+		case <-closed:
+			return
 		}
-	})
-	options.Endpoints = []string{member.URL}
-	m.client = connect(t, options)
-	return m
+	}
+}
+
+func (m *fakeMember) queue(method string) chan *fakeRequest {
+	calls, _ := m.calls.LoadOrStore(method, make(chan *fakeRequest, 1000))
+	return calls.(chan *fakeRequest)
+}
+
+// next returns the next request for a method that is neither a lock request nor a stream.
+func (m *fakeMember) next(method string) *fakeRequest {
+	m.t.Helper()
+	return receive(m.t, m.queue(method))
 }
 
 func receive[T any](t *testing.T, values <-chan T) (value T) {

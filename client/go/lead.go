@@ -12,8 +12,9 @@ import (
 // ends, and when the client is closed. Lead releases the leadership only after the work has returned.
 //
 // Lead campaigns again after a loss, after a request to resign, and after an error of the campaign or the work
-// that matches ErrUnavailable or ErrUnknown. Otherwise Lead returns the result of the work. After a
-// cancellation, the error matches the error of ctx or ErrClosed.
+// that matches ErrUnavailable, ErrUnknown or ErrLockLost. Work that has lost another lock should therefore
+// return the error of that lock's Release. Otherwise Lead returns the result of the work. After a cancellation,
+// the error matches the error of ctx or ErrClosed.
 func (c *Client) Lead(ctx context.Context, name, value string, work func(context.Context, *Leadership) error,
 	options ...LockOption) error {
 	if work == nil {
@@ -36,7 +37,8 @@ func (c *Client) Lead(ctx context.Context, name, value string, work func(context
 			if err != nil && !isInterruption(err) {
 				c.log.Printf("holdfast: the leader of %q failed while it was stopping: %v", name, err)
 			}
-		case mayRecover || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknown):
+		case mayRecover || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknown) ||
+			errors.Is(err, ErrLockLost):
 			if pace == (backoff{}) {
 				c.log.Printf("holdfast: campaigning for %q again after an error: %v", name, err)
 			}

@@ -2,50 +2,42 @@ package holdfast
 
 import (
 	"context"
-	"math"
-	"sync"
 	"time"
 )
 
 const (
-	defaultTTL          = 10 * time.Second
-	minTTL              = 100 * time.Millisecond
-	maxLeasesPerRenewal = 10000
-	// Go's timers stop during suspend, so the keeper compares the clock with the leases at least this often.
-	clockCheckInterval = 250 * time.Millisecond
+	defaultTTL = 10 * time.Second
+	minTTL     = 100 * time.Millisecond
+	orderLevel = 12 // the feature level from which requests have sequence numbers, and renewals have claims
 
-	causeReleased = "the lock was released"
+	causeEnded = "the lease has expired or was revoked"
 )
 
-// A lease is renewed by the keeper until end is called.
+// A lease is renewed by the keeper until end is called. It serves one claim or one registration at a time.
 type lease struct {
 	keeper  *keeper
 	id      uint64
 	ttl     time.Duration
-	attempt uint32 // counts the lock requests under this ID
 	ended   chan struct{}
 	renewed chan struct{} // signaled after each acknowledged renewal
 
 	// Guarded by keeper.mu.
-	sent       instant       // the send time of the newest acknowledged request
-	renewing   bool          // a renewal is in progress
-	retryAt    time.Time     // the end of the pause after a failed renewal
-	pause      time.Duration // after the last renewal, before jitter; 0 after a success
-	emptySince time.Time     // the send time of the newest renewal that found no service instance
-	onLost     func()        // set while the lease holds a lock; such a lease ends as soon as it is unsafe
-	cause      string        // why the lease ended
+	sent     instant       // the send time of the newest acknowledged request
+	renewal  *renewal      // the newest attempt, while the lease waits for its result
+	retryAt  instant       // the end of the pause after a failed or late renewal
+	pause    time.Duration // after the last renewal, before jitter; 0 after a success
+	level    number        // the cluster's feature level, or 0 below orderLevel
+	requests uint64        // counts the acquisitions, or the requests of a registration
+	claim    claimState
+	status   leaseStatus
+	cause    string // why the lease ended
 }
 
-// A keeper renews leases in batches. It has its own connections, and never runs application code.
-type keeper struct {
-	client *Client
-	now    func() instant
-	wake   chan struct{}
-
-	mu       sync.Mutex
-	leases   map[uint64]*lease // by ID
-	nextScan time.Time         // zero while the keeper is idle
-	wasUsed  bool              // since the last scan; keeps short-lived leases from waking an idle keeper every time
+// A leaseStatus is what the newest acknowledged renewal reported about a registration.
+type leaseStatus struct {
+	sent     time.Time
+	isEmpty  bool   // the lease has no service instance
+	sequence uint64 // the highest number that the cluster has received; 0 below orderLevel
 }
 
 func checkTTL(ttl time.Duration) error {
@@ -80,7 +72,7 @@ func (c *Client) sendGrant(ctx context.Context, ttl time.Duration, r *request) (
 		lease *lease
 		err   error
 	}
-	var result struct{ Lease, TTLMs number }
+	var result struct{ Lease, TTLMs, FeatureLevel number }
 	r.method, r.body = "leases/grant", object{"ttlMs": milliseconds(ttl)}
 	r.result, r.abandoned = &result, ctx.Done()
 	done := make(chan outcome)
@@ -91,7 +83,7 @@ func (c *Client) sendGrant(ctx context.Context, ttl time.Duration, r *request) (
 		sent := c.keeper.now()
 		if o.err = c.retry(c.lingering, r); o.err == nil {
 			ttl := time.Duration(result.TTLMs) * time.Millisecond
-			o.lease = c.keeper.add(&lease{id: uint64(result.Lease), ttl: ttl, attempt: 1, sent: sent})
+			o.lease = c.keeper.add(&lease{id: uint64(result.Lease), ttl: ttl, level: result.FeatureLevel, sent: sent})
 		}
 		if r.hasSlot {
 			c.slots.leave()
@@ -130,6 +122,40 @@ func (c *Client) isRenewable(ctx context.Context, l *lease) bool {
 	return c.retry(ctx, r) == nil && len(result.TTLMs) == 1 && result.TTLMs[0] > 0
 }
 
+// retryInOrder is like retry, for a request with a sequence number of the lease. A restored cluster may reject
+// the number, so the request is then repeated without it.
+func (c *Client) retryInOrder(ctx context.Context, l *lease, sequence uint64, r *request) error {
+	r.body.setIf(sequence != 0, "sequence", sequence)
+	err := c.retry(ctx, r)
+	if last := r.last.Load(); err == nil || sequence == 0 || last == nil || !mayRejectSequence(last.Code) {
+		return err
+	}
+	delete(r.body, "sequence")
+	if err = c.retry(ctx, r); !hasCode(err, ErrInvalidArgument) { // Otherwise another field is invalid.
+		l.stopOrdering()
+	}
+	return err
+}
+
+func mayRejectSequence(err error) bool { return hasCode(err, ErrNotEnabled, ErrInvalidArgument) }
+
+// nextSequence returns the number of a new request, or 0 if the cluster does not support sequence numbers.
+func (l *lease) nextSequence() uint64 {
+	l.keeper.mu.Lock()
+	defer l.keeper.mu.Unlock()
+	if l.requests++; l.level < orderLevel {
+		return 0
+	}
+	return l.requests
+}
+
+// stopOrdering records that the cluster has rejected a sequence number.
+func (l *lease) stopOrdering() {
+	l.keeper.mu.Lock()
+	defer l.keeper.mu.Unlock()
+	l.level, l.claim.isOrdered = 0, false
+}
+
 // safeFor returns the time for which the lease cannot expire. The 10% margin covers differing clock rates.
 // The caller must hold keeper.mu.
 func (l *lease) safeFor(now instant) time.Duration { return l.ttl - l.ttl/10 - now.since(l.sent) }
@@ -149,7 +175,7 @@ func (l *lease) isSafeFor(d time.Duration) bool {
 }
 
 func (l *lease) expireLocked(now instant) {
-	if l.onLost != nil && l.safeFor(now) <= 0 {
+	if l.claim.isHeld() && l.safeFor(now) <= 0 {
 		l.endLocked("the lease was not renewed in time")
 	}
 }
@@ -167,184 +193,24 @@ func (l *lease) endLocked(cause string) {
 	}
 	l.cause = cause
 	delete(l.keeper.leases, l.id)
-	if l.onLost != nil {
-		l.onLost()
-	}
+	l.claim.wake()
 	close(l.ended)
 }
 
-// hold makes the lease that of a held lock, provided that more than a third of the TTL is safe.
-func (l *lease) hold(onLost func()) bool {
+func (l *lease) lastStatus() leaseStatus {
 	l.keeper.mu.Lock()
 	defer l.keeper.mu.Unlock()
-	if l.cause != "" || l.safeFor(l.keeper.now()) <= l.ttl/3 {
-		return false
-	}
-	l.onLost = onLost
-	l.keeper.scanWithin(l.ttl / 3)
-	return true
+	return l.status
 }
 
-// unhold reverses hold, and returns why the lease has ended, or an empty string.
-func (l *lease) unhold() string {
-	l.keeper.mu.Lock()
-	defer l.keeper.mu.Unlock()
-	l.expireLocked(l.keeper.now())
-	l.onLost = nil
-	return l.cause
-}
-
-// emptyAfter reports whether a renewal that was sent after t found no service instance under the lease.
-func (l *lease) emptyAfter(t time.Time) bool {
-	l.keeper.mu.Lock()
-	defer l.keeper.mu.Unlock()
-	return l.emptySince.After(t)
-}
-
-// handOver ends this object, and continues the renewals in a new object for the next lock request. The previous
-// lock keeps the ended object, so that lock cannot become safe again. The result is nil if the lease has ended
-// or has used all attempt numbers.
-func (l *lease) handOver() *lease {
-	l.keeper.mu.Lock()
-	defer l.keeper.mu.Unlock()
-	if l.cause != "" || l.attempt == math.MaxUint32 {
-		return nil
-	}
-	next := *l
-	next.attempt++
-	l.endLocked(causeReleased)
-	l.keeper.insert(&next)
-	return &next
-}
-
-func (k *keeper) add(l *lease) *lease {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.insert(l)
-	k.scanWithin(l.ttl/3 - k.now().since(l.sent))
-	return l
-}
-
-// insert requires k.mu.
-func (k *keeper) insert(l *lease) {
-	if old := k.leases[l.id]; old != nil { // A restored cluster may grant an ID again.
-		old.endLocked("the lease has expired or was revoked")
-	}
-	l.keeper, l.ended, l.renewed = k, make(chan struct{}), make(chan struct{}, 1)
-	k.leases[l.id], k.wasUsed = l, true
-}
-
-// scanWithin wakes the keeper unless it will scan in time anyway. The caller must hold k.mu.
-func (k *keeper) scanWithin(d time.Duration) {
-	if k.nextScan.IsZero() || time.Until(k.nextScan) > d {
-		signal(k.wake)
-	}
-}
-
-func (k *keeper) run(ctx context.Context) {
-	var renewals sync.WaitGroup
-	defer renewals.Wait()
-	for {
-		batches, next := k.scan()
-		for _, batch := range batches {
-			renewals.Add(1)
-			go func(batch []*lease) {
-				defer renewals.Done()
-				k.renew(ctx, batch)
-			}(batch)
-		}
-		timer := time.NewTimer(next)
-		select {
-		case <-timer.C:
-		case <-k.wake:
-		case <-ctx.Done():
-		}
-		if timer.Stop(); ctx.Err() != nil {
-			return
-		}
-	}
-}
-
-// scan ends the unsafe leases of locks, and returns the leases to renew and the time until the next scan.
-// Each TTL has its own batch, so that a short lease never waits for the long timeout of another lease.
-func (k *keeper) scan() (batches map[time.Duration][]*lease, next time.Duration) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if len(k.leases) == 0 && !k.wasUsed {
-		k.nextScan = time.Time{}
-		return nil, time.Hour
-	}
-	k.wasUsed = false
-	now, next := k.now(), clockCheckInterval
-	batches = map[time.Duration][]*lease{}
-	for _, l := range k.leases {
-		if l.expireLocked(now); l.onLost != nil && l.cause == "" {
-			next = shorter(next, l.safeFor(now))
-		}
-		if l.renewing || l.cause != "" {
-			continue
-		}
-		if due := longer(l.ttl/3-now.since(l.sent), time.Until(l.retryAt)); due > 0 {
-			next = shorter(next, due)
-		} else {
-			batches[l.ttl] = nil
-		}
-	}
-	for _, l := range k.leases {
-		batch, isDue := batches[l.ttl]
-		if isDue && !l.renewing && now.since(l.sent) >= l.ttl/6 && len(batch) < maxLeasesPerRenewal {
-			l.renewing, batches[l.ttl] = true, append(batch, l)
-		}
-	}
-	k.nextScan = time.Now().Add(next)
-	return batches, next
-}
-
-// renew makes one attempt. All leases of the batch have the same TTL.
-func (k *keeper) renew(ctx context.Context, batch []*lease) {
-	ids := make([]uint64, len(batch))
-	for i, l := range batch {
-		ids[i] = l.id
-	}
-	ttl := batch[0].ttl
-	limit := shorter(longer(ttl/6, 50*time.Millisecond), k.client.timeout)
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	var result struct{ TTLMs, Instances []number }
-	sent, sentAt := k.now(), time.Now()
-	r := &request{method: "leases/keepAlive", body: object{"leases": ids}, result: &result}
-	f := k.client.attempt(ctx, renewalPool, r)
-
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	defer signal(k.wake)
-	now, factor := k.now(), 0.5+random()/2 // One factor keeps the batch together.
-	for i, id := range ids {
-		l := k.leases[id] // The lease may have been handed over.
-		if l == nil || !l.renewing {
-			continue
-		}
-		l.renewing = false
-		l.expireLocked(now) // A late response must not revive a lock.
-		switch {
-		case f != nil && f.skipsPause: // The renewal is still due.
-		case f != nil || len(result.TTLMs) != len(batch):
-			l.pause = l.nextPause()
-			l.retryAt = time.Now().Add(time.Duration(factor * float64(l.pause)))
-		case result.TTLMs[i] == 0:
-			l.endLocked("the lease has expired or was revoked")
-		default:
-			if l.sent, l.pause = sent, 0; i < len(result.Instances) && result.Instances[i] == 0 {
-				l.emptySince = sentAt
-			}
-			signal(l.renewed)
-		}
-	}
+// dueIn returns the time until the next attempt to renew the lease. The caller must hold keeper.mu.
+func (l *lease) dueIn(now instant) time.Duration {
+	return longer(l.ttl/3-now.since(l.sent), -now.since(l.retryAt))
 }
 
 // nextPause grows unless the lease guards a held lock, which cannot outlast an outage. It requires keeper.mu.
 func (l *lease) nextPause() time.Duration {
-	if l.onLost != nil || l.pause == 0 {
+	if l.claim.isHeld() || l.pause == 0 {
 		return shorter(l.ttl/20, 250*time.Millisecond)
 	}
 	return shorter(2*l.pause, l.ttl/6)

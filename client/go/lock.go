@@ -14,7 +14,7 @@ type Lock struct {
 	// Constant after the grant.
 	client   *Client
 	name     string
-	lease    *lease
+	lease    *lease // can serve another lock after the release
 	work     context.Context
 	stopWork context.CancelFunc
 	lost     chan struct{}
@@ -28,7 +28,6 @@ type Lock struct {
 	// Requests that use the token hold mu for reading. Requests that invalidate the token hold mu for
 	// writing.
 	mu          sync.RWMutex
-	isSettled   bool // no request with this lease can still arrive, so the lease may be reused
 	downgrading bool // a downgrade has an unknown outcome, so the token may be outdated
 }
 
@@ -203,11 +202,12 @@ func (l *Lock) downgrade(ctx context.Context, send sendFunc) error {
 	body := object{"lock": l.name, "lease": l.lease.id, "token": l.Token()}
 	r := &request{method: "locks/downgrade", body: body, result: &grant, effect: idempotent,
 		ambiguous: l.downgrading}
+	l.lease.recordDowngrade(l.Token(), true)
 	err := send(ctx, r)
-	l.isSettled = l.isSettled && !r.ambiguous
 	if l.downgrading = err != nil && r.ambiguous; err == nil {
 		l.token.Store(uint64(grant.Token))
 	}
+	l.lease.recordDowngrade(l.Token(), l.downgrading)
 	return err
 }
 
@@ -222,13 +222,13 @@ func (l *Lock) Release(ctx context.Context) error {
 		deadline := l.client.deadline()
 		l.releasing.Store(true)
 		l.stopWork()
-		if cause := l.lease.unhold(); cause != "" {
+		if cause := l.lease.startRelease(); cause != "" {
 			l.outcome = l.lostError(cause)
 		} else {
 			l.outcome = l.release(l.client.connected, deadline)
 		}
-		if l.outcome != nil || !l.isSettled || !l.client.spares.offer(l.lease) {
-			l.lease.end(causeReleased)
+		if l.outcome != nil || !l.client.spares.offer(l.lease) {
+			l.lease.end("the lock was released")
 			l.client.cleanUp(deadline, l.revoke)
 		}
 		if errors.Is(l.outcome, ErrLockLost) {
@@ -239,9 +239,10 @@ func (l *Lock) Release(ctx context.Context) error {
 	return l.outcome
 }
 
+// revoke first repeats an unconfirmed release, because revoking the lease of a held lock starts the lock delay.
 func (l *Lock) revoke(ctx context.Context) {
 	if errors.Is(l.outcome, ErrUnavailable) || errors.Is(l.outcome, ErrUnknown) {
-		_ = l.release(ctx, l.client.deadline()) // Revoking the lease of a held lock would start the lock delay.
+		_ = l.release(ctx, time.Now().Add(longer(l.lease.ttl, l.client.timeout)))
 	}
 	l.client.revoke(ctx, l.lease)
 }
@@ -260,7 +261,6 @@ func (l *Lock) release(ctx context.Context, deadline time.Time) error {
 	if err == nil {
 		r.body = object{"lock": l.name, "token": l.Token()}
 		err = l.client.retry(ctx, r)
-		l.isSettled = l.isSettled && !r.ambiguous
 	}
 	switch {
 	case !hasCode(err, ErrNotHolder, ErrLeaseNotFound):

@@ -3,6 +3,7 @@ package holdfast_test
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -165,24 +166,21 @@ func TestARevokedSpareLeaseIsReplaced(t *testing.T) {
 	}
 }
 
-// The first attempt may still arrive, and would then hold the lock for as long as the lease is renewed.
-func TestALeaseIsNotReusedAfterAnAmbiguousAttempt(t *testing.T) {
-	member := forwardTo(holdfasttest.Start(t).Endpoint)
-	for _, path := range []string{"/v1/locks/enqueue", "/v1/locks/release"} {
-		path := path
-		var dropped atomic.Bool
-		client := connect(t, at(serve(t, func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == path && !dropped.Swap(true) {
-				panic(http.ErrAbortHandler)
-			}
-			member.ServeHTTP(w, r)
-		}).URL))
-		first := must(client.Lock(background, "a", longTTL))
-		wantError(t, first.Release(background), nil)
-		second := must(client.Lock(background, "a", longTTL))
-		wantError(t, second.Release(background), nil)
-		wantEqual(t, first.LeaseID() == second.LeaseID(), false)
-	}
+func TestALateCopyOfALockRequestDoesNotTakeTheLockAgain(t *testing.T) {
+	server := holdfasttest.Start(t)
+	member, copies := forwardTo(server.Endpoint), make(chan string, 1)
+	var dropped atomic.Bool
+	client := connect(t, at(serve(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/locks/enqueue" && !dropped.Swap(true) {
+			copies <- string(must(io.ReadAll(r.Body)))
+			panic(http.ErrAbortHandler)
+		}
+		member.ServeHTTP(w, r)
+	}).URL))
+	wantError(t, must(client.Lock(background, "a", longTTL)).Release(background), nil)
+	defer must(client.Lock(background, "b", longTTL)).Release(background)
+	post(server.Endpoint, "locks/enqueue", <-copies)
+	wantError(t, must(client.TryLock(background, "a")).Release(background), nil)
 }
 
 func TestGoroutinesOfOneClientExcludeEachOther(t *testing.T) {

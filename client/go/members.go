@@ -21,6 +21,7 @@ type endpoint struct {
 	penalty         time.Duration // doubles with each consecutive failure
 	avoidUntil      time.Time
 	overloadedUntil time.Time // new streams avoid the endpoint until then
+	succeededAt     time.Time // of the last response that needed a leader
 }
 
 // rank orders equally healthy endpoints, with a random part that spreads the clients. Discovered addresses may
@@ -139,6 +140,33 @@ func (m *members) renewalRefused(used *route) {
 	}
 }
 
+// setAside leaves the route of a late renewal, but keeps the route's renewal connections. It returns false if
+// the renewals have already left the route. Otherwise the caller must call settle when the renewal has ended.
+func (m *members) setAside(used *route) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if used != m.renewing {
+		return false
+	}
+	m.unreachable = nil
+	m.penalize(used)
+	m.renewing = nil
+	return true
+}
+
+// settle returns the renewals to a route that was set aside, or closes the route's connections.
+func (m *members) settle(used *route, resumes bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !resumes {
+		go used.retire(renewalPool)
+		return
+	}
+	m.moveRenewals()
+	m.renewing, used.penalty, used.avoidUntil = used, 0, time.Time{}
+	m.reconcile()
+}
+
 // moveRenewals makes the next renewal use the current route. The caller must hold m.mu.
 func (m *members) moveRenewals() {
 	if m.renewing != nil && m.renewing != m.current {
@@ -150,9 +178,15 @@ func (m *members) moveRenewals() {
 func (m *members) succeeded(used *route) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if used == m.current {
+	if used.succeededAt = time.Now(); used == m.current {
 		used.penalty, used.avoidUntil, m.unreachable = 0, time.Time{}, nil
 	}
+}
+
+func (m *members) hasSucceededSince(e *endpoint, t time.Time) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return e.succeededAt.After(t)
 }
 
 // leave replaces the route, even if the client has only one endpoint. Only the first failure of a route
@@ -170,10 +204,14 @@ func (m *members) leave(used *route, failedToConnect bool) {
 	if !failedToConnect || m.unreachable == nil {
 		m.unreachable = map[*endpoint]bool{}
 	}
-	if !counts {
-		return
+	if counts {
+		m.unreachable[used.endpoint] = failedToConnect
+		m.penalize(used)
 	}
-	m.unreachable[used.endpoint] = failedToConnect
+}
+
+// penalize counts a failure of the route's endpoint, and moves away from it. The caller must hold m.mu.
+func (m *members) penalize(used *route) {
 	used.penalty = shorter(longer(2*used.penalty, 50*time.Millisecond), 2*time.Second)
 	used.avoidUntil = time.Now().Add(jitter(used.penalty))
 	for _, h := range m.hosts {

@@ -12,8 +12,8 @@ import (
 // outageThreshold is longer than an ordinary election.
 const outageThreshold = 2 * time.Second
 
-// An outageLog logs the start and the end of each period in which all attempts fail. It writes from its own
-// goroutine, so that a blocked logger cannot delay a lease renewal.
+// An outageLog logs the start and the end of each period in which all attempts fail, and streams that
+// a proxy holds back. It writes from its own goroutine, so that a blocked logger cannot delay a lease renewal.
 type outageLog struct {
 	log      *log.Logger
 	now      func() instant
@@ -27,6 +27,7 @@ type outageLog struct {
 	start           instant       // of the consecutive failures
 	succeeded       time.Time     // the last call of end
 	recovered       chan struct{} // closed and replaced when the failures end
+	buffered        int           // counts the silent streams since a stream has delivered an event
 }
 
 func (o *outageLog) failed(f *failure) {
@@ -53,6 +54,23 @@ func (o *outageLog) end() {
 		o.recovered = make(chan struct{})
 	}
 	o.failing, o.logged, o.succeeded = false, false, time.Now()
+}
+
+// streamBuffered logs only the second stream in a row, because one hung member behind a load balancer has the
+// same effect on a single stream.
+func (o *outageLog) streamBuffered(used *route) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.buffered++; o.buffered == 2 {
+		o.print(fmt.Sprintf("holdfast: streams from %s are silent while other requests work, so a proxy "+
+			"probably buffers responses; disable response buffering for /v1/streams/ in the proxy", used))
+	}
+}
+
+func (o *outageLog) streamDelivered() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.buffered = 0
 }
 
 func (o *outageLog) isFailing() bool {
@@ -104,6 +122,10 @@ func (o *outageLog) listen(ctx context.Context, listener func(available bool)) {
 func (o *outageLog) announce(message string) {
 	o.transitions.Add(1)
 	o.changed.notify()
+	o.print(message)
+}
+
+func (o *outageLog) print(message string) {
 	select {
 	case o.messages <- message:
 	default: // The logger has been blocked for several outages.

@@ -33,6 +33,19 @@ func TestLeadRepeatsTemporaryErrorsAndReleasesAfterAPanic(t *testing.T) {
 	}, longTTL)
 }
 
+func TestLeadCampaignsAgainWhenItsWorkLosesAnotherLock(t *testing.T) {
+	server := holdfasttest.Start(t)
+	client, terms := connectQuietly(t, server.Endpoint), 0
+	wantError(t, client.Lead(background, "e", "v", func(ctx context.Context, _ *holdfast.Leadership) error {
+		other := must(client.Lock(ctx, "other", longTTL))
+		if terms++; terms == 1 {
+			server.LoseLock(t, "other")
+		}
+		return other.Release(ctx)
+	}, longTTL), nil)
+	wantEqual(t, terms, 2)
+}
+
 func TestTheWorkOfLeadCanCloseTheClient(t *testing.T) {
 	server := holdfasttest.Start(t)
 	client := connect(t, at(server.Endpoint))

@@ -26,7 +26,7 @@ type RegisterOptions struct {
 type healthReport struct {
 	health     Health
 	note       string
-	sequence   uint64
+	order      uint64
 	superseded chan struct{} // closed when a newer report replaces this report
 }
 
@@ -49,6 +49,8 @@ type Registration struct {
 	revision     uint64        // of the last registration
 	registeredAt time.Time     // zero while the instance must be registered
 	accepted     *healthReport // nil if the health in the cluster is unknown
+	sequence     uint64        // of the last successful request, or 0 if that request had no number
+	succeededAt  time.Time     // of that request
 	repairing    bool          // the background task holds the gate
 	logged       Code          // of the last problem in the log, until the problem is fixed
 
@@ -104,6 +106,16 @@ func (c *Client) Register(ctx context.Context, service string, instance Instance
 	return r, nil
 }
 
+// send gives the request the next sequence number, so that a late copy cannot undo a newer request.
+func (r *Registration) send(ctx context.Context, q *request) error {
+	err := r.client.retryInOrder(ctx, r.lease, r.lease.nextSequence(), q)
+	if err == nil {
+		r.sequence, _ = q.body["sequence"].(uint64)
+		r.succeededAt = time.Now()
+	}
+	return err
+}
+
 // register grants a lease if necessary.
 func (r *Registration) register(ctx context.Context, h *healthReport) error {
 	deadline := r.client.deadline()
@@ -120,7 +132,7 @@ func (r *Registration) register(ctx context.Context, h *healthReport) error {
 	body.setIf(r.revision != 0, "registeredAt", r.revision)
 	body.setIf(r.shared, "shared", true)
 	var result struct{ Revision number }
-	err := r.client.retry(ctx, &request{method: "registry/register", body: body, result: &result,
+	err := r.send(ctx, &request{method: "registry/register", body: body, result: &result,
 		effect: idempotent, deadline: deadline, abandoned: h.superseded, background: r.repairing})
 	switch {
 	case err == nil:
@@ -203,14 +215,17 @@ func (r *Registration) repair(ctx context.Context) (err error) {
 	r.mu.Lock()
 	h := r.latest
 	r.mu.Unlock()
-	if r.registeredAt.IsZero() || isDone(r.lease.ended) || r.lease.emptyAfter(r.registeredAt) {
+	switch status := r.lease.lastStatus(); {
+	case r.registeredAt.IsZero(), isDone(r.lease.ended), status.isEmpty && status.sent.After(r.registeredAt):
 		err = r.restore(ctx, h)
-	} else if r.accepted != h {
+	case status.sequence < r.sequence && status.sent.After(r.succeededAt): // The cluster was restored from a backup.
+		err = r.register(ctx, h)
+	case r.accepted != h:
 		err = r.mark(ctx, h)
 	}
 	// No member validated the note during the outage. An invalid note must not block the health.
 	if r.accepted != h && h.note != "" && hasCode(err, ErrInvalidArgument, ErrLimitExceeded) {
-		r.keep(&healthReport{h.health, "", h.sequence, make(chan struct{})})
+		r.keep(&healthReport{h.health, "", h.order, make(chan struct{})})
 	}
 	return err
 }
@@ -219,7 +234,7 @@ func (r *Registration) repair(ctx context.Context) (err error) {
 func (r *Registration) keep(h *healthReport) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if h.sequence >= r.latest.sequence {
+	if h.order >= r.latest.order {
 		close(r.latest.superseded)
 		r.latest = h
 	}
@@ -242,7 +257,7 @@ func (r *Registration) report(err error) {
 // deregister precedes the revocation, because clients may keep using an instance that only lost its lease.
 func (r *Registration) deregister(ctx context.Context) error {
 	body := object{"service": r.service, "id": r.id, "lease": r.lease.id}
-	err := r.client.retry(ctx, &request{method: "registry/deregister", body: body, effect: idempotent})
+	err := r.send(ctx, &request{method: "registry/deregister", body: body, effect: idempotent})
 	if errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknown) {
 		r.lease.end("the registration was closed")
 		return err
@@ -260,7 +275,7 @@ func isAbsent(err error) bool {
 // mark registers the instance again if it is absent.
 func (r *Registration) mark(ctx context.Context, h *healthReport) error {
 	body := object{"service": r.service, "id": r.id, "health": h.health, "note": h.note, "lease": r.lease.id}
-	err := r.client.retry(ctx, &request{method: "registry/mark", body: body, effect: idempotent,
+	err := r.send(ctx, &request{method: "registry/mark", body: body, effect: idempotent,
 		abandoned: h.superseded, background: r.repairing})
 	if r.accepted = nil; err == nil {
 		r.accepted = h

@@ -27,19 +27,14 @@ type spare struct {
 	expires time.Time
 }
 
-// offer reports whether the lease was accepted. No request that uses the lease may still be on its way,
-// because a delayed request would create a claim that nothing releases.
+// offer reports whether the lease was accepted. The release of its lock must have been confirmed.
 func (all *spares) offer(l *lease) bool {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if all.closed {
+	if all.closed || !l.isReusable() {
 		return false
 	}
-	next := l.handOver()
-	if next == nil {
-		return false
-	}
-	all.byTTL[l.ttl] = append(all.byTTL[l.ttl], spare{next, time.Now().Add(spareTime)})
+	all.byTTL[l.ttl] = append(all.byTTL[l.ttl], spare{l, time.Now().Add(spareTime)})
 	if all.timer == nil {
 		all.timer = time.AfterFunc(spareTime, all.sweep)
 	}
@@ -53,7 +48,7 @@ func (all *spares) take(ttl time.Duration) *lease {
 	for list := all.byTTL[ttl]; len(list) > 0; {
 		l := list[len(list)-1].lease
 		list = list[:len(list)-1]
-		if all.byTTL[ttl] = list; l.isSafeFor(ttl / 2) {
+		if all.byTTL[ttl] = list; l.isReusable() && l.isSafeFor(ttl/2) {
 			return l
 		}
 		all.revoke(l)

@@ -91,7 +91,7 @@ func (c *Client) runStream(ctx context.Context, s *stream) error {
 				return nil
 			}
 		}
-		if time.Since(opened) >= healthyAfter {
+		if time.Since(opened) >= healthyAfter && !f.isBuffered {
 			pace, refreshes = backoff{}, 0
 		}
 		s.ambiguous = s.ambiguous || f.class == ambiguous
@@ -105,7 +105,9 @@ func (c *Client) runStream(ctx context.Context, s *stream) error {
 		case !s.established || !c.auth.awaitsRotation(f):
 			return f.rejection()
 		}
-		if !f.skipsPause {
+		if f.isBuffered {
+			sleep(ctx, pace.nextInBackground())
+		} else if !f.skipsPause {
 			pace.wait(ctx)
 		}
 	}
@@ -129,7 +131,9 @@ func (c *Client) streamOnce(parent context.Context, s *stream) *failure {
 	}
 	ctx, cancel := context.WithCancel(parent)
 	defer cancel()
-	reader := &silenceReader{limit: 3 * s.heartbeat, timer: time.AfterFunc(3*s.heartbeat, cancel)}
+	// On a slow link, the first event arrives one round trip later.
+	requested, limit := time.Now(), 3*s.heartbeat+c.keeper.lastRoundTrip()
+	reader := &silenceReader{limit: limit, timer: time.AfterFunc(limit, cancel)}
 	defer reader.timer.Stop()
 	request := s.body()
 	request["heartbeatMs"] = milliseconds(s.heartbeat)
@@ -145,15 +149,20 @@ func (c *Client) streamOnce(parent context.Context, s *stream) *failure {
 			_, _ = io.CopyN(io.Discard, reader, 4096)
 		}
 	}
-	if f != nil && parent.Err() == nil {
-		if f.Code == ErrUnavailable && ctx.Err() != nil && !reader.finished {
-			unsent := f.unsent
-			f = fail(f.class, "%s was silent for %v", used, reader.limit)
-			f.unsent = unsent
-		}
-		c.record(parent, used, f)
-		f.skipsPause = f.skipsPause || f.retryAfter > 0 // The next attempt avoids this address.
+	if reader.hadEvent {
+		c.outages.streamDelivered()
 	}
+	if f == nil || parent.Err() != nil {
+		return f
+	}
+	if f.Code == ErrUnavailable && ctx.Err() != nil && !reader.finished {
+		unsent := f.unsent
+		f = fail(f.class, "%s was silent for %v", used, reader.limit.Round(time.Millisecond))
+		f.unsent = unsent
+		f.isBuffered = !unsent && !reader.hadEvent && c.members.hasSucceededSince(used.endpoint, requested)
+	}
+	c.record(parent, used, f)
+	f.skipsPause = f.skipsPause || f.retryAfter > 0 // The next attempt avoids this address.
 	return f
 }
 
@@ -170,6 +179,7 @@ func (s *stream) readEvents(reader *silenceReader, from *route, available func()
 		} else if err != nil {
 			return fail(ambiguous, "the stream from %s broke: %v", from, err)
 		}
+		reader.hadEvent = true
 		switch e.name {
 		case "started", "heartbeat":
 			if e.HeartbeatMs != 0 {
@@ -248,6 +258,7 @@ type silenceReader struct {
 	body     io.Reader
 	limit    time.Duration
 	timer    *time.Timer
+	hadEvent bool
 	finished bool // the ended event has arrived
 	waited   bool // a Read has blocked since the last complete batch
 }

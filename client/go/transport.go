@@ -45,10 +45,10 @@ func (c *trackedConn) Close() error {
 	return c.Conn.Close()
 }
 
-func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
+func (d *dialer) dial(ctx context.Context, network, address string, limit time.Duration) (net.Conn, error) {
 	var limited net.Dialer
 	if _, err := netip.ParseAddrPort(address); err == nil { // The name of a proxy can need a slow lookup.
-		limited.Timeout = connectTimeout
+		limited.Timeout = limit
 	}
 	conn, err := limited.DialContext(ctx, network, address)
 	if err != nil {
@@ -103,12 +103,12 @@ const (
 )
 
 var poolLimits = [poolCount]struct {
-	maxIdle  int
-	idleTime time.Duration
+	maxIdle               int
+	idleTime, connectTime time.Duration
 }{
-	callPool:    {maxCalls + reservedCalls, 5 * time.Second},
-	renewalPool: {2, time.Minute},
-	streamPool:  {maxCalls, time.Second}, // Only streams/acquire leaves its connection reusable.
+	callPool:    {maxCalls + reservedCalls, 5 * time.Second, connectTimeout},
+	renewalPool: {2, time.Minute, maxRenewalTime},
+	streamPool:  {maxCalls, time.Second, connectTimeout}, // Only streams/acquire leaves its connection reusable.
 }
 
 // A route is the set of HTTP/1.1 connections to one endpoint, until the client leaves that endpoint.
@@ -126,10 +126,11 @@ type route struct {
 
 func (d *dialer) newRoute(e *endpoint) *route {
 	r := &route{endpoint: e, scheme: d.scheme()}
-	dial := func(ctx context.Context) (net.Conn, error) { return d.connect(ctx, e) }
 	for p, limits := range poolLimits {
+		connectTime := limits.connectTime
+		dial := func(ctx context.Context) (net.Conn, error) { return d.connect(ctx, e, connectTime) }
 		if pool(p) == streamPool || d.proxy != nil {
-			r.transports[p] = d.newTransport(e, limits.maxIdle, limits.idleTime)
+			r.transports[p] = d.newTransport(e, limits.maxIdle, limits.idleTime, connectTime)
 		} else {
 			r.direct[p] = &connPool{dial: dial, maxIdle: limits.maxIdle, idleTime: limits.idleTime}
 		}
@@ -146,29 +147,29 @@ func (d *dialer) newDetour(e *endpoint) *route {
 }
 
 // dialTo connects to the endpoint's address. URLs contain the host's name, for TLS and the Host header.
-func (d *dialer) dialTo(e *endpoint) dialFunc {
+func (d *dialer) dialTo(e *endpoint, limit time.Duration) dialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		if address == e.host.name { // Any other address is that of a proxy.
 			address = e.address
 		}
-		return d.dial(ctx, network, address)
+		return d.dial(ctx, network, address, limit)
 	}
 }
 
 // connect opens a connection without a proxy.
-func (d *dialer) connect(ctx context.Context, e *endpoint) (net.Conn, error) {
+func (d *dialer) connect(ctx context.Context, e *endpoint, limit time.Duration) (net.Conn, error) {
 	if d.secure == nil {
-		return d.dial(ctx, "tcp", e.address)
+		return d.dial(ctx, "tcp", e.address, limit)
 	}
-	ctx, cancel := context.WithTimeout(ctx, 3*connectTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 3*limit)
 	defer cancel()
-	return d.secure.dial(ctx, d.dialTo(e), e.host.name)
+	return d.secure.dial(ctx, d.dialTo(e, limit), e.host.name)
 }
 
-func (d *dialer) newTransport(e *endpoint, maxIdle int, idleTime time.Duration) *http.Transport {
+func (d *dialer) newTransport(e *endpoint, maxIdle int, idleTime, connectTime time.Duration) *http.Transport {
 	t := &http.Transport{
 		Proxy:                  d.proxy,
-		DialContext:            d.dialTo(e),
+		DialContext:            d.dialTo(e, connectTime),
 		DisableCompression:     true,
 		MaxIdleConnsPerHost:    maxIdle,
 		IdleConnTimeout:        idleTime,
@@ -177,7 +178,9 @@ func (d *dialer) newTransport(e *endpoint, maxIdle int, idleTime time.Duration) 
 	if d.secure != nil && d.proxy != nil {
 		t.TLSClientConfig = d.secure.config.Load().Clone()
 	} else if d.secure != nil {
-		t.DialTLSContext = func(ctx context.Context, _, _ string) (net.Conn, error) { return d.connect(ctx, e) }
+		t.DialTLSContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return d.connect(ctx, e, connectTime)
+		}
 	}
 	return t
 }

@@ -1,0 +1,126 @@
+package holdfast_test
+
+import (
+	"log"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast"
+)
+
+// expectNewLease checks that the client removes the claim of a request, and starts again.
+func (m *fakeMember) expectNewLease(old *fakeRequest) {
+	m.t.Helper()
+	cancel := m.next("locks/cancel")
+	wantEqual(m.t, []uint64{cancel.Lease, cancel.Attempt, cancel.Sequence},
+		[]uint64{old.Acquire.Lease, old.Acquire.Attempt, 1})
+	wantEqual(m.t, m.next("leases/revoke").Lease, old.Acquire.Lease)
+	wantEqual(m.t, m.expect("locks/enqueue").Acquire.Lease != old.Acquire.Lease, true)
+}
+
+func TestARenewalDeliversTheGrant(t *testing.T) {
+	for _, isQueued := range []bool{false, true} {
+		m := startFakeMember(t, keepAlive)
+		enqueue, result := m.acquire()
+		if isQueued {
+			enqueue.respond(0, 1)
+			m.expect("streams/watch")
+		}
+		m.renewalAfter(untilRenewal).judge("held", 7)
+		wantEqual(t, m.granted(result).Token(), 7)
+	}
+}
+
+func TestAWaiterRepeatsAnAbsentClaimAndReplacesALostClaim(t *testing.T) {
+	m := startFakeMember(t, keepAlive)
+	enqueue, _ := m.acquire()
+	enqueue.respond(0, 1)
+	m.expect("streams/watch")
+	m.renewalAfter(untilRenewal).judge("absent", 0)
+	repeated := m.expect("locks/enqueue")
+	wantEqual(t, repeated.Acquire, enqueue.Acquire)
+	m.renewalAfter(untilRenewal).judge("lost", 0)
+	m.expectNewLease(enqueue)
+}
+
+func TestAGrantUnderAnUnsafeLeaseNeedsAConfirmation(t *testing.T) {
+	m := startFakeMember(t, keepAlive)
+	enqueue, result := m.acquire()
+	renewal := m.renewalAfter(safeTime)
+	enqueue.respond(5, 5)
+	eventually(t, "the client knows of the grant", m.client.HasPendingGrant)
+	renewal.judge("waiting", 0)
+	m.expect("locks/enqueue").respond(7, 7)
+	wantEqual(t, m.granted(result).Token(), 7)
+}
+
+func TestAGrantThatStaysUnsafeIsGivenBack(t *testing.T) {
+	const ttl = 300 * time.Millisecond
+	m := startFakeMember(t, keepAlive)
+	enqueue, _ := m.acquire(holdfast.WithTTL(ttl))
+	m.advance(ttl)
+	enqueue.respond(7, 7)
+	// Each renewal confirms the grant, but its response is too late to make the lease safe.
+	eventually(t, "the grant is cancelled", func() bool {
+		for len(m.queue(keepAlive)) > 0 {
+			renewal := m.next(keepAlive)
+			m.advance(ttl)
+			renewal.judge("held", 7)
+		}
+		return len(m.queue("locks/cancel")) > 0
+	})
+	m.expectNewLease(enqueue)
+}
+
+func TestALockRequestDropsARejectedSequence(t *testing.T) {
+	for _, code := range []holdfast.Code{holdfast.ErrNotEnabled, holdfast.ErrInvalidArgument} {
+		m := startFakeMember(t)
+		first, result := m.acquire()
+		wantEqual(t, first.Acquire.Sequence, 1)
+		first.reject(code)
+		second := m.expect("locks/enqueue")
+		first.Acquire.Sequence = 0
+		wantEqual(t, second.Acquire, first.Acquire)
+		second.reject(holdfast.ErrInvalidArgument)
+		wantError(t, receive(t, result).(error), holdfast.ErrInvalidArgument)
+	}
+}
+
+func TestAnUnconfirmedReleaseIsRepeatedBeyondTheTimeoutAndBeforeTheRevocation(t *testing.T) {
+	const timeout = time.Second
+	m := startFakeMemberWith(t, holdfast.Options{Timeout: timeout}, "locks/release")
+	lock, _ := m.hold()
+	wantError(t, lock.Release(background), holdfast.ErrUnknown)
+	for end := time.Now().Add(timeout * 3 / 2); time.Now().Before(end); {
+		m.next("locks/release").reject(holdfast.ErrUnavailable)
+	}
+	release := m.next("locks/release")
+	wantEqual(t, len(m.queue("leases/revoke")), 0)
+	release.respond(0, 8)
+	wantEqual(t, m.next("leases/revoke").Lease, lock.LeaseID())
+}
+
+type logLines chan string
+
+func (lines logLines) Write(line []byte) (int, error) {
+	lines <- string(line)
+	return len(line), nil
+}
+
+func TestSilentStreamsAreLoggedAsBufferingAndKeepTheRenewalConnection(t *testing.T) {
+	lines := make(logLines, 100)
+	m := startFakeMemberWith(t, holdfast.Options{ErrorLog: log.New(lines, "", 0)}, keepAlive)
+	enqueue, _ := m.acquire()
+	enqueue.respond(0, 1)
+	connections := map[string]bool{}
+	for i := 0; i < 3; i++ {
+		receive(t, m.requests)
+		wantEqual(t, i == 2 || len(lines) == 0, true)
+		renewal := m.renewalAfter(untilRenewal)
+		renewal.judge("waiting", 0)
+		connections[renewal.connection] = true
+	}
+	wantEqual(t, strings.Contains(receive(t, lines), "probably buffers"), true)
+	wantEqual(t, []int{len(connections), len(lines)}, []int{1, 0})
+}

@@ -1,0 +1,247 @@
+package holdfast
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+const (
+	maxLeasesPerRenewal = 10000
+	maxLateAfter        = 5 * time.Second  // of a renewal on a fast link
+	maxRenewalTime      = 30 * time.Second // after which an attempt is abandoned
+	// Go's timers stop during suspend, so the keeper compares the clock with the leases at least this often.
+	clockCheckInterval = 250 * time.Millisecond
+)
+
+// A keeper renews leases in batches. It has its own connections, and never runs application code.
+type keeper struct {
+	client *Client
+	now    func() instant
+	wake   chan struct{}
+
+	mu        sync.Mutex
+	leases    map[uint64]*lease // by ID
+	nextScan  time.Time         // zero while the keeper is idle
+	wasUsed   bool              // since the last scan; keeps short-lived leases from waking an idle keeper
+	open      int               // counts the renewals in progress
+	roundTrip time.Duration     // of the last acknowledged renewal; 0 while the keeper is idle
+}
+
+// A renewal is one attempt to renew leases of the same TTL. A late renewal stays open while the next renewal
+// tries another member, because a slow link looks like a hung member.
+type renewal struct {
+	request
+	ttl    time.Duration
+	sent   instant
+	sentAt time.Time
+	jitter float64 // One factor for all pauses keeps the batch together.
+	leases []*lease
+	claims []claimEntry // one for each lease
+
+	setAside *route // the route that the client left because this renewal was late; guarded by keeper.mu
+}
+
+type renewalResult struct {
+	TTLMs, Instances, Sequences []number
+	Claims                      []claimVerdict
+	FeatureLevel                number
+}
+
+func (k *keeper) add(l *lease) *lease {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if old := k.leases[l.id]; old != nil { // A restored cluster may grant an ID again.
+		old.endLocked(causeEnded)
+	}
+	l.keeper, l.ended, l.renewed = k, make(chan struct{}), make(chan struct{}, 1)
+	k.leases[l.id], k.wasUsed = l, true
+	k.scanWithin(l.ttl/3 - k.now().since(l.sent))
+	return l
+}
+
+func (k *keeper) lastRoundTrip() time.Duration {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.roundTrip
+}
+
+// scanWithin wakes the keeper unless it will scan in time anyway. The caller must hold k.mu.
+func (k *keeper) scanWithin(d time.Duration) {
+	if k.nextScan.IsZero() || time.Until(k.nextScan) > d {
+		signal(k.wake)
+	}
+}
+
+func (k *keeper) run(ctx context.Context) {
+	var senders sync.WaitGroup
+	defer senders.Wait()
+	for {
+		renewals, next := k.scan()
+		for _, n := range renewals {
+			senders.Add(1)
+			go func(n *renewal) {
+				defer senders.Done()
+				k.send(ctx, n)
+			}(n)
+		}
+		timer := time.NewTimer(next)
+		select {
+		case <-timer.C:
+		case <-k.wake:
+		case <-ctx.Done():
+		}
+		if timer.Stop(); ctx.Err() != nil {
+			return
+		}
+	}
+}
+
+// scan ends the unsafe leases of locks, and returns the renewals to send and the time until the next scan.
+// Each TTL has its own renewal, so that a short lease never waits for the long timeout of another lease.
+func (k *keeper) scan() (renewals map[time.Duration]*renewal, next time.Duration) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if len(k.leases) == 0 && k.open == 0 && !k.wasUsed {
+		k.nextScan, k.roundTrip = time.Time{}, 0
+		return nil, time.Hour
+	}
+	k.wasUsed = false
+	now, next := k.now(), clockCheckInterval
+	renewals = map[time.Duration]*renewal{}
+	for _, l := range k.leases {
+		if l.expireLocked(now); l.cause != "" || l.dueIn(now) > 0 {
+			continue
+		}
+		if l.renewal != nil {
+			k.markLate(l.renewal)
+		}
+		if renewals[l.ttl] == nil {
+			renewals[l.ttl] = k.newRenewal(l.ttl, now)
+		}
+	}
+	for _, l := range k.leases {
+		isFree := l.renewal == nil || l.renewal.isLate.Load()
+		if n := renewals[l.ttl]; n != nil && isFree && now.since(l.sent) >= l.ttl/6 {
+			n.add(l)
+		}
+		if next = shorter(next, l.dueIn(now)); l.claim.isHeld() {
+			next = shorter(next, l.safeFor(now))
+		}
+	}
+	k.nextScan, k.open = time.Now().Add(next), k.open+len(renewals)
+	return renewals, next
+}
+
+// newRenewal allows for the last round trip, so that a slow link causes no new connections. It requires k.mu.
+func (k *keeper) newRenewal(ttl time.Duration, now instant) *renewal {
+	lateAfter := longer(shorter(ttl/6, maxLateAfter), shorter(k.roundTrip*5/4, ttl/3))
+	return &renewal{request: request{method: "leases/keepAlive", lateAfter: lateAfter},
+		ttl: ttl, sent: now, sentAt: time.Now(), jitter: 0.5 + random()/2}
+}
+
+// markLate makes the next renewal use another connection. The caller must hold k.mu.
+func (k *keeper) markLate(n *renewal) {
+	used := n.route.Load()
+	if n.isLate.Swap(true) || used == nil { // A renewal without a route waits for a login or a lookup.
+		return
+	}
+	if k.client.members.setAside(used) {
+		n.setAside = used
+	}
+	k.client.outages.failed(fail(ambiguous, "no response from %s within %v", used, n.lateAfter))
+}
+
+// add also schedules the lease's next attempt, in case this renewal is late. It requires keeper.mu.
+func (n *renewal) add(l *lease) {
+	if len(n.leases) == maxLeasesPerRenewal {
+		return
+	}
+	if l.renewal != nil {
+		l.pause = l.nextPause()
+	}
+	l.renewal, l.retryAt = n, n.sent.plus(n.lateAfter+n.withJitter(l.nextPause()))
+	n.leases, n.claims = append(n.leases, l), append(n.claims, l.claimEntry())
+}
+
+func (n *renewal) withJitter(pause time.Duration) time.Duration {
+	return time.Duration(n.jitter * float64(pause))
+}
+
+func (k *keeper) send(ctx context.Context, n *renewal) {
+	ids, hasClaims := make([]uint64, len(n.leases)), false
+	for i, l := range n.leases {
+		ids[i], hasClaims = l.id, hasClaims || n.claims[i] != claimEntry{}
+	}
+	var result renewalResult
+	n.body, n.result = object{"leases": ids}, &result
+	n.body.setIf(hasClaims, "claims", n.claims)
+	ctx, cancel := context.WithTimeout(ctx, shorter(n.ttl/3*2, maxRenewalTime))
+	defer cancel()
+	f := k.client.attempt(ctx, renewalPool, &n.request)
+	if f == nil && len(result.TTLMs) != len(ids) {
+		f = fail(ambiguous, "the response to a renewal has the wrong number of leases")
+	}
+
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	defer signal(k.wake)
+	k.open--
+	now, isNewest := k.now(), false
+	for i, l := range n.leases {
+		l.expireLocked(now) // A late response must not revive a lock.
+		switch {
+		case l.cause != "":
+		case f == nil:
+			isNewest = n.apply(i, &result) || isNewest
+		case l.renewal != n: // A newer attempt has taken over.
+		case hasClaims && f.Code == ErrInvalidArgument: // The cluster was restored to an older version.
+			l.level, l.renewal, l.retryAt = 0, nil, instant{}
+		case f.skipsPause:
+			l.renewal, l.retryAt = nil, instant{}
+		default:
+			l.pause = l.nextPause()
+			l.renewal, l.retryAt = nil, now.plus(n.withJitter(l.pause))
+		}
+	}
+	if isNewest {
+		k.roundTrip = time.Since(n.sentAt)
+	}
+	if n.setAside != nil {
+		k.client.members.settle(n.setAside, isNewest)
+	}
+}
+
+// apply processes the result for one lease. It returns false if the lease has ended, or if a renewal that was
+// sent later has already been acknowledged. The caller must hold keeper.mu.
+func (n *renewal) apply(i int, result *renewalResult) bool {
+	l, verdict := n.leases[i], itemAt(result.Claims, i)
+	isExtended := result.TTLMs[i] > 0
+	if !isExtended && verdict.Status != "lost" {
+		l.endLocked(causeEnded)
+		return false
+	}
+	isNewest := n.sent.steady >= l.sent.steady
+	// The renewal may have crossed an acquire, a downgrade or a release.
+	if n.claims[i] == l.claimEntry() && (isNewest || !isExtended) {
+		l.applyVerdict(verdict)
+	}
+	if l.cause != "" || !isNewest {
+		return false
+	}
+	l.renewal, l.retryAt, l.pause = nil, instant{}, 0
+	if l.applyLevel(result.FeatureLevel); isExtended {
+		isEmpty := i < len(result.Instances) && result.Instances[i] == 0
+		l.sent, l.status = n.sent, leaseStatus{n.sentAt, isEmpty, uint64(itemAt(result.Sequences, i))}
+		signal(l.renewed)
+	}
+	return true
+}
+
+// itemAt returns the zero value if the list is too short. Older members omit some lists.
+func itemAt[T any](list []T, i int) (item T) {
+	if i < len(list) {
+		item = list[i]
+	}
+	return item
+}

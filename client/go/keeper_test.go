@@ -1,0 +1,191 @@
+package holdfast_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"holdfast"
+)
+
+// These times apply to longTTL.
+const (
+	untilRenewal = 201 * time.Second
+	untilLate    = 6 * time.Second
+	safeTime     = 9 * time.Minute
+)
+
+const keepAlive = "leases/keepAlive"
+
+// acquire starts a lock request. The result is the lock or the error.
+func (m *fakeMember) acquire(options ...holdfast.LockOption) (enqueue *fakeRequest, result chan any) {
+	result = make(chan any, 1)
+	go func() {
+		options = append([]holdfast.LockOption{longTTL}, options...)
+		if lock, err := m.client.Lock(background, "a", options...); err != nil {
+			result <- err
+		} else {
+			result <- lock
+		}
+	}()
+	return m.expect("locks/enqueue"), result
+}
+
+func (m *fakeMember) granted(result chan any) *holdfast.Lock {
+	m.t.Helper()
+	lock := receive(m.t, result).(*holdfast.Lock)
+	m.held = append(m.held, lock)
+	return lock
+}
+
+// hold acquires a lock with token 7.
+func (m *fakeMember) hold(options ...holdfast.LockOption) (lock *holdfast.Lock, attempt uint64) {
+	enqueue, result := m.acquire(options...)
+	enqueue.respond(7, 7)
+	return m.granted(result), enqueue.Acquire.Attempt
+}
+
+// renewalAfter advances the clock, and returns the next renewal.
+func (m *fakeMember) renewalAfter(d time.Duration) *fakeRequest {
+	m.t.Helper()
+	m.advance(d)
+	return m.next(keepAlive)
+}
+
+// judge responds to the renewal of one lease.
+func (r *fakeRequest) judge(status string, token int) {
+	ttl := 600000
+	if status == "lost" {
+		ttl = 0
+	}
+	r.output <- fmt.Sprintf(`{"ttlMs": [%d], "featureLevel": 12, "claims": [{"status": %q, "token": %d}]}`,
+		ttl, status, token)
+}
+
+func (r *fakeRequest) extend(fields string) { r.output <- fmt.Sprintf(`{"ttlMs": [600000]%s}`, fields) }
+
+// awaitResponses waits until the client has processed the responses to all but the given number of renewals.
+func (m *fakeMember) awaitResponses(open int) {
+	m.t.Helper()
+	eventually(m.t, "the responses are processed", func() bool { return m.client.OpenRenewals() == open })
+}
+
+func TestALateRenewalCountsFromItsSendTimeAndKeepsItsConnection(t *testing.T) {
+	m := startFakeMember(t, keepAlive)
+	lock, _ := m.hold()
+	first := m.renewalAfter(untilRenewal)
+	second := m.renewalAfter(untilLate)
+	wantEqual(t, second.connection != first.connection, true)
+	first.judge("held", 7)
+	m.awaitResponses(1)
+	wantEqual(t, m.renewalAfter(untilRenewal-untilLate).connection, first.connection)
+	m.advance(safeTime - untilRenewal - time.Minute)
+	wantEqual(t, lock.IsSafe(), true)
+	m.advance(time.Minute)
+	wantEqual(t, lock.IsSafe(), false)
+}
+
+func TestALateResponseDoesNotReviveALock(t *testing.T) {
+	m := startFakeMember(t, keepAlive)
+	lock, _ := m.hold()
+	renewal := m.renewalAfter(untilRenewal)
+	m.advance(safeTime - untilRenewal)
+	renewal.judge("held", 7)
+	await(t, "the lock is lost", lock.Lost())
+	m.awaitResponses(0)
+	wantEqual(t, lock.IsSafe(), false)
+}
+
+func TestAnOvertakenResponseChangesNeitherTheLeaseNorTheClaim(t *testing.T) {
+	m := startFakeMember(t, keepAlive)
+	enqueue, result := m.acquire()
+	first := m.renewalAfter(untilRenewal)
+	second := m.renewalAfter(time.Minute)
+	second.judge("waiting", 0)
+	m.awaitResponses(1)
+	first.judge("held", 5)
+	m.awaitResponses(0)
+	enqueue.respond(7, 7)
+	lock := m.granted(result)
+	m.advance(safeTime - time.Minute)
+	wantEqual(t, []any{lock.Token(), lock.IsSafe()}, []any{7, true})
+}
+
+func TestALockThatARenewalDoesNotConfirmIsLost(t *testing.T) {
+	for name, respond := range map[string]func(*fakeMember, *fakeRequest){
+		"lost":        func(_ *fakeMember, r *fakeRequest) { r.judge("lost", 0) },
+		"lower level": func(_ *fakeMember, r *fakeRequest) { r.extend("") },
+		"older version": func(m *fakeMember, r *fakeRequest) {
+			r.reject(holdfast.ErrInvalidArgument)
+			r = m.next(keepAlive)
+			wantEqual(m.t, len(r.Claims), 0)
+			r.extend("")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := startFakeMember(t, keepAlive)
+			lock, attempt := m.hold()
+			renewal := m.renewalAfter(untilRenewal)
+			wantEqual(t, renewal.Claims, []fakeClaim{{Attempt: attempt, Token: 7}})
+			respond(m, renewal)
+			await(t, "the lock is lost", lock.Lost())
+		})
+	}
+}
+
+func TestARenewalThatCrossesAGrantCausesNoLoss(t *testing.T) {
+	m := startFakeMember(t, keepAlive)
+	enqueue, result := m.acquire()
+	crossing := m.renewalAfter(untilRenewal)
+	wantEqual(t, crossing.Claims, []fakeClaim{{Attempt: enqueue.Acquire.Attempt}})
+	enqueue.respond(7, 7)
+	lock := m.granted(result)
+	crossing.judge("lost", 0)
+	wantEqual(t, m.next(keepAlive).Claims[0].Token, 7)
+	wantEqual(t, lock.IsSafe(), true)
+}
+
+func TestARenewalThatCrossesADowngradeCausesNoLoss(t *testing.T) {
+	m := startFakeMember(t, keepAlive, "locks/downgrade")
+	lock, attempt := m.hold()
+	crossing, done := m.renewalAfter(untilRenewal), make(chan error)
+	go func() { done <- lock.Downgrade(background) }()
+	downgrade := m.next("locks/downgrade")
+	crossing.judge("lost", 0)
+	crossing = m.next(keepAlive)
+	wantEqual(t, crossing.Claims, []fakeClaim{{attempt, 7, true}})
+	downgrade.respond(8, 8)
+	wantError(t, receive(t, done), nil)
+	crossing.judge("lost", 0)
+	wantEqual(t, m.next(keepAlive).Claims, []fakeClaim{{attempt, 8, false}})
+	wantEqual(t, lock.IsSafe(), true)
+}
+
+func TestARenewalThatCrossesAReleaseCausesNoLoss(t *testing.T) {
+	m := startFakeMember(t, keepAlive, "locks/release")
+	lock, _ := m.hold()
+	crossing, done := m.renewalAfter(untilRenewal), make(chan error)
+	go func() { done <- lock.Release(background) }()
+	release := m.next("locks/release")
+	crossing.judge("lost", 0)
+	wantEqual(t, len(m.next(keepAlive).Claims), 0)
+	release.respond(0, 8)
+	wantError(t, receive(t, done), nil)
+}
+
+func TestALockFromBeforeAnUpgradeIsConfirmedButItsLeaseIsNotReused(t *testing.T) {
+	m := startFakeMember(t, keepAlive)
+	m.level.Store(0)
+	enqueue, result := m.acquire()
+	wantEqual(t, enqueue.Acquire.Sequence, 0)
+	enqueue.respond(7, 7)
+	lock := m.granted(result)
+	renewal := m.renewalAfter(untilRenewal)
+	wantEqual(t, len(renewal.Claims), 0)
+	renewal.extend(`, "featureLevel": 12`)
+	m.awaitResponses(0)
+	wantEqual(t, m.renewalAfter(untilRenewal).Claims, []fakeClaim{{Attempt: enqueue.Acquire.Attempt, Token: 7}})
+	wantError(t, lock.Release(background), nil)
+	next, _ := m.acquire()
+	wantEqual(t, next.Acquire.Lease != enqueue.Acquire.Lease, true)
+}
