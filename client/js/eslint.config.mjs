@@ -9,7 +9,6 @@ export default typescript.config(
       eqeqeq: "error",
       "prefer-const": "error",
       "max-len": ["error", 110],
-      "max-lines": ["error", 300],
     },
   },
   {

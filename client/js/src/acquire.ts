@@ -1,10 +1,11 @@
 // Ref: docs/internals/client-protocol.md, "Acquiring a lock".
 import { hostname } from "node:os";
 
-import { Claim, type Request } from "./claim.js";
+import type { Claim } from "./claim.js";
 import type { Core } from "./core.js";
 import { hasCode, invalid, messageOf, RejectedError, UnknownOutcomeError } from "./errors.js";
-import type { Lease } from "./leases.js";
+import type { Lease } from "./lease.js";
+import { LockRequest, type Terms } from "./request.js";
 import { now } from "./time.js";
 import type { CallOptions } from "./types.js";
 import * as check from "./validate.js";
@@ -64,8 +65,7 @@ export const lockChecks = {
 
 /** @internal */
 export interface Grant {
-  readonly name: string;
-  readonly token: bigint;
+  readonly claim: Claim;
   readonly lease: Lease;
 }
 
@@ -75,9 +75,6 @@ export interface AcquireOptions extends LockOptions {
   alwaysQueues?: boolean;
 }
 
-/** The leases under which the cluster may have granted the request. Such a grant uses up a `once` run. */
-type PossibleGrants = Set<bigint>;
-
 const DEFAULT_TTL_MS = 10_000;
 /** The cluster's clock can lag during an election, so the wait also ends locally after this margin. */
 const WAIT_MARGIN_MS = 500;
@@ -86,8 +83,8 @@ const WAIT_MARGIN_MS = 500;
 export async function acquire(core: Core, name: string, options: AcquireOptions, limits: Limits,
   value?: string): Promise<Grant> {
   check.nonEmptyText("the lock name", name);
-  const request = describeRequest(name, options, value);
-  const waitUntil = request.queue ? now() + (options.waitMs ?? Infinity) : Infinity;
+  const terms = describeTerms(name, options, value);
+  const waitUntil = terms.queue ? now() + (options.waitMs ?? Infinity) : Infinity;
   const waits = options.waitMs !== 0;
   const waiting = waits ? { signal: limits.signal, deadline: waitUntil + WAIT_MARGIN_MS } : limits;
   const ttlMs = Math.ceil(options.ttlMs ?? DEFAULT_TTL_MS);
@@ -96,16 +93,19 @@ export async function acquire(core: Core, name: string, options: AcquireOptions,
   const failsQuickly = value === undefined && limits.deadline < waiting.deadline;
   let lease = core.idleLeases.take(ttlMs);
   if (failsQuickly) lease ??= await core.leases.grant(ttlMs, { ...limits, queueUntil: waiting.deadline });
-  const grants: PossibleGrants = new Set();
+  let mayHaveUsedRun = false;
   try {
-    for (;;) {
+    for (;; lease = undefined) {
       lease ??= await grantLease(core, ttlMs, options.timeoutMs ?? core.config.timeoutMs, waiting);
-      const token = await acquireUnder(core, request, lease, grants, waitUntil, waiting);
-      if (token !== undefined) return { name, token, lease };
-      lease = undefined;
+      const request = new LockRequest(core, terms, lease, waitUntil);
+      try {
+        if (await request.run(waiting)) return { claim: request.claim, lease };
+      } finally {
+        mayHaveUsedRun ||= terms.once !== undefined && request.claim.wasGranted !== "no";
+      }
     }
   } catch (error) {
-    if (request.once !== undefined && grants.size > 0) {
+    if (mayHaveUsedRun) {
       throw new UnknownOutcomeError(
         `the lock is not held, but the run may have been used up: ${messageOf(error)}`, { cause: error });
     }
@@ -128,7 +128,7 @@ async function grantLease(core: Core, ttlMs: number, timeoutMs: number, { signal
   }
 }
 
-function describeRequest(lock: string, options: AcquireOptions, value: string | undefined): Request {
+function describeTerms(lock: string, options: AcquireOptions, value: string | undefined): Terms {
   const { shared, permits, also, once } = options;
   if (shared && permits !== undefined) throw invalid("pass either shared or permits, not both");
   let mode = shared ? "shared" : "exclusive";
@@ -142,46 +142,4 @@ function describeRequest(lock: string, options: AcquireOptions, value: string | 
     delayMs: wholeMs(options.delayMs),
     atLeastMs: wholeMs(options.atLeastMs),
   };
-}
-
-/** Returns the token, or undefined if the request needs a new lease. Only a success leaves a claim. */
-async function acquireUnder(core: Core, request: Request, lease: Lease, grants: PossibleGrants,
-  waitUntil: number, limits: Limits): Promise<bigint | undefined> {
-  const claim = new Claim(core, request, lease, waitUntil, limits);
-  try {
-    const token = await claim.send();
-    if (token !== undefined || claim.isAmbiguous) grants.add(lease.id);
-    if (claim.isAmbiguous) lease.isReusable = false;
-    await confirm(core, lease, limits);
-    limits.signal.throwIfAborted();
-    if (!lease.ended.aborted) return token;
-  } catch (error) {
-    if (claim.isAmbiguous) grants.add(lease.id);
-    if (!hasCode(error, "lease_not_found")) {
-      // A retry would have returned a grant under this lease, unless an operator has unlocked that grant.
-      if (request.once !== undefined && grants.has(lease.id) && hasCode(error, "lock_held", "wait_timed_out")
-        && await isRenewable(core, lease, limits)) grants.delete(lease.id);
-      core.leases.revoke(lease, (cleanup) => core.rpc.call("locks/cancel", claim.id, cleanup));
-      // After a rotation of the credentials, a reused lease can belong to another user.
-      if (lease.acquisitions === 1 || !hasCode(error, "permission_denied")) throw error;
-    }
-  }
-  lease.end();
-  return undefined;
-}
-
-/** True if the cluster confirms that the lease has neither expired nor been unlocked. */
-function isRenewable({ rpc, config }: Core, lease: Lease, { signal, deadline }: Limits): Promise<boolean> {
-  const limits = { signal, deadline: Math.min(deadline, now() + config.timeoutMs) };
-  return rpc.call("leases/keepAlive", { leases: [lease.id] }, limits)
-    .then(({ ttlMs }) => Number(ttlMs[0]) > 0, () => false);
-}
-
-/** A grant can arrive long after it was made. Waits until the lease is safe or has ended. */
-async function confirm({ rpc }: Core, lease: Lease, limits: Limits): Promise<void> {
-  for (let neededMs = lease.ttlMs / 3; !lease.ended.aborted && lease.safeMs() <= neededMs; neededMs = 0) {
-    if (await lease.changed.wait(limits)) continue;
-    limits.signal.throwIfAborted();
-    throw rpc.timedOut();
-  }
 }

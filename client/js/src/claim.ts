@@ -1,90 +1,82 @@
-// Ref: docs/internals/client-protocol.md, "Acquiring a lock".
-import type { ClaimId } from "./claims.js";
-import type { Core } from "./core.js";
-import { RejectedError } from "./errors.js";
-import { Failure, UNKNOWN_METHOD } from "./failure.js";
-import type { Lease } from "./leases.js";
-import type { Call } from "./rpc.js";
+// Ref: docs/internals/client-protocol.md, "Renewing a claim" and "Accepting a grant".
 import { now } from "./time.js";
-import type { Limits } from "./waiting.js";
-import { wholeMs } from "./wire.js";
+import type { Belief, Verdict } from "./wire.js";
 
-export type Request = { lock: string; queue: boolean; once: string | undefined } & Record<string, unknown>;
-
-const HEARTBEAT_MS = 1000;
-/** A wait can be unlimited, so each attempt needs a limit of its own in case the member hangs. */
-const ATTEMPT_MS = 5000;
-
-/** One lock request under one lease. */
-export class Claim {
-  readonly id: ClaimId;
-  /** Set if the cluster may have granted the request without the client's knowledge. */
-  isAmbiguous = false;
-
-  readonly #core: Core;
-  readonly #request: Request;
-  readonly #lease: Lease;
-  readonly #waitUntil: number;
-  readonly #call: Call;
-
-  constructor(core: Core, request: Request, lease: Lease, waitUntil: number, limits: Limits) {
-    this.id = core.claims.nextId(request.lock, lease);
-    this.#core = core;
-    this.#request = request;
-    this.#lease = lease;
-    this.#waitUntil = waitUntil;
-    this.#call = { ...limits, maxAttemptMs: ATTEMPT_MS, onAmbiguous: () => { this.isAmbiguous = true; } };
-  }
-
-  /** Returns the token, or undefined if the lease has ended during the wait. */
-  async send(): Promise<bigint | undefined> {
-    const { rpc, claims } = this.#core;
-    if (!this.#request.queue) return BigInt((await rpc.call("locks/acquire", this.#body, this.#call)).token);
-    while (!this.#lease.ended.aborted) {
-      const token = await (claims.usesFallback ? rpc.retry(this.#call, this.#stream) : this.#enqueue());
-      if (token !== undefined) return token;
-    }
-    return undefined;
-  }
-
-  readonly #body = (): object => {
-    const waitMs = this.#waitUntil === Infinity ? undefined : wholeMs(Math.max(this.#waitUntil - now(), 1));
-    return { acquire: { ...this.#request, ...this.id, waitMs } };
-  };
-
-  /** Returns undefined if the request must be repeated. */
-  async #enqueue(): Promise<bigint | undefined> {
-    const { rpc, claims } = this.#core;
-    const waiter = claims.add(this.id);
-    try {
-      const { token, revision } = await rpc.call("locks/enqueue", this.#body, this.#call);
-      if (BigInt(token) !== 0n) return BigInt(token);
-      claims.watchAs(rpc.accessToken);
-      const outcome = await claims.outcome(waiter, BigInt(revision), this.#lease, this.#call);
-      if (outcome && BigInt(outcome.token) !== 0n) return BigInt(outcome.token);
-      const failure = outcome?.error && Failure.fromError(outcome.error);
-      if (failure?.kind === "rejected") throw failure.toRejection();
-      this.isAmbiguous = true;
-    } catch (error) {
-      if (!isUnsupported(error)) throw error;
-      claims.fallBack();
-    } finally {
-      claims.remove(this.id);
-    }
-    return undefined;
-  }
-
-  /** Waits on a connection of its own. The stream is read to its end, so that the connection is reused. */
-  readonly #stream = async (): Promise<bigint | undefined> => {
-    const { rpc } = this.#core;
-    let token;
-    for await (const event of rpc.stream("streams/acquire", this.#body(), HEARTBEAT_MS, this.#call)) {
-      if (event.name === "granted") token = BigInt(event.data.token);
-    }
-    return token;
-  };
+export interface ClaimId {
+  readonly lock: string;
+  readonly lease: bigint;
+  readonly attempt: bigint;
 }
 
-function isUnsupported(error: unknown): boolean {
-  return error instanceof RejectedError && (error.code === "not_enabled" || error.reason === UNKNOWN_METHOD);
+/**
+ * The client's belief about one claim, from its first request until its release. It does no I/O.
+ *
+ *     requesting <--> queued --> granted --> held          Every state can change to lost.
+ *         ^  |                    ^  |
+ *         |  +--------------------+  |
+ *         +--------------------------+  a renewal does not confirm the grant
+ *
+ * The application receives the token in the state `held`.
+ */
+export class Claim {
+  state: "requesting" | "queued" | "granted" | "held" | "lost" = "requesting";
+  token = 0n;
+  /** When the client learned of the current grant. */
+  grantedAt = Infinity;
+  /** Whether the cluster has granted the claim at any time. A grant uses up a `once` run. */
+  wasGranted: "no" | "possibly" | "yes" = "no";
+  isDowngraded = false;
+  /** The number of downgrades that are in progress or have an unknown outcome. */
+  undecidedDowngrades = 0;
+
+  readonly #interrupt: () => void;
+
+  /**
+   * `sequence` is undefined if the requests are unordered. `interrupt` runs when a verdict has made the
+   * current request or wait unnecessary.
+   */
+  constructor(readonly id: ClaimId, public sequence: number | undefined, interrupt: () => void) {
+    this.#interrupt = interrupt;
+  }
+
+  /** True while a downgrade may have replaced the token. */
+  get isDowngrading(): boolean {
+    return !this.isDowngraded && this.undecidedDowngrades > 0;
+  }
+
+  get belief(): Belief {
+    const { attempt } = this.id;
+    if (this.state !== "held") return { attempt };
+    return { attempt, token: this.token, downgrading: this.isDowngrading || undefined };
+  }
+
+  /** Records that a grant may have happened without the client's knowledge. */
+  doubt(): void {
+    if (this.wasGranted === "no") this.wasGranted = "possibly";
+  }
+
+  granted(token: bigint): void {
+    this.wasGranted = "yes";
+    if (this.state === "held" || this.state === "lost") return;
+    if (this.state !== "granted") this.grantedAt = now();
+    this.state = "granted";
+    this.token = token;
+  }
+
+  lost(): void {
+    this.doubt();
+    this.state = "lost";
+  }
+
+  /** Applies a verdict other than `lost`, which Lease handles. */
+  judged({ status, token }: Verdict): void {
+    if (status === "held") {
+      this.granted(BigInt(token));
+      this.#interrupt();
+    } else if (this.state === "granted" || (this.state === "queued" && status === "absent")) {
+      // Either the renewal has crossed the request, or a restore has undone it. A repetition shows which.
+      this.state = "requesting";
+      this.#interrupt();
+    }
+  }
 }

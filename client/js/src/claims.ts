@@ -1,7 +1,7 @@
 // Ref: docs/internals/client-protocol.md, "Locks".
 import { randomInt } from "node:crypto";
 
-import type { Lease } from "./leases.js";
+import type { ClaimId } from "./claim.js";
 import type { Multiplexer } from "./multiplexer.js";
 import type { Source } from "./stream.js";
 import { Subscription } from "./subscription.js";
@@ -12,12 +12,6 @@ import type * as wire from "./wire.js";
 /** How long the watch stays open after its last waiter. */
 const LINGER_MS = 30_000;
 const FALLBACK_MS = 30_000;
-
-export interface ClaimId {
-  readonly lock: string;
-  readonly lease: bigint;
-  readonly attempt: bigint;
-}
 
 /** A lock request of this client, with the newest report about its claim. */
 export class Waiter {
@@ -60,9 +54,9 @@ export class Claims {
     this.#fallbackUntil = now() + FALLBACK_MS;
   }
 
-  /** Identifies the lease's next acquisition. The high half of the attempt number is the claim group. */
-  nextId(lock: string, lease: Lease): ClaimId {
-    return { lock, lease: lease.id, attempt: (BigInt(this.#group) << 32n) | BigInt(++lease.acquisitions) };
+  /** The attempt number of a lease's nth acquisition. Its high half is the claim group. */
+  attempt(n: number): bigint {
+    return (BigInt(this.#group) << 32n) | BigInt(n);
   }
 
   /** Must precede the request, because an event can arrive before the response. */
@@ -84,12 +78,11 @@ export class Claims {
 
   /**
    * Waits for the grant or the failure of a claim that was queued as of the revision `queuedAt`. Returns
-   * undefined if the claim is missing, the watch has failed, the lease has ended, or a limit is reached.
+   * undefined if the claim is missing, the watch has failed, or a limit is reached.
    */
-  async outcome(waiter: Waiter, queuedAt: bigint, lease: Lease, limits: Limits):
-      Promise<wire.Claim | undefined> {
-    const signals = [this.#ensureWatch(), lease.ended];
-    const links = signals.map((signal) => onAbort(signal, () => { waiter.changed.wakeAll(); }));
+  async outcome(waiter: Waiter, queuedAt: bigint, limits: Limits): Promise<wire.Claim | undefined> {
+    const watchEnded = this.#ensureWatch();
+    const unlink = onAbort(watchEnded, () => { waiter.changed.wakeAll(); });
     this.#queued++;
     this.#linger.cancel();
     try {
@@ -98,10 +91,10 @@ export class Claims {
         // A lagging member can report a state from before the request.
         const isCurrent = report && report.revision >= queuedAt;
         if (isCurrent && (!report.state || hasLeftQueue(report.state))) return report.state;
-      } while (!signals.some(({ aborted }) => aborted) && await waiter.changed.wait(limits));
+      } while (!watchEnded.aborted && await waiter.changed.wait(limits));
       return undefined;
     } finally {
-      for (const unlink of links) unlink();
+      unlink();
       if (--this.#queued === 0) this.#linger.set(LINGER_MS);
     }
   }

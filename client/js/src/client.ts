@@ -165,7 +165,7 @@ export class Client implements AsyncDisposable {
    * Runs `work` whenever this process is the leader of an election. The work must stop when
    * `leadership.signal` aborts, which here includes a request to resign. After the work has settled, the
    * call resigns. It campaigns again if the leadership was interrupted or the work failed because of an
-   * outage. Otherwise it settles like the work.
+   * outage or the loss of another lock. Otherwise it settles like the work.
    */
   async lead<T>(name: string, work: (leadership: Leadership) => T | Promise<T>, options: LeadOptions = {}):
       Promise<T> {

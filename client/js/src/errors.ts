@@ -38,6 +38,20 @@ export function invalid(message: string): RejectedError {
   return new RejectedError("invalid_argument", message);
 }
 
+const releaseErrors = new WeakSet();
+
+/** @internal The error for the use of a released lock. It is a LockLostError, but not a loss. */
+export function released(name: string): LockLostError {
+  const error = new LockLostError(`lock ${name} has been released`);
+  releaseErrors.add(error);
+  return error;
+}
+
+/** @internal */
+export function isLoss(error: unknown): boolean {
+  return error instanceof LockLostError && !releaseErrors.has(error);
+}
+
 /** @internal */
 export function hasCode(error: unknown, ...codes: string[]): boolean {
   return error instanceof RejectedError && codes.includes(error.code);

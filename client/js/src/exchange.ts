@@ -8,7 +8,7 @@ import { Failure } from "./failure.js";
 import { afterInput } from "./time.js";
 import { ignore, onAbort } from "./waiting.js";
 
-const CONNECT_TIMEOUT_MS = 1000;
+const TIMED_OUT = "no response in time";
 const MAX_RETRY_AFTER_MS = 60_000;
 
 /**
@@ -28,7 +28,7 @@ export class Exchange {
   #error: Error | undefined;
   #isSent = false;
 
-  constructor(request: ClientRequest, member: Member, body: string, signal: AbortSignal) {
+  constructor(request: ClientRequest, member: Member, body: string, signal: AbortSignal, connectMs: number) {
     this.#request = request;
     this.#member = member;
     this.#head = new Promise((resolve, reject) => {
@@ -39,7 +39,7 @@ export class Exchange {
       });
     });
     request.on("error", (error) => { this.#fail(error); });
-    request.on("socket", (socket) => { this.#sendWhenConnected(socket, body); });
+    request.on("socket", (socket) => { this.#sendWhenConnected(socket, body, connectMs); });
     this.#unlinkSignal = onAbort(signal, () => { this.#fail(new Error("the request was cancelled")); });
   }
 
@@ -48,10 +48,15 @@ export class Exchange {
     return (this.#error as NodeJS.ErrnoException | undefined)?.code;
   }
 
+  /** True if the request was sent, and the limit has ended the exchange. */
+  get isTimedOut(): boolean {
+    return this.#isSent && this.#error?.message === TIMED_OUT;
+  }
+
   /** Fails the exchange after the given time, unless another call replaces the limit. */
   limit(timeMs: number): void {
     this.#cancelTimer();
-    this.#cancelTimer = afterInput(timeMs, () => { this.#fail(new Error("no response in time")); });
+    this.#cancelTimer = afterInput(timeMs, () => { this.#fail(new Error(TIMED_OUT)); });
   }
 
   async status(): Promise<number> {
@@ -91,7 +96,7 @@ export class Exchange {
     // OpenSSL surrounds its reason with addresses and source locations.
     const detail = messageOf(this.#error ?? error).replace(/^.*:SSL routines:[^:]*:([^:]*):.*$/s, "$1");
     const failure = new Failure(this.#isSent ? "ambiguous" : "temporary", `${this.#member.name}: ${detail}`);
-    failure.isUnsent = !this.#isSent;
+    if (!this.#isSent) failure.symptom = "unsent";
     return failure;
   }
 
@@ -103,7 +108,7 @@ export class Exchange {
     if (!this.#response?.readableEnded) this.#request.destroy();
   }
 
-  #sendWhenConnected(socket: Socket, body: string): void {
+  #sendWhenConnected(socket: Socket, body: string, connectMs: number): void {
     socket.unref();
     const send = (): void => {
       if (this.#error) return;
@@ -115,8 +120,8 @@ export class Exchange {
       return;
     }
     if (this.#error) return;
-    this.#cancelConnectTimer = afterInput(CONNECT_TIMEOUT_MS, () => {
-      this.#fail(new Error("no connection within 1 s"));
+    this.#cancelConnectTimer = afterInput(connectMs, () => {
+      this.#fail(new Error(`no connection within ${String(connectMs / 1000)} s`));
     });
     socket.once("connect", () => { this.#cancelConnectTimer(); });
     socket.once(socket instanceof TLSSocket ? "secureConnect" : "connect", send);

@@ -16,14 +16,18 @@ const PROXY_LIMIT = "the request exceeds a proxy's size limit, such as nginx's c
 /** The reason that the client assigns if a member is too old to know the method. */
 export const UNKNOWN_METHOD = "unknown_method";
 
+export type Symptom =
+  | "unsent" // The connection failed before the request was sent.
+  | "silent" // A stream has delivered no event before its timeout.
+  | "other";
+
 /** The failure of one attempt. Ref: docs/internals/client-protocol.md, "The outcome of an attempt". */
 export class Failure extends Error {
   /** Set if the credentials have changed since the attempt, or a new login can change them. */
   hasNewCredentials = false;
   /** Set if a proxy has returned status 413, which a repeated request would receive again. */
   exceedsProxyLimit = false;
-  /** Set if the connection failed before the request was sent. */
-  isUnsent = false;
+  symptom: Symptom = "other";
   /** Set if the request was not sent, and another address has not failed yet. */
   skipsPause = false;
   /** The time for which an overloaded member has asked not to receive new streams. */

@@ -1,5 +1,6 @@
-// Ref: docs/internals/client-protocol.md, "Holding and releasing a lock".
-import type { Lease, Leases } from "./leases.js";
+// Ref: docs/internals/client-protocol.md, "Reusing a lease".
+import type { Lease } from "./lease.js";
+import type { Leases } from "./leases.js";
 import { Alarm, now } from "./time.js";
 import { onAbort } from "./waiting.js";
 
@@ -23,19 +24,18 @@ export class IdleLeases {
 
   take(ttlMs: number): Lease | undefined {
     for (let idle; (idle = this.#stacks.get(ttlMs)?.pop());) {
-      if (idle.lease.safeMs() > ttlMs / 2) return idle.lease;
+      if (idle.lease.isOrdered && idle.lease.safeMs() > ttlMs / 2) return idle.lease;
       this.#leases.revoke(idle.lease);
     }
     return undefined;
   }
 
-  /** Takes over a lease whose lock has certainly been released. Revokes a lease that cannot be reused. */
+  /** Takes over a lease whose ordered claim has been released. Revokes a lease that cannot be reused. */
   put(lease: Lease): void {
-    if (!lease.isReusable || lease.acquisitions === MAX_ACQUISITIONS || this.#closing.aborted) {
+    if (lease.requests === MAX_ACQUISITIONS || this.#closing.aborted) {
       this.#leases.revoke(lease);
       return;
     }
-    lease.endsWhenUnsafe = false;
     const stack = this.#stacks.get(lease.ttlMs) ?? [];
     this.#stacks.set(lease.ttlMs, stack);
     stack.push({ lease, until: now() + IDLE_MS });

@@ -1,12 +1,15 @@
 // Ref: docs/internals/client-protocol.md, "Holding and releasing a lock".
 import type { Grant } from "./acquire.js";
+import type { Claim } from "./claim.js";
 import type { Core } from "./core.js";
-import { hasCode, LockLostError, messageOf, RejectedError, UnknownOutcomeError } from "./errors.js";
+import {
+  hasCode, isOutage, LockLostError, messageOf, RejectedError, released, UnknownOutcomeError,
+} from "./errors.js";
 import {
   fencedRequest, type Step, toTransactionResult, type Transaction, type TransactionResult,
 } from "./keys.js";
-import type { Lease } from "./leases.js";
-import { idempotent } from "./rpc.js";
+import type { Lease } from "./lease.js";
+import { type Call, idempotent } from "./rpc.js";
 import { after, keepAlive } from "./time.js";
 import type { CallOptions } from "./types.js";
 import { callChecks, fields } from "./validate.js";
@@ -29,6 +32,7 @@ export class Lock implements AsyncDisposable {
   readonly signal: AbortSignal;
 
   readonly #core: Core;
+  readonly #claim: Claim;
   readonly #lease: Lease;
   readonly #work: Scope;
   readonly #unlinkLease: () => void;
@@ -36,20 +40,17 @@ export class Lock implements AsyncDisposable {
   #release: Promise<void> | undefined;
   #cancelTimer = ignore;
   #keepsClientOpen = true;
-  #isDowngraded = false;
-  /** The number of downgrades that are in progress or have an unknown outcome. */
-  #undecidedDowngrades = 0;
 
   /** @internal */
-  constructor(core: Core, { name, token, lease }: Grant, signal: AbortSignal | undefined) {
-    this.name = name;
-    this.token = token;
+  constructor(core: Core, { claim, lease }: Grant, signal: AbortSignal | undefined) {
+    this.name = claim.id.lock;
+    this.token = claim.token;
     this.#core = core;
+    this.#claim = claim;
     this.#lease = lease;
     this.#work = new Scope(signal, core.lifetime.closing);
     this.signal = this.#work.signal;
     core.lifetime.lockAcquired();
-    lease.endsWhenUnsafe = true;
     this.#unlinkLease = onAbort(lease.ended, () => {
       this.#cancelTimer();
       if (this.#release) return;
@@ -82,7 +83,7 @@ export class Lock implements AsyncDisposable {
         const result = response.steps[0]?.transaction ?? response;
         return toTransactionResult({ ...result, revision: response.revision });
       }
-      if (fence.lockToken !== this.token || this.#isTokenUncertain()) {
+      if (fence.lockToken !== this.token || this.#claim.isDowngrading) {
         throw new RejectedError("unavailable",
           `the transaction overlapped with a downgrade of lock ${this.name}: complete downgrade() first`);
       }
@@ -98,7 +99,7 @@ export class Lock implements AsyncDisposable {
     return this.#core.run(options, {}, async (limits) => {
       this.throwUnlessHeld();
       try {
-        if (!this.#isDowngraded) await this.#sendDowngrade(limits);
+        if (!this.#claim.isDowngraded) await this.#sendDowngrade(limits);
       } catch (error) {
         throw hasCode(error, ...NOT_HELD) ? this.lose("the cluster has rejected its fencing token") : error;
       }
@@ -107,7 +108,8 @@ export class Lock implements AsyncDisposable {
 
   /**
    * Releases the lock, or rejects with LockLostError if the lock was lost. Further calls have the same
-   * result. The signal ends only the caller's wait, and the release continues.
+   * result. The signal ends only the caller's wait, and the release continues. After a timeout, the call
+   * rejects, and the client repeats the release in the background for one TTL.
    */
   async release(options: CallOptions = {}): Promise<void> {
     fields("the options", options, callChecks);
@@ -139,7 +141,7 @@ export class Lock implements AsyncDisposable {
       await this.release();
     } catch (error) {
       if (error instanceof LockLostError) throw error;
-      this.#core.config.warn(`lock ${this.name} was not released and will expire: ${messageOf(error)}`);
+      this.#core.config.warn(`lock ${this.name} may stay held until it expires: ${messageOf(error)}`);
     }
   }
 
@@ -153,19 +155,18 @@ export class Lock implements AsyncDisposable {
     return this.#core.run(options, {}, async (limits) => {
       // The lease of a released lock may already serve another lock.
       if (this.#release) return;
-      this.#lease.isReusable = false;
+      this.#lease.end();
       try {
         await this.#core.rpc.call("leases/revoke", { lease: this.#lease.id }, limits);
       } catch (error) {
         if (!hasCode(error, "lease_not_found")) throw error;
       }
-      this.#lease.end();
     });
   }
 
   /** @internal */
   protected throwUnlessHeld(): void {
-    if (!this.isSafe()) throw this.#loss ?? new LockLostError(`lock ${this.name} has been released`);
+    if (!this.isSafe()) throw this.#loss ?? released(this.name);
   }
 
   /** @internal A call that overlaps with release() can fail although the lock was not lost. */
@@ -178,24 +179,25 @@ export class Lock implements AsyncDisposable {
     return loss;
   }
 
-  #isTokenUncertain(): boolean {
-    return !this.#isDowngraded && this.#undecidedDowngrades > 0;
-  }
-
   /** Every repetition of the request returns the same new token, so calls can overlap. */
   async #sendDowngrade(limits: Limits): Promise<void> {
+    const claim = this.#claim;
     const request = { lock: this.name, lease: this.#lease.id, token: this.token };
-    const call = { ...idempotent(limits), isAmbiguous: this.#isTokenUncertain() };
-    this.#lease.isReusable = false;
-    this.#undecidedDowngrades++;
+    const call = { ...idempotent(limits), isAmbiguous: claim.isDowngrading };
+    claim.undecidedDowngrades++;
     try {
       const { token } = await this.#core.rpc.call("locks/downgrade", request, call);
-      (this as { token: bigint }).token = BigInt(token); // The field is read-only for the application.
-      this.#isDowngraded = true;
+      (this as { token: bigint }).token = claim.token = BigInt(token); // Read-only for the application.
+      claim.isDowngraded = true;
     } catch (error) {
-      if (!(error instanceof UnknownOutcomeError)) this.#undecidedDowngrades--;
+      if (!(error instanceof UnknownOutcomeError)) claim.undecidedDowngrades--;
       throw error;
     }
+  }
+
+  async #sendRelease(call: Call): Promise<void> {
+    if (this.#claim.isDowngrading) await this.#sendDowngrade(call);
+    await this.#core.rpc.call("locks/release", { lock: this.name, token: this.token }, call);
   }
 
   #checkLease(): void {
@@ -205,29 +207,29 @@ export class Lock implements AsyncDisposable {
   }
 
   async #releaseOnce(timeoutMs: number | undefined): Promise<void> {
-    const { rpc, leases, idleLeases, lifetime } = this.#core;
+    const { leases, idleLeases, lifetime } = this.#core;
     // The application's abort listeners run below. If one calls release(), this promise must be stored.
     await Promise.resolve();
     const call = idempotent(this.#core.limits(lifetime.stopped, timeoutMs));
-    let isConfirmed = false;
+    const lease = this.#lease;
     try {
-      if (this.#lease.safeMs() === 0) throw this.lose(String(this.#lease.ended.reason), true);
-      this.#work.abort(new LockLostError(`lock ${this.name} has been released`));
-      if (this.#isTokenUncertain()) await keepAlive(lifetime.track(this.#sendDowngrade(call)));
-      const request = { lock: this.name, token: this.token };
-      await keepAlive(lifetime.track(rpc.call("locks/release", request, call)));
-      isConfirmed = !call.isAmbiguous;
+      if (lease.safeMs() === 0) throw this.lose(String(lease.ended.reason), true);
+      lease.claim = undefined;
+      this.#work.abort(released(this.name));
+      await keepAlive(lifetime.track(this.#sendRelease(call))).catch((error: unknown) => {
+        if (!hasCode(error, ...NOT_HELD)) throw error;
+        // Under a safe lease, the earlier ambiguous attempt explains why the token is missing.
+        if (!call.isAmbiguous || lease.safeMs() === 0) throw this.lose("another client has removed it", true);
+      });
+      if (this.#claim.sequence === undefined) leases.revoke(lease);
+      else idleLeases.put(lease);
     } catch (error) {
-      if (!hasCode(error, ...NOT_HELD)) throw error;
-      // Under a safe lease, the earlier ambiguous attempt explains why the token is missing.
-      if (!call.isAmbiguous || this.#lease.safeMs() === 0) {
-        throw this.lose("another client has removed it", true);
-      }
+      // A revocation without a release counts as a loss, and would start the lock delay.
+      leases.revoke(lease, isOutage(error) ? (limits) => this.#sendRelease(idempotent(limits)) : undefined);
+      throw error;
     } finally {
       this.#unlinkLease();
       this.#cancelTimer();
-      if (isConfirmed) idleLeases.put(this.#lease);
-      else leases.revoke(this.#lease);
       await this.#letClientStop();
     }
   }

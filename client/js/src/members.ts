@@ -1,6 +1,6 @@
 // The choice among the addresses. Ref: docs/internals/client-protocol.md, "Finding a healthy member".
 import { type Address, Endpoint, type Member, tryParseAddress } from "./endpoint.js";
-import { Failure } from "./failure.js";
+import { Failure, type Symptom } from "./failure.js";
 import { Pool } from "./pool.js";
 import { backoffMs, now } from "./time.js";
 import { type Limits, Waiters } from "./waiting.js";
@@ -17,8 +17,10 @@ export class Members {
   #endpoints: Endpoint[];
   #members: Member[] = [];
   #current: Member | undefined;
-  /** Only renewals use this object. Its pool can be older than the member's pool. */
+  /** The route of the next renewal, which has a pool of its own. */
   #renewing: Route | undefined;
+  /** The routes of late renewals. Their connections stay open until any renewal succeeds. */
+  readonly #late = new Set<Route>();
   /** The addresses that could not be connected to since the last attempt that had a connection. */
   readonly #unreachable = new Set<Member>();
   #isUsed = false;
@@ -50,8 +52,8 @@ export class Members {
   }
 
   /** Renewals stay on their route when another request fails to connect. */
-  renewalRoute(current: Route): Route {
-    return this.#renewing ??= current;
+  renewalRoute({ member }: Route): Route {
+    return this.#renewing ??= { member, pool: new Pool("renewals") };
   }
 
   /** Like route(), but avoids the members that have rejected a stream. */
@@ -77,26 +79,36 @@ export class Members {
     }
   }
 
-  succeeded({ member, pool }: Route): void {
-    if (pool !== member.pool) return;
-    member.consecutiveFailures = member.avoidUntil = 0;
+  succeeded(route: Route): void {
+    if (this.#late.delete(route) || route === this.#renewing) {
+      if (route !== this.#renewing) this.#renewing?.pool.drain();
+      this.#renewing = route;
+      this.#closeLate();
+    }
+    if (!this.#isCurrent(route)) return;
+    route.member.consecutiveFailures = route.member.avoidUntil = 0;
     this.#unreachable.clear();
   }
 
   /** The next attempt uses a new connection, which a load balancer can send to another member. */
-  leave(route: Route, isUnsent: boolean): void {
-    const { member, pool } = route;
-    const isShared = pool === this.#renewing?.pool || pool === this.#renewing?.member.pool;
-    // A member that accepts no new connection may still serve its established connections.
-    if (route === this.#renewing || (isShared && !isUnsent)) this.#moveRenewals();
-    if (!isUnsent) this.#unreachable.clear();
+  leave(route: Route, symptom: Symptom | "late"): void {
+    const { member } = route;
+    if (symptom !== "unsent") this.#unreachable.clear();
+    if (symptom !== "late" && this.#late.delete(route)) route.pool.drain();
     // Concurrent requests that fail together count as one failure.
-    if (pool !== member.pool) return;
-    if (isUnsent) this.#unreachable.add(member);
-    pool.drain(pool === this.#renewing?.pool);
+    if (!this.#isCurrent(route)) return;
+    if (symptom === "late") {
+      this.#late.add(route);
+      this.#renewing = undefined;
+    } else if (symptom === "other" && member === this.#renewing?.member) {
+      // A member that refuses new connections, or a proxy that buffers streams, may still serve renewals.
+      this.#moveRenewals();
+    }
+    if (symptom === "unsent") this.#unreachable.add(member);
+    member.pool.drain();
     member.pool = new Pool();
     member.avoidUntil = now() + backoffMs(++member.consecutiveFailures, 50, 2000);
-    this.avoid({ member, pool });
+    this.avoid(route);
     this.#lookUp(member.endpoint);
   }
 
@@ -138,13 +150,23 @@ export class Members {
 
   close(): void {
     this.#moveRenewals();
+    this.#closeLate();
     for (const { pool } of this.#members) pool.drain();
   }
 
-  /** Makes the next renewal use the current route. */
+  #isCurrent(route: Route): boolean {
+    return route === this.#renewing || route.pool === route.member.pool;
+  }
+
+  /** Makes the next renewal use a new connection to the current address. */
   #moveRenewals(): void {
-    if (this.#renewing && this.#renewing.pool !== this.#renewing.member.pool) this.#renewing.pool.drain();
+    this.#renewing?.pool.drain();
     this.#renewing = undefined;
+  }
+
+  #closeLate(): void {
+    for (const { pool } of this.#late) pool.drain();
+    this.#late.clear();
   }
 
   /** Looks up the failed endpoint and all names without an address, in the background. */

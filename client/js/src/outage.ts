@@ -6,12 +6,13 @@ import { now } from "./time.js";
 /** An election or a move to another member is shorter, and is not logged. */
 const MIN_OUTAGE_MS = 2000;
 
-/** Logs the start and the end of each outage once, and notifies the application. */
+/** Logs each outage and each buffering proxy once, and notifies the application of outages. */
 export class OutageLog {
   readonly #warn: (message: string) => void;
   readonly #listener: Listener<boolean> | undefined;
   #failingSince: number | undefined;
   #isLogged = false;
+  #silentStreams = 0;
 
   constructor({ warn, onAvailability }: Config, closing: AbortSignal) {
     this.#warn = warn;
@@ -28,6 +29,17 @@ export class OutageLog {
     this.#isLogged = true;
     this.#warn(`the cluster is unavailable: ${problem}`);
     this.#listener?.enqueue(false);
+  }
+
+  /** Records a stream that delivered no event, although calls to the same address succeeded. */
+  streamWasSilent(address: string): void {
+    if (++this.#silentStreams !== 2) return;
+    this.#warn(`streams from ${address} stay silent while calls work, so a proxy probably buffers responses: `
+      + "disable response buffering for /v1/streams/ in the proxy");
+  }
+
+  streamDelivered(): void {
+    this.#silentStreams = 0;
   }
 
   reachedLeader(): void {

@@ -2,7 +2,9 @@
 import { acquire, campaignChecks, type CampaignOptions, lockChecks, type LockOptions } from "./acquire.js";
 import type { Core } from "./core.js";
 import type { Leadership } from "./election.js";
-import { hasCode, HoldfastError, isOutage, LockLostError, messageOf, UnknownOutcomeError } from "./errors.js";
+import {
+  hasCode, HoldfastError, isLoss, isOutage, LockLostError, messageOf, UnknownOutcomeError,
+} from "./errors.js";
 import { Lock } from "./lock.js";
 import { now } from "./time.js";
 import * as check from "./validate.js";
@@ -67,8 +69,9 @@ export async function lead<T>(core: Core, name: string, signal: AbortSignal | un
   }
 }
 
+/** An outage can also take another lock that the work holds. */
 function isCausedByOutage(error: unknown, depth = 0): boolean {
-  if (error instanceof HoldfastError) return isOutage(error);
+  if (error instanceof HoldfastError) return isOutage(error) || isLoss(error);
   if (!check.isObject(error) || depth === MAX_CAUSES) return false;
   const causes: unknown[] = error instanceof AggregateError ? error.errors : [error["cause"]];
   return causes.length > 0 && causes.every((cause) => isCausedByOutage(cause, depth + 1));

@@ -4,17 +4,20 @@ import { hasCode, isOutage, messageOf, RejectedError } from "./errors.js";
 import {
   checkHealth, describeInstance, type Health, registerChecks, type RegisterOptions,
 } from "./instance.js";
-import type { Lease } from "./leases.js";
+import type { Lease } from "./lease.js";
 import { idempotent } from "./rpc.js";
 import { keepAlive, now } from "./time.js";
 import type { CallOptions } from "./types.js";
 import * as check from "./validate.js";
 import { type Limits, onAbort, pause, Scope, Semaphore } from "./waiting.js";
+import type { Responses } from "./wire.js";
 
 export interface HealthOptions extends CallOptions {
   /** The reason for the health, for people. */
   note?: string | undefined;
 }
+
+type Write = "registry/register" | "registry/mark" | "registry/deregister";
 
 const DEFAULT_TTL_MS = 10_000;
 /** The errors with which a request finds the instance missing under its lease. */
@@ -42,8 +45,10 @@ export class Registration implements AsyncDisposable {
   #isLost = false;
   #lease: Lease;
   #registeredAt: bigint | undefined;
-  /** When the last registration was answered. Only a later renewal can show that the instance is missing. */
+  /** When the last request was answered. Only a later renewal can show that the cluster's state differs. */
   #answeredAt = 0;
+  /** The `sequence` of the last request that succeeded, or 0 if that request had none. */
+  #applied = 0;
   #removal: Promise<void> | undefined;
 
   private constructor(core: Core, service: string, options: RegisterOptions, lease: Lease) {
@@ -135,14 +140,24 @@ export class Registration implements AsyncDisposable {
     });
   }
 
+  /** The sequence number keeps a late copy of the request from undoing a newer request. */
+  #send<M extends Write>(method: M, request: object, limits: Limits): Promise<Responses[M]> {
+    return this.#lease.sendOrdered(this.#lease.nextSequence(), async (sequence) => {
+      const response = await this.#core.rpc.call(method, { ...request, sequence }, idempotent(limits));
+      this.#answeredAt = now();
+      this.#applied = sequence ?? 0;
+      return response;
+    });
+  }
+
   async #report(limits: Limits): Promise<void> {
     const status = this.#status;
-    const request = { ...this.#name, ...status, lease: this.#lease.id };
     try {
-      await this.#core.rpc.call("registry/mark", request, idempotent(limits));
+      await this.#send("registry/mark", { ...this.#name, ...status, lease: this.#lease.id }, limits);
     } catch (error) {
       if (!hasCode(error, ...MISSING)) throw error;
       if (hasCode(error, "lease_not_found")) this.#lease.end();
+      this.#logLoss();
       await this.#registerAgain(limits);
     }
     if (status === this.#status) this.#isReportPending = false;
@@ -152,18 +167,18 @@ export class Registration implements AsyncDisposable {
     const instance = { ...this.#instance, ...this.#status, lease: this.#lease.id };
     const { service } = this.#name;
     const request = { service, instance, shared: this.#shared, registeredAt: this.#registeredAt };
-    const response = await this.#core.rpc.call("registry/register", request, idempotent(limits));
-    this.#registeredAt = BigInt(response.revision);
-    this.#answeredAt = now();
+    this.#registeredAt = BigInt((await this.#send("registry/register", request, limits)).revision);
     this.#isLost = false;
   }
 
+  #logLoss(): void {
+    if (this.#isLost) return;
+    this.#isLost = true;
+    const reason = String(this.#lease.ended.reason ?? "it was removed or replaced");
+    this.#core.config.warn(`lost the registration of ${this.#describe()}: ${reason}`);
+  }
+
   async #registerAgain(limits: Limits): Promise<void> {
-    if (!this.#isLost) {
-      this.#isLost = true;
-      const reason = String(this.#lease.ended.reason ?? "it was removed or replaced");
-      this.#core.config.warn(`lost the registration of ${this.#describe()}: ${reason}`);
-    }
     for (;;) {
       if (this.#lease.ended.aborted) {
         this.#lease = await this.#core.leases.grant(this.#lease.ttlMs, limits);
@@ -191,15 +206,21 @@ export class Registration implements AsyncDisposable {
     }
   }
 
-  #isMissing(): boolean {
-    return this.#lease.ended.aborted || this.#lease.emptyAt > this.#answeredAt;
+  /** What the renewals show. After a restore, the cluster can have an older registration or health. */
+  #clusterState(): "current" | "outdated" | "missing" {
+    const { ended, lastRenewal } = this.#lease;
+    if (ended.aborted) return "missing";
+    if (!lastRenewal || lastRenewal.sent.monotonic <= this.#answeredAt) return "current";
+    if (lastRenewal.instances === 0) return "missing";
+    return (lastRenewal.sequence ?? Infinity) < this.#applied ? "outdated" : "current";
   }
 
   /** Checks the state again, because setHealth() may have done the work during the wait for the turn. */
   async #repair(limits: Limits): Promise<void> {
     const status = this.#status;
     try {
-      if (this.#isMissing()) await this.#registerAgain(limits);
+      if (this.#clusterState() === "missing") this.#logLoss();
+      if (this.#clusterState() !== "current") await this.#registerAgain(limits);
       if (this.#isReportPending) await this.#report(limits);
     } catch (error) {
       // A replaced instance sends its health when it registers again.
@@ -219,7 +240,7 @@ export class Registration implements AsyncDisposable {
       this.#core.config.warn(`${this.#describe()} could not ${action}: ${logged}`);
     };
     for (let failures = 0; !this.signal.aborted;) {
-      if (this.#isMissing() || this.#isReportPending) {
+      if (this.#clusterState() !== "current" || this.#isReportPending) {
         const limits = { ...this.#core.limits(this.signal), neverPauses: true };
         await this.#inTurn(limits, () => this.#repair(limits)).then(() => { failures = 0; }, log);
         await this.#core.rpc.backOff(++failures, this.signal);
@@ -236,7 +257,7 @@ export class Registration implements AsyncDisposable {
     const limits = this.#core.limits(lifetime.stopped);
     try {
       await this.#turn.run(limits, rpc.timedOut, () =>
-        rpc.call("registry/deregister", { ...this.#name, lease: this.#lease.id }, idempotent(limits)));
+        this.#send("registry/deregister", { ...this.#name, lease: this.#lease.id }, limits));
     } catch (error) {
       if (!hasCode(error, ...MISSING)) throw error;
     } finally {

@@ -7,7 +7,7 @@ import { Members, type Route } from "./members.js";
 import type { Config } from "./options.js";
 import { OutageLog } from "./outage.js";
 import { backgroundPauseMs, backoffMs, jitter, now, recoveryPauseMs } from "./time.js";
-import { Transport } from "./transport.js";
+import { type Attempt, Transport } from "./transport.js";
 import { ignore, type Limits, onAbort, pause, Semaphore, settles, Waiters } from "./waiting.js";
 import type { Method, Responses, StreamEvent } from "./wire.js";
 
@@ -31,8 +31,6 @@ export interface Call extends Limits {
   readonly write?: "repeatable" | "single";
   /** Returns the session fields of the next attempt. */
   readonly session?: () => object;
-  /** Renewals and logins use their own connections, and never wait for other calls. */
-  readonly isUrgent?: boolean;
   /** If true, the signal prevents further attempts, but does not interrupt the current attempt. */
   readonly finishesAttempt?: boolean;
   /** If true, the call fails instead of pausing between attempts, because its caller has its own backoff. */
@@ -63,6 +61,8 @@ export class Rpc {
   onContact = ignore;
   /** Runs after the first success that follows a failure. */
   onRecovery = ignore;
+  /** The duration of the last acknowledged renewal, which shows how slow the link is. */
+  roundTripMs = 0;
 
   readonly #stopped: AbortSignal;
   readonly #auth: Auth;
@@ -78,8 +78,9 @@ export class Rpc {
     this.#stopped = stopped;
     this.#transport = new Transport(config.tls);
     this.#outage = new OutageLog(config, closing);
-    this.#auth = new Auth(config.credentials, (request) => this.call("auth/logIn", request,
-      { signal: stopped, deadline: now() + config.timeoutMs, isUrgent: true }));
+    // A login skips the queue, because the queued calls wait for it.
+    this.#auth = new Auth(config.credentials, (request) =>
+      this.#run("auth/logIn", request, { signal: stopped, deadline: now() + config.timeoutMs }));
     onAbort(stopped, () => { this.members.close(); });
   }
 
@@ -93,9 +94,7 @@ export class Rpc {
   }
 
   call<M extends Method>(method: M, request: Body, call: Call): Promise<Responses[M]> {
-    const run = (admitted = call): Promise<Responses[M]> =>
-      this.retry(admitted, () => this.#post(method, request, admitted)) as Promise<Responses[M]>;
-    if (call.isUrgent) return run();
+    const run = (admitted = call): Promise<Responses[M]> => this.#run(method, request, admitted);
     const { signal, deadline, queueUntil } = call;
     if (queueUntil === undefined) {
       return this.#slots.run(call, this.queueTimedOut, run, PRIORITY_METHODS.includes(method));
@@ -105,6 +104,37 @@ export class Rpc {
       const progressMs = Math.max(this.#lastResponseAt - queuedAt, 0);
       return run({ ...call, deadline: Math.min(deadline + progressMs, queueUntil) });
     });
+  }
+
+  /**
+   * Sends a renewal on the connection for renewals, without waiting for other calls. `timeoutMs` limits the
+   * member's work. The signal marks the attempt as late: the client leaves the member, but the attempt stays
+   * open until the deadline, and its connection is kept if it succeeds first.
+   */
+  renew(request: () => object, timeoutMs: number, limits: Limits): Promise<Responses["leases/keepAlive"]> {
+    const method = "leases/keepAlive";
+    return this.retry({ ...limits, neverPauses: true }, async () => {
+      const token = await this.#auth.token(limits);
+      let current;
+      while (!(current = this.members.route())) await this.#resolve(limits);
+      const route = this.members.renewalRoute(current);
+      const body = { ...request(), call: { timeoutMs: memberTimeoutMs(timeoutMs) } };
+      const unlink = onAbort(limits.signal, () => {
+        this.members.leave(route, "late");
+        this.#outage.failed(this.#lastProblem = `${route.member.name}: no response in time`);
+      });
+      try {
+        return await this.#send({ ...route, ...limits, method, body, token, signal: this.#stopped }, route);
+      } catch (error) {
+        // A late attempt has already been counted as a failure, but a rejection can still require a login.
+        if (limits.signal.aborted) this.members.leave(route, "other");
+        const isNews = !limits.signal.aborted || (error instanceof Failure && error.kind === "rejected");
+        if (isNews && !this.#stopped.aborted) this.#failed(route, token, error);
+        throw error;
+      } finally {
+        unlink();
+      }
+    }) as Promise<Responses[typeof method]>;
   }
 
   /** Pauses background work after consecutive failures. The end of an outage shortens the pause. */
@@ -150,7 +180,8 @@ export class Rpc {
     let lacksLeader = false;
     let isFinished = false;
     try {
-      for await (const event of this.#transport.stream(attempt, heartbeatMs)) {
+      for await (const event of this.#transport.stream(attempt, heartbeatMs, 2 * this.roundTripMs)) {
+        this.#outage.streamDelivered();
         const { name } = event;
         if (name === "ended") {
           const failure = Failure.fromError(event.data.error);
@@ -177,7 +208,12 @@ export class Rpc {
         this.members.avoidForStreams(route, error.retryAfterMs);
         if (this.members.needsList && this.members.streamDelayMs > 0) await this.#requestList(route, limits);
       }
-      if (!limits.signal.aborted) this.#failed(route, token, error);
+      if (error instanceof Failure && error.symptom === "silent" && route.member.respondedAt > openedAt) {
+        this.members.leave(route, "silent");
+        this.#outage.streamWasSilent(route.member.name);
+      } else if (!limits.signal.aborted) {
+        this.#failed(route, token, error);
+      }
       throw error;
     }
   }
@@ -197,31 +233,34 @@ export class Rpc {
     "unavailable", "the call timed out in the client's queue, because the client sends at most "
       + `${String(MAX_CONCURRENT_CALLS)} calls at a time: start fewer calls at once, or raise timeoutMs`);
 
+  #run<M extends Method>(method: M, request: Body, call: Call): Promise<Responses[M]> {
+    return this.retry(call, () => this.#post(method, request, call)) as Promise<Responses[M]>;
+  }
+
   async #post(method: Method, request: Body, call: Call): Promise<object> {
     const token = method === "auth/logIn" ? undefined : await this.#auth.token(call);
     let route;
     while (!(route = this.members.route())) await this.#resolve(call);
-    if (call.isUrgent && method === "leases/keepAlive") route = this.members.renewalRoute(route);
     const leftMs = call.deadline - now();
-    // Half of the time is kept for another member, in case this member hangs. A renewal is short already.
-    const isShared = call.write !== "single" && method !== "leases/keepAlive";
-    const { maxAttemptMs = MAX_ATTEMPT_MS } = call;
-    const limitMs = Math.min(leftMs, isShared ? Math.max(leftMs / 2, 500) : leftMs, maxAttemptMs);
-    const timeoutMs = Math.max(Math.floor(limitMs - Math.min(limitMs / 8, 200)), 1);
+    // Half of the time is kept for another member, in case this member hangs.
+    const shareMs = call.write === "single" ? leftMs : Math.max(leftMs / 2, 500);
+    const limitMs = Math.min(leftMs, shareMs, call.maxAttemptMs ?? MAX_ATTEMPT_MS);
     const fields = typeof request === "function" ? (request as () => object)() : request;
-    const body = { ...fields, call: { timeoutMs, ...call.session?.() } };
+    const body = { ...fields, call: { timeoutMs: memberTimeoutMs(limitMs), ...call.session?.() } };
     const signal = call.finishesAttempt ? this.#stopped : call.signal;
     try {
-      const response = await this.#transport
-        .post({ ...route, isUrgent: call.isUrgent, method, body, token, signal, deadline: now() + limitMs });
-      this.#lastResponseAt = now();
-      this.#succeeded(route);
-      return response;
+      return await this.#send({ ...route, method, body, token, signal, deadline: now() + limitMs }, route);
     } catch (error) {
-      if (error instanceof Failure && error.shedsConnection) this.members.avoid(route);
       if (!signal.aborted) this.#failed(route, token, error);
       throw error;
     }
+  }
+
+  async #send(attempt: Attempt, route: Route): Promise<object> {
+    const response = await this.#transport.post(attempt);
+    this.#lastResponseAt = route.member.respondedAt = now();
+    this.#succeeded(route);
+    return response;
   }
 
   /** Discovery needs a stream, so a client that knows only overloaded members gets its list with a call. */
@@ -260,10 +299,11 @@ export class Rpc {
 
   #failed(route: Route, token: string | undefined, error: unknown): void {
     if (!(error instanceof Failure)) return;
+    if (error.shedsConnection) this.members.avoid(route);
     if (error.kind !== "rejected") this.#lastProblem = error.message;
     if (error.suggestsAnotherMember) {
-      this.members.leave(route, error.isUnsent);
-      error.skipsPause = error.isUnsent && this.members.hasUntried;
+      this.members.leave(route, error.symptom);
+      error.skipsPause = error.symptom === "unsent" && this.members.hasUntried;
       this.#outage.failed(error.message);
     } else if (error.isFromStateMachine && error.code !== "compacted") {
       // A member can end a watch with `compacted` without a leader.
@@ -271,6 +311,11 @@ export class Rpc {
     }
     error.hasNewCredentials = this.#auth.recover(error, token);
   }
+}
+
+/** The member's limit is slightly shorter than the client's, so that the member's error arrives first. */
+function memberTimeoutMs(limitMs: number): number {
+  return Math.max(Math.floor(limitMs - Math.min(limitMs / 8, 200)), 1);
 }
 
 function throwUnlessRepeatable(call: Call, failure: Failure): void {

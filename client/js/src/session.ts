@@ -1,6 +1,7 @@
 // Ref: docs/internals/client-protocol.md, "Sessions and exactly-once writes".
 import { hasCode, RejectedError } from "./errors.js";
-import type { Lease, Leases } from "./leases.js";
+import type { Lease } from "./lease.js";
+import type { Leases } from "./leases.js";
 import type { Lifetime } from "./lifetime.js";
 import type { Rpc } from "./rpc.js";
 import { now } from "./time.js";

@@ -13,6 +13,8 @@ import { serialize, type StreamEvent } from "./wire.js";
 
 /** The errors of a TLS handshake with a server that has no TLS. An untrusted certificate has other codes. */
 const NO_TLS_CODE = /^(ERR_SSL_.*|EPROTO|ECONNRESET)$/;
+/** The connection for a renewal may take as long as its attempt, so that a slow link keeps its locks. */
+const CONNECT_TIMEOUT_MS = { calls: 1000, renewals: Infinity };
 /** Lets a member with thousands of streams send fewer heartbeats than the request asks for. */
 const WATCH_HEADERS = { "Holdfast-Max-Heartbeat-Ms": "5000" };
 
@@ -30,7 +32,6 @@ const NativeRequest = ((): typeof ClientRequest => {
 })();
 
 export interface Attempt extends Limits, Route {
-  readonly isUrgent?: boolean | undefined;
   readonly method: string;
   readonly body: object;
   readonly token: string | undefined;
@@ -59,10 +60,16 @@ export class Transport {
     }
   }
 
-  /** Fails after three heartbeat intervals of silence. The member can announce a longer interval. */
-  async *stream(attempt: Attempt, heartbeatMs: number): AsyncGenerator<StreamEvent, void> {
+  /**
+   * Fails after three heartbeat intervals of silence. The member can announce a longer interval. The first
+   * event may take `openingMs` longer.
+   */
+  async *stream(attempt: Attempt, heartbeatMs: number, openingMs: number): AsyncGenerator<StreamEvent, void> {
     const exchange = this.#open(attempt);
-    const expectInput = (): void => { exchange.limit(Math.min(3 * heartbeatMs, attempt.deadline - now())); };
+    let hasEvents = false;
+    const expectInput = (): void => {
+      exchange.limit(Math.min(3 * heartbeatMs + (hasEvents ? 0 : openingMs), attempt.deadline - now()));
+    };
     try {
       expectInput();
       const status = await exchange.status();
@@ -71,23 +78,26 @@ export class Transport {
       for (let chunk; (chunk = await exchange.read()) !== undefined;) {
         for (const event of parser.push(chunk)) {
           if (event.data.heartbeatMs) heartbeatMs = event.data.heartbeatMs;
+          hasEvents = true;
           yield event;
         }
         expectInput();
       }
     } catch (error) {
-      throw this.#classify(error, exchange, attempt);
+      const failure = this.#classify(error, exchange, attempt);
+      if (exchange.isTimedOut && !hasEvents) failure.symptom = "silent";
+      throw failure;
     } finally {
       exchange.close();
     }
   }
 
-  #open({ member, pool, isUrgent = false, method, body, token, signal }: Attempt): Exchange {
+  #open({ member, pool, method, body, token, signal }: Attempt): Exchange {
     const text = serialize(body);
     const tls = member.isPlaintext ? undefined : this.#tls;
     const options = {
       ...tls && { protocol: "https:", secureContext: tls.context(), rejectUnauthorized: !tls.acceptsAny },
-      agent: pool.agent(tls !== undefined, isUrgent),
+      agent: pool.agent(tls !== undefined),
       host: member.ip,
       port: member.endpoint.address.port,
       method: "POST",
@@ -101,7 +111,7 @@ export class Transport {
         ...token === undefined ? {} : { authorization: `Bearer ${token}` },
       },
     };
-    return new Exchange(new NativeRequest(options), member, text, signal);
+    return new Exchange(new NativeRequest(options), member, text, signal, CONNECT_TIMEOUT_MS[pool.purpose]);
   }
 
   #classify(error: unknown, exchange: Exchange, { member, signal }: Attempt): Failure {

@@ -30,6 +30,10 @@ export interface LockState { holders: Holders }
 /** A claim without a token and without an error is waiting. */
 export interface Claim { lock: string; lease: Int64; attempt: Int64; token: Int64; error?: ErrorBody }
 
+/** What a renewal states about the claim of a lease. It is empty for a lease without a claim. */
+export interface Belief { attempt?: bigint; token?: bigint; downgrading?: true }
+export interface Verdict { status: "none" | "absent" | "waiting" | "held" | "lost"; token: Int64 }
+
 export interface Instance {
   id: string;
   address: string;
@@ -53,8 +57,10 @@ export interface Responses {
   "config/get": { revision: Int64; epoch: Int64; entries: KeyValue[]; next?: { get: object } };
   "config/put": { revision: Int64 };
   "config/transact": Transacted;
-  "leases/grant": { lease: Int64; ttlMs: Int64 };
-  "leases/keepAlive": { ttlMs: Int64[]; instances?: number[] };
+  "leases/grant": { lease: Int64; ttlMs: Int64; featureLevel?: number };
+  "leases/keepAlive": {
+    ttlMs: Int64[]; instances?: number[]; featureLevel?: number; sequences?: Int64[]; claims?: Verdict[];
+  };
   "leases/revoke": object;
   "locks/acquire": { token: Int64 };
   "locks/cancel": object;

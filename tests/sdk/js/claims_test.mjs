@@ -63,15 +63,13 @@ describe("claims", { timeout: 4 * LIMIT_MS }, () => {
     assert.equal((await client.lock("b", OPTIONS)).token, 2n);
   });
 
-  it("repeats a claim that a complete snapshot lacks, and retires its lease", async (test) => {
-    const { client, member, waiting, report, claim } = await startWaiter(test, () => ({ token: 5 }));
+  it("repeats a claim that a complete snapshot lacks", async (test) => {
+    const { member, waiting, report, claim } = await startWaiter(test, () => ({ token: 5 }));
     report(10, [], { snapshot: true, more: true });
     assert.equal(await Promise.race([waiting, sleep(100)]), undefined);
     report(10, [], { snapshot: true });
     await (await waiting).release();
     assert.deepEqual(claimsOf(member), [claim, claim]);
-    await client.lock("b", OPTIONS);
-    assert.notEqual(claimsOf(member)[2].lease, claim.lease);
   });
 
   it("uses streams/acquire if the claims watch is rejected", async (test) => {
@@ -82,8 +80,11 @@ describe("claims", { timeout: 4 * LIMIT_MS }, () => {
   });
 
   it("remembers that a member lacks locks/enqueue", async (test) => {
-    const { client, member } = await connectToFake(test,
-      { ...STREAM_GRANTS, "locks/enqueue": (_, response) => reject(response, 404, "invalid_argument") });
+    const { client, member } = await connectToFake(test, {
+      ...STREAM_GRANTS,
+      "leases/grant": () => ({ lease: 1, ttlMs: LONG_TTL_MS }),
+      "locks/enqueue": (_, response) => reject(response, 404, "invalid_argument"),
+    });
     for (const name of ["a", "b"]) assert.equal((await client.lock(name, OPTIONS)).token, 7n);
     assert.equal(claimsOf(member).length, 1);
   });
@@ -101,12 +102,12 @@ describe("claims", { timeout: 4 * LIMIT_MS }, () => {
     await until(() => member.received("leases/revoke").length === 1, "the idle lease is revoked");
   });
 
-  it("does not reuse a lease after an ambiguous release", async (test) => {
+  it("reuses a lease with the next sequence number after an ambiguous release", async (test) => {
     let releases = 0;
     const { client, member } = await connectToFake(test,
       { "locks/release": (_, response) => (releases++ === 0 ? reject(response, 504, "unknown") : {}) });
     for (const name of ["a", "b"]) await client.withLock(name, () => {}, OPTIONS);
-    assert.deepEqual(claimsOf(member).map(({ lease }) => lease), ["1", "2"]);
+    assert.deepEqual(claimsOf(member).map(({ lease, sequence }) => [lease, sequence]), [["1", 1], ["1", 2]]);
   });
 
   it("releases a lock while other calls use all connections", async (test) => {

@@ -26,8 +26,8 @@ export async function connectToFake(test, handlers = {}, options = {}, addresses
   }
 
   const defaults = {
-    "leases/grant": () => ({ lease: ++leases, ttlMs: LONG_TTL_MS }),
-    "leases/keepAlive": (request) => ({ ttlMs: request.leases.map(() => LONG_TTL_MS) }),
+    "leases/grant": () => ({ lease: ++leases, ttlMs: LONG_TTL_MS, featureLevel: 12 }),
+    "leases/keepAlive": (request) => ({ ttlMs: request.leases.map(() => LONG_TTL_MS), featureLevel: 12 }),
     "locks/enqueue": () => ({ token: 1, revision: 1 }),
   };
 

@@ -5,6 +5,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { it } from "node:test";
 import { ClientClosedError, UnknownOutcomeError } from "holdfast";
+import { loseLock } from "holdfast/testing";
 import { connectToFake, reject } from "./fake_member.mjs";
 import { describeWithMember, LONG_TTL_MS, temporaryDirectory, until } from "./fixtures.mjs";
 
@@ -49,6 +50,19 @@ describeWithMember("recipes", (member) => {
     }
     assert.equal(await member.connect(test, quiet).lead("repeated", work, { ttlMs, signal }), 2);
     assert.deepEqual(getEventListeners(signal, "abort"), []);
+  });
+
+  it("lead repeats work that has lost another lock, but not work that uses a released lock", async (test) => {
+    const client = member.connect(test, quiet);
+    let terms = 0;
+    async function work() {
+      const lock = await client.withLock("inner", async (held) => {
+        if (++terms === 1) await loseLock(held);
+        return held;
+      });
+      if (terms === 2) await lock.transact([]);
+    }
+    await assert.rejects(client.lead("outer", work, { ttlMs }), { message: "lock inner has been released" });
   });
 
   it("lead follows the causes and groups of an error", async (test) => {

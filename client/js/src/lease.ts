@@ -1,0 +1,129 @@
+// Ref: docs/internals/client-protocol.md, "Renewing leases" and "Ordering the requests of a lease".
+import type { Claim } from "./claim.js";
+import { hasCode } from "./errors.js";
+import type { Instant } from "./time.js";
+import { Scope, Waiters } from "./waiting.js";
+import type { Belief, Verdict } from "./wire.js";
+
+/** The rest of the TTL covers the difference between the clock rates of the client and the leader. */
+const SAFE_SHARE = 0.9;
+/** The feature level from which the cluster accepts `sequence` and `claims`. */
+const ORDER_LEVEL = 12;
+
+/** One lease's part of a renewal and its response. */
+export interface Renewal {
+  readonly sent: Instant;
+  readonly belief: Belief;
+  readonly isExtended: boolean;
+  readonly level: number;
+  readonly verdict: Verdict | undefined;
+  readonly instances: number | undefined;
+  readonly sequence: number | undefined;
+}
+
+/** The client's knowledge of one lease. */
+export class Lease {
+  readonly #ended = new Scope();
+  /** Aborts when the lease has ended, or when the client has stopped renewing it. */
+  readonly ended: AbortSignal = this.#ended.signal;
+  /** Woken after each renewal, and when the lease ends. */
+  readonly changed = new Waiters();
+  /** Set from the first request for a lock until its release starts. */
+  claim: Claim | undefined;
+  /** The newest renewal that has extended the lease. */
+  lastRenewal: Renewal | undefined;
+  /** The number of acquisitions or registry requests that have used this lease. */
+  requests = 0;
+
+  readonly #granted: Instant;
+
+  /** `level` is the cluster's feature level, as last reported for this lease. */
+  constructor(readonly id: bigint, readonly ttlMs: number, granted: Instant, public level: number) {
+    this.#granted = granted;
+  }
+
+  /** The send time of the newest acknowledged grant or renewal. */
+  get confirmed(): Instant {
+    return this.lastRenewal?.sent ?? this.#granted;
+  }
+
+  get isOrdered(): boolean {
+    return this.level >= ORDER_LEVEL;
+  }
+
+  /** The lease's entry in the `claims` of a renewal. */
+  get belief(): Belief {
+    return this.claim && this.isOrdered ? this.claim.belief : {};
+  }
+
+  /** The time for which the lease is certain to last. It reads the clock, and depends on no timer. */
+  safeMs(): number {
+    const leftMs = SAFE_SHARE * this.ttlMs - this.confirmed.elapsedMs();
+    // A late renewal must not revive a held lock.
+    if (leftMs <= 0 && this.claim?.state === "held") this.end("its lease could not be renewed in time");
+    return this.ended.aborted ? 0 : Math.max(leftMs, 0);
+  }
+
+  /** Counts a request. Returns its `sequence`, or undefined if the cluster would reject the field. */
+  nextSequence(): number | undefined {
+    this.requests++;
+    return this.isOrdered ? this.requests : undefined;
+  }
+
+  /** Repeats a request without `sequence` if the cluster rejects the field, for example after a restore. */
+  async sendOrdered<T>(sequence: number | undefined, send: (sequence?: number) => Promise<T>): Promise<T> {
+    const { level } = this;
+    if (sequence === undefined || !this.isOrdered) return send();
+    try {
+      return await send(sequence);
+    } catch (error) {
+      if (!rejectsSequence(error)) throw error;
+    }
+    this.level = 0;
+    return send().catch((error: unknown) => {
+      // Another field is invalid, which must not leave the following requests unordered.
+      if (hasCode(error, "invalid_argument")) this.level = level;
+      throw error;
+    });
+  }
+
+  /** Responses can arrive in any order, and can describe a belief that has changed since. */
+  renewed(renewal: Renewal): void {
+    this.safeMs(); // Ends the lease of a held lock if the response is too late.
+    if (this.ended.aborted) return;
+    const verdict = isSame(renewal.belief, this.belief) ? renewal.verdict : undefined;
+    if (verdict?.status === "lost") {
+      this.#loseClaim("the cluster has not confirmed its fencing token");
+    } else if (!renewal.isExtended) {
+      if (renewal.verdict?.status !== "lost") this.end();
+    } else if (renewal.sent.monotonic >= this.confirmed.monotonic) {
+      this.lastRenewal = renewal;
+      this.level = renewal.level;
+      if (this.claim?.sequence !== undefined && !this.isOrdered) {
+        this.#loseClaim("the cluster was restored from a backup that is older than the lock");
+      } else if (verdict && verdict.status !== "none") {
+        this.claim?.judged(verdict);
+      }
+      this.changed.wakeAll();
+    }
+  }
+
+  end(reason = "its lease has expired or was revoked"): void {
+    this.#ended.abort(reason);
+    this.changed.wakeAll();
+  }
+
+  #loseClaim(reason: string): void {
+    this.claim?.lost();
+    this.end(reason);
+  }
+}
+
+/** True for the errors of a cluster below feature level 12 when a request has a `sequence`. */
+export function rejectsSequence(error: unknown): boolean {
+  return hasCode(error, "not_enabled", "invalid_argument");
+}
+
+function isSame(a: Belief, b: Belief): boolean {
+  return a.attempt === b.attempt && a.token === b.token && a.downgrading === b.downgrading;
+}
