@@ -416,11 +416,16 @@ class AsyncAdapter(Adapter):
     async def work(self, handle, lock):
         self.finishes[handle] = finish = asyncio.Queue()
         emit(handle=handle, event="started", token=lock.token)
-        while True:
+        request = cancellation = None
+        while not request:
             try:
-                return await self.end_work(await finish.get())
-            except asyncio.CancelledError:
+                request = await finish.get()
+            except asyncio.CancelledError as error:
+                cancellation = error
                 emit(handle=handle, event="interrupted")
+        await self.end_work(request)
+        if cancellation:
+            raise cancellation
 
     async def release(self, request):
         if request["handle"] not in self.blocks:
