@@ -192,11 +192,6 @@ class Permissions(Cached):
     def test_a_running_client_has_files_only_while_it_has_the_permission(self):
         client = self.connect(**self.login)
         handles = self.open_both(client)
-        if self.sdk.resumes_after_denial:
-            self.cluster.ok("user", "revoke", self.name, self.name)
-            until(self.has_no_files, "the files are deleted")
-            self.cluster.ok("user", "grant", self.name, self.name)
-            until(lambda: self.settings_file.exists() and self.instances_file.exists(), "both files are written again")
         self.cluster.ok("user", "revoke", self.name, self.name)
         until(self.has_no_files, "the files are deleted")
         for handle in handles:

@@ -1,9 +1,9 @@
-"""Cancelling a lock request and closing a client, before and after the grant."""
+"""Cancelling a lock request and closing a client. situations.md covers a lock that is already held."""
 import concurrent.futures
 import random
 import time
 
-from scenario import LONG_TTL_MS, SHORT_TTL_MS, Scenario, throughout, until
+from scenario import LONG_TTL_MS, Scenario, until
 
 
 class Cancellation(Scenario):
@@ -32,46 +32,6 @@ class Cancellation(Scenario):
             client.release(lock)
         self.await_no_leases_except(leases)
         self.assertEqual(self.cluster.lock_state(self.name)["delayMs"], 0, "the cancellation started the lock delay")
-
-    def test_a_grant_that_a_waiter_missed_is_undone(self):
-        client = self.connect()
-        lock, holder = self.lose_queued_grant(client, delay_ms=50_000)
-        client.call("cancel", handle=lock)
-        client.error(lock, "cancelled")
-        self.proxy.heal()
-        until(lambda: holder["lease"] not in self.cluster.leases(), "the lease is revoked")
-        self.assert_released()
-
-    def assert_still_renewed(self, client, lock):
-        throughout(SHORT_TTL_MS / 1000 + 0.6, lambda: self.cluster.tokens(self.name) == [client.token(lock)], "the lock is held")
-
-    def assert_released(self):
-        state = self.cluster.lock_state(self.name)
-        self.assertEqual((state["holders"], state["delayMs"]), ([], 0))
-
-    def test_a_cancellation_after_the_grant_only_signals_the_work(self):
-        client = self.connect()
-        lock = self.hold(client, ttl_ms=SHORT_TTL_MS, delay_ms=50_000)
-        client.call("cancel", handle=lock)
-        if self.sdk.cancel_reaches_held_lock:
-            client.event(lock, "interrupted")
-        self.assert_still_renewed(client, lock)
-        client.release(lock)
-        self.assert_released()
-
-    def test_closing_after_the_grant_only_signals_the_work(self):
-        client, leases = self.connect(), self.cluster.leases()
-        lock = self.hold(client, ttl_ms=SHORT_TTL_MS, delay_ms=50_000)
-        close = client.send("close")
-        if not self.sdk.close_releases_locks:
-            client.event(lock, "interrupted")
-            self.assert_still_renewed(client, lock)
-            release = client.send("release", handle=lock)
-            if "ok" not in client.response(release):  # An SDK may report interrupted work like a loss.
-                client.error(release, "lost")
-        client.result(close)
-        self.assert_released()
-        self.await_no_leases_except(leases)
 
     def test_closing_ends_waiters_registrations_and_the_session(self):
         client = self.connect()

@@ -103,6 +103,15 @@ class Driver:
         with self.received:
             return request not in self.responses
 
+    def responds_within(self, request: int, seconds: float) -> bool:
+        with self.received:
+            return self.received.wait_for(lambda: request in self.responses or self.has_ended, seconds)
+
+    def outcome(self, request: int) -> str:
+        """Returns "ok", the code of a rejection, or the kind of any other error."""
+        error = self.response(request).get("error", {"kind": "ok"})
+        return error["code"] if error["kind"] == "rejected" else error["kind"]
+
     def response(self, request):
         response = self.wait(lambda: self.responses.get(request), f"a response to {self.operations[request]}")
         if response.get("error", {}).get("kind") == "other":

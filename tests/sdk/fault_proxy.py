@@ -1,20 +1,25 @@
 """A TCP proxy that delays, cuts and refuses connections. It does not parse the bytes, so it works for every protocol."""
+import collections
 import contextlib
+import select
 import socket
 import threading
+import time
+from collections.abc import Callable, Iterator
 
 from cluster import free_ports
 
 OVERLAP = 256  # Bytes of the previous read in which a marker may begin.
 GREETING_SIZE = 1024
-WATCH_REQUEST = b"POST /v1/streams/watch"
+STREAM_REQUEST = b"POST /v1/streams/"
+WATCH_REQUEST = STREAM_REQUEST + b"watch"
 
 
 class Connection:
     def __init__(self, client, server):
         self.client, self.server = client, server
         self.greeting = b""  # The first bytes from the client.
-        self.is_watch_stream = False
+        self.is_stream = self.is_watch_stream = False  # Both describe the latest request.
         self.withholds_responses = False
         self.is_closed = False
 
@@ -42,7 +47,8 @@ class FaultProxy:
     def heal(self):
         """Ends all faults, and delivers the bytes that were held back."""
         with self.changed:
-            self.is_stalled = lambda connection: False
+            self.is_stalled = self.is_mute = lambda connection: False
+            self.latency = 0.0
             self.request_marker = self.stall_marker = self.bytes_until_cut = None
             for connection in self.connections:
                 connection.withholds_responses = False
@@ -55,6 +61,20 @@ class FaultProxy:
         """Holds back the bytes of open and future connections, like a network that drops packets."""
         with self.changed:
             self.is_stalled = selects
+
+    def withhold_responses(self, selects: Callable[[Connection], bool] = lambda connection: True) -> None:
+        """Holds back the responses on open and future connections, but forwards the requests."""
+        with self.changed:
+            self.is_mute = selects
+
+    def buffer_streams(self) -> None:
+        """Holds back event streams, like an HTTP proxy that waits for the end of each response."""
+        self.withhold_responses(lambda connection: connection.is_stream)
+
+    def slow_down(self, round_trip: float) -> None:
+        """Delays all bytes by half of `round_trip` seconds in each direction, without limiting the throughput."""
+        with self.changed:
+            self.latency = round_trip / 2
 
     def stall_after(self, marker):
         """Forwards the next request that contains `marker`, and then stalls all connections."""
@@ -132,11 +152,25 @@ class FaultProxy:
             with self.changed:
                 self.connections.remove(connection)
 
+    def receive(self, connection: Connection, source: socket.socket) -> Iterator[bytes]:
+        """Yields each read when its latency has passed. The last read is empty."""
+        in_flight: collections.deque[tuple[float, bytes]] = collections.deque()
+        readable = select.poll()
+        readable.register(source, select.POLLIN)
+        while True:
+            wait = in_flight[0][0] - time.monotonic() if in_flight else None
+            if wait is not None and wait <= 0:
+                yield in_flight.popleft()[1]
+            elif wait is None or readable.poll(wait * 1000):
+                data = source.recv(65536)
+                in_flight.append((time.monotonic() + self.latency, data))
+                if not data:
+                    readable.unregister(source)
+
     def forward(self, connection, source, destination, admit):
         recent = b""
         with contextlib.suppress(OSError):
-            while True:
-                data = source.recv(65536)
+            for data in self.receive(connection, source):
                 recent = recent[-OVERLAP:] + data
                 with self.changed:
                     if source is connection.client:
@@ -156,10 +190,8 @@ class FaultProxy:
         def contains(marker):
             # The marker must end in the new bytes, or an earlier request on this connection could match.
             return marker and marker in recent[-(size + len(marker) - 1):]
-        if contains(WATCH_REQUEST):
-            connection.is_watch_stream = True
-        elif contains(b"POST /v1/"):
-            connection.is_watch_stream = False
+        if contains(b"POST /v1/") or contains(WATCH_REQUEST):
+            connection.is_stream, connection.is_watch_stream = bool(contains(STREAM_REQUEST)), bool(contains(WATCH_REQUEST))
         if contains(self.request_marker):
             self.request_marker, connection.withholds_responses = None, True
         if contains(self.stall_marker):
@@ -167,7 +199,7 @@ class FaultProxy:
             self.stall()
 
     def admit_response(self, connection, recent, size):
-        self.changed.wait_for(lambda: connection.is_closed or not connection.withholds_responses)
+        self.changed.wait_for(lambda: connection.is_closed or not (connection.withholds_responses or self.is_mute(connection)))
         if self.response_marker and self.response_marker in recent:
             self.has_seen_marker = True
         if self.bytes_until_cut is not None:

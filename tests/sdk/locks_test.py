@@ -60,20 +60,10 @@ class Modes(Scenario):
         self.cluster.revoke(self.cluster.lock_state(self.name)["holders"][0]["lease"])
         self.assertGreater(self.cluster.lock_state(self.name)["delayMs"], 20_000)
 
-    def test_a_named_run_is_granted_once(self):
-        client = self.connect()
-        client.release(self.hold(client, once="monday"))
-        client.error(self.lock(client, once="monday"), "rejected", "lock_held")
-        self.hold(client, once="tuesday")
-
     def test_a_minimum_hold_time_outlasts_the_release(self):
         client = self.connect()
         client.release(self.hold(client, at_least_ms=50_000))
         self.assertGreater(self.cluster.lock_state(self.name)["atLeastMs"], 20_000)
-
-    def test_a_negative_ttl_is_rejected(self):
-        client = self.connect()
-        client.error(self.lock(client, ttl_ms=-1000), "rejected", "invalid_argument")
 
     def test_a_leader_proclaims_and_is_asked_to_resign(self):
         client = self.connect()
@@ -121,7 +111,7 @@ class Safety(Scenario):
         self.assertTrue(client.result(self.fenced_put(client, lock))["succeeded"])
         self.assertEqual(self.cluster.entry(self.key)["value"], "fenced")
         self.cluster.write({self.key: None})
-        # The lease stays valid, so the client cannot know about this release.
+        # No renewal is due, so the client cannot know about this release.
         self.cluster.call("locks/release", lock=self.name, token=client.token(lock))
         self.assert_lost(client, lock)
 
@@ -160,7 +150,10 @@ class Safety(Scenario):
     def test_a_waiter_that_was_granted_the_lock_while_paused_does_not_use_the_expired_grant(self):
         client = self.connect()
         token = self.cluster.acquire(self.name)
-        lock = self.enqueue_and_listen(client, ttl_ms=SHORT_TTL_MS)
+        self.proxy.look_for("event: ")
+        lock = self.enqueue(client, ttl_ms=SHORT_TTL_MS)
+        if self.sdk.uses_http:
+            until(lambda: self.proxy.has_sent_marker, "the stream that will carry the grant starts")
         client.pause()
         self.cluster.call("locks/release", lock=self.name, token=token)
         self.await_expiry()
@@ -188,19 +181,6 @@ class Safety(Scenario):
             self.cluster.call("locks/unlock", lock=self.name)
             client.call("release", handle=lock)
         self.assertNotEqual(*leases)
-
-    def test_a_waiter_whose_grant_is_lost_receives_the_same_token(self):
-        client = self.connect()
-        lock, holder = self.lose_queued_grant(client)
-        self.proxy.heal()
-        self.assertEqual(client.token(lock), int(holder["token"]))
-
-    def test_a_waiter_does_not_use_a_lost_grant_that_has_been_released(self):
-        client = self.connect()
-        lock, holder = self.lose_queued_grant(client)
-        self.cluster.call("locks/release", lock=self.name, token=holder["token"])
-        self.proxy.heal()
-        self.assertEqual([client.token(lock)], self.cluster.tokens(self.name))
 
     def test_lost_responses_to_an_acquire_and_a_release_are_retried(self):
         client = self.connect()

@@ -105,12 +105,12 @@ class Members(WithUsers):
                 self.start(name)
             self.call("cluster/revision", members=[name])
 
-    def restore(self, backup):
+    def restore(self, backup, *options):
         """Replaces the cluster with a new cluster at the same addresses."""
         for name in self.names:
             self.kill(name)
             shutil.rmtree(self.dir / name)
-        self.token, self.options = self.token + " restored", ["--restore", backup]
+        self.token, self.options = self.token + " restored", ["--restore", backup, *options]
         for name in self.names:
             self.start(name)
         self.call("cluster/revision")

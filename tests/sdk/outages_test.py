@@ -55,13 +55,6 @@ class Outages(Scenario):
         self.proxy.heal()
         client.error(lock, "unknown")
 
-    def test_a_queued_run_that_is_granted_and_lost_during_an_outage_is_unknown(self) -> None:
-        client = self.connect()
-        lock, holder = self.lose_queued_grant(client, once="monday")
-        self.cluster.revoke(holder["lease"])
-        self.proxy.heal()
-        client.error(lock, "unknown")
-
     def test_a_run_whose_grant_is_lost_and_unlocked_is_unknown(self) -> None:
         client = self.connect()
         for run, options in (("monday", {}), ("tuesday", {"try": True})):

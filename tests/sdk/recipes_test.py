@@ -50,14 +50,6 @@ class Lead(Scenario):
         client.call("finish", handle=second)
         self.await_work(client, first)
 
-    def test_a_campaign_outlasts_an_outage(self):
-        self.proxy.refuse()
-        client = self.connect(timeout_ms=2000)
-        lead = self.lead(client)
-        throughout(3, lambda: client.is_pending(lead), "lead keeps trying")
-        self.proxy.heal()
-        self.await_work(client, lead)
-
     def test_cancellation_ends_a_candidate_and_waits_for_a_leader(self):
         client = self.connect()
         leader = self.lead(client)

@@ -86,23 +86,6 @@ class Scenario(unittest.TestCase):
         until(lambda: len(self.cluster.waiters(self.name)) > before, "the request joins the queue")
         return lock
 
-    def enqueue_and_listen(self, client, **options):
-        """Like enqueue(), but also waits for the stream that will carry the grant. The client must have no other stream."""
-        self.proxy.look_for("event: ")
-        lock = self.enqueue(client, **options)
-        if self.sdk.uses_http:
-            until(lambda: self.proxy.has_sent_marker, "the waiter's stream starts")
-        return lock
-
-    def lose_queued_grant(self, client, **options):
-        """Grants the lock to a waiter that is cut off until the proxy heals. Returns the handle and the cluster's record of the holder."""
-        token = self.cluster.acquire(self.name)
-        lock = self.enqueue_and_listen(client, **options)
-        self.proxy.refuse()
-        self.cluster.call("locks/release", lock=self.name, token=token)
-        holder, = until(lambda: self.cluster.lock_state(self.name)["holders"], "the lock is granted")
-        return lock, holder
-
     def await_one_stream(self):
         """Waits until the only client has consolidated its watches. Until then, a deliberate reopening could hide a missing failover."""
         def has_one_stream():

@@ -1,4 +1,4 @@
-"""The SDKs under test: how their programs are started, and where their behavior may differ."""
+"""The SDKs under test: how their programs are started, and how the suite must treat them differently."""
 import atexit
 import dataclasses
 import functools
@@ -56,26 +56,19 @@ def build_java():
 @dataclasses.dataclass(frozen=True)
 class Sdk:
     adapter: object  # Returns the command that starts the adapter.
-    # A blocking call has no task or context that could be cancelled after the call has returned.
-    cancel_reaches_held_lock: bool = True
-    # Destroying a C++ Client releases its locks, which is released behavior.
-    close_releases_locks: bool = False
     uses_http: bool = True
-    resumes_after_denial: bool = True
     # The adapter runs each task of `contend` in a thread, because it uses blocking calls.
     needs_thread_per_task: bool = False
 
 
 SDKS = {
-    "python": Sdk(lambda: [*PYTHON, ROOT / "tests/sdk/python/adapter.py", "sync"], cancel_reaches_held_lock=False,
-                  needs_thread_per_task=True),
+    "python": Sdk(lambda: [*PYTHON, ROOT / "tests/sdk/python/adapter.py", "sync"], needs_thread_per_task=True),
     "asyncio": Sdk(lambda: [*PYTHON, ROOT / "tests/sdk/python/adapter.py", "asyncio"]),
     "go": Sdk(lambda: [build_go("tests/sdk/go")]),
     # By default, the JVM caches the addresses of a name for 30 s.
-    "java": Sdk(lambda: [*JAVA, "-Dsun.net.inetaddr.ttl=0", "-cp", build_java(), "Adapter"], cancel_reaches_held_lock=False),
+    "java": Sdk(lambda: [*JAVA, "-Dsun.net.inetaddr.ttl=0", "-cp", build_java(), "Adapter"]),
     "js": Sdk(lambda: ["node", build_js() / "adapter.mjs"]),
-    "cpp": Sdk(lambda: [BIN / "sdk_adapter"], cancel_reaches_held_lock=False, close_releases_locks=True, uses_http=False,
-               needs_thread_per_task=True, resumes_after_denial=False),
+    "cpp": Sdk(lambda: [BIN / "sdk_adapter"], uses_http=False, needs_thread_per_task=True),
 }
 
 # The commands that start the copies of examples/orders.
