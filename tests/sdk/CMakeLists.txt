@@ -5,7 +5,7 @@ endforeach()
 # The Python SDK needs h11, which Debian installs for its own Python.
 set(Python3_EXECUTABLE /usr/bin/python3)
 
-set(scenarios keys watches locks cancellation services workers outages faults names balancer connections scale recipes caches)
+set(scenarios situations keys watches locks cancellation services workers outages faults names balancer connections scale recipes caches)
 # These SDKs are built once, by the test that sets up their fixture.
 set(built_sdks go java js)
 set(builds SDK_JAVA_BUILD=set:${CMAKE_BINARY_DIR}/sdk/java SDK_JS_BUILD=set:${CMAKE_BINARY_DIR}/sdk/js)
@@ -17,8 +17,8 @@ foreach(sdk python asyncio cpp ${built_sdks})
     set_tests_properties(${names} PROPERTIES FIXTURES_REQUIRED sdk_${sdk})
   endif()
 endforeach()
-holdfast_process_tests(sdk command mutation orders)
-set_tests_properties("sdk: orders" PROPERTIES FIXTURES_REQUIRED "sdk_go;sdk_java;sdk_js" ENVIRONMENT_MODIFICATION "${builds}")
+holdfast_process_tests(sdk command history history_rules mutation orders)
+set_tests_properties("sdk: history" "sdk: orders" PROPERTIES FIXTURES_REQUIRED "sdk_go;sdk_java;sdk_js" ENVIRONMENT_MODIFICATION "${builds}")
 
 add_test(NAME "sdk java: version" COMMAND grep -F "<version>${PROJECT_VERSION}</version>" ${PROJECT_SOURCE_DIR}/client/java/pom.xml)
 add_test(NAME "sdk js: version" COMMAND grep -F "\"version\": \"${PROJECT_VERSION}\"" ${PROJECT_SOURCE_DIR}/client/js/package.json)
