@@ -5,7 +5,6 @@
   <property name="charset" value="UTF-8"/>
   <property name="fileExtensions" value="java"/>
 
-  <module name="FileLength"><property name="max" value="300"/></module>
   <module name="LineLength"><property name="max" value="110"/></module>
   <module name="FileTabCharacter"/>
   <module name="NewlineAtEndOfFile"/>

@@ -114,7 +114,7 @@ final class Acquisition<T> {
             // The grant outlives a cancellation, because only its response contains the ID to revoke.
             Tasks.join(core.background(Runnable::run, (Tasks.Action) () -> {
                 Lease lease = core.leases().grant(call, timeout);
-                monitor.run(() -> adopt(new LockLeases.Use(lease, kind, 1)));
+                monitor.run(() -> adopt(LockLeases.Use.next(lease, kind)));
             }));
         }
     }
@@ -169,8 +169,9 @@ final class Acquisition<T> {
         }
         boolean wasReused = claim.use().isRepeated();
         cancelClaim();
-        // An idle lease may have ended, or belong to the user of a replaced certificate.
-        if (wasReused && hasCode(error, "lease_not_found", "permission_denied") && !deadline().hasPassed()) {
+        // An idle lease may have ended, belong to the user of a replaced certificate, or predate a restore.
+        if (wasReused && !deadline().hasPassed() && hasCode(error,
+                "lease_not_found", "permission_denied", "not_enabled", "invalid_argument")) {
             mayReuseLease = false;
             core.lanes().acquires().execute(nextLease());
         } else {

@@ -26,6 +26,9 @@ final class Call {
     private final String method;
     private final Json body;
 
+    /** The lease that orders this call, or null. */
+    private Lease ordering;
+    private long sequence;
     private Session.Slot slot;
     private boolean lacksSession;
     private boolean isAmbiguous;
@@ -39,6 +42,20 @@ final class Call {
         this.kind = kind;
         this.method = method;
         this.body = body;
+    }
+
+    /** Sends a sequence number of the lease with each attempt, if the cluster supports it. */
+    Call orderedBy(Lease lease, long number) {
+        if (lease.isOrdered() && number != 0) {
+            ordering = lease;
+            sequence = number;
+        }
+        return this;
+    }
+
+    /** Returns the lease's sequence number in the last attempt, or 0 if that attempt had none. */
+    long sequence() {
+        return sequence;
     }
 
     /** Returns whether an attempt may have taken effect without a response. */
@@ -107,7 +124,12 @@ final class Call {
             lacksSession = slot == null;
         }
         token = kind == Kind.LOGIN ? "" : core.authenticator().token(deadline);
-        return send(cause, token, deadline);
+        Json response = send(cause, token, deadline);
+        // Only this success shows that the number caused the rejection, and not another field.
+        if (ordering != null && sequence == 0) {
+            ordering.stopOrdering();
+        }
+        return response;
     }
 
     /** Makes one attempt as soon as a connection is available. The previous failure can be null. */
@@ -128,12 +150,13 @@ final class Call {
         if (!hasTime(deadline)) {
             throw Failure.unreachable("no time was left to send the request");
         }
-        Json request = slot == null ? body : body.copy().put("call", slot.stamp());
+        Json request = slot != null ? body.copy().put("call", slot.stamp())
+                : sequence != 0 ? body.copy().put("sequence", sequence) : body;
         Deadline limit = lacksSession ? deadline
                 : deadline.atMost(Math.max(deadline.remainingMillis() / 2, MIN_ATTEMPT_MILLIS));
         try {
             Json response = core.transport().post(route, method, request, credential, limit);
-            core.members().succeeded(); // Every call of this SDK needs a leader.
+            core.members().succeeded(route); // Every call of this SDK needs a leader.
             core.connections().recordProgress();
             return response;
         } catch (InterruptedException e) {
@@ -164,6 +187,8 @@ final class Call {
             if (isAmbiguous) {
                 throw unknown(failure);
             }
+        } else if (sequence != 0 && failure.mayRejectSequence()) {
+            sequence = 0;
         } else if (kind != Kind.LOGIN && logins < MAX_LOGINS
                 && core.authenticator().recover(failure, token)) {
             logins++;

@@ -8,8 +8,11 @@ import java.util.Optional;
  *
  * <pre>
  * READY -> SENDING -> QUEUED -> GRANTED -> DONE
- *   ^---------'---------'  after a failed attempt, or if a snapshot lacks the claim
+ *   ^---------'---------'----------'  after a failed attempt, or if a snapshot or a renewal lacks the claim
  * </pre>
+ *
+ * <p>A renewal can report the grant in any state. A claim stays GRANTED until its lease is safe enough for
+ * the work, and gives the lock back if that takes more than one TTL.
  */
 final class Claim {
     private static final long HEARTBEAT_MILLIS = 1000;
@@ -25,8 +28,8 @@ final class Claim {
     private final Acquisition<?> owner;
     private final LockRequest request;
     private final LockLeases.Use use;
+    private final Lease lease;
     private final Claims.Key key;
-    private final Tasks.Worker sender = new Tasks.Worker();
 
     // Owned by the sending thread.
     private final Backoff backoff = Backoff.forCalls();
@@ -34,15 +37,20 @@ final class Claim {
     private int logins;
     private boolean missesLeader;
 
-    private volatile State state = State.READY;
     private volatile Failure cause;
     private volatile boolean isAmbiguous;
     private volatile boolean wasQueued;
 
     // Guarded by the monitor.
+    private State state = State.READY;
+    /** Runs the latest attempt. An interruption discards that attempt's result. */
+    private Tasks.Worker sender = new Tasks.Worker();
     private Claims.Report newest;
     private long queuedRevision;
+    /** The latest grant, which is kept after it was discarded. */
     private long token;
+    /** The time at which a GRANTED claim gives the lock back. */
+    private Deadline grantExpiry;
 
     Claim(Core core, Acquisition<?> owner, LockRequest request, LockLeases.Use use) {
         this.core = core;
@@ -51,7 +59,9 @@ final class Claim {
         this.use = use;
         claims = core.claims();
         monitor = claims.monitor();
+        lease = use.lease();
         key = claims.key(request.name(), use);
+        lease.startClaim(key.attempt(), () -> checkAfter(0));
     }
 
     Claims.Key key() {
@@ -87,42 +97,59 @@ final class Claim {
     }
 
     private void send(boolean streams) {
+        var worker = new Tasks.Worker();
         try {
-            if (monitor.get(this::startSending)) {
-                Optional<Json> response = sender.run(() -> attempt(streams));
-                monitor.run(() -> {
-                    if (state == State.SENDING) {
-                        response.ifPresentOrElse(this::accept, this::resend);
-                        check();
-                    }
+            if (monitor.get(() -> startSending(worker))) {
+                Optional<Json> response = worker.run(() -> attempt(streams));
+                unlessInterrupted(worker, () -> {
+                    response.ifPresentOrElse(this::accept, this::resend);
+                    check();
                 });
             }
         } catch (InterruptedException | RuntimeException | Error e) {
-            monitor.run(() -> fail(e));
+            unlessInterrupted(worker, () -> fail(e));
         }
     }
 
-    private boolean startSending() {
+    private void unlessInterrupted(Tasks.Worker worker, Runnable step) {
+        monitor.run(() -> {
+            if (!worker.isInterrupted()) {
+                step.run();
+            }
+        });
+    }
+
+    private boolean startSending(Tasks.Worker worker) {
         check();
-        if (state == State.READY) {
-            state = State.SENDING;
-            newest = null;
-            claims.add(this);
+        if (state != State.READY) {
+            return false;
         }
-        return state == State.SENDING;
+        state = State.SENDING;
+        sender = worker;
+        newest = null;
+        claims.add(this);
+        return true;
     }
 
     /** The result is empty if another attempt must follow. The pause also paces the rest of the lane. */
     private Optional<Json> attempt(boolean streams) throws InterruptedException {
         credential = "";
+        long sequence = lease.claimSequence();
         try {
             Deadline limit = owner.deadline().atMost(CALL_MILLIS);
             credential = core.authenticator().token(limit);
+            Json body = request.json(key, sequence);
             String method = request.queues() ? "locks/enqueue" : "locks/acquire";
-            var call = new Call(core, Call.Kind.READ, method, request.json(key));
-            return Optional.of(streams ? awaitGrant(limit) : call.send(cause, credential, limit));
+            return Optional.of(streams ? awaitGrant(body, limit)
+                    : new Call(core, Call.Kind.READ, method, body).send(cause, credential, limit));
         } catch (Failure failure) {
-            if (request.queues() && !streams && failure.isUnsupported()) {
+            if (sequence != 0 && failure.mayRejectSequence()) {
+                if (use.isRepeated()) { // Without the number, the request could inherit an older claim.
+                    throw failure.toRejection();
+                }
+                lease.stopOrdering();
+                return Optional.empty();
+            } else if (request.queues() && !streams && failure.isUnsupported()) {
                 claims.fallBack();
                 return Optional.empty();
             }
@@ -139,10 +166,10 @@ final class Claim {
         }
     }
 
-    private Json awaitGrant(Deadline limit) throws Failure, InterruptedException {
+    private Json awaitGrant(Json body, Deadline limit) throws Failure, InterruptedException {
         var stream = new EventStream(core, "streams/acquire", HEARTBEAT_MILLIS, missesLeader);
         try {
-            return stream.read(request.json(key), credential, limit, request.deadline(), (event, data) -> {
+            return stream.read(body, credential, limit, request.deadline(), (event, data) -> {
                 if (event.equals("ended")) {
                     throw Failure.of(data.get("error"), 0);
                 } else if (event.equals("queued")) {
@@ -161,19 +188,23 @@ final class Claim {
 
     private void accept(Json response) {
         owner.reachedCluster();
-        token = response.number("token");
-        state = token == 0 ? State.QUEUED : State.GRANTED;
-        use.lease().observe(() -> {
-            if (state == State.GRANTED || use.lease().hasEnded()) {
-                core.tasks().schedule(0, () -> monitor.run(this::check));
-            }
-        });
-        if (state == State.QUEUED) {
+        if (response.number("token") != 0) {
+            grant(response.number("token"));
+        } else {
+            state = State.QUEUED;
             wasQueued = true;
             queuedRevision = response.number("revision");
             claims.watch(this, credential);
             applyReport();
         }
+    }
+
+    private void grant(long grantedToken) {
+        if (state != State.GRANTED) {
+            state = State.GRANTED;
+            grantExpiry = Deadline.in(lease.ttlMillis());
+        }
+        token = grantedToken;
     }
 
     void report(Claims.Report report) {
@@ -192,15 +223,31 @@ final class Claim {
         if (reported == null) {
             repeat();
         } else if (reported.number("token") != 0) {
-            token = reported.number("token");
-            state = State.GRANTED;
+            grant(reported.number("token"));
             check();
         } else if (!reported.get("error").text("code").isEmpty()) {
             fail(Failure.of(reported.get("error"), 0).toRejection());
         }
     }
 
-    /** Sends a waiting request again, because the watch cannot report its outcome. */
+    /** A verdict can predate the grant or the request, in which case the repetition finds the claim. */
+    private void applyVerdict(Verdict verdict) {
+        Verdict.Status status = verdict.status();
+        if (status == Verdict.Status.HELD) {
+            owner.reachedCluster();
+            sender.interrupt();
+            grant(verdict.token());
+        } else if (status != Verdict.Status.NONE && state == State.GRANTED) {
+            resend();
+        } else if (status == Verdict.Status.WAITING) {
+            owner.reachedCluster();
+            wasQueued = true;
+        } else if (status == Verdict.Status.ABSENT) {
+            repeat();
+        }
+    }
+
+    /** Sends a waiting request again, because its outcome may have been missed. */
     void repeat() {
         if (state == State.QUEUED) {
             isAmbiguous = true;
@@ -213,27 +260,37 @@ final class Claim {
         core.lanes().acquires().execute(this::send);
     }
 
-    /** Ends the claim if it holds the lock safely, or if its lease or its time has ended. */
+    /** Applies the last renewal. Ends the claim if it holds the lock safely, or cannot wait any longer. */
     void check() {
+        if (state != State.DONE) {
+            applyVerdict(lease.takeVerdict());
+        }
         if (state == State.GRANTED) {
             tryHold();
         }
-        Lease lease = use.lease();
         Deadline deadline = owner.deadline();
         // An attempt has its own deadline, and only its result shows whether the request was sent.
-        if (state != State.SENDING && state != State.DONE && (lease.hasEnded() || deadline.hasPassed())) {
-            isAmbiguous |= state == State.QUEUED;
+        if (state != State.DONE && (lease.hasEnded() || deadline.hasPassed() && state != State.SENDING)) {
+            isAmbiguous |= state == State.SENDING || state == State.QUEUED;
             fail(lease.hasEnded() ? new RejectedException("lease_not_found", lease.endCause())
                     : deadline.unavailable(cause == null ? core.outage().describe() : cause.getMessage()));
         }
     }
 
+    private void checkAfter(long millis) {
+        core.tasks().schedule(millis, () -> monitor.run(this::check));
+    }
+
     private void tryHold() {
-        var hold = new Hold(core, key, token, use, !isAmbiguous);
+        var hold = new Hold(core, key, token, use);
         try {
-            if (hold.tryStart()) {
+            if (grantExpiry.hasPassed()) {
+                lease.end("its grant could not be confirmed within one TTL");
+            } else if (hold.tryStart()) {
                 stop();
                 owner.granted(hold);
+            } else {
+                checkAfter(grantExpiry.remainingMillis());
             }
         } catch (ClientClosedException e) {
             fail(e);
@@ -250,13 +307,12 @@ final class Claim {
     /** Removes the claim and its lease from the cluster in the background. */
     void cancel() {
         stop();
-        sender.interrupt();
-        Hold.cancel(core, key, use.lease());
+        Hold.cancel(core, key, lease);
     }
 
     private void stop() {
         state = State.DONE;
+        sender.interrupt();
         claims.remove(this);
-        use.lease().observe(() -> { });
     }
 }

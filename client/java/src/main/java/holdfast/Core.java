@@ -26,11 +26,13 @@ final class Core {
     private final Multiplexer multiplexer = new Multiplexer(this, threads.newPool("holdfast-stream"));
     private final Claims claims = new Claims(this);
     private final Threads.Pool callbacks = threads.newPool("holdfast-callback");
+    private final SilentStreams silentStreams = new SilentStreams(lanes);
     private final Outage outage;
     private final Members members;
     private final Discovery discovery;
     private final Transport transport;
     private final Authenticator authenticator;
+    private final Renewals renewals;
     private final Leases leases;
     private final Session session = new Session(this);
     private final Monitor monitor = new Monitor();
@@ -52,7 +54,8 @@ final class Core {
         discovery = new Discovery(this, config);
         transport = new Transport(config.tls(), Route.Pool.CALLS);
         authenticator = new Authenticator(this, config);
-        leases = new Leases(this, config, threads.newPool("holdfast-renewal"));
+        renewals = new Renewals(this, config, threads.newPool("holdfast-renewal"));
+        leases = new Leases(this, renewals);
     }
 
     /** Returns the deadline of a call that starts now. */
@@ -62,6 +65,10 @@ final class Core {
 
     Outage outage() {
         return outage;
+    }
+
+    SilentStreams silentStreams() {
+        return silentStreams;
     }
 
     Threads.Pool callbacks() {
@@ -233,7 +240,7 @@ final class Core {
         List<CompletableFuture<?>> unfinished = monitor.get(() -> List.copyOf(jobs));
         unfinished.forEach(job -> job.completeExceptionally(new ClientClosedException("client")));
         multiplexer.close();
-        leases.close();
+        renewals.close();
         members.close();
         threads.retire();
     }

@@ -28,6 +28,7 @@ final class EventStream {
     private Route route;
     private Deadline probation;
     private Deadline stable;
+    private boolean hasEvent;
     private boolean isLive;
     private boolean missesLeader;
 
@@ -75,9 +76,11 @@ final class EventStream {
         if (route.isOverloaded()) {
             throw Failure.temporary("all members are overloaded");
         }
+        Timestamp requested = Timestamp.now();
+        Deadline silence = Deadline.in(3 * heartbeatMillis);
         Failure failure;
         try (Response response = core.transport().open(route, method,
-                request.put("heartbeatMs", heartbeatMillis), token, opening.atMost(3 * heartbeatMillis))) {
+                request.put("heartbeatMs", heartbeatMillis), token, opening.orEarlier(silence))) {
             Json last = readEvents(response, handler, deadline);
             drain(response);
             return last;
@@ -87,8 +90,25 @@ final class EventStream {
             failure = e;
         }
         Tasks.checkInterruption(); // An interruption closes the connection, which is not the member's fault.
-        report(failure);
+        if (!hasEvent && silence.hasPassed() && failure.kind() == Failure.Kind.AMBIGUOUS) {
+            reportSilence(requested, failure);
+        } else {
+            report(failure);
+        }
         throw failure;
+    }
+
+    /**
+     * A stream that never starts can mean a buffering proxy or a slow link, and renewals work through both.
+     * The renewals therefore keep their connection, and rely on their own timeout.
+     */
+    private void reportSilence(Timestamp requested, Failure failure) {
+        if (route.hasSucceededSince(requested)) {
+            core.silentStreams().add(route);
+        } else {
+            core.outage().failed(failure);
+        }
+        core.members().moveCalls(route, failure);
     }
 
     private Json readEvents(Response response, Handler handler, Deadline deadline)
@@ -103,6 +123,10 @@ final class EventStream {
                 event = nextEvent(response, limit);
             } catch (SocketTimeoutException e) {
                 throw isLive ? e : new IOException("the member has no leader");
+            }
+            if (!hasEvent) {
+                hasEvent = true;
+                core.silentStreams().reset();
             }
             switch (event.name()) {
                 case "started", "heartbeat" -> {

@@ -72,6 +72,11 @@ final class Failure extends Exception {
         return is("not_enabled") || status == 404 && is("invalid_argument");
     }
 
+    /** Returns whether a cluster below feature level 12 rejects a sequence number in this way. */
+    boolean mayRejectSequence() {
+        return is("not_enabled", "invalid_argument");
+    }
+
     boolean isBadRequest() {
         return status == 400 || status == 413;
     }

@@ -6,7 +6,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** A granted lock and its lease, from the grant to the release. */
-final class Hold {
+final class Hold implements Lease.Holder {
     private static final String NOT_HOLDER = "the token does not hold the lock";
 
     private final Core core;
@@ -15,8 +15,6 @@ final class Hold {
     private final Claims.Key key;
     private final LockLeases.Use use;
     private final Lease lease;
-    /** False if a delayed request could still create a claim under the lease. */
-    private final boolean isReusable;
     private final CompletableFuture<Void> stopSignal = new CompletableFuture<>();
     private final Runnable signalStop = () -> stopSignal.complete(null);
     private final AtomicBoolean isLossLogged = new AtomicBoolean();
@@ -27,11 +25,10 @@ final class Hold {
     /** The token after a downgrade, or 0 until a response has reported that token. */
     private volatile long sharedToken;
 
-    Hold(Core core, Claims.Key key, long token, LockLeases.Use use, boolean isReusable) {
+    Hold(Core core, Claims.Key key, long token, LockLeases.Use use) {
         this.core = core;
         this.key = key;
         this.use = use;
-        this.isReusable = isReusable;
         grantedToken = token;
         name = key.lock();
         lease = use.lease();
@@ -39,22 +36,30 @@ final class Hold {
 
     /** Removes a claim. A revocation alone would start the lock delay and keep the minimum hold time. */
     static void cancel(Core core, Claims.Key key, Lease lease) {
-        lease.endHold();
-        Json claim = key.addTo(Json.object());
-        core.leases().dispose(lease, new Call(core, Call.Kind.IDEMPOTENT, "locks/cancel", claim));
+        lease.endClaim();
+        var call = new Call(core, Call.Kind.IDEMPOTENT, "locks/cancel", key.addTo(Json.object()));
+        core.leases().dispose(lease, call.orderedBy(lease, lease.claimSequence())::run);
     }
 
     /** Returns false if the lease is not safe enough, because a grant can arrive long after it was made. */
     boolean tryStart() {
-        if (!lease.tryHold(this::signalLoss)) {
+        if (!lease.tryHold(this)) {
             return false;
         }
         core.addLock(signalStop);
         return true;
     }
 
+    @Override
+    public Belief belief() {
+        long shared = sharedToken;
+        return shared != 0 ? new Belief(key.attempt(), shared, false)
+                : new Belief(key.attempt(), grantedToken, downgrades.get() > 0);
+    }
+
     /** Logs on another thread, because a blocked log handler must not delay renewals. */
-    private void signalLoss() {
+    @Override
+    public void signalLoss() {
         signalStop.run();
         core.lanes().completions().execute(this::logLoss);
     }
@@ -143,6 +148,7 @@ final class Hold {
 
     private LockLostException failRelease() {
         lease.end(NOT_HOLDER);
+        core.leases().dispose(lease);
         return new LockLostException(name, lease.endCause());
     }
 
@@ -180,11 +186,11 @@ final class Hold {
 
     /** Returns the job that releases the lock. */
     private Runnable endWork() {
-        boolean wasSafe = lease.endHold();
+        boolean wasSafe = lease.endClaim();
         Deadline deadline = core.deadline();
         return () -> {
             try {
-                sendRelease(wasSafe, core.connections().extend(deadline));
+                release(wasSafe, core.connections().extend(deadline));
             } catch (LockLostException e) {
                 logLoss();
                 throw e;
@@ -195,37 +201,34 @@ final class Hold {
         };
     }
 
-    private void sendRelease(boolean wasSafe, Deadline deadline) {
+    private void release(boolean wasSafe, Deadline deadline) {
+        if (!wasSafe) {
+            throw failRelease();
+        }
         Json request = identity();
         var call = new Call(core, Call.Kind.IDEMPOTENT, "locks/release", request);
-        boolean isSettled = !wasSafe;
-        boolean isConfirmed = false;
         try {
-            if (!wasSafe) {
-                throw failRelease();
-            }
             if (isDowngradePending()) {
                 sharedToken = downgradeCall().runUninterruptibly(deadline).number("token");
             }
             request.put("token", token());
             call.runUninterruptibly(deadline);
-            isConfirmed = !call.isAmbiguous();
-            isSettled = true;
-        } catch (RejectedException e) {
-            isSettled = e.is("not_holder", "lease_not_found");
-            if (!isSettled) {
+        } catch (RuntimeException | Error e) {
+            if (!(e instanceof RejectedException error && error.is("not_holder", "lease_not_found"))) {
+                core.leases().dispose(lease, this::repeatRelease);
                 throw e;
             } else if (!call.isAmbiguous() || !lease.isSafe()) { // else an earlier attempt succeeded
                 throw failRelease();
             }
-        } finally {
-            if (isConfirmed && isReusable && downgrades.get() == 0) {
-                core.leases().idle().put(use);
-            } else if (isSettled) {
-                core.leases().dispose(lease);
-            } else {
-                core.leases().dispose(lease, call);
-            }
         }
+        core.leases().idle().put(use);
+    }
+
+    /** Precedes the revocation, which would otherwise count as a lost lock and start the lock delay. */
+    private void repeatRelease(Deadline deadline) throws InterruptedException {
+        if (isDowngradePending()) {
+            sharedToken = downgradeCall().run(deadline).number("token");
+        }
+        new Call(core, Call.Kind.IDEMPOTENT, "locks/release", identity()).run(deadline);
     }
 }

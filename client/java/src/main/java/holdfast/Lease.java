@@ -2,10 +2,35 @@ package holdfast;
 
 import java.util.function.BooleanSupplier;
 
-/** What the client knows about one lease. The time of a renewal counts from when the request was sent. */
+/**
+ * What the client knows about one lease. The time of a renewal counts from when the request was sent.
+ *
+ * <p>A lease serves one lock claim at a time. One monitor guards the safe time and the claim, so a renewal
+ * cannot make a grant look safe without its verdict being applied too.
+ *
+ * <pre>
+ * no claim --startClaim--> waiting --tryHold--> holding --endClaim--> no claim
+ * </pre>
+ */
 final class Lease {
-    /** An acknowledged renewal. The instance count is negative if the member did not report it. */
-    record Renewal(Timestamp sent, long instances) {
+    /** From this feature level, the cluster accepts sequence numbers and judges claims. */
+    private static final long ORDERING_LEVEL = 12;
+
+    /**
+     * The part of a response that concerns one lease.
+     *
+     * @param instances the number of instances under the lease, or -1 if the member did not report it
+     * @param sequence the lease's sequence number in the cluster, which is 0 below feature level 12
+     */
+    record Renewal(Timestamp sent, boolean isExtended, long level, Verdict verdict, long instances,
+            long sequence) {
+    }
+
+    /** The lock that a lease holds. The methods run under the lease's monitor, so they must not block. */
+    interface Holder {
+        Belief belief();
+
+        void signalLoss();
     }
 
     private final long id;
@@ -13,17 +38,26 @@ final class Lease {
     private final Monitor monitor = new Monitor();
 
     // Guarded by the monitor.
+    /** The renewal with the latest send time that has extended the lease. */
     private Renewal last;
     private String endCause;
-    /** Non-null while the lease holds a lock. It must not block, because it runs under the monitor. */
-    private Runnable onLoss;
+    private long level;
+    private long sequence;
+    /** The sequence number of the latest claim, or 0 if that claim was requested without one. */
+    private long claimSequence;
+    /** 0 without a claim. */
+    private long attempt;
+    /** Null unless the claim is holding. */
+    private Holder holder;
+    /** The verdict that the waiting claim has not taken yet. */
+    private Verdict verdict = Verdict.NONE;
     private Runnable observer = () -> { };
-    private long retryMillis;
 
-    Lease(long id, long ttlMillis, Timestamp sent) {
+    Lease(long id, long ttlMillis, long level, Timestamp sent) {
         this.id = id;
         this.ttlMillis = ttlMillis;
-        last = new Renewal(sent, -1);
+        this.level = level;
+        last = new Renewal(sent, true, level, Verdict.NONE, -1, 0);
     }
 
     long id() {
@@ -34,9 +68,7 @@ final class Lease {
         return ttlMillis;
     }
 
-    long millisUntilRenewal() {
-        return monitor.get(() -> ttlMillis / 3 - last.sent().elapsedMillis());
-    }
+    // Safety
 
     /** The margin of 10% covers the difference between the clock rates of the client and the leader. */
     long safeMillis() {
@@ -44,14 +76,14 @@ final class Lease {
     }
 
     boolean isSafe() {
-        return monitor.get(() -> safeMillis() > 0 && !hasEnded());
+        return monitor.get(() -> !hasEnded() && (holder != null || safeMillis() > 0));
     }
 
     /** Also ends a lock's lease whose safe time has passed, so a late renewal cannot revive the lock. */
     boolean hasEnded() {
         monitor.enter();
         try (monitor) {
-            if (onLoss != null && safeMillis() <= 0) {
+            if (holder != null && safeMillis() <= 0) {
                 end("its lease was not renewed in time");
             }
             return endCause != null;
@@ -62,30 +94,20 @@ final class Lease {
         return monitor.get(() -> endCause);
     }
 
-    void renewed(Renewal renewal) {
-        monitor.update(() -> {
-            if (!hasEnded()) {
-                last = renewal;
-                retryMillis = 0;
-                observer.run();
-            }
-        });
-    }
-
     /** Stops the renewals for good. */
     void end(String cause) {
         monitor.update(() -> {
             if (endCause == null) {
                 endCause = cause;
                 observer.run();
-                if (onLoss != null) {
-                    onLoss.run();
+                if (holder != null) {
+                    holder.signalLoss();
                 }
             }
         });
     }
 
-    /** Checks the condition and ends the lease in one step, which {@link #endHold} cannot interrupt. */
+    /** Checks the condition and ends the lease in one step, which {@link #endClaim} cannot interrupt. */
     void endUnless(BooleanSupplier condition, String cause) {
         monitor.run(() -> {
             if (!condition.getAsBoolean()) {
@@ -94,19 +116,44 @@ final class Lease {
         });
     }
 
-    /** Sets the action that runs after each renewal and at the end. It runs under the monitor. */
-    void observe(Runnable action) {
-        monitor.run(() -> observer = action);
+    // Renewals
+
+    long millisUntilRenewal() {
+        return monitor.get(() -> ttlMillis / 3 - last.sent().elapsedMillis());
     }
 
-    /** Returns the pause after a failed renewal, which grows unless a held lock depends on the renewal. */
-    long nextRetryMillis() {
-        monitor.enter();
-        try (monitor) {
-            long shortest = Math.max(5, Math.min(ttlMillis / 20, 250));
-            retryMillis = Math.max(shortest, onLoss != null ? 0 : Math.min(2 * retryMillis, ttlMillis / 6));
-            return retryMillis;
-        }
+    /** Returns the pause before the next attempt, which grows unless a held lock depends on the renewal. */
+    long retryMillis(int earlierFailures) {
+        long shortest = Math.max(5, Math.min(ttlMillis / 20, 250));
+        long grown = Math.min(shortest << Math.min(earlierFailures, 32), ttlMillis / 6);
+        return monitor.get(() -> holder != null) ? shortest : Math.max(shortest, grown);
+    }
+
+    /** Returns the lease's entry for a renewal that is sent now. */
+    Belief belief() {
+        return monitor.get(() -> !isOrdered() ? Belief.NO_CLAIM
+                : holder != null ? holder.belief() : new Belief(attempt, 0, false));
+    }
+
+    /** Applies responses in any order. A verdict counts only if the stated belief is still current. */
+    void apply(Belief stated, Renewal renewal) {
+        monitor.update(() -> {
+            boolean isCurrent = stated.equals(belief());
+            if (renewal.verdict().status() == Verdict.Status.LOST) {
+                if (isCurrent) {
+                    end("the cluster did not confirm its grant");
+                }
+            } else if (!renewal.isExtended()) {
+                end("its lease has expired or was revoked");
+            } else if (renewal.sent().isAfter(last.sent())) {
+                setLevel(renewal.level());
+                if (!hasEnded()) {
+                    last = renewal;
+                    verdict = isCurrent && holder == null ? renewal.verdict() : Verdict.NONE;
+                    observer.run();
+                }
+            }
+        });
     }
 
     Renewal lastRenewal() {
@@ -128,22 +175,87 @@ final class Lease {
         monitor.update(() -> { });
     }
 
-    /** Marks the start of the work, unless too little safe time remains. */
-    boolean tryHold(Runnable lossAction) {
+    // The order of requests
+
+    /** Returns whether the lease's requests can carry sequence numbers and claims. */
+    boolean isOrdered() {
+        return monitor.get(() -> level >= ORDERING_LEVEL);
+    }
+
+    long nextSequence() {
+        return monitor.get(() -> ++sequence);
+    }
+
+    /** Records the level that a renewal has shown. A cluster below level 12 cannot have an ordered claim. */
+    void setLevel(long featureLevel) {
+        monitor.run(() -> {
+            level = featureLevel;
+            if (!isOrdered() && claimSequence != 0) {
+                end("the cluster was restored to an earlier feature level");
+            }
+        });
+    }
+
+    /** Records that the cluster has rejected a sequence number. The request continues without the number. */
+    void stopOrdering() {
+        monitor.run(() -> {
+            level = 0;
+            claimSequence = 0;
+        });
+    }
+
+    // The claim
+
+    /**
+     * Starts a claim with the latest sequence number.
+     *
+     * @param onChange runs under the monitor after each renewal and at the end of the lease, while the claim
+     *     is waiting
+     */
+    void startClaim(long claimAttempt, Runnable onChange) {
+        monitor.run(() -> {
+            attempt = claimAttempt;
+            claimSequence = isOrdered() ? sequence : 0;
+            observer = onChange;
+        });
+    }
+
+    long claimSequence() {
+        return monitor.get(() -> claimSequence);
+    }
+
+    Verdict takeVerdict() {
         monitor.enter();
         try (monitor) {
-            boolean canStart = endCause == null && safeMillis() > ttlMillis / 3;
-            onLoss = canStart ? lossAction : null;
+            Verdict taken = verdict;
+            verdict = Verdict.NONE;
+            return taken;
+        }
+    }
+
+    /** Marks the start of the work, unless too little safe time remains or a verdict is pending. */
+    boolean tryHold(Holder lock) {
+        monitor.enter();
+        try (monitor) {
+            boolean canStart = endCause == null && safeMillis() > ttlMillis / 3
+                    && verdict.status() == Verdict.Status.NONE;
+            if (canStart) {
+                holder = lock;
+                observer = () -> { };
+            }
             return canStart;
         }
     }
 
-    /** Marks the end of the work, and returns whether the lease was safe throughout. */
-    boolean endHold() {
+    /** Marks the end of the wait or of the work, and returns whether the lease was safe throughout. */
+    boolean endClaim() {
         monitor.enter();
         try (monitor) {
             boolean wasSafe = !hasEnded();
-            onLoss = null;
+            attempt = 0;
+            holder = null;
+            verdict = Verdict.NONE;
+            observer = () -> { };
             return wasSafe;
         }
     }

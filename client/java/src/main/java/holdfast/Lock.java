@@ -26,8 +26,9 @@ public class Lock implements AutoCloseable {
     }
 
     /**
-     * Returns whether the lock's lease is certain not to have expired. The check reads the clock, so it is
-     * correct immediately after a pause or a suspend. Once the result is false, it stays false.
+     * Returns whether the lock's lease is certain not to have expired, and no renewal has reported the lock
+     * as lost. The check reads the clock, so it is correct immediately after a pause or a suspend. Once the
+     * result is false, it stays false.
      */
     public final boolean isSafe() {
         return hold.isSafe();
@@ -93,8 +94,9 @@ public class Lock implements AutoCloseable {
 
     /**
      * Releases the lock. Stop the work first. This method also works in an interrupted thread and after the
-     * client was closed. If no member is reachable, the method fails after the client's timeout, and the lock
-     * is free after its TTL at the latest. Further calls have no effect.
+     * client was closed. If no member is reachable, the method fails after the client's timeout, and the
+     * release continues in the background. The lock is free after its TTL at the latest. Further calls have
+     * no effect.
      *
      * @throws LockLostException if the lock was lost, so the work may have overlapped with another holder
      */

@@ -15,13 +15,17 @@ final class LockLeases {
     }
 
     /** One acquisition under a lease. The number starts at 1. */
-    record Use(Lease lease, Kind kind, int number) {
+    record Use(Lease lease, Kind kind, long number) {
+        static Use next(Lease lease, Kind kind) {
+            return new Use(lease, kind, lease.nextSequence());
+        }
+
         boolean isRepeated() {
             return number > 1;
         }
     }
 
-    private record Idle(Use last, Deadline expiry) {
+    private record Idle(Lease lease, Deadline expiry) {
     }
 
     private final Core core;
@@ -39,10 +43,9 @@ final class LockLeases {
         monitor.enter();
         try (monitor) {
             for (Deque<Idle> queue = idle.get(kind); queue != null && !queue.isEmpty();) {
-                Use last = queue.pop().last();
-                Lease lease = last.lease();
+                Lease lease = queue.pop().lease();
                 if (!lease.hasEnded() && lease.safeMillis() > lease.ttlMillis() / 2) {
-                    return Optional.of(new Use(lease, kind, last.number() + 1));
+                    return Optional.of(Use.next(lease, kind));
                 }
                 core.leases().dispose(lease);
             }
@@ -50,17 +53,20 @@ final class LockLeases {
         }
     }
 
-    /** Requires a confirmed release, and that no delayed request under the lease can still arrive. */
+    /**
+     * Takes back the lease of a confirmed release. Without a sequence number, a late request or a restore
+     * could revive the old claim, so such a lease is revoked.
+     */
     void put(Use use) {
         monitor.run(() -> {
-            if (isClosed || use.number() == Integer.MAX_VALUE) {
+            if (isClosed || use.lease().claimSequence() == 0 || use.number() == Integer.MAX_VALUE) {
                 core.leases().dispose(use.lease());
                 return;
             }
             idle.computeIfAbsent(use.kind(), kind -> {
                 expireAfter(IDLE_MILLIS, kind);
                 return new ArrayDeque<>();
-            }).push(new Idle(use, Deadline.in(IDLE_MILLIS)));
+            }).push(new Idle(use.lease(), Deadline.in(IDLE_MILLIS)));
         });
     }
 
@@ -87,7 +93,7 @@ final class LockLeases {
 
     private void prune(Deque<Idle> queue) {
         while (!queue.isEmpty() && (isClosed || queue.getLast().expiry().hasPassed())) {
-            core.leases().dispose(queue.removeLast().last().lease());
+            core.leases().dispose(queue.removeLast().lease());
         }
     }
 }

@@ -58,7 +58,7 @@ final class LockRecipes {
                     return;
                 }
             } catch (Exception e) {
-                if (!isCausedByOutage(e, leadership == null)) {
+                if (!needsNewCampaign(e, leadership == null)) {
                     throw e;
                 }
                 Core.LOG.log(Level.WARNING, "campaigning for \"" + name + "\" again: " + e.getMessage());
@@ -68,10 +68,10 @@ final class LockRecipes {
     }
 
     /** The outermost exception of the SDK decides. Futures wrap that exception, and so can the work. */
-    private static boolean isCausedByOutage(Throwable error, boolean isFromCampaign) {
+    private static boolean needsNewCampaign(Throwable error, boolean isFromCampaign) {
         Throwable cause = Stream.iterate(error, Objects::nonNull, Throwable::getCause).limit(MAX_CAUSES)
                 .filter(HoldfastException.class::isInstance).findFirst().orElse(error);
-        return cause instanceof UnknownOutcomeException
+        return cause instanceof UnknownOutcomeException || cause instanceof LockLostException
                 || cause instanceof RejectedException rejection && isTemporary(rejection, isFromCampaign);
     }
 

@@ -44,8 +44,9 @@ record LockRequest(String name, LockOptions options, boolean isTry, boolean queu
         return options.fields().has("once");
     }
 
-    Json json(Claims.Key key) {
-        Json fields = key.addTo(options.fields()).put("queue", queues);
+    Json json(Claims.Key key, long sequence) {
+        Json fields = key.addTo(options.fields()).put("queue", queues)
+                .putIf(sequence != 0, "sequence", sequence);
         return Json.object().put("acquire", fields.putIf(!fields.has("owner"), "owner", OWNER)
                 .putIf(queues && isBounded(), "waitMs", Math.max(1, waitLimit.remainingMillis())));
     }

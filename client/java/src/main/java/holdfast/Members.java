@@ -88,17 +88,28 @@ final class Members {
         try (monitor) {
             if (renewing == null) {
                 Route route = current(deadline); // Another renewal can choose a route during a lookup.
-                renewing = renewing == null ? route : renewing;
+                renewOn(renewing == null ? route : renewing);
             }
             return renewing;
         }
+    }
+
+    /** Returns the renewals to a route whose late attempt has succeeded, and keeps its connection. */
+    void resumeRenewals(Route route) {
+        monitor.run(() -> {
+            Route listed = latest(route);
+            if (isListed(listed)) {
+                listed.clearFailure();
+                renewOn(route);
+            }
+        });
     }
 
     /** Starts again on a random configured address, with new connections. */
     void forgetFailures() {
         monitor.run(() -> hosts.values().forEach(host -> host.routes.replaceAll(route -> {
             forget(route);
-            return new Route(route.address(), 0);
+            return route.successor(0);
         })));
     }
 
@@ -114,34 +125,48 @@ final class Members {
         outage.succeeded();
     }
 
-    /** Leaves the member if the failure requires that. Only the first failure of a route counts. */
+    /** Records a successful call or renewal. */
+    void succeeded(Route route) {
+        route.recordSuccess();
+        succeeded();
+    }
+
+    /** Leaves the member if the failure requires that. */
     void report(Route route, Failure failure) {
         if (failure.isFromStateMachine()) {
             succeeded();
         } else if (failure.needsAnotherMember()) {
             outage.failed(failure);
-            monitor.update(() -> {
+            monitor.run(() -> {
                 // A member that accepts no new connection may still serve its established connections.
                 if (!failure.isUnsent() && (route == renewing || isListed(route))) {
                     moveRenewals(route);
                 }
-                failedConnections = hasSucceeded || !failure.isUnsent() ? 0 : failedConnections;
-                hasSucceeded = false;
-                if (isListed(route)) {
-                    failures++;
-                    failedConnections += failure.isUnsent() ? 1 : 0;
-                    hosts.values().forEach(host -> host.leave(route.address()));
-                }
-                int addresses = hosts.values().stream().mapToInt(host -> host.routes.size()).sum();
-                if (failedConnections < addresses) {
-                    failure.noteUntriedAddress();
-                }
+                moveCalls(route, failure);
             });
         }
     }
 
+    /** Makes calls and streams leave the member. Only the first failure of a route counts. */
+    void moveCalls(Route route, Failure failure) {
+        monitor.update(() -> {
+            failedConnections = hasSucceeded || !failure.isUnsent() ? 0 : failedConnections;
+            hasSucceeded = false;
+            if (isListed(route)) {
+                failures++;
+                failedConnections += failure.isUnsent() ? 1 : 0;
+                hosts.values().forEach(host -> host.leave(route.address()));
+            }
+            int addresses = hosts.values().stream().mapToInt(host -> host.routes.size()).sum();
+            if (failedConnections < addresses) {
+                failure.noteUntriedAddress();
+            }
+        });
+    }
+
     void reportRenewal(Route route, Failure failure) {
-        report(route, failure);
+        // A connection that has outlived an earlier failure of its address counts as a new failure.
+        report(monitor.get(() -> route == renewing && !failure.isUnsent() ? latest(route) : route), failure);
         monitor.run(() -> {
             if (route == renewing && (failure.isUnsent() || route.isOverloaded())) {
                 moveRenewals(route);
@@ -209,6 +234,14 @@ final class Members {
         return hostOf(route) != null && hostOf(route).routes.contains(route);
     }
 
+    private void renewOn(Route route) {
+        if (renewing != null && renewing != route) {
+            renewing.close(Route.Pool.RENEWALS);
+        }
+        renewing = route;
+        route.reopen(Route.Pool.RENEWALS);
+    }
+
     /** Makes the next renewal use the current route, if the renewals use the address of the given route. */
     private void moveRenewals(Route from) {
         if (renewing != null && renewing.address().hasSameTarget(from.address())) {
@@ -256,7 +289,7 @@ final class Members {
         void leave(Endpoint.Address address) {
             find(address).ifPresent(route -> {
                 retire(route);
-                routes.set(routes.indexOf(route), new Route(route.address(), failures));
+                routes.set(routes.indexOf(route), route.successor(failures));
                 isOutdated = true;
             });
         }
@@ -290,7 +323,7 @@ final class Members {
 
         void setAddresses(List<Endpoint.Address> addresses) {
             List<Route> next = addresses.stream()
-                    .map(address -> find(address).orElseGet(() -> new Route(address, 0))).toList();
+                    .map(address -> find(address).orElseGet(() -> new Route(address))).toList();
             routes.stream().filter(route -> !next.contains(route)).forEach(Members.this::forget);
             routes.clear();
             routes.addAll(next);

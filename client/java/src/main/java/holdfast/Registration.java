@@ -40,7 +40,9 @@ public final class Registration implements AutoCloseable {
     private volatile boolean isListed;
     private String loggedCode = "";
     private long revision;
-    private Timestamp listedSince;
+    /** The time and the sequence number of the last registration or health report that succeeded. */
+    private Timestamp updatedAt;
+    private long updatedSequence;
 
     Registration(Core core, String service, Instance instance, RegisterOptions options) {
         this.core = core;
@@ -59,7 +61,7 @@ public final class Registration implements AutoCloseable {
             core.onClose(stop);
         } catch (InterruptedException | RuntimeException e) {
             if (lease != null) {
-                core.leases().dispose(lease, deregistration());
+                core.leases().dispose(lease, deregistration()::run);
             }
             throw e;
         }
@@ -149,7 +151,19 @@ public final class Registration implements AutoCloseable {
     }
 
     private Call deregistration() {
-        return new Call(core, Call.Kind.IDEMPOTENT, "registry/deregister", identity());
+        return call("registry/deregister", identity());
+    }
+
+    private Call call(String method, Json request) {
+        return new Call(core, Call.Kind.IDEMPOTENT, method, request).orderedBy(lease, lease.nextSequence());
+    }
+
+    private Json update(String method, Json request, Deadline deadline) throws InterruptedException {
+        Call call = call(method, request);
+        Json response = call.run(deadline);
+        updatedAt = Timestamp.now();
+        updatedSequence = call.sequence();
+        return response;
     }
 
     private void send(Report report, Deadline deadline) throws InterruptedException {
@@ -189,7 +203,7 @@ public final class Registration implements AutoCloseable {
             return;
         }
         try {
-            new Call(core, Call.Kind.IDEMPOTENT, "registry/mark", report.addTo(identity())).run(deadline);
+            update("registry/mark", report.addTo(identity()), deadline);
             accepted(report);
         } catch (RejectedException e) {
             if (!NOT_LISTED.contains(e.code())) {
@@ -217,9 +231,7 @@ public final class Registration implements AutoCloseable {
         report.ifPresent(latest -> latest.addTo(fields));
         Json request = Json.object().put("service", service).putIf(revision != 0, "registeredAt", revision)
                 .putIf(options.isShared(), "shared", true).put("instance", fields);
-        Json response = new Call(core, Call.Kind.IDEMPOTENT, "registry/register", request).run(deadline);
-        revision = response.number("revision");
-        listedSince = Timestamp.now();
+        revision = update("registry/register", request, deadline).number("revision");
         isListed = true;
         report.ifPresent(this::accepted);
     }
@@ -243,14 +255,17 @@ public final class Registration implements AutoCloseable {
     /** Registers again, or sends the pending report. Each renewal causes another attempt. */
     private void repair() throws InterruptedException {
         Lease.Renewal renewal = lease.lastRenewal();
+        boolean isNewer = renewal.sent().isAfter(updatedAt);
+        // A restored cluster can have the instance with an older health.
+        boolean isRestored = isNewer && renewal.sequence() < updatedSequence;
         if (lease.hasEnded()) {
             lose(lease.endCause());
-        } else if (renewal.instances() == 0 && renewal.sent().isAfter(listedSince)) {
+        } else if (isNewer && renewal.instances() == 0) {
             lose("another client has replaced or deregistered the instance");
         }
         Report report = reports.pending().orElse(null);
         try {
-            if (!isListed) {
+            if (!isListed || isRestored) {
                 register();
             } else if (report != null) {
                 mark(report, core.deadline());
@@ -278,11 +293,12 @@ public final class Registration implements AutoCloseable {
     /** An instance that disappears only with its lease counts as lost, and may keep receiving traffic. */
     private Void deregister() throws InterruptedException {
         exclusively(Deadline.never(), () -> {
+            Call call = deregistration();
             try {
-                deregistration().run(core.deadline());
+                call.run(core.deadline());
                 core.leases().dispose(lease);
             } catch (HoldfastException e) {
-                core.leases().dispose(lease, deregistration());
+                core.leases().dispose(lease, call::run);
                 if (!NOT_LISTED.contains(codeOf(e))) {
                     throw e;
                 }

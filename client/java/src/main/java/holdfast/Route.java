@@ -6,6 +6,7 @@ import java.util.EnumSet;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
 import javax.net.ssl.SSLContext;
 
 /**
@@ -32,8 +33,10 @@ final class Route {
     }
 
     private final Endpoint.Address address;
-    private final long lastFailure;
+    /** The time of the last successful call or renewal, which all routes to the address share. */
+    private final AtomicReference<Timestamp> lastSuccess;
     private final Monitor monitor = new Monitor();
+    private volatile long lastFailure;
     private volatile Deadline overload = Deadline.in(0);
 
     // Guarded by the monitor. Each pool starts with its most recently used connection.
@@ -41,9 +44,19 @@ final class Route {
             Map.of(Pool.CALLS, new ArrayDeque<>(), Pool.RENEWALS, new ArrayDeque<>());
     private final Set<Pool> closed = EnumSet.noneOf(Pool.class);
 
-    Route(Endpoint.Address address, long lastFailure) {
+    Route(Endpoint.Address address) {
+        this(address, new AtomicReference<>(Timestamp.now()), 0);
+    }
+
+    private Route(Endpoint.Address address, AtomicReference<Timestamp> lastSuccess, long lastFailure) {
         this.address = address;
+        this.lastSuccess = lastSuccess;
         this.lastFailure = lastFailure;
+    }
+
+    /** Returns a route to the same address without connections. */
+    Route successor(long failure) {
+        return new Route(address, lastSuccess, failure);
     }
 
     Endpoint.Address address() {
@@ -53,6 +66,18 @@ final class Route {
     /** Returns the position of the address's last failure among all failures of the client, or 0. */
     long lastFailure() {
         return lastFailure;
+    }
+
+    void clearFailure() {
+        lastFailure = 0;
+    }
+
+    void recordSuccess() {
+        lastSuccess.set(Timestamp.now());
+    }
+
+    boolean hasSucceededSince(Timestamp time) {
+        return lastSuccess.get().isAfter(time);
     }
 
     /** Keeps new streams away from the address. Its open connections remain in use. */
@@ -93,6 +118,10 @@ final class Route {
             closed.add(pool);
             prune(pool);
         });
+    }
+
+    void reopen(Pool pool) {
+        monitor.run(() -> closed.remove(pool));
     }
 
     void closeExpired() {

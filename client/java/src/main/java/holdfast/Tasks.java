@@ -194,6 +194,10 @@ final class Tasks implements Executor {
             });
         }
 
+        boolean isInterrupted() {
+            return monitor.get(() -> isInterrupted);
+        }
+
         void interrupt() {
             monitor.update(() -> {
                 isInterrupted = true;

@@ -25,12 +25,16 @@ final class Transport {
         this.pool = pool;
     }
 
-    /** Sends a request with a timeout that ends shortly before the deadline. */
-    Json post(Route route, String method, Json body, String token, Deadline deadline)
-            throws Failure, InterruptedException {
+    /** Returns a copy of a request whose timeout ends shortly before the deadline. */
+    static Json withTimeout(Json body, Deadline deadline) {
         long millis = Math.min(deadline.remainingMillis(), TimeUnit.MINUTES.toMillis(10));
         Json call = body.get("call").copy().put("timeoutMs", Math.max(1, millis - Math.min(millis / 8, 200)));
-        try (Response response = open(route, method, body.copy().put("call", call), token, deadline)) {
+        return body.copy().put("call", call);
+    }
+
+    Json post(Route route, String method, Json body, String token, Deadline deadline)
+            throws Failure, InterruptedException {
+        try (Response response = open(route, method, withTimeout(body, deadline), token, deadline)) {
             return Json.parse(response.readAll(deadline));
         } catch (IOException e) {
             throw Failure.ambiguous(describe(route, e));
@@ -94,14 +98,14 @@ final class Transport {
         try {
             var tcp = new TcpWire();
             wire = tcp;
-            tcp.connect(route.address().socket(), deadline.atMost(CONNECT_MILLIS));
+            tcp.connect(route.address().socket(), limit(deadline, CONNECT_MILLIS));
             if (usesTls) {
                 if (route.address().isProxied()) {
                     tunnel(new Connection(tcp, null), endpoint, deadline);
                 }
                 var secured = new TlsWire(tcp, Tls.engine(context, endpoint));
                 wire = secured;
-                secured.handshake(deadline.atMost(HANDSHAKE_MILLIS));
+                secured.handshake(limit(deadline, HANDSHAKE_MILLIS));
             }
             isConnected = true;
             return new Connection(wire, context);
@@ -117,6 +121,11 @@ final class Transport {
             }
         }
         return connect(route, context, false, deadline);
+    }
+
+    /** A renewal may connect slowly, because another attempt starts when the renewal is late. */
+    private Deadline limit(Deadline deadline, long millis) {
+        return pool == Route.Pool.RENEWALS ? deadline : deadline.atMost(millis);
     }
 
     private static void tunnel(Connection proxy, Endpoint endpoint, Deadline deadline)

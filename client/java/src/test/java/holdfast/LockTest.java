@@ -18,15 +18,15 @@ class LockTest extends ServerTestBase {
     @Test
     void aSuspendEndsTheSafetyOfALease() {
         var sent = new Timestamp(System.nanoTime(), System.currentTimeMillis() - 9 * MINUTE_MILLIS);
-        assertFalse(new Lease(1, 10 * MINUTE_MILLIS, sent).isSafe());
-        assertTrue(new Lease(1, 20 * MINUTE_MILLIS, sent).isSafe());
+        assertFalse(new Lease(1, 10 * MINUTE_MILLIS, 0, sent).isSafe());
+        assertTrue(new Lease(1, 20 * MINUTE_MILLIS, 0, sent).isSafe());
     }
 
     @Test
     void settingTheWallClockBackDoesNotExtendALease() {
         var sent = new Timestamp(System.nanoTime() - TimeUnit.MINUTES.toNanos(9),
                 System.currentTimeMillis() + 60 * MINUTE_MILLIS);
-        assertFalse(new Lease(1, 10 * MINUTE_MILLIS, sent).isSafe());
+        assertFalse(new Lease(1, 10 * MINUTE_MILLIS, 0, sent).isSafe());
     }
 
     @Test

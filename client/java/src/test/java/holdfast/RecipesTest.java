@@ -19,11 +19,12 @@ import org.junit.jupiter.api.Test;
 /** The parts of the recipes that the conformance suite does not reach. */
 class RecipesTest extends ServerTestBase {
     @Test
-    void leadRepeatsTheWorkOnlyAfterATemporaryOrAmbiguousError() throws Exception {
+    void leadRepeatsTheWorkOnlyAfterAnOutageOrTheLossOfAnotherLock() throws Exception {
         var own = new IOException("the work has failed");
         own.initCause(new IOException("the causes form a cycle", own));
         var wrapped = new ExecutionException(new CompletionException(new UnknownOutcomeException("")));
-        var errors = new ArrayList<>(List.of(limit().unavailable(""), wrapped, own));
+        var lost = new LockLostException("other", "its lease has expired");
+        var errors = new ArrayList<>(List.of(limit().unavailable(""), wrapped, lost, own));
         assertSame(own, assertFails(IOException.class, client.async().lead(name, "me", LONG_TTL, leader -> {
             throw errors.remove(0);
         })));

@@ -59,7 +59,7 @@ abstract class ServerTestBase {
     }
 
     static Route routeTo(InetSocketAddress socket) {
-        return new Route(new Endpoint.Address(new Endpoint("member.test", 2379), socket, false), 0);
+        return new Route(new Endpoint.Address(new Endpoint("member.test", 2379), socket, false));
     }
 
     static Deadline limit() {

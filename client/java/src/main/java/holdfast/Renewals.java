@@ -1,0 +1,259 @@
+package holdfast;
+
+import java.io.IOException;
+import java.lang.System.Logger.Level;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Renews leases in batches. Renewals have their own threads and connections, on which application code never
+ * runs. The scheduling thread does no I/O, so a hung request cannot delay the report of a loss.
+ *
+ * <p>A late response can mean a hung member or a slow link. The client therefore starts another attempt on
+ * another member, keeps the late attempt open, and applies every response.
+ */
+final class Renewals {
+    private static final int MAX_BATCH = 10_000;
+    /** Timers stop during a suspend, so the scheduler reads the clocks at least this often. */
+    private static final long MAX_SLEEP_MILLIS = 500;
+    private static final long MIN_ATTEMPT_MILLIS = 100;
+    private static final long MAX_LATE_MILLIS = 5000;
+    private static final long MAX_ATTEMPT_MILLIS = 30_000;
+    /** When the process cannot start threads, the scheduler can still get past two hung members. */
+    private static final int RESERVED_THREADS = 4;
+
+    /** The attempts at one renewal of a lease. The first response ends the round. */
+    private static final class Round {
+        /** The earliest time of the next attempt. */
+        private Deadline next = Deadline.in(0);
+        /** The newest attempt, or null if that attempt has failed. */
+        private Attempt open;
+        private int failures;
+    }
+
+    private final Core core;
+    private final Threads.Pool pool;
+    private final Tasks tasks;
+    private final Transport transport;
+    private final Monitor monitor = new Monitor();
+    /** The duration of the last attempt that ended a round. */
+    private volatile long roundTripMillis;
+
+    // Guarded by the monitor, as are the rounds.
+    private final Map<Lease, Round> rounds = new HashMap<>();
+    private Deadline nextScan = Deadline.in(0);
+    private boolean isScheduling;
+    private boolean isClosed;
+
+    Renewals(Core core, Config config, Threads.Pool pool) {
+        this.core = core;
+        this.pool = pool;
+        tasks = new Tasks(pool);
+        transport = new Transport(config.tls(), Route.Pool.RENEWALS);
+    }
+
+    /** Fails if the process cannot start the threads that a lease needs. */
+    void reserveThreads() {
+        pool.reserve(RESERVED_THREADS);
+    }
+
+    /** Renews a lease until it ends. */
+    void add(Lease lease) {
+        monitor.run(() -> {
+            rounds.put(lease, new Round());
+            if (lease.millisUntilRenewal() < nextScan.remainingMillis()) { // A scan visits every lease.
+                monitor.signalAll();
+            }
+            if (!isScheduling) {
+                isScheduling = true;
+                tasks.start(this::schedule);
+            }
+        });
+    }
+
+    void close() {
+        monitor.update(() -> isClosed = true);
+    }
+
+    private void schedule() throws InterruptedException {
+        monitor.enter();
+        try (monitor) {
+            while (!isClosed && !rounds.isEmpty()) {
+                rounds.keySet().removeIf(Lease::hasEnded);
+                if (rounds.keySet().stream().anyMatch(lease -> millisUntilAttempt(lease) <= 0)) {
+                    startAttempt(rounds.keySet().stream()
+                            .filter(lease -> rounds.get(lease).next.hasPassed())
+                            .filter(lease -> lease.millisUntilRenewal() <= lease.ttlMillis() / 6)
+                            .limit(MAX_BATCH).toList());
+                }
+                long sleep = MAX_SLEEP_MILLIS;
+                for (Lease lease : rounds.keySet()) {
+                    long safe = lease.safeMillis();
+                    sleep = Math.min(sleep, Math.min(millisUntilAttempt(lease), safe > 0 ? safe : sleep));
+                }
+                nextScan = Deadline.in(Math.max(sleep, 1));
+                monitor.await(nextScan);
+            }
+            isScheduling = false;
+        }
+    }
+
+    private long millisUntilAttempt(Lease lease) {
+        return Math.max(lease.millisUntilRenewal(), rounds.get(lease).next.remainingMillis());
+    }
+
+    private void startAttempt(List<Lease> leases) {
+        var attempt = new Attempt();
+        Set<Attempt> late = new HashSet<>();
+        for (Lease lease : leases) {
+            Round round = rounds.get(lease);
+            if (round.open != null) {
+                late.add(round.open);
+                round.failures++;
+            }
+            round.open = attempt;
+            round.next = Deadline.never(); // The attempt's time starts when it has a thread.
+            attempt.batch.put(lease, round);
+        }
+        tasks.start(() -> {
+            late.forEach(Attempt::markLate);
+            attempt.run();
+        });
+    }
+
+    /** Returns the time after which an attempt is late. A link that is known to be slow gets more time. */
+    private long lateMillis(long ttl) {
+        long usual = Math.max(MIN_ATTEMPT_MILLIS, Math.min(ttl / 6, MAX_LATE_MILLIS));
+        return Math.max(usual, Math.min(roundTripMillis * 5 / 4, ttl / 3));
+    }
+
+    private static Lease.Renewal renewalOf(Json response, int index, Timestamp sent) {
+        List<Json> verdicts = response.list("claims");
+        List<Json> instances = response.list("instances");
+        List<Json> sequences = response.list("sequences");
+        return new Lease.Renewal(sent, response.list("ttlMs").get(index).number() > 0,
+                response.number("featureLevel"),
+                index < verdicts.size() ? Verdict.from(verdicts.get(index)) : Verdict.NONE,
+                index < instances.size() ? instances.get(index).number() : -1,
+                index < sequences.size() ? sequences.get(index).number() : 0);
+    }
+
+    /** One request of leases/keepAlive. */
+    private final class Attempt {
+        private final Map<Lease, Round> batch = new LinkedHashMap<>();
+        private volatile Route route;
+        private volatile boolean isLate;
+
+        void run() throws InterruptedException {
+            long ttl = batch.keySet().stream().mapToLong(Lease::ttlMillis).min().orElse(0);
+            Deadline late = Deadline.in(lateMillis(ttl));
+            Deadline limit = Deadline.in(
+                    Math.max(MIN_ATTEMPT_MILLIS, Math.min(ttl * 2 / 3, MAX_ATTEMPT_MILLIS)));
+            boolean pauses = true;
+            String token = "";
+            try {
+                token = core.authenticator().token(late);
+                route = core.members().forRenewal(late);
+                monitor.update(() -> allowNextIn(late.remainingMillis() + pauseMillis()));
+                renew(token, late, limit);
+                pauses = false;
+            } catch (Failure failure) {
+                Core.LOG.log(Level.DEBUG, "cannot renew leases: " + failure.getMessage());
+                core.authenticator().recover(failure, token);
+                pauses = !failure.skipsPause();
+            } finally {
+                finish(pauses);
+            }
+        }
+
+        /** Leaves the member, so that the next attempt uses another member. */
+        void markLate() {
+            if (!isLate) {
+                isLate = true;
+                core.members().reportRenewal(route, Failure.ambiguous(route + ": no response in time"));
+            }
+        }
+
+        private void renew(String token, Deadline late, Deadline limit) throws Failure, InterruptedException {
+            List<Lease> leases = new ArrayList<>(batch.keySet());
+            List<Belief> beliefs = leases.stream().map(Lease::belief).toList();
+            boolean hasClaims = !beliefs.stream().allMatch(Belief.NO_CLAIM::equals);
+            Json request = Json.object().put("leases", leases.stream().map(Lease::id).toList())
+                    .putIf(hasClaims, "claims", beliefs.stream().map(Belief::json).toList());
+            Timestamp sent = Timestamp.now();
+            Json response;
+            try {
+                response = post(Transport.withTimeout(request, late), token, limit);
+            } catch (Failure failure) {
+                if (hasClaims && failure.is("invalid_argument")) {
+                    leases.forEach(lease -> lease.setLevel(0));
+                    return;
+                } else if (!isLate) { // else the failure has already been counted
+                    core.members().reportRenewal(route, failure);
+                }
+                throw failure;
+            }
+            core.members().succeeded(route);
+            for (int i = 0; i < leases.size(); i++) {
+                leases.get(i).apply(beliefs.get(i), renewalOf(response, i, sent));
+            }
+            monitor.run(() -> {
+                roundTripMillis = isAwaited() ? sent.elapsedMillis() : roundTripMillis;
+                batch.forEach((lease, round) -> rounds.replace(lease, round, new Round()));
+            });
+        }
+
+        private Json post(Json request, String token, Deadline limit) throws Failure, InterruptedException {
+            try (Response response = transport.open(route, "leases/keepAlive", request, token, limit)) {
+                Json body = Json.parse(response.readAll(limit));
+                if (body.list("ttlMs").size() != batch.size()) {
+                    throw Failure.ambiguous(route + " returned a malformed response");
+                }
+                if (isLate && monitor.get(this::isAwaited)) { // Must precede the return of the connection.
+                    core.members().resumeRenewals(route);
+                }
+                return body;
+            } catch (IOException e) {
+                throw Failure.ambiguous(Transport.describe(route, e));
+            }
+        }
+
+        /** Schedules the next attempt of the rounds that continue. */
+        private void finish(boolean pauses) {
+            monitor.update(() -> {
+                allowNextIn(pauses ? pauseMillis() : 0);
+                for (Round round : ownRounds()) {
+                    round.open = null;
+                    round.failures += pauses ? 1 : 0;
+                }
+            });
+        }
+
+        // The remaining methods require the monitor.
+
+        /** Returns false if other attempts have ended all rounds of this attempt. */
+        private boolean isAwaited() {
+            return batch.keySet().stream().anyMatch(lease -> rounds.get(lease) == batch.get(lease));
+        }
+
+        /** Returns the rounds in which no later attempt has started. */
+        private List<Round> ownRounds() {
+            return batch.values().stream().filter(round -> round.open == this).toList();
+        }
+
+        private void allowNextIn(long millis) {
+            Deadline next = Deadline.in(millis);
+            ownRounds().forEach(round -> round.next = next);
+        }
+
+        private long pauseMillis() {
+            return Backoff.jitter(batch.keySet().stream()
+                    .mapToLong(lease -> lease.retryMillis(batch.get(lease).failures)).min().orElse(0));
+        }
+    }
+}
