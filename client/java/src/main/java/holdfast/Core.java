@@ -91,6 +91,10 @@ final class Core {
         return authenticator;
     }
 
+    Renewals renewals() {
+        return renewals;
+    }
+
     Leases leases() {
         return leases;
     }

@@ -77,7 +77,7 @@ final class EventStream {
             throw Failure.temporary("all members are overloaded");
         }
         Timestamp requested = Timestamp.now();
-        Deadline silence = Deadline.in(3 * heartbeatMillis);
+        Deadline silence = Deadline.in(Math.max(3 * heartbeatMillis, core.renewals().expectedMillis()));
         Failure failure;
         try (Response response = core.transport().open(route, method,
                 request.put("heartbeatMs", heartbeatMillis), token, opening.orEarlier(silence))) {

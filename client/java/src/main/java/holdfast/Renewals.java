@@ -41,7 +41,7 @@ final class Renewals {
     private final Tasks tasks;
     private final Transport transport;
     private final Monitor monitor = new Monitor();
-    /** The duration of the last attempt that ended a round. */
+    /** The duration of the last attempt that ended a round, or 0 while no lease is renewed. */
     private volatile long roundTripMillis;
 
     // Guarded by the monitor, as are the rounds.
@@ -60,6 +60,11 @@ final class Renewals {
     /** Fails if the process cannot start the threads that a lease needs. */
     void reserveThreads() {
         pool.reserve(RESERVED_THREADS);
+    }
+
+    /** Returns how long a response may take on the current link, according to the last renewal. */
+    long expectedMillis() {
+        return roundTripMillis * 5 / 4;
     }
 
     /** Renews a lease until it ends. */
@@ -100,6 +105,7 @@ final class Renewals {
                 monitor.await(nextScan);
             }
             isScheduling = false;
+            roundTripMillis = 0;
         }
     }
 
@@ -129,7 +135,7 @@ final class Renewals {
     /** Returns the time after which an attempt is late. A link that is known to be slow gets more time. */
     private long lateMillis(long ttl) {
         long usual = Math.max(MIN_ATTEMPT_MILLIS, Math.min(ttl / 6, MAX_LATE_MILLIS));
-        return Math.max(usual, Math.min(roundTripMillis * 5 / 4, ttl / 3));
+        return Math.max(usual, Math.min(expectedMillis(), ttl / 3));
     }
 
     private static Lease.Renewal renewalOf(Json response, int index, Timestamp sent) {

@@ -45,6 +45,22 @@ class RenewalsTest extends ServerTestBase {
     }
 
     @Test
+    void aSlowRenewalGivesLaterCallsMoreTime() throws Exception {
+        try (var member = new ScriptedMember(); var slow = member.client()) {
+            member.intercept(RENEW);
+            slow.async().lock(name, LONG_TTL.ttl(Duration.ofSeconds(18)));
+            member.next(ENQUEUE).grant(0);
+            member.next("streams/watch").start();
+            Request renewal = member.next(RENEW);
+            Thread.sleep(4000);
+            member.judge("absent", 0);
+            member.accept(renewal);
+            // An attempt of a lock request usually has 3 s.
+            assertTrue(member.next(ENQUEUE).body().get("call").number("timeoutMs") > 4000);
+        }
+    }
+
+    @Test
     void aRenewalReportsTheGrantToAWaiterOnAnyRequestAndThenTheLoss() throws Exception {
         try (var member = new ScriptedMember(); var waiter = member.client()) {
             var request = waiter.async().lock(name, SHORT_TTL);
