@@ -80,8 +80,9 @@ type claim struct {
 	fields         object // of the API's Acquire
 	invalid        error
 
-	deadline   time.Time // of a bounded wait
-	mayHaveRun bool      // the run of Once may have been granted under an abandoned lease
+	deadline        time.Time // of a bounded wait
+	mayHaveRun      bool      // the run of Once may have been granted under an abandoned lease
+	outlastsOutages bool      // the request queues, and is a campaign or has reached the cluster
 }
 
 func (cl *claim) setMode(mode string) {
@@ -155,7 +156,7 @@ func (c *Client) claimWithin(ctx, parent context.Context, cl *claim) (*Lock, err
 	waiting, cancel := cl.limit(ctx, c.timeout)
 	defer cancel()
 	mayReuse := true
-	for outlastsOutages := cl.fields["mode"] == "candidate"; ; outlastsOutages = cl.queue {
+	for cl.outlastsOutages = cl.fields["mode"] == "candidate"; ; cl.outlastsOutages = cl.queue {
 		var err error
 		var lease *lease
 		if mayReuse {
@@ -168,6 +169,7 @@ func (c *Client) claimWithin(ctx, parent context.Context, cl *claim) (*Lock, err
 			lease, err = c.grant(waiting, cl.ttl)
 		}
 		if err == nil {
+			cl.outlastsOutages = cl.outlastsOutages || cl.queue && !isSpare
 			var lock *Lock
 			if lock, err = c.claimUnder(waiting, parent, cl, lease); err == nil {
 				return lock, nil
@@ -177,7 +179,7 @@ func (c *Client) claimWithin(ctx, parent context.Context, cl *claim) (*Lock, err
 		switch {
 		case ctx.Err() != nil:
 			return nil, err
-		case isLate && cl.queue && (outlastsOutages || lease != nil):
+		case isLate && cl.outlastsOutages:
 			return nil, cl.timedOut()
 		case isLate:
 			return nil, reject(ErrUnavailable, "lock %q was not granted in time: %s", cl.name,
@@ -186,7 +188,7 @@ func (c *Client) claimWithin(ctx, parent context.Context, cl *claim) (*Lock, err
 		case isSpare && (hasCode(err, ErrPermissionDenied) || mayRejectSequence(err)):
 			// A rotated token can belong to another user, and a restore can lower the feature level.
 			mayReuse = false
-		case !hasCode(err, ErrLeaseNotFound) && !(outlastsOutages && hasCode(err, ErrUnavailable)):
+		case !hasCode(err, ErrLeaseNotFound) && !(cl.outlastsOutages && hasCode(err, ErrUnavailable)):
 			return nil, err
 		case !cl.queue:
 			return nil, reject(ErrUnavailable,

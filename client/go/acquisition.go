@@ -116,8 +116,7 @@ func (a *acquisition) obtainToken(ctx context.Context) (token number, err error)
 		if f != nil || result.Token != 0 {
 			return result.Token, a.explain(ctx, f)
 		}
-		a.queued = true
-		a.lease.recordResponse(0)
+		a.markQueued()
 		if token, f = table.await(ctx, w, result); f == nil || f.class == refused {
 			return token, a.explain(ctx, f)
 		}
@@ -128,6 +127,11 @@ func (a *acquisition) obtainToken(ctx context.Context) (token number, err error)
 			return a.waitOnStream(ctx)
 		}
 	}
+}
+
+func (a *acquisition) markQueued() {
+	a.queued, a.claim.outlastsOutages = true, true
+	a.lease.recordResponse(0)
 }
 
 func (a *acquisition) explain(ctx context.Context, f *failure) error {
@@ -142,12 +146,17 @@ func (a *acquisition) explain(ctx context.Context, f *failure) error {
 
 // send repeats the request until the cluster accepts or refuses it, or ctx ends. The request keeps its slot
 // during the pauses, so that thousands of requests cannot flood a cluster that is recovering.
-func (a *acquisition) send(ctx context.Context, method string) (claimResult, *failure) {
-	c := a.client
+func (a *acquisition) send(parent context.Context, method string) (claimResult, *failure) {
+	c, ctx := a.client, parent
 	if !c.slots.enter(ctx, ordinaryPriority) {
 		return claimResult{}, c.noSlot()
 	}
 	defer c.slots.leave()
+	if !a.claim.outlastsOutages { // Under a reused lease, no lease grant has checked that the cluster is available.
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(parent, c.timeout)
+		defer cancel()
+	}
 	var result claimResult
 	var last *failure
 	r := &request{method: method, result: &result, hasSlot: true, limit: shorter(firstClaimLimit, c.timeout)}
@@ -172,6 +181,9 @@ func (a *acquisition) send(ctx context.Context, method string) (claimResult, *fa
 			pace.wait(ctx)
 		}
 	}
+	if parent.Err() == nil {
+		return claimResult{}, fail(refused, "%s did not succeed within %v: %s", method, c.timeout, last.Message)
+	}
 	return claimResult{}, fail(temporary, "%s: %s", method, last.Message)
 }
 
@@ -181,7 +193,7 @@ func (a *acquisition) waitOnStream(ctx context.Context) (token number, err error
 	s.handle = func(e *event) error {
 		switch e.name {
 		case "queued":
-			a.lease.recordResponse(0)
+			a.markQueued()
 		case "granted":
 			token = e.Token
 			return errFinished

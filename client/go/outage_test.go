@@ -2,6 +2,7 @@ package holdfast_test
 
 import (
 	"context"
+	"errors"
 	"log"
 	"net/http"
 	"strings"
@@ -47,6 +48,18 @@ func TestLockCallsEndOnTimeDuringAnOutage(t *testing.T) {
 	if elapsed := time.Since(start); elapsed > patience/2 {
 		t.Errorf("the calls took %v", elapsed)
 	}
+}
+
+func TestALockRequestUnderAReusedLeaseFailsDuringAnOutage(t *testing.T) {
+	options, down := withOutage(t, holdfasttest.Start(t).Endpoint)
+	options.Timeout = 2 * time.Second
+	client := connect(t, options)
+	wantError(t, must(client.Lock(background, "a", longTTL)).Release(background), nil)
+	down.Store(true)
+	defer down.Store(false)
+	_, err := client.Lock(within(t, patience), "a", longTTL)
+	wantError(t, err, holdfast.ErrUnavailable)
+	wantEqual(t, errors.Is(err, context.DeadlineExceeded), false)
 }
 
 func TestTheLatestHealthIsSentAfterAnOutageEvenWithAnInvalidNote(t *testing.T) {
