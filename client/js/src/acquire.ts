@@ -92,12 +92,14 @@ export async function acquire(core: Core, name: string, options: AcquireOptions,
   // A lock request fails quickly at a wrong address, but a candidate waits for the cluster.
   const failsQuickly = value === undefined && limits.deadline < waiting.deadline;
   let lease = core.idleLeases.take(ttlMs);
+  // An idle lease does not show that the cluster is reachable, so the enqueue gets the grant's deadline.
+  let joinBy = failsQuickly && lease ? limits.deadline : Infinity;
   if (failsQuickly) lease ??= await core.leases.grant(ttlMs, { ...limits, queueUntil: waiting.deadline });
   let mayHaveUsedRun = false;
   try {
-    for (;; lease = undefined) {
+    for (;; lease = undefined, joinBy = Infinity) {
       lease ??= await grantLease(core, ttlMs, options.timeoutMs ?? core.config.timeoutMs, waiting);
-      const request = new LockRequest(core, terms, lease, waitUntil);
+      const request = new LockRequest(core, terms, lease, waitUntil, joinBy);
       try {
         if (await request.run(waiting)) return { claim: request.claim, lease };
       } finally {
@@ -109,7 +111,7 @@ export async function acquire(core: Core, name: string, options: AcquireOptions,
       throw new UnknownOutcomeError(
         `the lock is not held, but the run may have been used up: ${messageOf(error)}`, { cause: error });
     }
-    if (!waits || !hasCode(error, "unavailable")) throw error;
+    if (!waits || now() < waitUntil || !hasCode(error, "unavailable")) throw error;
     throw new RejectedError("wait_timed_out",
       `lock ${name} was not granted within ${String(options.waitMs)} ms: ${messageOf(error)}`);
   }

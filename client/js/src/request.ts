@@ -24,15 +24,18 @@ export class LockRequest {
   readonly #lease: Lease;
   readonly #isLeaseReused: boolean;
   readonly #waitUntil: number;
+  /** The deadline of the first locks/enqueue. */
+  #joinBy: number;
   /** The request or wait that is in progress. */
   #step: Scope | undefined;
 
-  constructor(core: Core, terms: Terms, lease: Lease, waitUntil: number) {
+  constructor(core: Core, terms: Terms, lease: Lease, waitUntil: number, joinBy: number) {
     this.#core = core;
     this.#terms = terms;
     this.#lease = lease;
     this.#isLeaseReused = lease.requests > 0;
     this.#waitUntil = waitUntil;
+    this.#joinBy = joinBy;
     const sequence = lease.nextSequence();
     const id = { lock: terms.lock, lease: lease.id, attempt: core.claims.attempt(lease.requests) };
     this.claim = lease.claim = new Claim(id, sequence, () => { this.#step?.abort(); });
@@ -147,9 +150,11 @@ export class LockRequest {
   async #enqueue(call: Call): Promise<void> {
     const { rpc, claims } = this.#core;
     const { claim } = this;
+    const joining = { ...call, deadline: Math.min(call.deadline, this.#joinBy), queueUntil: call.deadline };
+    this.#joinBy = Infinity;
     const waiter = claims.add(claim.id);
     try {
-      const { token, revision } = await rpc.call("locks/enqueue", this.#body, call);
+      const { token, revision } = await rpc.call("locks/enqueue", this.#body, joining);
       if (BigInt(token) !== 0n) {
         claim.granted(BigInt(token));
         return;
