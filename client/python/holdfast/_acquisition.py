@@ -1,6 +1,7 @@
 """Requests a lock until the application can receive it, under as many leases as that takes."""
 from __future__ import annotations
 
+import enum
 import math
 
 from ._clock import now
@@ -16,6 +17,15 @@ from ._waiting import Backoff, Signal
 _HEARTBEAT = 1
 _MAX_ENQUEUE_TIME = 5  # A hung member must not delay a wait for half of a long timeout.
 _WAIT_MARGIN = 0.5  # The cluster's clock can lag during an election.
+
+
+class _Progress(enum.IntEnum):
+    """How far an acquisition has come under any of its leases."""
+
+    STARTED = enum.auto()
+    REUSED_LEASE = enum.auto()
+    REACHED_CLUSTER = enum.auto()
+    QUEUED = enum.auto()
 
 
 def withdraw(core: Core, claim: Claim) -> None:
@@ -39,15 +49,13 @@ class Acquisition:
         self._may_queue = wait > 0 or "queue" in terms
         self._claim: Claim | None = None
         self._changed = Signal()
-        # These cover all leases of the acquisition.
-        self._has_had_lease = False
-        self._was_queued = False
-        self._may_have_lost_grant = False
+        self._progress = _Progress.STARTED
+        self._may_have_lost_grant = False  # under an earlier lease
 
     async def run(self, deadline: float) -> Claim:
         """Returns a held claim, or leaves no claim behind."""
         end = self._wait_end + _WAIT_MARGIN if self._wait else deadline
-        backoff = Backoff()
+        backoff, first_end = Backoff(), min(end, deadline)
         try:
             while True:
                 had_claim = self._may_have_claim()
@@ -58,7 +66,7 @@ class Acquisition:
                     if not self._recover(error):
                         raise self._outcome(error, await self._is_settled(error, had_claim, end)) from None
                     await backoff.pause(end)
-                    if now() >= end - MIN_ATTEMPT_TIME:
+                    if now() >= (end if self._outlasts_outages() else first_end) - MIN_ATTEMPT_TIME:
                         raise self._outcome(self._timeout(error), is_settled=False) from None
                     deadline = self._core.transport.deadline()
         except BaseException:
@@ -89,6 +97,7 @@ class Acquisition:
         """A grant can arrive long after it was made, so the work starts only under a recently renewed lease."""
         assert self._claim
         claim, lease = self._claim, self._claim.lease
+        self._advance(_Progress.REACHED_CLUSTER)
 
         def is_pending() -> bool:
             return claim.state is ClaimState.GRANTED and not lease.has_ended and lease.safe_for() <= lease.ttl / 3
@@ -120,12 +129,17 @@ class Acquisition:
             if is_unsupported:
                 claim.order, claim.lease.is_ordered = {}, False
                 return True
-        if not is_transient(error):
-            return self._was_queued and transport.login.awaits_secret(error)
-        # A wrong address fails quickly, but a candidate or a request that has had a lease outlasts outages.
+        return is_transient(error) or (self._progress is _Progress.QUEUED and transport.login.awaits_secret(error))
+
+    def _outlasts_outages(self) -> bool:
+        """A wrong address fails quickly, except in a campaign."""
+        if self._progress >= _Progress.REACHED_CLUSTER or self._terms["mode"] == "candidate":
+            return True
         # If other calls succeed, this request has only waited too long for a connection.
-        return (self._has_had_lease or self._terms["mode"] == "candidate"
-                or now() - transport.outage.last_success < self._core.options.timeout / 2)
+        return now() - self._core.transport.outage.last_success < self._core.options.timeout / 2
+
+    def _advance(self, progress: _Progress) -> None:
+        self._progress = max(self._progress, progress)
 
     def _withdraw(self) -> None:
         claim, self._claim = self._claim, None
@@ -136,7 +150,7 @@ class Acquisition:
         return self._claim is not None and self._claim.state is not ClaimState.NEW
 
     def _timeout(self, cause: object) -> HoldfastError:
-        if self._was_queued:
+        if self._progress is _Progress.QUEUED:
             return rejected("wait_timed_out", f"lock {self._terms['lock']!r} was not acquired within {self._wait:g} s")
         return unavailable(cause)
 
@@ -183,17 +197,19 @@ class Acquisition:
 
     async def _new_claim(self, deadline: float, end: float) -> Claim:
         core = self._core
-        if not (lease := None if self._has_had_lease else core.leases.take_spare(self._ttl)):
+        if self._progress is _Progress.STARTED and (lease := core.leases.take_spare(self._ttl)):
+            self._advance(_Progress.REUSED_LEASE)
+        else:
             # The wait for admission does not count while the cluster responds.
             deadline = max(deadline, core.transport.outage.last_success + core.options.timeout)
             lease = await core.leases.grant(self._ttl, deadline, end)
-        self._has_had_lease = True
+            self._advance(_Progress.REACHED_CLUSTER)
         lease.on_change = self._changed.notify
         lease.claim = Claim(self._terms["lock"], lease, core.claims.group)
         return lease.claim
 
     def _queued(self, claim: Claim) -> None:
-        self._was_queued = True
+        self._advance(_Progress.QUEUED)
         claim.queued()
 
     def _body(self, claim: Claim) -> Json:

@@ -50,7 +50,6 @@ class Leases:
         self._spares: dict[int, collections.deque[tuple[float, Lease]]] = collections.defaultdict(collections.deque)
         self._spare_timer = Timer(lambda: self.revoke_spares(now()))
         self._timer = Timer(self._tick)
-        self._round_trip = 0.0  # of the last acknowledged renewal
 
     async def grant(self, ttl: float, deadline: float, give_up: float = math.inf,
                     backoff: Backoff | None = None) -> Lease:
@@ -160,9 +159,12 @@ class Leases:
         if self._leases:
             lapses = [time + lease.safe_for() for lease in self._leases if lease.guards_lock]
             self._wake_at(min(lapses + [lease.due for lease in self._leases]))
+        else:
+            self._transport.members.round_trip = 0  # No renewal would correct an outlier.
 
     async def _renew(self, batch: list[Lease], sent: float) -> None:
         """Makes one attempt. A late attempt stays open, because a slow link looks like a hung member."""
+        members = self._transport.members
         loan: Loan | None = None
 
         def track(borrowed: Loan) -> None:
@@ -171,12 +173,12 @@ class Leases:
 
         def try_another_member() -> None:
             if self._retry(batch, sent, 0) and loan:
-                self._transport.members.leave_late_renewal(loan)
+                members.leave_late_renewal(loan)
 
         beliefs = [lease.belief() for lease in batch]
         request = {"leases": [lease.id for lease in batch]} | ({"claims": beliefs} if any(beliefs) else {})
         shortest = min(lease.ttl for lease in batch)
-        late = max(min(shortest / 6, _MAX_LATE_TIME), min(1.25 * self._round_trip, shortest / 3), 0.05)
+        late = max(min(shortest / 6, _MAX_LATE_TIME), min(1.25 * members.round_trip, shortest / 3), 0.05)
         pause = random.uniform(0.5, 1) * min(lease.retry_pause() for lease in batch)
         timer = self._runtime.loop.call_later(late + pause, try_another_member)
         try:
@@ -213,14 +215,14 @@ class Leases:
         is_current = belief == lease.belief()  # Otherwise the renewal has crossed a change of the claim.
         if not ttl and not is_lost:
             self.end(lease)
-        elif claim and ((is_lost and is_current) or (claim.order and not supports_order(result))):
+        elif claim and is_lost and is_current:
             claim.state = ClaimState.LOST
             self.stop_renewing(lease)
             lease.on_change()
         elif not ttl:
             self._schedule(lease, now())
         elif sent > lease.renewed and (lease.safe_for() or not lease.guards_lock):
-            self._round_trip = now() - sent
+            self._transport.members.round_trip = now() - sent
             lease.renewed, lease.ttl, lease.is_ordered = sent, ttl, supports_order(result)
             lease.instances, lease.stored_sequence = (int(result[name][index]) if result.get(name) else None
                                                       for name in ("instances", "sequences"))

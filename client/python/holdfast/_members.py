@@ -103,6 +103,7 @@ class Loan:
 
 class Members:
     def __init__(self, runtime: Runtime, options: Options, outage: Outage) -> None:
+        self.round_trip = 0.0  # of the last acknowledged renewal. It extends the limits of attempts on a slow link.
         self._runtime = runtime
         self._options = options
         self._outage = outage
@@ -154,8 +155,8 @@ class Members:
             if idle:
                 return loan
             try:
-                await connection.open(self._options,
-                                      deadline if use is Use.RENEWAL else min(deadline, now() + _CONNECT_TIMEOUT))
+                limit = math.inf if use is Use.RENEWAL else _CONNECT_TIMEOUT + self.round_trip
+                await connection.open(self._options, min(deadline, now() + limit))
                 return loan
             except OSError as error:
                 connection.close()

@@ -117,7 +117,7 @@ class Transport:
     def attempt_timeout(self, deadline: float, limit: float = math.inf) -> float:
         """Leaves time to repeat the request on another member."""
         remaining = deadline - now()
-        return min(remaining, max(min(remaining / 2, limit), 0.5))
+        return min(remaining, max(min(remaining / 2, limit), 0.5 + 2 * self.members.round_trip))
 
     async def call(self, method: str, request: Json, deadline: float | None = None,
                    write: Write | None = None, attempt_limit: float = math.inf, backoff: Backoff | None = None) -> Json:
@@ -203,7 +203,7 @@ class Transport:
                 return min(deadline, leave_at, now() + 3 * interval)
 
             try:
-                await _start(connection, method, body, token, min(silence_limit(), now() + 1.5))
+                await _start(connection, method, body, token, min(deadline, now() + 1.5 + self.members.round_trip))
                 await connection.await_event(silence_limit)
             except TimeoutError:
                 if now() >= deadline:

@@ -295,12 +295,12 @@ class LowerLevels(RenewalCase):
         self.client.close()
         self.assertEqual([one.get("sequence") for one in self.received("locks/cancel", 2)], [1, None])
 
-    def test_an_ordered_claim_is_lost_when_the_level_falls(self) -> None:
+    def test_a_renewal_is_repeated_without_its_claims(self) -> None:
         lock = self.hold()
         self.renewal().reject("invalid_argument")
         repeated = self.next_renewal()
         self.assertNotIn("claims", repeated.body)
-        repeated.respond(ttlMs=[1000 * TTL])
+        repeated.respond(ttlMs=[0], ended=[1])
         self.assertTrue(lock.wait_lost(PATIENCE))
 
     def test_a_waiter_keeps_its_place_when_the_level_rises(self) -> None:
