@@ -37,7 +37,7 @@ class BadLink:
             "slow link": (2, lambda proxy: proxy.slow_down(schedule.uniform(0, TTL / 2))),
             "buffered streams": (2, RequestProxy.buffer_streams),
             "no responses": (1, RequestProxy.withhold_responses),
-            "stall": (1, RequestProxy.stall),
+            "stall": (2, RequestProxy.stall),
             "cut": (1, RequestProxy.disconnect),
             "outage": (1, RequestProxy.refuse),
         }
@@ -46,7 +46,8 @@ class BadLink:
             self.injected[name] += 1
             for proxy in self.proxies if schedule.random() < 0.7 else schedule.sample(self.proxies, 2):
                 faults[name][1](proxy)
-            time.sleep(min(schedule.uniform(0.2, MAX_DELAY), remaining))
+            shortest = TTL / 2 if name in ("no responses", "stall", "outage") else 0.2  # These often cost a lease.
+            time.sleep(min(schedule.uniform(shortest, MAX_DELAY), remaining))
             for proxy in self.proxies:
                 proxy.on_request = lambda request: None
                 proxy.heal()

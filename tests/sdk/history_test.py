@@ -16,7 +16,7 @@ import history
 import sdks
 from bad_link import MAX_DELAY, BadLink
 from cluster import FIXED_LEADER, eventually
-from competitors import ELECTION, SERVICE, CommandClient, SdkClient
+from competitors import ELECTION, SERVICE, CommandClient, CommandRequest, SdkClient, SdkRequest
 from driver import Driver
 from history import Acquisition, Claim, History, Instance, Report, Sample
 from members import LIMIT, Members
@@ -25,7 +25,8 @@ SEED = os.environ.get("HISTORY_SEED", "1")
 SECONDS = float(os.environ.get("HISTORY_SECONDS", "15"))
 CLIENTS = os.environ.get("HISTORY_CLIENTS", ",".join([*sdks.SDKS, CommandClient.name])).split(",")
 ROUND_SECONDS = 30  # The faults end after each round, so that a long run checks the final state many times.
-LOCKS = ("ledger", "migration", "report", ELECTION)
+# The share of long holds for each lock. A fault can outlast the TTL of a long hold, and short holds cause many requests.
+LOCKS = {"ledger": 0, "queue": 0.03, "migration": 0.5, ELECTION: 0.5}
 
 Client = SdkClient | CommandClient
 
@@ -96,7 +97,8 @@ class Round:
         while not self.has_healed.wait(choices.uniform(0, 1.5)):
             kind, = choices.choices(["unlimited", "limited", "try"], [1, 0, 0] if lock == ELECTION else [4, 1, 1])
             patience = 2 * choices.random() ** 3 if choices.random() < 0.25 else None
-            self.acquire(client, lock, kind, patience, hold=choices.uniform(0, 2 * MAX_DELAY if choices.random() < 0.06 else 0.1))
+            is_long = choices.random() < LOCKS[lock]
+            self.acquire(client, lock, kind, patience, hold=choices.uniform(1, 3) * MAX_DELAY if is_long else choices.uniform(0, 0.1))
         # A request can still fail on a connection from the time of the faults.
         while time.monotonic() < self.end + LIMIT and not self.acquire(client, lock, "unlimited", patience=None, hold=0).token:
             time.sleep(0.1)
@@ -113,13 +115,19 @@ class Round:
         if record.token:
             record.granted = time.monotonic()
             self.sample()  # Shows the lease of the token, also if the hold is short.
-            while (asked := time.monotonic()) and request.is_safe():
-                record.last_safe = asked
-                if asked > record.granted + hold or self.has_healed.wait(0.03):
-                    break
+            self.work(request, record, until=record.granted + hold)
             request.release()
         record.ended = time.monotonic()
         return record
+
+    def work(self, request: SdkRequest | CommandRequest, record: Acquisition, until: float) -> None:
+        while True:
+            asked = time.monotonic()
+            if not request.is_safe():
+                return
+            record.last_safe = asked
+            if asked > until or self.has_healed.wait(0.03):
+                return
 
 
 class Competition(unittest.TestCase):
@@ -155,8 +163,8 @@ class Competition(unittest.TestCase):
             current = Round(self.cluster, f"{SEED} {number}", SECONDS / rounds)
             try:
                 current.run(self.links)
-                violations = history.violations(current.history)
-                self.assertFalse(bool(violations), "\n".join(["", *violations[:20]]))
+                if violations := history.violations(current.history):
+                    self.fail("\n".join([f"{len(violations)} violations:", *violations[:20]]))
             except Exception:
                 print(f"round {number} of HISTORY_SEED={SEED} failed; its history and the logs are in {self.save(current.history)}")
                 raise
