@@ -145,13 +145,11 @@ final class Lease {
                 }
             } else if (!renewal.isExtended()) {
                 end("its lease has expired or was revoked");
-            } else if (renewal.sent().isAfter(last.sent())) {
-                setLevel(renewal.level());
-                if (!hasEnded()) {
-                    last = renewal;
-                    verdict = isCurrent && holder == null ? renewal.verdict() : Verdict.NONE;
-                    observer.run();
-                }
+            } else if (renewal.sent().isAfter(last.sent()) && !hasEnded()) {
+                last = renewal;
+                level = renewal.level();
+                verdict = isCurrent && holder == null ? renewal.verdict() : Verdict.NONE;
+                observer.run();
             }
         });
     }
@@ -186,14 +184,9 @@ final class Lease {
         return monitor.get(() -> ++sequence);
     }
 
-    /** Records the level that a renewal has shown. A cluster below level 12 cannot have an ordered claim. */
-    void setLevel(long featureLevel) {
-        monitor.run(() -> {
-            level = featureLevel;
-            if (!isOrdered() && claimSequence != 0) {
-                end("the cluster was restored to an earlier feature level");
-            }
-        });
+    /** Records that the cluster has rejected the claims of a renewal. */
+    void resetLevel() {
+        monitor.run(() -> level = 0);
     }
 
     /** Records that the cluster has rejected a sequence number. The request continues without the number. */
@@ -207,7 +200,7 @@ final class Lease {
     // The claim
 
     /**
-     * Starts a claim with the latest sequence number.
+     * Starts a claim with the latest sequence number. A claim under a reused lease always has its number.
      *
      * @param onChange runs under the monitor after each renewal and at the end of the lease, while the claim
      *     is waiting
@@ -215,13 +208,18 @@ final class Lease {
     void startClaim(long claimAttempt, Runnable onChange) {
         monitor.run(() -> {
             attempt = claimAttempt;
-            claimSequence = isOrdered() ? sequence : 0;
+            claimSequence = isOrdered() || sequence > 1 ? sequence : 0;
             observer = onChange;
         });
     }
 
     long claimSequence() {
         return monitor.get(() -> claimSequence);
+    }
+
+    /** Without sequence numbers, a late request or a restore could revive the lease's earlier claim. */
+    boolean isReusable() {
+        return monitor.get(() -> claimSequence != 0 && isOrdered() && !hasEnded());
     }
 
     Verdict takeVerdict() {

@@ -44,7 +44,7 @@ final class LockLeases {
         try (monitor) {
             for (Deque<Idle> queue = idle.get(kind); queue != null && !queue.isEmpty();) {
                 Lease lease = queue.pop().lease();
-                if (!lease.hasEnded() && lease.safeMillis() > lease.ttlMillis() / 2) {
+                if (lease.isReusable() && lease.safeMillis() > lease.ttlMillis() / 2) {
                     return Optional.of(Use.next(lease, kind));
                 }
                 core.leases().dispose(lease);
@@ -53,13 +53,10 @@ final class LockLeases {
         }
     }
 
-    /**
-     * Takes back the lease of a confirmed release. Without a sequence number, a late request or a restore
-     * could revive the old claim, so such a lease is revoked.
-     */
+    /** Requires a confirmed release. */
     void put(Use use) {
         monitor.run(() -> {
-            if (isClosed || use.lease().claimSequence() == 0 || use.number() == Integer.MAX_VALUE) {
+            if (isClosed || !use.lease().isReusable() || use.number() == Integer.MAX_VALUE) {
                 core.leases().dispose(use.lease());
                 return;
             }

@@ -197,7 +197,7 @@ final class Renewals {
                 response = post(Transport.withTimeout(request, late), token, limit);
             } catch (Failure failure) {
                 if (hasClaims && failure.is("invalid_argument")) {
-                    leases.forEach(lease -> lease.setLevel(0));
+                    leases.forEach(Lease::resetLevel);
                     return;
                 } else if (!isLate) { // else the failure has already been counted
                     core.members().reportRenewal(route, failure);

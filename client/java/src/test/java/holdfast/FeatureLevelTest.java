@@ -3,7 +3,7 @@ package holdfast;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
-import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import holdfast.ScriptedMember.Request;
 import java.time.Duration;
@@ -42,16 +42,22 @@ class FeatureLevelTest extends ServerTestBase {
     }
 
     @Test
-    void aRejectedRenewalLosesTheLockButKeepsTheRegistration() throws Exception {
-        try (var member = new ScriptedMember(); var holder = member.client()) {
-            var request = holder.async().lock(name, SHORT_TTL);
-            member.next(ENQUEUE).grant(7);
-            Lock lock = await(request);
-            holder.register(name, INSTANCE, RARELY_RENEWED.ttl(Duration.ofMillis(SHORT_TTL.ttlMillis())));
+    void aRejectedRenewalIsRepeatedWithoutClaims() throws Exception {
+        try (var member = new ScriptedMember(); var waiter = member.client()) {
+            waiter.async().lock(name, SHORT_TTL);
+            member.next(ENQUEUE).grant(0);
+            assertTrue(member.next("leases/keepAlive").body().has("claims"));
+            member.restoreOldRelease();
+            eventually("no claims are sent", () -> !member.next("leases/keepAlive").body().has("claims"));
+        }
+    }
+
+    @Test
+    void aLowerLevelMakesAnInstanceRegisterAgain() throws Exception {
+        try (var member = new ScriptedMember(); var owner = member.client()) {
+            owner.register(name, INSTANCE, RegisterOptions.defaults().ttl(Duration.ofSeconds(1)));
             long lease = member.next("registry/register").body().get("instance").number("lease");
             member.restoreOldRelease();
-            eventually("the lock is lost", () -> !lock.isSafe());
-            assertContains(assertThrows(LockLostException.class, lock::close).getMessage(), "feature level");
             assertEquals(lease, member.next("registry/register").body().get("instance").number("lease"));
         }
     }

@@ -78,6 +78,7 @@ class LeaseTest implements Lease.Holder {
         lease.apply(WAITING, renewal(20, Status.HELD));
         lease.apply(Belief.NO_CLAIM, new Lease.Renewal(minutesAgo(30), true, 0, Verdict.NONE, 0, 0));
         assertSafeMinutes(80);
+        assertTrue(lease.isOrdered());
         assertEquals(Status.WAITING, lease.takeVerdict().status());
     }
 
@@ -101,19 +102,18 @@ class LeaseTest implements Lease.Holder {
     }
 
     @Test
-    void aLowerLevelEndsOnlyAClaimWithASequenceNumber() {
-        var lowered = new Lease.Renewal(minutesAgo(10), true, 0, Verdict.NONE, 0, 0);
-        lease.apply(WAITING, lowered);
-        assertTrue(lease.hasEnded());
+    void claimsAndReuseFollowTheLevelOfTheLastRenewal() {
+        assertTrue(lease.isReusable());
+        lease.apply(WAITING, new Lease.Renewal(minutesAgo(10), true, 0, Verdict.NONE, 0, 0));
+        assertEquals(Belief.NO_CLAIM, lease.belief());
+        assertFalse(lease.isReusable());
 
-        var unordered = new Lease(2, lease.ttlMillis(), 0, minutesAgo(50));
-        unordered.nextSequence();
-        unordered.startClaim(ATTEMPT, () -> { });
-        assertEquals(Belief.NO_CLAIM, unordered.belief());
-        unordered.apply(Belief.NO_CLAIM, renewal(20, Status.NONE));
-        assertEquals(WAITING, unordered.belief());
-        unordered.apply(WAITING, lowered);
-        assertTrue(unordered.isSafe());
+        var upgraded = new Lease(2, lease.ttlMillis(), 0, minutesAgo(50));
+        upgraded.nextSequence();
+        upgraded.startClaim(ATTEMPT, () -> { });
+        upgraded.apply(Belief.NO_CLAIM, renewal(20, Status.NONE));
+        assertEquals(WAITING, upgraded.belief());
+        assertFalse(upgraded.isReusable());
     }
 
     private void assertSafeMinutes(long minutes) {
