@@ -171,6 +171,7 @@ void Call::send() {
   const Instant start = now();
   const Duration left = std::clamp<Duration>(request_.deadline - start, Duration(0), kLongestAttempt);
   limit_ = attempt_limit(left, request_.repeat != Repeat::kNever && caller_.channel_.has_choice());
+  limit_ = std::clamp(2 * link_->round_trip(), limit_, left);
   may_leave_ = limit_ < left;
   token_of_ = start;
   Attempt attempt{*link_, caller_.login_.token(), for_the_member(limit_), {}, retry_.ambiguous()};

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "base/claim_verdict.h"
 #include "base/result.h"
 #include "base/time.h"
 #include "client/calls/exchange.h"
@@ -30,6 +31,11 @@ struct Request {
   bool is_login = false;            ///< or carries a password itself: needs no login and no session
   std::uint16_t feature_level = 0;  ///< that the member must support
 };
+
+/// The level that a member must support for a request with this sequence number of its lease.
+constexpr std::uint16_t level_of_sequence(std::uint64_t sequence) {
+  return sequence != 0 ? kJudgedClaimsLevel : 0;
+}
 
 /// How much of a call's remaining time one attempt may take.
 Duration attempt_limit(Duration left, bool may_try_elsewhere);

@@ -39,14 +39,15 @@ namespace {
 
 kj::Promise<Result<Revision>> send_instance(Engine& engine, std::string service, client::Instance instance,
                                             LeaseId lease, Revision registered_at, Instant deadline,
-                                            bool shared) {
+                                            bool shared, std::uint64_t sequence) {
   Request about{"register \"" + service + "/" + instance.id + "\"", Repeat::kHarmless, deadline, bool(lease)};
   constexpr std::uint16_t kSharedInstancesLevel = 11;
-  if (shared) about.feature_level = kSharedInstancesLevel;
+  about.feature_level =
+      std::max(level_of_sequence(sequence), shared ? kSharedInstancesLevel : std::uint16_t{0});
   instance.lease = {lease.value()};
   return engine.caller().call<Revision>(
-      std::move(about), [service = std::move(service), instance = std::move(instance), registered_at,
-                         shared](const Attempt& attempt) {
+      std::move(about), [service = std::move(service), instance = std::move(instance), registered_at, shared,
+                         sequence](const Attempt& attempt) {
         auto request = attempt.link.registry().registerRequest();
         attempt.fill(request.initCall());
         request.setService(as_text(service));
@@ -54,6 +55,7 @@ kj::Promise<Result<Revision>> send_instance(Engine& engine, std::string service,
         request.setRegisteredAt(registered_at.value());
         request.setWithoutLease(!instance.lease);
         request.setShared(shared);
+        request.setSequence(sequence);
         return ask_for_outcome<Revision>(
             kj::mv(request), [](schema::Done::Reader done) { return Revision(done.getRevision()); });
       });
@@ -74,12 +76,13 @@ kj::Promise<Result<Revision>> confirm_strict_health(Engine& engine, std::string 
 
 kj::Promise<Result<Revision>> register_instance(Engine& engine, std::string service,
                                                 client::Instance instance, LeaseId lease,
-                                                Revision registered_at, Instant deadline, bool shared) {
+                                                Revision registered_at, Instant deadline, bool shared,
+                                                std::uint64_t sequence) {
   if (!instance.strict_health || registered_at) {
     return send_instance(engine, std::move(service), std::move(instance), lease, registered_at, deadline,
-                         shared);
+                         shared, sequence);
   }
-  return send_instance(engine, service, instance, lease, registered_at, deadline, shared)
+  return send_instance(engine, service, instance, lease, registered_at, deadline, shared, sequence)
       .then([&engine, service, id = instance.id](Result<Revision> done) -> kj::Promise<Result<Revision>> {
         if (!done) return done;
         return confirm_strict_health(engine, service, id, *done);
@@ -87,15 +90,16 @@ kj::Promise<Result<Revision>> register_instance(Engine& engine, std::string serv
 }
 
 kj::Promise<Result<void>> deregister(Engine& engine, std::string service, std::string id, LeaseId lease,
-                                     Instant deadline) {
+                                     Instant deadline, std::uint64_t sequence) {
   Request about{"deregister \"" + service + "/" + id + "\"", lease ? Repeat::kHarmless : Repeat::kNever,
                 deadline, bool(lease)};
-  auto send = [service = std::move(service), id = std::move(id), lease](const Attempt& attempt) {
+  auto send = [service = std::move(service), id = std::move(id), lease, sequence](const Attempt& attempt) {
     auto request = attempt.link.registry().deregisterRequest();
     attempt.fill(request.initCall());
     request.setService(as_text(service));
     request.setId(as_text(id));
     request.setLease(lease.value());
+    request.setSequence(sequence);
     bool may_be_done = attempt.repeated && lease;
     return ask_for_outcome<std::uint64_t>(kj::mv(request),
                                           [](schema::Done::Reader done) { return done.getRevision(); })
@@ -113,17 +117,20 @@ kj::Promise<Result<void>> deregister(Engine& engine, std::string service, std::s
 }
 
 kj::Promise<Result<void>> mark_instance(Engine& engine, std::string service, std::string id,
-                                        client::CheckResult result, LeaseId lease, Instant deadline) {
+                                        client::CheckResult result, LeaseId lease, Instant deadline,
+                                        std::uint64_t sequence) {
   Request about{"mark \"" + service + "/" + id + "\"", lease ? Repeat::kHarmless : Repeat::kNever, deadline,
                 bool(lease)};
-  auto send = [service = std::move(service), id = std::move(id), result = std::move(result),
-               lease](const Attempt& attempt) {
+  about.feature_level = level_of_sequence(sequence);
+  auto send = [service = std::move(service), id = std::move(id), result = std::move(result), lease,
+               sequence](const Attempt& attempt) {
     auto request = attempt.link.registry().markRequest();
     attempt.fill(request.initCall());
     request.setService(as_text(service));
     request.setId(as_text(id));
     request.setHealth(static_cast<schema::Registry::Health>(result.health));
     request.setNote(as_text(result.note));
+    request.setSequence(sequence);
     request.setLease(lease.value());
     return ask_for_outcome<std::uint64_t>(kj::mv(request),
                                           [](schema::Done::Reader done) { return done.getRevision(); });

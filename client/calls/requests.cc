@@ -30,7 +30,8 @@ kj::Promise<Result<Granted>> grant_lease(Caller& caller, std::string what, milli
     request.setTtlMs(static_cast<std::uint64_t>(ttl.count()));
     request.setLease(wanted.value());
     return ask_for_outcome<Granted>(kj::mv(request), [](schema::Leases::Granted::Reader granted) {
-      return Granted{LeaseId(granted.getLease()), milliseconds(granted.getTtlMs())};
+      return Granted{LeaseId(granted.getLease()), milliseconds(granted.getTtlMs()),
+                     granted.getFeatureLevel()};
     });
   });
 }
@@ -60,6 +61,7 @@ kj::Promise<Result<void>> cancel_claim(Caller& caller, Claim claim, Instant dead
         request.setLock(as_text(claim.lock));
         request.setLease(claim.lease.value());
         request.setAttempt(claim.attempt);
+        request.setSequence(claim.sequence);
         return ask_for_outcome<Nothing>(kj::mv(request), [](schema::Done::Reader) { return Nothing{}; });
       }));
 }

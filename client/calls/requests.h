@@ -17,6 +17,7 @@ namespace holdfast::sdk {
 struct Granted {
   LeaseId lease;
   milliseconds ttl{0};
+  std::uint16_t level = 0;  ///< see session::Lease
 };
 
 /// kHarmless repeats after a lost answer: the lease that may have been granted is used by nobody and ends by
@@ -31,6 +32,7 @@ struct Claim {
   std::string lock;
   LeaseId lease;
   std::uint64_t attempt = 0;
+  std::uint64_t sequence = 0;
 };
 kj::Promise<Result<void>> cancel_claim(Caller& caller, Claim claim, Instant deadline);
 struct Release {

@@ -1,6 +1,7 @@
 #include "client/calls/stamps.h"
 
 #include <deque>
+#include <memory>
 #include <utility>
 
 #include "client/calls/caller.h"
@@ -95,7 +96,8 @@ kj::Promise<void> Stamps::grant() {
         refused_.reset();
         LeaseId lease = granted->lease;
         current_ = kj::refcounted<Session>(lease);
-        keeper_.keep(lease, granted->ttl, start, nullptr, [this, lease](Error) { ended(lease); });
+        keeper_.keep(std::make_shared<session::Lease>(lease, granted->ttl, start, granted->level),
+                     {.on_lost = [this, lease](Error) { ended(lease); }});
       });
 }
 

@@ -14,23 +14,23 @@ constexpr milliseconds kIdleLeaseTime{1000};
 IdleLeases::IdleLeases(net::EventLoop& loop, LeaseKeeper& keeper, Callback<void(LeaseId)> revoke)
     : keeper_(keeper), revoke_(std::move(revoke)), alarm_(loop) {}
 
-void IdleLeases::add(const LeaseState& released, milliseconds ttl) {
+void IdleLeases::add(std::shared_ptr<session::Lease> lease, const LeaseState& released) {
   auto state = released.for_next_holder();
-  keeper_.transfer(state, [state](const Error& why) { state->lose(why); });
-  idle_.push_front({std::move(state), ttl, now() + kIdleLeaseTime});
+  keeper_.keep(lease, {state, [state](const Error& why) { state->lose(why); }});
+  idle_.push_front({std::move(lease), std::move(state), now() + kIdleLeaseTime});
   revoke_due(now());
 }
 
-std::shared_ptr<LeaseState> IdleLeases::take(milliseconds ttl) {
+std::optional<IdleLeases::Idle> IdleLeases::take(milliseconds ttl) {
+  const Instant at = now();
   const auto found = std::ranges::find_if(idle_, [&](const Idle& idle) {
-    const LeaseState& state = *idle.state;
-    return idle.ttl == ttl && !state.is_exposed() && !pins_.contains(state.lease()) &&
-           state.safe_for() > ttl / 2;
+    return idle.lease->ttl() == ttl && idle.lease->is_reusable(at) && !idle.state->is_exposed() &&
+           !pins_.contains(idle.lease->id());
   });
-  if (found == idle_.end()) return nullptr;
-  auto state = std::move(found->state);
+  if (found == idle_.end()) return std::nullopt;
+  Idle taken = std::move(*found);
   idle_.erase(found);
-  return state;
+  return taken;
 }
 
 void IdleLeases::pin(const std::vector<LeaseId>& leases) {
@@ -45,7 +45,7 @@ void IdleLeases::unpin(const std::vector<LeaseId>& leases) {
 
 void IdleLeases::revoke_due(Instant time) {
   for (; !idle_.empty() && idle_.back().revoke_at <= time; idle_.pop_back()) {
-    const LeaseId lease = idle_.back().state->lease();
+    const LeaseId lease = idle_.back().lease->id();
     keeper_.drop(lease);
     revoke_(lease);
   }

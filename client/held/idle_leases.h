@@ -4,6 +4,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "base/callback.h"
@@ -19,12 +20,18 @@ namespace holdfast::sdk {
 /// cycle costs two writes instead of four. Thread: the I/O thread.
 class IdleLeases {
  public:
+  struct Idle {
+    std::shared_ptr<session::Lease> lease;  // owners: this entry and the keeper
+    std::shared_ptr<LeaseState> state;      // the same owners
+    Instant revoke_at;
+  };
+
   IdleLeases(net::EventLoop& loop, LeaseKeeper& keeper, Callback<void(LeaseId)> revoke);
 
-  /// Requires: the release is confirmed, and no request under the lease had an unknown outcome.
-  void add(const LeaseState& released, milliseconds ttl);
-  /// Returns: the state of a lease that the keeper is renewing, or null.
-  std::shared_ptr<LeaseState> take(milliseconds ttl);
+  /// Requires: session::Claim::released() has allowed the reuse.
+  void add(std::shared_ptr<session::Lease> lease, const LeaseState& released);
+  /// Returns: a lease that the keeper is renewing, if there is one with this TTL.
+  std::optional<Idle> take(milliseconds ttl);
 
   /// A lease is not reused while a claim names it in `around`, because that could report a false deadlock.
   void pin(const std::vector<LeaseId>& leases);
@@ -33,12 +40,6 @@ class IdleLeases {
   void revoke_all() { revoke_due(kNever); }
 
  private:
-  struct Idle {
-    std::shared_ptr<LeaseState> state;  // owners: this entry and the keeper
-    milliseconds ttl;
-    Instant revoke_at;
-  };
-
   void revoke_due(Instant time);
 
   LeaseKeeper& keeper_;

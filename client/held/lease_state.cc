@@ -33,9 +33,16 @@ std::shared_ptr<LeaseState> LeaseState::for_next_holder() const {
   return next;
 }
 
-void LeaseState::extend(Instant safe_until) {
+void LeaseState::guard() {
   std::lock_guard guard(mutex_);
+  is_guarding_ = true;
+}
+
+bool LeaseState::extend(Instant safe_until) {
+  std::lock_guard guard(mutex_);
+  if (is_guarding_ && now() >= safe_until_) return false;
   safe_until_ = std::max(safe_until_, safe_until);
+  return true;
 }
 
 void LeaseState::renew(LeaseId lease, Instant safe_until) {

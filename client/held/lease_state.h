@@ -36,7 +36,10 @@ class LeaseState {
   // For the I/O thread.
   /// A separate state of the same lease, which is not safe until it is extended.
   std::shared_ptr<LeaseState> for_next_holder() const;
-  void extend(Instant safe_until);
+  /// Makes a lapse final, because the application may have seen it.
+  void guard();
+  /// Returns: false if a guarded lease has lapsed.
+  bool extend(Instant safe_until);
   /// Another lease takes the place of one that ended.
   void renew(LeaseId lease, Instant safe_until);
   /// Nothing is safe until renew(): the lease ended, or was given up.
@@ -53,6 +56,7 @@ class LeaseState {
   // Guarded by mutex_.
   LeaseId lease_;
   Instant safe_until_;
+  bool is_guarding_ = false;
   std::optional<Error> lost_;
 };
 

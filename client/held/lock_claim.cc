@@ -42,10 +42,9 @@ LockClaim::LockClaim(Engine& engine, std::uint64_t number, LockWish wish)
 
 LockClaim::~LockClaim() noexcept(false) { engine_.idle_leases().unpin(wish_.around); }
 
-Result<HeldLock> LockClaim::start_holding(Token token) {
+Result<HeldLock> LockClaim::start_holding() {
   outage_ended();
-  state_ = State::kHeld;
-  token_ = token;
+  lease_state_->guard();
   HeldLocks::Claim claim = wish_.claim();
   claim.lease = lease_state_->lease();
   engine_.held_locks().add(number_, std::move(claim));
@@ -53,7 +52,7 @@ Result<HeldLock> LockClaim::start_holding(Token token) {
   if (wish_.on_asked_to_resign || wish_.interrupt) {
     listening_ = listen_for_resignation(0).eagerlyEvaluate(nullptr);
   }
-  return HeldLock{number_, number_, name_, token, lease_state_, !lease_};
+  return HeldLock{number_, number_, name_, claim_.token(), lease_state_, !own_lease()};
 }
 
 Result<HeldLock> LockClaim::enter_again(std::uint64_t guard, const LockWish& wish) {
@@ -62,7 +61,7 @@ Result<HeldLock> LockClaim::enter_again(std::uint64_t guard, const LockWish& wis
   const auto is_held = [&held](const std::string& lock) {
     return std::find(held.begin(), held.end(), lock) != held.end();
   };
-  const bool is_shared = options_.shared || downgrade_ != Downgrade::kNone;
+  const bool is_shared = options_.shared || claim_.downgrade() != Downgrade::kNone;
   const bool has_mode = options_.permits == wish.options.permits && (!is_shared || wish.options.shared);
   if (!has_mode || !std::all_of(asked.begin(), asked.end(), is_held)) {
     return fail(named(Errc::kInvalidArgument,
@@ -75,9 +74,9 @@ Result<HeldLock> LockClaim::enter_again(std::uint64_t guard, const LockWish& wis
               "a reentrant request cannot extend the minimum hold time; set at_least in the first request"));
   }
   guards_.emplace(guard, Guard{wish.options.on_lost, wish.options.shared});
-  HeldLock entered{number_, guard, wish.name, token_, lease_state_, !lease_};
+  HeldLock entered{number_, guard, wish.name, claim_.token(), lease_state_, !own_lease()};
   if (wish_.is_exclusive() && wish.options.shared) {
-    if (!read_token_) read_token_ = std::make_shared<std::atomic<Token>>(token_);
+    if (!read_token_) read_token_ = std::make_shared<std::atomic<Token>>(claim_.token());
     entered.read_token = read_token_;
   }
   return entered;
@@ -91,7 +90,7 @@ kj::Promise<void> LockClaim::listen_for_resignation(std::uint64_t seen) {
             return listen_for_resignation(0);
           });
         }
-        if (!is_asked_to_resign(*report, token_)) {
+        if (!is_asked_to_resign(*report, claim_.token())) {
           return listen_for_resignation(report->digest);
         }
         if (wish_.interrupt) wish_.interrupt();
@@ -100,66 +99,67 @@ kj::Promise<void> LockClaim::listen_for_resignation(std::uint64_t seen) {
       });
 }
 
-bool LockClaim::stop_holding() {
+void LockClaim::stop_holding() {
   engine_.held_locks().remove(number_);
   listening_ = nullptr;
-  return std::exchange(state_, State::kOver) == State::kHeld;
 }
 
 kj::Promise<Result<void>> LockClaim::release(std::uint64_t guard, ReleaseOptions options) {
   guards_.erase(guard);
-  if (!guards_.empty() && state_ == State::kHeld) {
-    return needs_downgrade() ? downgrade() : Result<void>();
-  }
-  if (!stop_holding()) {
+  if (claim_.state() != State::kHeld) {
     if (guards_.empty()) discard();
     return Result<void>(fail(named(Errc::kNotHolder, "the lock was lost before it was released")));
   }
-  return end_hold(releasing_.emplace(std::move(options))).then([this](Result<void> result) {
-    if (result && can_reuse_lease()) {
-      engine_.idle_leases().add(*lease_state_, options_.ttl);
-    } else {
-      release_remote_claim(false);
-    }
-    releasing_.reset();
-    lease_state_->suspend();
+  if (!guards_.empty()) return needs_downgrade() ? downgrade() : Result<void>();
+  stop_holding();
+  claim_.begin_release();
+  release_options_ = std::move(options);
+  return end_hold().then([this](Result<void> result) {
+    hold_ended(result);
     discard();
     return result;
   });
 }
 
-bool LockClaim::can_reuse_lease() const {
-  return lease_ && !is_closed_ && !was_repeated_ && !releasing_->cancel && downgrade_ == Downgrade::kNone &&
-         !lease_state_->is_exposed();
+void LockClaim::hold_ended(const Result<void>& result) {
+  if (claim_.state() != State::kReleasing) return;  // close() has released it too
+  const bool is_over = result || result.error().code == Errc::kNotHolder;
+  const bool is_reusable = is_over && claim_.released(now());
+  if (result && is_reusable && !is_closed_ && !lease_state_->is_exposed()) {
+    engine_.idle_leases().add(claim_.lease(), *lease_state_);
+  } else {
+    withdraw();
+  }
+  lease_state_->suspend();
 }
 
 bool LockClaim::needs_downgrade() const {
-  return wish_.is_exclusive() && downgrade_ == Downgrade::kNone &&
+  return wish_.is_exclusive() && claim_.downgrade() == Downgrade::kNone &&
          std::all_of(guards_.begin(), guards_.end(),
                      [](const auto& guard) { return guard.second.is_reader; });
 }
 
 kj::Promise<Result<void>> LockClaim::downgrade() {
-  const bool is_retry = std::exchange(downgrade_, Downgrade::kUncertain) == Downgrade::kUncertain;
-  return downgrade_claim(engine_.caller(), remote_claim(), token_, engine_.call_deadline())
+  const bool is_retry = claim_.downgrade() == Downgrade::kUncertain;
+  claim_.set_downgrade(Downgrade::kUncertain);
+  return downgrade_claim(engine_.caller(), remote_claim(), claim_.token(), engine_.call_deadline())
       .then([&engine = engine_, number = number_, is_retry](Result<Token> token) {
         // Another thread may have released the last read guard in the meantime.
         auto* const claim = engine.find<LockClaim>(number);
-        const bool is_held = claim != nullptr && claim->state_ == State::kHeld;
+        const bool is_held = claim != nullptr && claim->claim_.state() == State::kHeld;
         return is_held ? claim->downgraded(std::move(token), is_retry) : Result<void>();
       });
 }
 
 Result<void> LockClaim::downgraded(Result<Token> token, bool is_retry) {
   if (token) {
-    downgrade_ = Downgrade::kDone;
-    token_ = *token;
-    read_token_->store(token_);
+    claim_.set_downgrade(Downgrade::kDone, *token);
+    read_token_->store(*token);
     return {};
   }
   const Errc code = token.error().code;
   if (code == Errc::kNotEnabled) {
-    if (!is_retry) downgrade_ = Downgrade::kNone;
+    if (!is_retry) claim_.set_downgrade(Downgrade::kNone);
     return {};
   }
   if (code == Errc::kNotHolder || code == Errc::kLeaseNotFound) {
@@ -168,7 +168,7 @@ Result<void> LockClaim::downgraded(Result<Token> token, bool is_retry) {
   }
   if (is_unknown(code) || is_safe_to_retry(code)) {
     auto retry = [this] {
-      if (state_ == State::kHeld) engine_.spawn(downgrade().ignoreResult());
+      if (claim_.state() == State::kHeld) engine_.spawn(downgrade().ignoreResult());
     };
     retrying_downgrade_ = engine_.loop()
                               .timer()
@@ -179,43 +179,42 @@ Result<void> LockClaim::downgraded(Result<Token> token, bool is_retry) {
   return fail(std::move(token.error()));
 }
 
-kj::Promise<Result<void>> LockClaim::end_hold(const ReleaseOptions& options) {
-  if (!lease_) return Result<void>();  // the hold belongs to the enclosing command
+kj::Promise<Result<void>> LockClaim::end_hold() {
+  if (!own_lease()) return Result<void>();  // the hold belongs to the enclosing command
   const Instant deadline = engine_.call_deadline();
-  if (options.cancel) return cancel_claim(engine_.caller(), remote_claim(), deadline);
-  if (downgrade_ != Downgrade::kUncertain) return send_release(options.successor, deadline);
+  if (release_options_.cancel) return cancel_claim(engine_.caller(), remote_claim(), deadline);
+  if (claim_.downgrade() != Downgrade::kUncertain) return send_release(release_options_.successor, deadline);
   // A release needs the current token, and repeating the downgrade returns it.
-  return downgrade_claim(engine_.caller(), remote_claim(), token_, deadline)
+  return downgrade_claim(engine_.caller(), remote_claim(), claim_.token(), deadline)
       .then([this, deadline](const Result<Token>& token) {
-        token_ = token.value_or(token_);
+        if (token && claim_.state() == State::kReleasing) claim_.set_downgrade(Downgrade::kDone, *token);
         return send_release("", deadline);
       });
 }
 
 kj::Promise<Result<void>> LockClaim::send_release(const std::string& successor, Instant deadline) {
-  return release_claim(engine_.caller(), {name_, token_, successor}, deadline, [this] {
-    was_repeated_ = true;
-    return lease_state_->is_safe();
-  });
+  return release_claim(engine_.caller(), {name_, claim_.token(), successor}, deadline,
+                       [this] { return lease_state_->is_safe(); });
 }
 
 void LockClaim::token_rejected(Token token) {
   // A downgrade invalidates the old token, but keeps the lock.
-  if (state_ == State::kHeld && token == token_ && downgrade_ != Downgrade::kUncertain)
+  if (claim_.state() == State::kHeld && token == claim_.token() &&
+      claim_.downgrade() != Downgrade::kUncertain)
     lease_lost({Errc::kLeaseNotFound, "the lock was lost: the cluster rejected its fencing token", {}});
 }
 
 void LockClaim::close() {
-  if (state_ == State::kWaiting) {
+  if (claim_.is_pending()) {
     cancel_wait();
     leave_nothing();
-  } else if (stop_holding() || releasing_) {
+  } else if (claim_.state() == State::kHeld || claim_.state() == State::kReleasing) {
+    stop_holding();
+    claim_.begin_release();
     lease_state_->lose({Errc::kCancelled, "the client was closed", {}});
     // Revoking the lease without a release would start the lock delay.
     is_closed_ = true;
-    engine_.remote_release(end_hold(releasing_.value_or(ReleaseOptions())).then([this](const Result<void>&) {
-      release_remote_claim(false);
-    }));
+    engine_.remote_release(end_hold().then([this](const Result<void>& result) { hold_ended(result); }));
   }
 }
 
@@ -224,25 +223,20 @@ void LockClaim::discard() {
 }
 
 void LockClaim::cancel_wait() {
-  if (state_ == State::kWaiting && cancelled_.get() != nullptr) {
+  if (claim_.is_pending() && cancelled_.get() != nullptr) {
     cancelled_->fulfill();
   }
 }
 
-bool LockClaim::time_is_over() const { return now() >= deadline_; }
-
 void LockClaim::lease_lost(Error why) {
-  if (state_ == State::kWaiting) {
-    lost_->fulfill();
-    return;
-  }
-  if (!stop_holding()) {
-    return;  // it is being released
-  }
+  claim_.lost();
+  if (claim_.state() == State::kRestarting && interrupt_.get() != nullptr) interrupt_->fulfill();
+  if (claim_.state() != State::kLost) return;
+  stop_holding();
   lease_state_->lose(why);
   if (wish_.interrupt) wish_.interrupt();
   engine_.warn("lost the lock \"" + name_ + "\": " + why.message);
-  release_remote_claim(false);
+  withdraw();
   for (const auto& guard : guards_) {
     if (guard.second.on_lost) {
       engine_.notify([on_lost = guard.second.on_lost, told = to_public(named(why.code, why.message))]() {
@@ -252,26 +246,12 @@ void LockClaim::lease_lost(Error why) {
   }
 }
 
-void LockClaim::forget_lease() {
-  if (std::exchange(possible_grants_, 0) > 0) may_have_lost_grant_ = true;
-  engine_.keeper().drop(lease_);
-  lease_ = LeaseId();
-}
-
-void LockClaim::abandon() {
-  leave_nothing();
-  engine_.discard(number_);
-}
-
 void LockClaim::leave_nothing() {
   // A grant can arrive in the same turn of the loop as the cancellation, so the claim may be held already.
-  const bool was_over = state_ == State::kOver;
   stop_holding();
   if (granting_) revoke_when_granted();
-  if (!was_over && lease_) {
-    lease_state_->suspend();
-    release_remote_claim(asked_);
-  }
+  if (own_lease()) lease_state_->suspend();
+  withdraw();
 }
 
 /// Dropping a request for a lease that a member has received would leave that lease behind for its TTL.
@@ -288,19 +268,27 @@ void LockClaim::revoke_when_granted() {
       revoked.addBranch().exclusiveJoin(engine_.loop().timer().afterDelay(delay(kLateLeaseWait))));
 }
 
-void LockClaim::release_remote_claim(bool cancel) {
-  if (!lease_) return;
-  engine_.keeper().drop(lease_);
-  // From the last keepalive on the lease has its TTL; then it ends by itself, and all that hangs on it.
-  Instant over = now() + std::max<Duration>(options_.ttl, engine_.options().call_timeout);
-  const Claim claim = remote_claim();
-  auto& caller = engine_.caller();
-  kj::Promise<void> cancelled = kj::READY_NOW;
-  if (cancel) {
-    cancelled = cancel_claim(caller, claim, over).ignoreResult();
+void LockClaim::withdraw() {
+  engine_.keeper().drop(own_lease());
+  clean_up(claim_.withdraw());
+}
+
+void LockClaim::clean_up(const session::Cleanup& cleanup) {
+  using First = session::Cleanup::First;
+  if (!cleanup.lease) return;
+  // One TTL after the last renewal, the lease expires and takes the claim with it.
+  const Instant over = now() + std::max<Duration>(options_.ttl, engine_.options().call_timeout);
+  Caller& caller = engine_.caller();
+  kj::Promise<Result<void>> first = Result<void>();
+  if (cleanup.first == First::kRelease && !release_options_.cancel) {
+    first = release_claim(caller, {name_, claim_.token(), release_options_.successor}, over,
+                          [] { return false; });
+  } else if (cleanup.first != First::kNothing) {
+    first = cancel_claim(caller, {name_, cleanup.lease, number_, cleanup.sequence}, over);
   }
-  engine_.remote_release(cancelled.then(
-      [&caller, claim, over]() { return revoke_lease(caller, claim.lease, over).ignoreResult(); }));
+  engine_.remote_release(first.then([&caller, lease = cleanup.lease, over](const Result<void>&) {
+    return revoke_lease(caller, lease, over).ignoreResult();
+  }));
 }
 
 Error LockClaim::named(Errc code, const std::string& message) const {

@@ -17,6 +17,7 @@
 #include "client/held/lock_request.h"
 #include "client/held/outer_hold.h"
 #include "client/link/engine.h"
+#include "client/session/claim.h"
 #include "client/session/retry.h"
 #include "holdfast/lock.h"
 
@@ -40,15 +41,8 @@ struct ReleaseOptions {
   bool cancel = false;         ///< also clears the minimum hold time
 };
 
-/// One wish to have a lock, under a lease of its own, from asking until release.
-///
-///     waiting --granted--> held --release | lost--> over
-///     waiting --refused | time over | given up--> over
-///
-/// A connection that breaks while it waits changes nothing: it asks again for the same (lock, lease) and
-/// meets its own place in the queue. A lease that ends while it waits costs the place: it begins anew. What
-/// is given up leaves nothing behind: the claim is cancelled and the lease revoked, until a member says so or
-/// the lease is over anyway.
+/// One call of lock() or campaign(), from the request until the release. session::Claim makes the decisions.
+/// This class sends the requests, waits out outages, and notifies the guards.
 ///
 /// A nested reader revokes its own lease when it is granted, and follows an OuterHold instead.
 /// Thread: the I/O thread.
@@ -75,60 +69,69 @@ class LockClaim final : public Task {
 
  private:
   using Held = Result<HeldLock>;
-  enum class State { kWaiting, kHeld, kOver };
-  /// A claim that is or may be downgraded accepts no write guard.
-  enum class Downgrade { kNone, kUncertain, kDone };
+  using Reply = Result<LockGrant>;
+  using State = session::Claim::State;
+  using Downgrade = session::Claim::Downgrade;
   struct Guard {
     std::function<void(const client::Error&)> on_lost;
     bool is_reader;
   };
+
+  // Until the grant: lock_claim_acquire.cc.
 
   /// Ends a limited wait in whichever step it is.
   kj::Promise<Held> end_of_wait();
   kj::Promise<Held> end_after_grace();
   /// Reports kUnknown instead of a rejection if this request may have used up its `once` run.
   Error with_honest_outcome(Error error) const;
-  kj::Promise<Held> with_idle_lease();
-  kj::Promise<Held> with_new_lease();
-  /// Requires: the keeper renews the lease of `lease_state_`.
-  kj::Promise<Held> request_lock();
+  /// Does what the state of the claim requires, until the lock is held or the request has failed.
+  kj::Promise<Held> advance();
+  kj::Promise<Held> grant_new_lease();
+  void use(std::shared_ptr<session::Lease> lease, std::shared_ptr<LeaseState> state, bool is_reused);
+  kj::Promise<Held> restart();
   kj::Promise<Error> all_refuse();
-  kj::Promise<Held> queue();
-  kj::Promise<Held> wait_over(kj::Own<Link> link);
+  kj::Promise<Held> request();
+  kj::Promise<Reply> try_once();
+  kj::Promise<Reply> queue();
+  kj::Promise<Reply> wait_over(kj::Own<Link> link);
   Exchange<LockGrant> ask(const Attempt& attempt);
-  kj::Promise<Held> after_attempt(Link& link, Result<LockGrant> outcome, bool silent, Instant sent_at);
+  kj::Promise<Reply> after_failure(Link& link, Error error, bool silent, Instant sent_at);
   kj::Promise<Held> rejected(Error error);
-  kj::Promise<Held> granted(LockGrant grant, bool is_renewed = false);
   kj::Promise<Held> granted_nested(LockGrant grant);
-  Held start_holding(Token token);
-  kj::Promise<Held> try_once();
-  kj::Promise<Held> after(Duration pause, kj::Promise<Held> (LockClaim::*step)());
-  kj::Promise<void> listen_for_resignation(std::uint64_t seen);
-  /// Returns: whether it was held.
-  bool stop_holding();
-  bool needs_downgrade() const;
-  bool can_reuse_lease() const;
-  kj::Promise<Result<void>> downgrade();
-  Result<void> downgraded(Result<Token> token, bool is_retry);
-  /// Releases or cancels the claim in the cluster, without revoking the lease.
-  kj::Promise<Result<void>> end_hold(const ReleaseOptions& options);
-  kj::Promise<Result<void>> send_release(const std::string& successor, Instant deadline);
-
+  void renewed(const session::Renewed& news);
+  /// Done when a renewal or the loss of the lease requires the next step.
+  kj::Promise<void> interrupted();
+  template <typename T>
+  kj::Promise<T> after(Duration pause, kj::Promise<T> (LockClaim::*step)());
   /// Until when a member has to be reached.
   Instant reach_deadline() const;
   /// Whether it waits on after such an error, of which the user is told if an outage begins with it.
   bool outlasts(const Error& why);
   void outage_ended();
   void tell_outage(std::optional<client::Error> why);
-  bool time_is_over() const;
+
+  // From the grant on: lock_claim.cc.
+
+  Held start_holding();
+  kj::Promise<void> listen_for_resignation(std::uint64_t seen);
+  void stop_holding();
+  bool needs_downgrade() const;
+  kj::Promise<Result<void>> downgrade();
+  Result<void> downgraded(Result<Token> token, bool is_retry);
+  /// Releases or cancels the claim in the cluster, without revoking the lease.
+  kj::Promise<Result<void>> end_hold();
+  kj::Promise<Result<void>> send_release(const std::string& successor, Instant deadline);
+  /// Keeps the lease for reuse, or gives it up.
+  void hold_ended(const Result<void>& result);
   void lease_lost(Error why);
-  void forget_lease();
   void discard();
-  void abandon();
   void leave_nothing();
   void revoke_when_granted();
-  void release_remote_claim(bool cancel);
-  Claim remote_claim() const { return {name_, lease_, number_}; }
+  /// Stops the renewals, and removes the claim and the lease in the background.
+  void withdraw();
+  void clean_up(const session::Cleanup& cleanup);
+  LeaseId own_lease() const { return claim_.lease() ? claim_.lease()->id() : LeaseId(); }
+  Claim remote_claim() const { return {name_, own_lease(), number_, claim_.sequence()}; }
   Error named(Errc code, const std::string& message) const;
 
   Engine& engine_;
@@ -138,27 +141,21 @@ class LockClaim final : public Task {
   const client::LockOptions& options_ = wish_.options;
   const Instant deadline_;  ///< of the wait in the queue; kNever: as long as it takes
 
-  State state_ = State::kWaiting;
-  bool asked_ = false;  ///< under the present lease: there may be a claim
-  LeaseId lease_;       ///< the claim's own lease; none for a nested reader
-  Token token_;
-  int possible_grants_ = 0;    ///< the attempts under the present lease that the cluster has not rejected
-  bool was_repeated_ = false;  ///< a delayed copy of a request may still arrive
-  bool may_have_lost_grant_ = false;         ///< under an earlier lease
+  session::Claim claim_{number_};
   std::shared_ptr<LeaseState> lease_state_;  // owners: see HeldLock
   std::map<std::uint64_t, Guard> guards_;
-  Downgrade downgrade_ = Downgrade::kNone;
   std::shared_ptr<std::atomic<Token>> read_token_;  // owners: see HeldLock
   std::unique_ptr<OuterHold> outer_;                ///< of a nested reader
-  std::optional<ReleaseOptions> releasing_;         ///< while the last guard's release is in progress
+  ReleaseOptions release_options_;                  ///< of the last guard
   bool is_closed_ = false;  ///< the release that close() started uses the claim until the engine ends
   /// Since the cluster was last seen to be in order.
   std::optional<session::Retry> trouble_;
-  bool in_outage_ = false;  ///< which the wait outlasts, and the user was told of
+  /// An outage that the wait outlasts, and that was reported to the user.
+  enum class Outage { kNone, kUntilResponse, kUntilRenewal };
+  Outage outage_ = Outage::kNone;
   std::optional<kj::ForkedPromise<Result<Granted>>> granting_;  ///< while the lease is being requested
   kj::Own<kj::PromiseFulfiller<void>> cancelled_;
-  kj::Own<kj::PromiseFulfiller<void>> lost_;
-  kj::Promise<void> reached_again_ = nullptr;
+  kj::Own<kj::PromiseFulfiller<void>> interrupt_;
   kj::Promise<void> listening_ = nullptr;
   kj::Promise<void> following_outer_ = nullptr;
   kj::Promise<void> retrying_downgrade_ = nullptr;

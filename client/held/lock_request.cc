@@ -33,7 +33,7 @@ struct AcquireRecord {
   std::uint64_t attempt;
   std::vector<std::string> also;
   Terms terms;
-  std::uint64_t sequence = 0;
+  std::uint64_t sequence;
 };
 
 schema::Locks::Mode mode_of(const LockWish& request) {
@@ -72,21 +72,22 @@ LockWish with_own_leases(LockWish request, const HeldLocks& held) {
   return request;
 }
 
-Exchange<LockGrant> ask_for_lock(const Attempt& attempt, const LockWish& request, LeaseId lease,
-                                 std::uint64_t number, std::optional<milliseconds> wait) {
+Exchange<LockGrant> ask_for_lock(const Attempt& attempt, const LockWish& request, const Claim& claim,
+                                 std::optional<milliseconds> wait) {
   const client::LockOptions& options = request.options;
   auto message = attempt.link.locks().acquireRequest();
   attempt.fill(message.initCall());
   const AcquireRecord record{request.name,
-                             lease,
+                             claim.lease,
                              mode_of(request),
                              options.owner,
                              options.queue,
                              wait,
-                             number,
+                             claim.attempt,
                              options.also,
                              {options.permits, options.lock_delay, options.once, request.value.value_or(""),
-                              request.around, request.inside, options.at_least}};
+                              request.around, request.inside, options.at_least},
+                             claim.sequence};
   write_lock_request(record, message.initAcquire());
   auto exchange = ask_for_outcome<LockGrant>(kj::mv(message), [](schema::Locks::Grant::Reader grant) {
     return LockGrant{Token(grant.getToken()), LeaseId(grant.getOuterLease())};

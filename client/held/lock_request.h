@@ -9,6 +9,7 @@
 #include "base/ids.h"
 #include "client/calls/call.h"
 #include "client/calls/exchange.h"
+#include "client/calls/requests.h"
 #include "client/held/held_locks.h"
 #include "holdfast/lock.h"
 
@@ -38,9 +39,8 @@ struct LockGrant {
   LeaseId outer_lease;  ///< not zero: the request was granted as a nested reader of this lease's hold
 };
 
-/// One attempt to acquire the lock under `lease`. `number` identifies the claim across attempts, and `wait`
-/// limits the time in the queue.
-Exchange<LockGrant> ask_for_lock(const Attempt& attempt, const LockWish& request, LeaseId lease,
-                                 std::uint64_t number, std::optional<milliseconds> wait);
+/// One attempt to acquire the lock. `wait` limits the time in the queue.
+Exchange<LockGrant> ask_for_lock(const Attempt& attempt, const LockWish& request, const Claim& claim,
+                                 std::optional<milliseconds> wait);
 
 }  // namespace holdfast::sdk

@@ -8,7 +8,7 @@
 #include "client/calls/lock_requests.h"
 #include "client/calls/wire.h"
 #include "client/clock.h"
-#include "client/session/safe_until.h"
+#include "client/session/lease.h"
 
 namespace holdfast::sdk {
 
@@ -72,7 +72,7 @@ kj::Promise<Result<void>> OuterHold::refresh() {
           return fail(outer_hold_ended());
         // A member that does not respond must leave enough time to try another member.
         request_timeout_ = std::min(engine_.options().call_timeout, lease->ttl / 3);
-        state_->extend(session::SafeUntil(clamp_limit(lease->remaining), sent_at).until());
+        state_->extend(session::safe_until(sent_at, clamp_limit(lease->remaining)));
         return {};
       });
 }

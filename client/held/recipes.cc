@@ -112,7 +112,10 @@ class LeadLoop {
     const Instant elected_at = sdk::now();
     auto result = run_work(*std::move(leadership), stop.get_token());
     if (sdk::now() - elected_at > kLongestCampaignPause) pause_ = kFirstCampaignPause;
-    if (!result || result->has_value() || !is_temporary_failure(result->error().code)) return result;
+    if (!result || result->has_value()) return result;
+    // kNotHolder: the work has lost another lock, for example in an outage.
+    if (const Errc code = result->error().code; !is_temporary_failure(code) && code != Errc::kNotHolder)
+      return result;
     pause_after(result->error());
     return std::nullopt;
   }

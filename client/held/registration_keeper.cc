@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <memory>
 #include <utility>
 
 #include "base/limits.h"
@@ -45,6 +46,7 @@ RegistrationKeeper::RegistrationKeeper(Engine& engine, std::uint64_t number, std
       service_(std::move(service)),
       options_(std::move(options)),
       instance_(before_first_check(std::move(instance))),
+      registration_(options_.re_register),
       lease_state_(make_fork_safe<LeaseState>(LeaseId(), Instant::min())),
       is_warming_up_(options_.warm_up > milliseconds(0) && instance_.health != client::Health::kCritical) {}
 
@@ -54,14 +56,15 @@ RegistrationKeeper::~RegistrationKeeper() {
 
 kj::Promise<Result<Registered>> RegistrationKeeper::begin() {
   if (auto prepared = prepare_check(); !prepared) {
-    state_ = State::kOver;
+    halt();
     engine_.discard(number_);
     return Result<Registered>(fail(std::move(prepared.error())));
   }
   return register_once().then([this](Result<void> done) -> Result<Registered> {
-    const bool waits = !done && options_.outlast_outages && state_ != State::kOver && may_pass(done.error());
+    const bool waits = !done && options_.outlast_outages && !is_over_ && may_pass(done.error());
     if (auto going = done || waits ? start_check() : done; !going) {
-      state_ = State::kOver;
+      is_over_ = true;
+      registration_.stop();
       revoke_later();
       engine_.discard(number_);
       return fail(std::move(going.error()));
@@ -69,10 +72,9 @@ kj::Promise<Result<Registered>> RegistrationKeeper::begin() {
     if (waits) {
       report(Event::kOutage,
              done.error().message + "; the instance will be registered once the cluster is available");
-      begin_again();
-    } else {
-      state_ = State::kRegistered;
     }
+    is_catching_up_ = false;
+    catch_up();
     observing_ = kj::joinPromises(kj::arr(warm_up(now() + clamp_limit(options_.warm_up)), report_outages()))
                      .eagerlyEvaluate(nullptr);
     return Registered{number_, service_, lease_state_, checker_};
@@ -91,20 +93,25 @@ kj::Promise<Result<void>> RegistrationKeeper::register_once() {
           error.code = is_unknown(error.code) ? Errc::kUnavailable : error.code;
           return Result<void>(fail(std::move(error)));
         }
-        lease_ = granted->lease;
-        lease_state_->renew(lease_, session::SafeUntil(granted->ttl, start).until());
-        engine_.keeper().keep(lease_, granted->ttl, start, lease_state_,
-                              [this](Error why) { lease_lost(std::move(why)); });
-        if (!options_.re_register) {
-          engine_.keeper().insist(lease_);
-        }
+        registration_.use(
+            std::make_shared<session::Lease>(granted->lease, granted->ttl, start, granted->level));
+        lease_state_->renew(lease(), registration_.lease()->until());
+        const auto renewed = [this](const session::Renewed& news) {
+          const State before = registration_.state();
+          registration_.renewed(news);
+          follow(before, {Errc::kInstanceNotFound,
+                          named("it was deregistered, or another process registered the same ID"),
+                          {}});
+        };
+        engine_.keeper().keep(registration_.lease(),
+                              {lease_state_, [this](Error why) { lease_lost(std::move(why)); }, renewed});
         return look_for_predecessor(deadline).then(
             [this, deadline] { return register_under_lease(deadline); });
       });
 }
 
 kj::Promise<void> RegistrationKeeper::look_for_predecessor(Instant deadline) {
-  if (!options_.on_event || was_taken_) {
+  if (!options_.on_event || registration_.has_registered()) {
     return kj::READY_NOW;
   }
   auto looked = resolve(engine_, service_, {.id = instance_.id})
@@ -133,40 +140,55 @@ kj::Promise<Result<void>> RegistrationKeeper::in_turn(kj::Function<kj::Promise<R
 }
 
 kj::Promise<Result<void>> RegistrationKeeper::register_under_lease(Instant deadline) {
-  return in_turn([this, deadline] {
-           is_health_due_ = false;
-           return send_registration(with_present_health(instance_), deadline).then([this](Result<void> done) {
-             if (!done && marked_) is_health_due_ = true;
-             return done;
-           });
-         })
-      .then(
-          [this, deadline, was_warming_up = is_warming_up_](Result<void> done) -> kj::Promise<Result<void>> {
-            if (done && was_warming_up != is_warming_up_) return register_under_lease(deadline);
-            return done;
-          });
+  return in_turn([this, deadline] { return send_registration(with_present_health(instance_), deadline); });
+}
+
+kj::Promise<Result<void>> RegistrationKeeper::send_in_order(Write write, Send send) {
+  const session::Registration::Request request = registration_.begin(write);
+  auto sent = send(request);
+  return sent.then(
+      [this, request, send = kj::mv(send)](Result<Revision> done) mutable -> kj::Promise<Result<void>> {
+        if (done) {
+          registration_.succeeded(request, *done);
+          if (request.write == Write::kRegistration && registration_.state() == State::kRegistered) listed();
+          return Result<void>();
+        }
+        const Error& error = done.error();
+        if (registration_.falls_back(request, error.code)) return send_in_order(request.write, kj::mv(send));
+        if (request.write == Write::kHealth && error.code == Errc::kNotEnabled && !checker_) {
+          marked_.reset();
+        } else if (error.code == Errc::kLeaseNotFound && request.lease == lease()) {
+          engine_.keeper().drop(request.lease);
+          lease_lost(error);
+        } else {
+          const State before = registration_.state();
+          registration_.failed(request, error.code);
+          follow(before, error);
+        }
+        return Result<void>(fail(error));
+      });
 }
 
 kj::Promise<Result<void>> RegistrationKeeper::send_registration(client::Instance instance, Instant deadline) {
-  if (!lease_) {
+  if (!lease()) {
     return Result<void>(
         fail(Errc::kLeaseNotFound, named("its lease expired or was revoked before it was registered")));
   }
-  return register_instance(engine_, service_, instance, lease_, registered_at_, deadline, options_.shared)
-      .then([this, instance, deadline](Result<Revision> done) -> kj::Promise<Result<void>> {
-        if (!done && done.error().code == Errc::kNotEnabled && registered_at_ && !has_details(instance) &&
-            !instance.strict_health && !options_.shared) {
-          registered_at_ = {};  // below feature level 6 it takes the place of whatever is there
-          return send_registration(instance, deadline);
-        }
-        if (!done) {
-          return Result<void>(fail(std::move(done.error())));
-        }
-        registered_at_ = *done;
-        was_taken_ = true;
-        listed();
-        return Result<void>();
-      });
+  const bool is_plain = !has_details(instance) && !instance.strict_health && !options_.shared;
+  const auto send = [this, instance = std::move(instance),
+                     deadline](const session::Registration::Request& request) {
+    return register_instance(engine_, service_, instance, request.lease, request.registered_at, deadline,
+                             options_.shared, request.sequence);
+  };
+  return send_in_order(Write::kRegistration, [send, is_plain](session::Registration::Request request) {
+    return send(request).then(
+        [send, is_plain, request](Result<Revision> done) mutable -> kj::Promise<Result<Revision>> {
+          const bool is_too_old = !done && done.error().code == Errc::kNotEnabled && request.sequence == 0;
+          // Below feature level 6, a registration replaces any instance with the same ID.
+          if (is_too_old && is_plain && std::exchange(request.registered_at, {})) return send(request);
+          return done;
+        });
+  });
 }
 
 kj::Promise<Result<void>> RegistrationKeeper::update(client::Instance instance) {
@@ -186,14 +208,15 @@ kj::Promise<Result<void>> RegistrationKeeper::send_update(client::Instance insta
              deadline](Result<std::vector<client::Instance>> found) -> kj::Promise<Result<void>> {
         if (!found) return Result<void>(fail(std::move(found.error())));
         const auto own = std::find_if(found->begin(), found->end(), [this](const client::Instance& one) {
-          return one.id == instance_.id && lease_ &&
-                 (one.lease.value == lease_.value() || (options_.shared && one.workers > 0));
+          return one.id == instance_.id && lease() &&
+                 (one.lease.value == lease().value() || (options_.shared && one.workers > 0));
         });
         if (own == found->end()) {
           return Result<void>(fail(Errc::kInstanceNotFound, named("it is not currently registered")));
         }
         // The health of a shared instance may be another worker's report.
-        if (options_.shared) return send_registration(with_present_health(instance), deadline);
+        if (options_.shared || registration_.lacks_health())
+          return send_registration(with_present_health(instance), deadline);
         client::Instance next = instance;
         next.health = own->health;
         next.note = own->note;
@@ -215,55 +238,36 @@ kj::Promise<Result<void>> RegistrationKeeper::mark(client::CheckResult result) {
              named("the health must be passing, warning or critical, with a note of at most " +
                    std::to_string(limits::kMaxNameBytes) + " bytes of UTF-8")));
   }
-  if (state_ == State::kStopped || state_ == State::kOver) {
+  if (registration_.state() == State::kStopped) {
     return Result<void>(fail(Errc::kInstanceNotFound, named("it is no longer registered")));
   }
   marked_ = std::move(result);
   marked_at_ = now();
-  is_health_due_ = true;
+  registration_.require(Write::kHealth);
   return in_turn([this, deadline = engine_.call_deadline()] { return send_health(deadline); });
 }
 
 kj::Promise<Result<void>> RegistrationKeeper::send_health(Instant deadline) {
-  if (!is_health_due_) return Result<void>();  // the write before has carried it
-  if (!lease_) {
+  if (!registration_.lacks_health()) return Result<void>();  // the write before has carried it
+  if (!lease()) {
     return Result<void>(
         fail(Errc::kUnknown,
              named("it currently has no lease; the health update takes effect once it is registered again")));
   }
-  is_health_due_ = false;
-  return mark_instance(engine_, service_, instance_.id, present_health(), lease_, deadline)
-      .then([this](Result<void> done) {
+  auto send = [this, health = present_health(), deadline](const session::Registration::Request& request) {
+    return mark_instance(engine_, service_, instance_.id, health, request.lease, deadline, request.sequence)
+        .then([](Result<void> done) -> Result<Revision> {
+          if (!done) return fail(std::move(done).error());
+          return Revision();
+        });
+  };
+  return send_in_order(Write::kHealth, std::move(send))
+      .then([this, was_retrying = is_catching_up_](Result<void> done) {
         if (done) return done;
-        mark_failed(done.error());
+        if (!was_retrying && registration_.due() == Write::kHealth && !may_pass(done.error()))
+          report(Event::kOutage, done.error().message + "; retrying");
         if (is_safe_to_retry(done.error().code)) done.error().code = Errc::kUnknown;  // it is sent again
         return done;
-      });
-}
-
-void RegistrationKeeper::mark_failed(const Error& why) {
-  if (why.code == Errc::kNotEnabled && !checker_) {
-    marked_.reset();
-    return;
-  }
-  is_health_due_ = true;
-  // If it is not registered, the next registration carries its health.
-  const bool is_away = why.code == Errc::kServiceNotFound || why.code == Errc::kInstanceNotFound ||
-                       why.code == Errc::kNotHolder;
-  if (is_away || std::exchange(is_repeating_, true)) return;
-  if (!may_pass(why)) report(Event::kOutage, why.message + "; retrying");
-  repeating_ = repeat_health().eagerlyEvaluate(nullptr);
-}
-
-kj::Promise<void> RegistrationKeeper::repeat_health() {
-  return engine_.loop()
-      .timer()
-      .afterDelay(delay(Duration(kBetweenMarks)))
-      .then([this] { return in_turn([this] { return send_health(engine_.call_deadline()); }); })
-      .then([this](const Result<void>&) -> kj::Promise<void> {
-        is_repeating_ = is_health_due_ && state_ != State::kStopped;
-        if (is_repeating_) return repeat_health();
-        return kj::READY_NOW;
       });
 }
 
@@ -315,7 +319,7 @@ Result<void> RegistrationKeeper::start_check() {
 
 void RegistrationKeeper::check_changed() {
   auto result = checker_->result(instance_.id);
-  if (!result || state_ == State::kStopped || state_ == State::kOver) return;
+  if (!result || registration_.state() == State::kStopped) return;
   constexpr std::array kWords = {"passes", "warns", "fails"};
   report(Event::kHealthChanged,
          named(std::string("its check ") + kWords.at(static_cast<std::size_t>(result->health)) +
@@ -325,7 +329,6 @@ void RegistrationKeeper::check_changed() {
 
 void RegistrationKeeper::listed() {
   is_loss_logged_ = false;
-  engine_.keeper().expect_instance(lease_, [this]() { instance_missing(); });
   if (!std::exchange(is_listed_, true)) {
     report(Event::kListed, named("it is registered"));
   }
@@ -337,7 +340,7 @@ void RegistrationKeeper::listed() {
 }
 
 kj::Promise<void> RegistrationKeeper::warm_up(Instant end) {
-  if (!is_warming_up_ || state_ == State::kStopped) {
+  if (!is_warming_up_ || registration_.state() == State::kStopped) {
     return kj::READY_NOW;
   }
   const Endpoint address{instance_.address, instance_.port};
@@ -354,9 +357,8 @@ kj::Promise<void> RegistrationKeeper::warm_up(Instant end) {
                                              "; making the instance available to clients anyway"));
         }
         is_warming_up_ = false;
-        if (state_ == State::kRegistered && !marked_) {
-          begin_again();
-        }
+        if (!marked_) registration_.require(Write::kRegistration);
+        catch_up();
         return kj::READY_NOW;
       });
 }
@@ -366,7 +368,7 @@ kj::Promise<void> RegistrationKeeper::report_outages() {
     return kj::READY_NOW;
   }
   return engine_.loop().timer().afterDelay(delay(Duration(options_.ttl) / 3)).then([this] {
-    if (state_ == State::kRegistered && !is_replaced_) {
+    if (registration_.state() == State::kRegistered) {
       if (lease_state_->is_safe()) {
         if (!is_listed_) listed();
       } else if (std::exchange(is_listed_, false)) {
@@ -384,78 +386,59 @@ bool RegistrationKeeper::may_pass(const Error& error) const {
 }
 
 void RegistrationKeeper::lease_lost(Error why) {
-  is_listed_ = false;
+  const State before = registration_.state();
+  registration_.lease_lost();
   lease_state_->suspend();
-  lease_ = LeaseId();
-  if (state_ != State::kRegistered) {
-    return;  // who is at work will hear of it from the service
-  }
   why.message = named(why.message);
-  if (!options_.re_register) {
-    return stop(std::move(why));
-  }
-  tell(why);
-  begin_again();
+  follow(before, std::move(why));
 }
 
-/// Somebody deregistered it, or another process has its id, or had it for a while.
-void RegistrationKeeper::instance_missing() {
-  if (state_ != State::kRegistered) {
-    return;
+void RegistrationKeeper::follow(State before, Error why) {
+  const State state = registration_.state();
+  if (state != before && registration_.has_registered()) {
+    is_listed_ = false;
+    if (state == State::kStopped) return stop(std::move(why));
+    if (state == State::kReplaced || (state == State::kLeasing && before != State::kRegistering)) tell(why);
   }
-  is_listed_ = false;
-  if (options_.re_register) {
-    return begin_again();
-  }
-  stop(
-      {Errc::kInstanceNotFound, named("it was deregistered, or another process registered the same ID"), {}});
+  catch_up();
 }
 
-void RegistrationKeeper::begin_again() {
-  state_ = State::kRenewing;
-  renewing_ = kj::evalLater([this]() { return register_again(); }).eagerlyEvaluate(nullptr);
+void RegistrationKeeper::catch_up() {
+  if (registration_.due() == Write::kNone || std::exchange(is_catching_up_, true)) return;
+  catching_up_ = kj::evalLater([this] { return send_due(); }).eagerlyEvaluate(nullptr);
+}
+
+kj::Promise<void> RegistrationKeeper::send_due() {
+  if (registration_.due() == Write::kRegistration)
+    return register_again().then([this] { return send_due(); });
+  is_catching_up_ = registration_.due() == Write::kHealth;
+  if (!is_catching_up_) return kj::READY_NOW;
+  return engine_.loop()
+      .timer()
+      .afterDelay(delay(Duration(kBetweenMarks)))
+      .then([this] { return in_turn([this] { return send_health(engine_.call_deadline()); }); })
+      .then([this](const Result<void>&) { return send_due(); });
 }
 
 kj::Promise<void> RegistrationKeeper::register_again() {
-  const bool had_lease = bool(lease_);
+  const bool had_lease = bool(lease());
   return (had_lease ? register_under_lease(engine_.call_deadline()) : register_once())
       .then([this, had_lease](Result<void> done) -> kj::Promise<void> {
-        const bool is_replaced = !done && done.error().code == Errc::kNotHolder;
-        if (lease_ && (done || is_replaced)) {
-          state_ = State::kRegistered;
-          if (is_replaced) {
-            is_listed_ = false;
-            // Each keepalive finds it missing, and it is tried again.
-            engine_.keeper().expect_instance(lease_, [this]() { instance_missing(); });
-            if (!is_replaced_) {
-              tell(done.error());
-            }
-          }
-          is_replaced_ = is_replaced;
-          return kj::READY_NOW;
-        }
-        if (!done && done.error().code == Errc::kInstanceNotFound) {
-          if (!had_lease) {
-            revoke_later();  // nobody else knows the new one
-          }
-          stop(std::move(done.error()));
-          return kj::READY_NOW;
-        }
-        const bool awaits_rotation = !done && was_taken_ && engine_.login().awaits_rotation(done.error());
+        if (registration_.state() == State::kStopped && !had_lease) revoke_later();  // nobody else knows it
+        if (done || registration_.due() != Write::kRegistration) return kj::READY_NOW;
+        const bool was_taken = registration_.has_registered();
+        const bool awaits_rotation = was_taken && engine_.login().awaits_rotation(done.error());
         // One that was taken before outlasts a refused certificate: a renewed one brings it back.
-        if (!done && !awaits_rotation &&
-            (was_taken_ ? is_access_refusal(done.error().code) : !may_pass(done.error()))) {
+        if (!awaits_rotation &&
+            (was_taken ? is_access_refusal(done.error().code) : !may_pass(done.error()))) {
           revoke_later();
           stop({is_access_refusal(done.error().code) ? Errc::kPermissionDenied : Errc::kInvalidArgument,
                 std::move(done.error().message),
                 {}});
           return kj::READY_NOW;
         }
-        if (!done && done.error().code == Errc::kLeaseNotFound) {
-          revoke_later();
-        }
         const Duration pause = awaits_rotation ? kRotationRetryInterval : kBetweenRegistrations;
-        return engine_.loop().timer().afterDelay(delay(pause)).then([this]() { return register_again(); });
+        return engine_.loop().timer().afterDelay(delay(pause));
       });
 }
 
@@ -468,8 +451,10 @@ void RegistrationKeeper::tell(const Error& why) {
 
 void RegistrationKeeper::report(Event type, const std::string& message) {
   if (options_.on_event) {
-    engine_.notify([on_event = options_.on_event,
-                    event = client::RegistrationEvent{type, message, {lease_.value()}}] { on_event(event); });
+    engine_.notify(
+        [on_event = options_.on_event, event = client::RegistrationEvent{type, message, {lease().value()}}] {
+          on_event(event);
+        });
   }
 }
 
@@ -478,24 +463,24 @@ std::string RegistrationKeeper::named(const std::string& message) const {
 }
 
 void RegistrationKeeper::stop(Error why) {
-  state_ = State::kStopped;
+  registration_.stop();
   if (checker_) checker_->close(milliseconds(0));
   lease_state_->lose(why);
   tell(why);
 }
 
 void RegistrationKeeper::halt() {
-  state_ = State::kOver;
+  is_over_ = true;
+  registration_.stop();
   if (checker_) checker_->close(milliseconds(0));
-  renewing_ = nullptr;
+  catching_up_ = nullptr;
   observing_ = nullptr;
-  repeating_ = nullptr;
   writes_ = kj::READY_NOW;
 }
 
 kj::Promise<Result<void>> RegistrationKeeper::end(std::optional<milliseconds> limit) {
   halt();
-  if (!lease_) {
+  if (!lease()) {
     engine_.discard(number_);
     return Result<void>(
         fail(Errc::kLeaseNotFound,
@@ -503,34 +488,39 @@ kj::Promise<Result<void>> RegistrationKeeper::end(std::optional<milliseconds> li
   }
   const milliseconds longest = engine_.options().call_timeout;
   const Instant deadline = now() + std::min(limit.value_or(longest), longest);
-  return deregister(engine_, service_, instance_.id, lease_, deadline).then([this](Result<void> done) {
-    revoke_later();
-    engine_.discard(number_);
-    return done;
-  });
+  const auto request = registration_.begin(Write::kNone);
+  return deregister(engine_, service_, instance_.id, request.lease, deadline, request.sequence)
+      .then([this](Result<void> done) {
+        revoke_later();
+        engine_.discard(number_);
+        return done;
+      });
 }
 
 void RegistrationKeeper::close() {
-  if (state_ == State::kOver) return;
+  if (is_over_) return;
   halt();
   lease_state_->lose({Errc::kCancelled, "the client was closed", {}});
-  const LeaseId lease = std::exchange(lease_, LeaseId());
-  if (!lease) return;
-  engine_.keeper().drop(lease);
+  if (!lease()) return;
+  const auto request = registration_.begin(Write::kNone);
+  engine_.keeper().drop(request.lease);
+  registration_.lease_lost();
   // An instance that only goes with its lease counts as lost, and resolvers may go on calling it.
   const Instant deadline = engine_.call_deadline();
-  engine_.remote_release(deregister(engine_, service_, instance_.id, lease, deadline)
-                             .then([&engine = engine_, lease, deadline](const Result<void>&) {
-                               return revoke_lease(engine.caller(), lease, deadline).ignoreResult();
-                             }));
+  engine_.remote_release(
+      deregister(engine_, service_, instance_.id, request.lease, deadline, request.sequence)
+          .then([&engine = engine_, lease = request.lease, deadline](const Result<void>&) {
+            return revoke_lease(engine.caller(), lease, deadline).ignoreResult();
+          }));
 }
 
 void RegistrationKeeper::revoke_later() {
   lease_state_->suspend();
-  if (LeaseId lease = std::exchange(lease_, LeaseId())) {
-    engine_.keeper().drop(lease);
+  if (const LeaseId own = lease()) {
+    engine_.keeper().drop(own);
+    registration_.lease_lost();
     Instant over = now() + std::max<Duration>(options_.ttl, engine_.options().call_timeout);
-    engine_.remote_release(revoke_lease(engine_.caller(), lease, over).ignoreResult());
+    engine_.remote_release(revoke_lease(engine_.caller(), own, over).ignoreResult());
   }
 }
 

@@ -11,6 +11,7 @@
 #include "base/result.h"
 #include "client/held/lease_state.h"
 #include "client/link/engine.h"
+#include "client/session/registration.h"
 #include "holdfast/health_check.h"
 #include "holdfast/registration.h"
 
@@ -23,15 +24,8 @@ struct Registered {
   std::shared_ptr<client::Checker> checker = {};  // the same owners; null: it runs no check
 };
 
-/// Keeps one instance registered: under a lease of its own, and under another one whenever that was lost.
-///
-///     kBeginning --> kRegistered --lease lost, instance missing, warmed up--> kRenewing
-///     kBeginning --no member serves--> kRenewing --> kRegistered
-///     kRenewing --deregistered by others, or refused--> kStopped
-///
-/// When stopped it still keeps the lease alive, if there is one: its owner may have more attached to it.
-/// Registrations, updates and marks are sent one at a time, each with the health of that moment, so none
-/// undoes a newer one. Thread: the I/O thread.
+/// Keeps one instance registered. session::Registration makes the decisions. This class sends the requests
+/// one at a time, runs the check, and notifies the owner. Thread: the I/O thread.
 class RegistrationKeeper final : public Task {
  public:
   RegistrationKeeper(Engine& engine, std::uint64_t number, std::string service, client::Instance instance,
@@ -50,18 +44,21 @@ class RegistrationKeeper final : public Task {
 
  private:
   using Event = client::RegistrationEvent::Type;
+  using State = session::Registration::State;
+  using Write = session::Registration::Write;
+  using Send = kj::Function<kj::Promise<Result<Revision>>(const session::Registration::Request&)>;
 
   /// With a new lease.
   kj::Promise<Result<void>> register_once();
   kj::Promise<Result<void>> register_under_lease(Instant deadline);
   /// Runs `write` after those that were asked for before.
   kj::Promise<Result<void>> in_turn(kj::Function<kj::Promise<Result<void>>()> write);
-  // These three require their turn.
+  // These four require their turn.
+  /// Numbers the request, and repeats it without the number if the cluster is too old. Requires: a lease.
+  kj::Promise<Result<void>> send_in_order(Write write, Send send);
   kj::Promise<Result<void>> send_registration(client::Instance instance, Instant deadline);
   kj::Promise<Result<void>> send_update(client::Instance instance, Instant deadline);
   kj::Promise<Result<void>> send_health(Instant deadline);
-  void mark_failed(const Error& why);
-  kj::Promise<void> repeat_health();
   client::CheckResult present_health() const;
   client::Instance with_present_health(client::Instance instance) const;
   Result<void> prepare_check();
@@ -77,16 +74,20 @@ class RegistrationKeeper final : public Task {
   kj::Promise<void> report_outages();
   /// False for what no waiting mends.
   bool may_pass(const Error& error) const;
-  void begin_again();
+  /// Sends in the background whatever is due, until nothing is.
+  void catch_up();
+  kj::Promise<void> send_due();
   kj::Promise<void> register_again();
   void lease_lost(Error why);
-  void instance_missing();
+  /// Notifies the owner of a change of state, and sends what is due now.
+  void follow(State before, Error why);
   void tell(const Error& why);
   void report(Event type, const std::string& message);
   std::string named(const std::string& message) const;
   /// Tells the owner, and does not register again.
   void stop(Error why);
   void revoke_later();
+  LeaseId lease() const { return registration_.lease_id(); }
 
   Engine& engine_;
   const std::uint64_t number_;
@@ -95,24 +96,18 @@ class RegistrationKeeper final : public Task {
   client::Instance instance_;                 ///< with the health that it began with
   std::shared_ptr<client::Checker> checker_;  // owners: see Registered
 
-  enum class State { kBeginning, kRegistered, kRenewing, kStopped, kOver };
-  State state_ = State::kBeginning;
-  LeaseId lease_;
-  Revision registered_at_;                   ///< the last time that it succeeded
-  bool is_replaced_ = false;                 ///< another process has its id
+  session::Registration registration_;
   std::shared_ptr<LeaseState> lease_state_;  // owners: see Registered
-  bool was_taken_ = false;                   ///< it has succeeded once
+  bool is_over_ = false;                     ///< the owner has deregistered, or the client is closed
   bool is_listed_ = false;                   ///< as the owner was told last
   bool is_loss_logged_ = false;              ///< since the instance was last listed
   bool is_warming_up_;
   std::string predecessor_;                    ///< the address of the instance that had its id; empty: none
   std::optional<client::CheckResult> marked_;  ///< last, by its check or its owner
   Instant marked_at_;
-  bool is_health_due_ = false;  ///< marked_ is neither delivered nor on its way
-  bool is_repeating_ = false;   ///< repeat_health() runs
+  bool is_catching_up_ = true;  ///< also during begin()
   kj::Promise<void> writes_ = kj::READY_NOW;
-  kj::Promise<void> repeating_ = nullptr;
-  kj::Promise<void> renewing_ = nullptr;
+  kj::Promise<void> catching_up_ = nullptr;
   kj::Promise<void> observing_ = nullptr;  ///< warm_up() and report_outages()
 };
 

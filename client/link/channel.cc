@@ -1,6 +1,7 @@
 #include "client/link/channel.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "base/endpoint.h"
@@ -15,6 +16,7 @@ namespace {
 constexpr milliseconds kBetweenAttempts{250};
 constexpr milliseconds kNameRefreshPause{1000};
 constexpr milliseconds kLeaderPollInterval{500};
+constexpr int kLateConnectFactor = 5;
 
 }  // namespace
 
@@ -22,6 +24,7 @@ Channel::Channel(net::EventLoop& loop, session::Endpoints endpoints, millisecond
                  net::Encryption encryption, OutageLog& outage)
     : loop_(loop),
       connect_timeout_(connect_timeout),
+      late_connect_limit_(clamp_limit(kLateConnectFactor * clamp_limit(connect_timeout))),
       encryption_(std::move(encryption)),
       endpoints_(std::move(endpoints)),
       outage_(outage),
@@ -70,6 +73,15 @@ void Channel::leave(const Link& link, std::string why) {
     record_failure(address, std::move(why));
     reconnect();
   }
+}
+
+void Channel::resume(Link& link) {
+  const auto retired = std::ranges::find(retired_, &link, [](kj::Own<Link>& one) { return one.get(); });
+  if (current_.get() != nullptr || retired == retired_.end()) return;
+  kj::Own<Link> resumed = kj::mv(*retired);
+  retired_.erase(retired);
+  endpoints_.succeeded(resumed->address());
+  adopt(kj::mv(resumed));
 }
 
 kj::Promise<bool> Channel::move_to(std::string address) {
@@ -165,25 +177,24 @@ kj::Promise<bool> Channel::try_route(const session::Endpoints::Route& route, Ado
     return false;
   }
   endpoints_.set_trying(address, true);
-  // Also when the attempt is dropped.
-  auto ended = kj::defer([this, address]() { endpoints_.set_trying(address, false); });
-  const auto is_needed = [this, adopt_link]() {
-    return adopt_link == Adopt::kAlways || current_.get() == nullptr;
+  // The address counts as failed after the timeout, but the attempt stays open, because the link may be slow.
+  const auto is_timely = std::make_shared<bool>(true);  // owners: the three continuations
+  const auto end_attempt = [this, address, is_timely] {
+    const bool was_timely = std::exchange(*is_timely, false);
+    if (was_timely) endpoints_.set_trying(address, false);
+    return was_timely;
   };
-  return net::connect(loop_, *endpoint, connect_timeout_, encryption_, net::caller_stream(), route.ip)
-      .then([this, address, is_needed](kj::Own<net::MessageStream> stream) -> kj::Promise<kj::Own<Link>> {
-        if (!is_needed()) {
-          return kj::Own<Link>();
-        }
-        return check(kj::refcounted<Link>(loop_, kj::mv(stream), address));
-      })
-      .attach(kj::mv(ended))
+  auto timeout =
+      loop_.timer().afterDelay(delay(Duration(connect_timeout_))).then([this, address, end_attempt] {
+        if (end_attempt()) record_failure(address, "it does not respond");
+      });
+  return dial(*endpoint, route, adopt_link)
       .then(
-          [this, address, is_needed](kj::Own<Link> link) {
+          [this, address, adopt_link](kj::Own<Link> link) {
             if (link.get() == nullptr) {
               return false;
             }
-            if (!is_needed()) {
+            if (!needs_link(adopt_link)) {
               retired_.push_back(kj::mv(link));
               prune_later();
               return false;
@@ -192,10 +203,21 @@ kj::Promise<bool> Channel::try_route(const session::Endpoints::Route& route, Ado
             adopt(kj::mv(link));
             return true;
           },
-          [this, address](kj::Exception&& exception) {
-            record_failure(address, exception.getDescription().cStr());
+          [this, address, end_attempt](kj::Exception&& exception) {
+            if (end_attempt()) record_failure(address, exception.getDescription().cStr());
             return false;
-          });
+          })
+      .attach(timeout.eagerlyEvaluate(nullptr), kj::defer([end_attempt] { end_attempt(); }));
+}
+
+kj::Promise<kj::Own<Link>> Channel::dial(const Endpoint& endpoint, const session::Endpoints::Route& route,
+                                         Adopt adopt_link) {
+  return net::connect(loop_, endpoint, late_connect_limit_, encryption_, net::caller_stream(), route.ip)
+      .then([this, address = session::Endpoints::address_of(route),
+             adopt_link](kj::Own<net::MessageStream> stream) -> kj::Promise<kj::Own<Link>> {
+        if (!needs_link(adopt_link)) return kj::Own<Link>();
+        return check(kj::refcounted<Link>(loop_, kj::mv(stream), address));
+      });
 }
 
 void Channel::record_failure(const std::string& address, std::string reason) {
@@ -221,7 +243,7 @@ kj::Promise<void> Channel::await_leader() {
 kj::Promise<kj::Own<Link>> Channel::check(kj::Own<Link> link) {
   Link& asked = *link;
   auto silence =
-      loop_.timer().afterDelay(delay(Duration(connect_timeout_))).then([]() -> kj::Promise<ClusterId> {
+      loop_.timer().afterDelay(delay(Duration(late_connect_limit_))).then([]() -> kj::Promise<ClusterId> {
         return KJ_EXCEPTION(FAILED, "it does not respond");
       });
   return asked.cluster_id()

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/endpoint.h"
 #include "base/result.h"
 #include "base/time.h"
 #include "client/link/link.h"
@@ -32,6 +33,8 @@ class Channel final : private kj::TaskSet::ErrorHandler {
   kj::Promise<Result<kj::Own<Link>>> link(Instant deadline);
   /// The member did not serve well: further calls go elsewhere, at least for a while.
   void leave(const Link& link, std::string why);
+  /// A late response has arrived on a link that was left. Uses the link again, unless it has a successor.
+  void resume(Link& link);
   /// Whether a new connection may reach another member. A single address can be a load balancer.
   bool has_choice() const { return endpoints_.size() > 1 || has_other_members_ || !discovers_members_; }
   /// Whether the client is connected and knows of no failure that still lasts.
@@ -64,6 +67,12 @@ class Channel final : private kj::TaskSet::ErrorHandler {
   /// Waits for a lookup first if `address` is a name without known IP addresses.
   kj::Promise<bool> try_address(std::string address, Adopt adopt_link);
   kj::Promise<bool> try_route(const session::Endpoints::Route& route, Adopt adopt_link);
+  /// Returns: null if the link is not needed anymore. Failures are thrown.
+  kj::Promise<kj::Own<Link>> dial(const Endpoint& endpoint, const session::Endpoints::Route& route,
+                                  Adopt adopt_link);
+  bool needs_link(Adopt adopt_link) const {
+    return adopt_link == Adopt::kAlways || current_.get() == nullptr;
+  }
   void record_failure(const std::string& address, std::string reason);
   /// Polls the current member until it has a leader, which ends an outage.
   kj::Promise<void> await_leader();
@@ -77,6 +86,7 @@ class Channel final : private kj::TaskSet::ErrorHandler {
 
   net::EventLoop& loop_;
   const milliseconds connect_timeout_;
+  const milliseconds late_connect_limit_;  ///< an attempt that has timed out stays open for this long
   const net::Encryption encryption_;
   session::Endpoints endpoints_;
   OutageLog& outage_;

@@ -48,12 +48,18 @@ schema::Events::Client& Link::events() {
   return *events_;
 }
 
+kj::Promise<capnp::Response<schema::Cluster::SelfResults>> Link::ask_about_itself() {
+  return cluster_.selfRequest().send().then([this, sent_at = loop_.now()](auto&& response) {
+    round_trip_ = loop_.now() - sent_at;
+    return capnp::Response<schema::Cluster::SelfResults>(kj::mv(response));
+  });
+}
+
 void Link::ask_if_there() {
   if (asked_if_there_) return;
   asked_if_there_ = loop_.now();
   // A connection that breaks ends the calls by itself.
-  asking_if_there_ = cluster_.selfRequest()
-                         .send()
+  asking_if_there_ = ask_about_itself()
                          .then([this](auto&&) { asked_if_there_.reset(); },
                                [this](kj::Exception&&) { asked_if_there_.reset(); })
                          .eagerlyEvaluate(nullptr);
@@ -61,18 +67,19 @@ void Link::ask_if_there() {
 
 kj::Promise<bool> Link::has_leader() {
   return kj::evalNow([this] {
-           return cluster_.selfRequest().send().then(
+           return ask_about_itself().then(
                [](auto&& response) { return response.getMember().getLeader().size() != 0; });
          })
       .catch_([](kj::Exception&&) { return false; });
 }
 
-bool Link::is_silent() const { return asked_if_there_ && loop_.now() - *asked_if_there_ >= kSilencePatience; }
+bool Link::is_silent() const {
+  return asked_if_there_ && loop_.now() - *asked_if_there_ >= kSilencePatience + round_trip_;
+}
 
 kj::Promise<ClusterId> Link::cluster_id() {
   if (!cluster_id_) {
-    cluster_id_ = cluster_.selfRequest()
-                      .send()
+    cluster_id_ = ask_about_itself()
                       .then([this](auto&& response) {
                         const auto member = response.getMember();
                         if (member.getMaxMessageBytes() != 0)
@@ -145,15 +152,15 @@ kj::Promise<void> Link::probe(ProbePolicy policy, std::string leader, int leader
     bool came = false;
     std::string leader;
   };
-  auto answer =
-      cluster_.selfRequest()
-          .send()
-          .then(
-              [](auto&& response) {
-                return Answer{true, string_of(response.getMember().getLeader())};
-              },
-              [](kj::Exception&&) { return Answer{}; })
-          .exclusiveJoin(loop_.timer().afterDelay(delay(policy.timeout)).then([]() { return Answer{}; }));
+  auto answer = ask_about_itself()
+                    .then(
+                        [](auto&& response) {
+                          return Answer{true, string_of(response.getMember().getLeader())};
+                        },
+                        [](kj::Exception&&) { return Answer{}; })
+                    .exclusiveJoin(loop_.timer().afterDelay(delay(policy.timeout + round_trip_)).then([]() {
+                      return Answer{};
+                    }));
   return answer.then(
       [this, policy, leader = std::move(leader), leaderless](Answer got) mutable -> kj::Promise<void> {
         in_touch_ = !got.leader.empty();

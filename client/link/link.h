@@ -56,6 +56,8 @@ class Link final : public kj::Refcounted {
   /// Tells `learn` where clients reach the members, at once and whenever that has changed. A member of an
   /// older version says nothing.
   void follow_members(Learn learn);
+  /// Of the last probe. The limits on silence grow by this time, so that a slow link stays usable.
+  Duration round_trip() const { return round_trip_; }
   /// The last probe found the member in touch with a leader.
   bool in_touch() const { return in_touch_; }
   /// Queries the member. False if the connection fails.
@@ -76,6 +78,7 @@ class Link final : public kj::Refcounted {
 
   template <typename Service>
   typename Service::Client service(kj::StringPtr method);
+  kj::Promise<capnp::Response<schema::Cluster::SelfResults>> ask_about_itself();
   kj::Promise<void> probe(ProbePolicy policy, std::string leader, int leaderless);
   kj::Promise<void> ask_for_members(ClusterId cluster, std::vector<std::string> known);
 
@@ -99,6 +102,7 @@ class Link final : public kj::Refcounted {
   std::optional<Instant> asked_if_there_;  ///< and not answered yet
   kj::Promise<void> asking_if_there_ = nullptr;
   bool in_touch_ = false;
+  Duration round_trip_{0};
   std::uint16_t max_feature_level_ = 0;
   bool had_leader_ = false;
   bool has_other_members_ = false;
