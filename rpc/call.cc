@@ -136,6 +136,7 @@ void Call::forward_to(const node::LeaderInfo& leader) {
     const auto forwarded = std::move(forwarded_);  // released when this function returns
     // This member may not have applied the login yet, and the token may be revoked before its next use.
     if (result.token_user && options_.caller) options_.caller->proven = result.token_user;
+    context_.read_fence.learn(result.revision);
     if (result.answer) record_acknowledgement(context_.read_fence, request_, *result.answer);
     attempt_ended(routing_.classify_forwarded(request_, std::move(result)));
   };

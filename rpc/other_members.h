@@ -22,6 +22,7 @@ struct ForwardResult {
   Fate fate;
   Result<Answer> answer;
   UserId token_user = {};  ///< the user of the caller's token, or zero if the other member did not report it
+  Revision revision = {};  ///< the newest revision of the other member, or zero if it did not report it
 };
 
 /// Calls on other members, each answered by that member alone. Thread: the loop's.

@@ -190,6 +190,7 @@ interface Leases {
     featureLevel @3 :UInt16;        # The cluster's feature level, or 0 below level 12.
     sequences @4 :List(UInt64);     # The highest `sequence` of a request under each lease. Empty below feature level 12.
     claims @5 :List(Verdict);       # The state of each claim in the request. Empty below feature level 12.
+    revision @6 :UInt64;            # The revision at which the leases were renewed. 0 if the leader is older than 0.6.0.
   }
 
   struct Lease {

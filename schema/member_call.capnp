@@ -31,6 +31,7 @@ struct MemberAnswer {
     unknownMethod @1 :Void;        # the answering member's version has no such method, and did nothing
   }
   tokenUser @2 :UInt64;            # the user of the caller's token, for the next `Caller.proven`; 0: unknown
+  revision @3 :UInt64;             # the newest revision that the answering member had applied; 0: unknown
 }
 
 # Methods that members forward to each other, and that are not public API. No capability has this interface, so only a

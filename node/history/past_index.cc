@@ -101,8 +101,9 @@ Result<void> PastIndex::check(Revision at) const {
                 machine_.revision());
   }
   const bool is_known = at == machine_.revision() || at.next() >= kept_from_;
-  const bool is_current = machine_.feature_level() < state::level::kSecondRelease || machine_.is_readable(at);
-  if (is_known && (is_current || pinned_.contains(at))) return check_intact(at.next());
+  const auto pin = pinned_.find(at);
+  if (is_known && (is_current(at) || (pin != pinned_.end() && loop_.now() < pin->second.limit)))
+    return check_intact(at.next());
   return fail(Errc::kCompacted,
               "revision " + std::to_string(at.value()) +
                   " has been compacted; the oldest available revision is " +
@@ -120,7 +121,15 @@ void PastIndex::when_loaded(Revision at, Callback<void()> ready) {
   waiting_.push_back(std::move(ready));
 }
 
-void PastIndex::pin(Revision at) { pinned_[at] = loop_.now() + kPinned; }
+bool PastIndex::is_current(Revision at) const {
+  return machine_.feature_level() < state::level::kSecondRelease || machine_.is_readable(at);
+}
+
+void PastIndex::pin(Revision at) {
+  Pin& pin = pinned_[at];
+  if (is_current(at)) pin.limit = loop_.now() + kLongestPin;
+  pin.until = std::min(loop_.now() + kPinned, pin.limit);
+}
 
 Revision PastIndex::needed() const {
   const bool is_pinned = !pinned_.empty() && !HOLDFAST_SEEDED_BUG(compaction_takes_what_is_being_read);
@@ -129,7 +138,7 @@ Revision PastIndex::needed() const {
 
 void PastIndex::run() {
   const Instant now = loop_.now();
-  std::erase_if(pinned_, [now](const auto& pin) { return pin.second <= now; });
+  std::erase_if(pinned_, [now](const auto& pin) { return pin.second.until <= now; });
   if (machine_.feature_level() < state::level::kSecondRelease && recent_until_ <= now) {
     recent_ = std::exchange(next_recent_, machine_.revision().next());
     recent_until_ = now + kPinned;

@@ -24,6 +24,8 @@ class PastIndex {
  public:
   /// What was read is kept for so long after the last read.
   static constexpr Duration kPinned = std::chrono::seconds(30);
+  /// Reads extend that time by at most this much once the revision is compacted.
+  static constexpr Duration kLongestPin = std::chrono::minutes(15);
   /// To forget takes a look at every key. Under load the history is compacted more often.
   static constexpr Duration kBetweenTrims = std::chrono::seconds(60);
 
@@ -52,6 +54,12 @@ class PastIndex {
   std::uint64_t exchanges() const { return exchanges_; }
 
  private:
+  struct Pin {
+    Instant until;
+    Instant limit;  ///< of `until`, counted from the last read before the compaction
+  };
+
+  bool is_current(Revision at) const;
   /// By what all members have agreed on.
   Revision first_known() const;
   void load(Revision from);
@@ -66,8 +74,8 @@ class PastIndex {
   bool loading_ = false;
   std::uint64_t exchanges_ = 0;
   std::vector<Callback<void()>> waiting_;
-  std::map<Revision, Instant> pinned_;  // until when
-  Revision kept_from_;                  // what the machine was told
+  std::map<Revision, Pin> pinned_;
+  Revision kept_from_;  // what the machine was told
   bool trimming_ = false;
   Instant trim_from_ = Instant::min();  // not before
   // In a cluster that cannot compact: the index keeps the changes of the last while.

@@ -105,8 +105,10 @@ std::vector<LeaseId> LeaseClock::to_end(Instant now, std::size_t most, Instant g
     Timer& timer = timers_.at(lease);
     timer.queued.reset();
     if (undecided(lease)) continue;  // queued again if it survives that
-    const Instant grace_end = std::min<Instant>(grace_until, timer.deadline + timer.ttl);
-    if (timer.deadline <= now && timer.is_renewable && now < grace_end) {
+    const Instant from = HOLDFAST_SEEDED_BUG(overload_grace_has_no_end) ? now : timer.deadline;
+    const Instant grace_end = std::min<Instant>(grace_until, from + timer.ttl);
+    if (timer.deadline <= now && timer.is_renewable && now < grace_end &&
+        !HOLDFAST_SEEDED_BUG(overload_gives_no_grace)) {
       queue_at(lease, timer, grace_end);
     } else if (timer.deadline <= now || HOLDFAST_SEEDED_BUG(expire_by_the_first_deadline)) {
       ended.push_back(lease);

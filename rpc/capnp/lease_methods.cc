@@ -71,6 +71,7 @@ struct KeepAliveMethod {
     auto instances = ok.initInstances(static_cast<unsigned>(kept.instances.size()));
     for (unsigned i = 0; i < instances.size(); ++i) instances.set(i, kept.instances[i]);
     ok.setFeatureLevel(kept.feature_level);
+    ok.setRevision(kept.revision.value());
     auto sequences = ok.initSequences(static_cast<unsigned>(kept.sequences.size()));
     for (unsigned i = 0; i < sequences.size(); ++i) sequences.set(i, kept.sequences[i]);
     auto claims = ok.initClaims(static_cast<unsigned>(kept.claims.size()));
@@ -88,6 +89,7 @@ struct KeepAliveMethod {
     for (const std::uint64_t lease : ok.getEnded()) kept.ended.emplace_back(lease);
     for (const std::uint32_t instances : ok.getInstances()) kept.instances.push_back(instances);
     kept.feature_level = ok.getFeatureLevel();
+    kept.revision = Revision(ok.getRevision());
     for (const std::uint64_t sequence : ok.getSequences()) kept.sequences.push_back(sequence);
     for (const auto claim : ok.getClaims()) kept.claims.push_back(read_verdict(claim));
     return kept;

@@ -20,7 +20,7 @@ class MemberCallServer::ServedCall final : public Call {
  private:
   void answered(Result<Answer> answer) override {
     server_.drop_soon(number_);
-    done_(encode_member_answer(method_, answer, options().token_user()));
+    done_(encode_member_answer(method_, answer, options().token_user(), server_.context_.revision()));
   }
 
   MemberCallServer& server_;

@@ -82,10 +82,12 @@ Result<MemberCall> decode_member_call(const Blob& call) {
       });
 }
 
-Blob encode_member_answer(const ApiMethod& method, const Result<Answer>& answer, UserId token_user) {
+Blob encode_member_answer(const ApiMethod& method, const Result<Answer>& answer, UserId token_user,
+                          Revision revision) {
   ShortMessage message;
   auto out = message.builder.initRoot<schema::MemberAnswer>();
   out.setTokenUser(token_user.value());
+  out.setRevision(revision.value());
   method.fill(answer, out.initResults());
   return state::blob_of(message.builder);
 }
@@ -98,14 +100,17 @@ Blob encode_unknown_method() {
 
 ForwardResult decode_member_answer(const ApiMethod& method, const Blob& answer) {
   UserId token_user;
-  const auto read = [&method, &token_user](schema::MemberAnswer::Reader in) -> Result<Answer> {
+  Revision revision;
+  const auto read = [&](schema::MemberAnswer::Reader in) -> Result<Answer> {
     if (!in.isResults()) return fail(unknown_method({}));
     token_user = UserId(in.getTokenUser());
+    revision = Revision(in.getRevision());
     return method.parse(in.getResults());
   };
   ForwardResult result{ForwardResult::Fate::kAnswered,
                        state::read_message<schema::MemberAnswer>(answer, read)};
   result.token_user = token_user;
+  result.revision = revision;
   return result;
 }
 

@@ -22,7 +22,8 @@ struct MemberCall {
 /// Errors: kCorrupt.
 Result<MemberCall> decode_member_call(const Blob& call);
 
-Blob encode_member_answer(const ApiMethod& method, const Result<Answer>& answer, UserId token_user = {});
+Blob encode_member_answer(const ApiMethod& method, const Result<Answer>& answer, UserId token_user = {},
+                          Revision revision = {});
 Blob encode_unknown_method();
 /// Errors in `answer`: the other member's; kNotEnabled if its version has no such method; kCorrupt.
 ForwardResult decode_member_answer(const ApiMethod& method, const Blob& answer);

@@ -22,9 +22,10 @@ inline void write_header(const ServiceContext& context, Revision revision,
   out.set_revision(static_cast<std::int64_t>(revision.value()));
   out.set_raft_term(context.term().value());
 }
-/// Of a read: the newest revision that this member has, whichever was read.
+/// For a response without a revision of its own. The header is not below any write that was acknowledged
+/// before a linearizable request, also if this member has forwarded the request and lags behind.
 inline void write_header(const ServiceContext& context, ::etcdserverpb::ResponseHeader& out) {
-  write_header(context, context.revision(), out);
+  write_header(context, context.read_fence.newest_known(), out);
 }
 
 /// Rounded up: zero is for a lease that is gone.

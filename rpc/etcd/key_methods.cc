@@ -151,7 +151,8 @@ class RangeCall final : public Work {
   /// read, though there may be newer ones by now.
   Revision header_revision() const {
     if (!query_.get.revision) return page_.revision;
-    return std::max(page_.revision, context_.revision());
+    return std::max(page_.revision,
+                    query_.get.serializable ? context_.revision() : context_.read_fence.newest_known());
   }
 
   ServiceContext& context_;
@@ -220,7 +221,7 @@ class CompactionCall final : public Work {
   /// each member does that by itself, with its next checkpoints, and tells nobody.
   void succeed() {
     pb::CompactionResponse out;
-    write_header(context_, std::max(newest_, context_.revision()), *out.mutable_header());
+    write_header(context_, std::max(newest_, context_.read_fence.newest_known()), *out.mutable_header());
     responder_.send(out);
     responder_.end({});
   }

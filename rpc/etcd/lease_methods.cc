@@ -84,7 +84,7 @@ void KeepAliveStream::renew() {
 /// One that is gone has no time left; that is no error.
 void KeepAliveStream::answer(const std::vector<LeaseId>& leases, Revision before, const KeptAlive& kept) {
   pb::LeaseKeepAliveResponse answer;
-  write_header(context_, before, *answer.mutable_header());
+  write_header(context_, std::max(before, kept.revision), *answer.mutable_header());
   for (std::size_t i = 0; i < leases.size() && i < kept.ttls.size(); ++i) {
     answer.set_id(static_cast<std::int64_t>(leases[i].value()));
     answer.set_ttl(seconds_of(kept.ttls[i]));

@@ -115,7 +115,7 @@ struct ReadStatus {
     const auto& own = std::get<MemberStatus>(found);
     const MemberId leader = context.leader();
     const node::StorageUse& use = own.storage;
-    write_header(context, *answer.mutable_header());
+    write_header(context, context.revision(), *answer.mutable_header());
     answer.set_version(std::string(kServerVersion));
     answer.set_dbsize(static_cast<std::int64_t>(use.log + use.history + use.state + use.unused));
     answer.set_dbsizeinuse(static_cast<std::int64_t>(use.log + use.history + use.state));
@@ -141,7 +141,7 @@ struct Hash {
   static Outcome<Request> read(const EtcdRequest&, const ServiceContext&) { return DigestState{}; }
   static void write(const Answer& found, const ServiceContext& context, Answered& answer) {
     const std::uint64_t digest = std::get<StateDigest>(found).value;
-    write_header(context, *answer.mutable_header());
+    write_header(context, context.revision(), *answer.mutable_header());
     answer.set_hash(static_cast<std::uint32_t>(digest ^ digest >> 32));
   }
 };
@@ -156,7 +156,7 @@ struct HashKv {
   static void write(const Answer& found, const ServiceContext& context, Answered& answer) {
     const auto& hash = std::get<KeysHash>(found);
     const Revision compacted = context.first_watchable();
-    write_header(context, *answer.mutable_header());
+    write_header(context, context.revision(), *answer.mutable_header());
     answer.set_hash(hash.value);
     // A history that begins with the first revision was never compacted: -1, as in etcd.
     const bool is_whole = compacted <= Revision(1);

@@ -49,6 +49,7 @@ class WatchStream final : public Work {
   void tell(Watched& watched, std::size_t most_bytes);
   void send_changes(const Watched& watched, const std::shared_ptr<KeyEvents>& batch);
   void watch_ended(std::int64_t id, const Error& why);
+  void request_progress();
   void tell_progress();
 
   void wait_for_room();
@@ -98,6 +99,10 @@ bool is_empty(const config::KeyRange& range) { return !range.end.empty() && rang
 
 bool begins_now(const pb::WatchRequest& request) {
   return request.has_create_request() && request.create_request().start_revision() == 0;
+}
+
+bool refers_to_now(const pb::WatchRequest& request) {
+  return begins_now(request) || request.has_progress_request();
 }
 
 /// Go's client logs in again on exactly these texts.
@@ -186,7 +191,7 @@ void WatchStream::serve() {
     if (!responder_.has_room()) return wait_for_room();
     // The caller's login or right may be newer than what this member has.
     const bool needs_right = requests_.front().has_create_request() && context_.has_users();
-    if (confirmed_ == 0 && (needs_right || begins_now(requests_.front()))) return confirm();
+    if (confirmed_ == 0 && (needs_right || refers_to_now(requests_.front()))) return confirm();
     const bool has_waited = confirmed_ > 0 || past_fence_ > 0;
     if (!has_waited && requests_.front().has_create_request() && context_.read_fence.is_closed())
       return await_own_writes();
@@ -200,8 +205,7 @@ void WatchStream::serve() {
     } else if (request.has_cancel_request()) {
       cancel(request.cancel_request().watch_id());
     } else if (request.has_progress_request()) {
-      // After what its connection's watches are to be told already.
-      context_.answers.add(options().connection(), 1, lifetime_.guard([this] { tell_progress(); }));
+      request_progress();
     }
   }
   if (requests_ended_) requests_ended();
@@ -353,6 +357,19 @@ void WatchStream::watch_ended(std::int64_t id, const Error& why) {
   }
   responder_.send(ended);
   forget(id);
+}
+
+/// The response covers every write that was acknowledged before the request. A member that cannot catch up in
+/// time sends no response, like an etcd member whose watches are behind.
+void WatchStream::request_progress() {
+  auto respond = lifetime_.guard([this, needed = confirmed_at_] {
+    if (newest() < needed) return;
+    // After what its connection's watches are to be told already.
+    context_.answers.add(options().connection(), 1, lifetime_.guard([this] { tell_progress(); }));
+  });
+  if (newest() >= confirmed_at_) return respond();
+  context_.read_fence.acknowledge_write(confirmed_at_);
+  context_.read_fence.hold(ReadFence::kMaxHold, std::move(respond));
 }
 
 /// Told only if every watch was told everything up to it, and none begins later; who was not answered asks

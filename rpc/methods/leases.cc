@@ -64,6 +64,7 @@ KeptAlive answer_of(const std::vector<node::KeptAlive>& kept, const state::Machi
   const bool counts_instances = machine.feature_level() >= state::level::kThirdRelease;
   KeptAlive answer;
   answer.feature_level = state::level_for_leases(machine.feature_level());
+  answer.revision = machine.revision();
   answer.ttls.reserve(kept.size());
   for (const node::KeptAlive& lease : kept) {
     answer.ttls.push_back(lease.ttl);

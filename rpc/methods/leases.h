@@ -25,6 +25,7 @@ struct KeptAlive {
   std::uint16_t feature_level = 0;            ///< see state::level_for_leases()
   std::vector<std::uint64_t> sequences = {};  ///< of each lease; empty below level::kLeaseOrder
   std::vector<ClaimVerdict> claims = {};      ///< for KeepAlive::claims; empty below level::kLeaseOrder
+  Revision revision = {};                     ///< at which the leases were renewed; zero from an older leader
 };
 struct KeepAlive {
   std::vector<LeaseId> leases;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/seeded_bug.h"
+
 namespace holdfast::rpc {
 
 namespace {
@@ -21,6 +23,11 @@ void ReadFence::acknowledge_compaction(Revision first) {
   if (first <= node_.machine().first_watchable()) return;
   acknowledged_.first_watchable = std::max(acknowledged_.first_watchable, first);
   acknowledged_.deadline = loop_.recent() + kMaxHold;
+}
+
+Revision ReadFence::newest_known() const {
+  const Revision applied = node_.machine().revision();
+  return HOLDFAST_SEEDED_BUG(header_has_the_local_revision) ? applied : std::max(applied, learned_);
 }
 
 bool ReadFence::is_closed() const { return is_pending(acknowledged_); }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <vector>
@@ -31,6 +32,11 @@ class ReadFence {
   /// `first`: the first revision that remains in the history.
   void acknowledge_compaction(Revision first);
 
+  /// Records the revision that the leader had when it responded. Holds no read.
+  void learn(Revision revision) { learned_ = std::max(learned_, revision); }
+  /// The newest revision that this member knows of, even if it has not applied that revision.
+  Revision newest_known() const;
+
   /// True if a local read must call hold().
   bool is_closed() const;
   /// True if the fence is closed because of a compaction.
@@ -60,6 +66,7 @@ class ReadFence {
   Loop& loop_;
   node::Node& node_;
   Target acknowledged_ = {};
+  Revision learned_;
   std::vector<Held> held_;  // in order of arrival
   bool is_requesting_ = false;
   std::unique_ptr<Loop::Timer> next_poll_;  // set while reads are held

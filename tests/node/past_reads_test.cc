@@ -147,6 +147,32 @@ TEST_CASE_METHOD(Past, "what is compacted is refused, but for those who have beg
   CHECK(values(kAll, later.next()).size() == 5);
 }
 
+TEST_CASE_METHOD(Past, "limited reads keep a compacted revision readable for a bounded time") {
+  put("a", "secret");
+  const Revision at = put("b", "secret");
+  const Revision later = put("a", "replaced");
+  write_checkpoint();
+  const auto read_one_key = [&] {
+    std::optional<Result<PastPage>> result;
+    const auto reading = past.read(PastRange{kAll, at, 1, 1000, false},
+                                   [&result](Result<PastPage> page) { result = std::move(page); });
+    finish();
+    return result.value();
+  };
+  REQUIRE(read_one_key().value().more);
+  REQUIRE(apply(state::CompactHistory{later.next()}));
+  constexpr Duration kStep = PastIndex::kPinned / 2;
+  for (Duration passed = kStep; passed < PastIndex::kLongestPin; passed += kStep) {
+    loop.pass(kStep);
+    past.index().run();
+    REQUIRE(read_one_key());
+  }
+  loop.pass(kStep);
+  CHECK(read_one_key().error().code == Errc::kCompacted);
+  past.index().run();
+  CHECK(past.index().needed() == later.next());
+}
+
 TEST_CASE_METHOD(Past, "a read whose changes are compacted away meanwhile is told so") {
   const Revision at = put("a", "1");
   const Revision later = put("a", "2");

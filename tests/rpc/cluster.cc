@@ -28,8 +28,14 @@ void Member::send(raft::Message message) {
   if (message.to.value() > cluster.members.size()) return;  // one that was added, and never starts
   cluster.loop.post([this, message = std::move(message)]() mutable {
     Member& to = *cluster.members[message.to.value() - 1];
+    if (to.lags) return to.delayed.push_back(std::move(message));
     if (alive && to.alive) to.node->receive(std::move(message));
   });
+}
+
+void Member::catch_up() {
+  lags = false;
+  for (raft::Message& message : std::exchange(delayed, {})) node->receive(std::move(message));
 }
 
 void Member::kill() {

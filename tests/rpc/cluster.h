@@ -50,11 +50,15 @@ class Member final : public node::Transport {
   void kill();
   /// Other members reach it again, and clients do not.
   void come_back();
+  /// Ends `lags`.
+  void catch_up();
 
   MemberId id;
   std::string name;
   std::string endpoint;
   bool alive = true;
+  bool lags = false;  ///< Raft's messages to it are delayed, but forwarded calls are not
+  std::vector<raft::Message> delayed;
 
   Cluster& cluster;
   server::NodeLoop loop;

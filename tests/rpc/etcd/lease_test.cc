@@ -191,4 +191,30 @@ TEST_CASE("a follower asks the leader for the order of leases, or lists them its
   }
 }
 
+TEST_CASE("the headers of a lagging follower are not below an acknowledged write") {
+  KeyStore store(3);
+  Member& follower = store.cluster.follower();
+  const std::int64_t first = store.put("a", "0");
+  Watches watches(follower);
+  watches.created(watch_request("quiet"));
+  follower.lags = true;
+  const auto write = [&store] { return store.put("a", "newer"); };
+
+  std::int64_t newest = write();
+  CHECK(ask<pb::LeaseGrantResponse>(follower, kGrant, grant_request(60, 7)).header().revision() == newest);
+  newest = write();
+  CHECK(ask<pb::LeaseKeepAliveResponse>(follower, kKeepAlive, keep_alive_request(7)).header().revision() ==
+        newest);
+  newest = write();
+  pb::RangeRequest at_first = range_request("a");
+  at_first.set_revision(first);
+  CHECK(ask<pb::RangeResponse>(follower, "/etcdserverpb.KV/Range", at_first).header().revision() == newest);
+
+  newest = write();
+  watches.ask_progress();
+  store.cluster.run_for(milliseconds(10));
+  follower.catch_up();
+  CHECK(watches.next().header().revision() == newest);
+}
+
 }  // namespace holdfast::test
