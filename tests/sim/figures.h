@@ -77,9 +77,22 @@ enum class Figure : std::size_t {
   kRelisted,             ///< an unlisted instance recovered
   kUnlistedFallback,     ///< the registry failed open to an unlisted instance
   kAddressTaken,         ///< an unlisted instance was deleted because its address was reused
+
+  // Only in worlds of the client protocol.
+  kLeaseReused,      ///< a lock request used the lease of a released lock
+  kGrantInRenewal,   ///< a waiter learned of its grant from a renewal
+  kLateRenewal,      ///< a response arrived after the next attempt was due
+  kClaimRestarted,   ///< a waiter started again with a new lease
+  kHoldRefuted,      ///< a renewal reported a held lock as lost
+  kRepeatedRequest,  ///< a request had the sequence number of its lease
+  kOutdatedRequest,  ///< a request had a lower sequence number
+  kClientsRestored,  ///< a backup was restored while the clients kept running
+  kHealthRestored,   ///< a renewal showed that a restore had undone a report
+  kOverloads,        ///< the members read no request for over a TTL
 };
 constexpr auto kFirstCatalogFigure = static_cast<std::size_t>(Figure::kKeyAcquired);
-constexpr std::size_t kFigures = 66;
+constexpr auto kFirstClientFigure = static_cast<std::size_t>(Figure::kLeaseReused);
+constexpr std::size_t kFigures = 76;
 
 using Figures = std::array<std::uint64_t, kFigures>;
 
@@ -150,7 +163,17 @@ constexpr std::string_view name_of(Figure figure) {
                                                  "last_instances_kept",
                                                  "relisted",
                                                  "unlisted_fallbacks",
-                                                 "addresses_taken"};
+                                                 "addresses_taken",
+                                                 "leases_reused",
+                                                 "grants_in_renewals",
+                                                 "late_renewals",
+                                                 "claims_restarted",
+                                                 "holds_refuted",
+                                                 "repeated_requests",
+                                                 "outdated_requests",
+                                                 "restores_under_clients",
+                                                 "health_restored",
+                                                 "overloads"};
   return kNames[static_cast<std::size_t>(figure)];
 }
 

@@ -80,6 +80,10 @@ std::string_view name_of(Invariant invariant) {
       return "one cluster";
     case Invariant::kMembership:
       return "automatic membership";
+    case Invariant::kRequestOrder:
+      return "request order";
+    case Invariant::kNoFalseLoss:
+      return "no false loss";
     case Invariant::kAssertion:
       break;
   }

@@ -45,6 +45,8 @@ enum class Invariant {
   kWallTime,       ///< a wrong clock leaves no trace in the replicated wall time
   kOneCluster,     ///< the members of automatic membership never form a second cluster
   kMembership,     ///< automatic membership adds, removes and sets aside only what its rules allow
+  kRequestOrder,   ///< a late or repeated request does not undo a newer request of its lease
+  kNoFalseLoss,    ///< a client reports the loss of a lock only after a fault that can cause it
   kAssertion,      ///< the code itself found that it was wrong: no promise of this list
 };
 

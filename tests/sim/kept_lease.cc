@@ -24,7 +24,7 @@ void KeptLease::grant(milliseconds ttl, std::function<void(Result<LeaseId>)> don
         ++generation_;
         id_ = std::get<state::LeaseGranted>(*reply).lease;
         // Several attempts may have been made; the lease is no older than the first.
-        safety_.emplace(ttl, sent_at);
+        safety_.emplace(id_, ttl, sent_at, 0);
         arm();
         done(id_);
       });
@@ -33,7 +33,7 @@ void KeptLease::grant(milliseconds ttl, std::function<void(Result<LeaseId>)> don
 void KeptLease::keep(LeaseId lease, milliseconds ttl, Instant sent_at) {
   drop();
   id_ = lease;
-  safety_.emplace(ttl, sent_at);
+  safety_.emplace(id_, ttl, sent_at, 0);
   arm();
 }
 
@@ -41,14 +41,13 @@ void KeptLease::drop() {
   ++generation_;
   id_ = {};
   safety_.reset();
-  strict_ = false;
   armed_ = kNever;
   on_lost_.clear();
   for (auto& done : std::exchange(waiting_, {})) done(false);
 }
 
 void KeptLease::insist() {
-  strict_ = true;
+  safety_->guard();
   arm();
 }
 
@@ -58,7 +57,7 @@ void KeptLease::confirm(std::function<void(bool)> done) {
 }
 
 void KeptLease::arm() {
-  Instant next = strict_ ? std::min(safety_->due(), safety_->until()) : safety_->due();
+  Instant next = safety_->next_event();
   if (next >= armed_) return;
   armed_ = next;
   world_.at(next, [this, generation = generation_] { tick(generation); });
@@ -68,18 +67,18 @@ void KeptLease::tick(std::uint64_t generation) {
   if (generation != generation_) return;
   armed_ = kNever;
   Instant now = world_.clock.now();
-  if (strict_ && !safety_->is_safe(now)) return lose();
+  if (safety_->check_lapse(now)) return lose();
   if (safety_->due() <= now) keep_alive();
   if (generation == generation_) arm();
 }
 
 void KeptLease::keep_alive() {
-  safety_->sent();
-  send(id_, safety_->patience(),
+  safety_->attempt_started();
+  send(id_, safety_->late_after(),
        [this, generation = generation_, sent_at = world_.clock.now()](Result<Kept> kept) {
          if (generation != generation_) return;
          if (!kept) {
-           safety_->failed(world_.clock.now());
+           safety_->attempt_failed(world_.clock.now());
          } else if (kept->ttl.count() == 0) {
            return lose();
          } else {
@@ -135,7 +134,7 @@ void KeptLease::ask(LeaseId lease, Duration patience, std::function<void(Result<
 }
 
 void KeptLease::acknowledged(Instant sent_at, const Kept& kept) {
-  safety_->acknowledged(sent_at, kept.ttl);
+  if (!safety_->answered({sent_at}, {kept.ttl}, world_.clock.now())) return lose();
   world_.oracle.check_beliefs();
   for (auto& done : std::exchange(waiting_, {})) done(true);
 }

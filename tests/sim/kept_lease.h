@@ -5,14 +5,14 @@
 #include <optional>
 #include <vector>
 
-#include "client/session/safe_until.h"
+#include "client/session/lease.h"
 #include "tests/sim/caller.h"
 #include "tests/sim/door.h"
 
 namespace holdfast::sim {
 
-/// A lease that a client keeps alive as the SDK does: when SafeUntil says so, and believed in as long as it
-/// says so.
+/// A lease that a client keeps alive as the SDK does: when session::Lease says so, and believed in as long as
+/// it says so.
 class KeptLease {
  public:
   KeptLease(Surroundings surroundings, Caller& caller, Random random);
@@ -34,7 +34,7 @@ class KeptLease {
 
   LeaseId id() const { return id_; }
   /// By the client's own reckoning.
-  bool safe() const { return id_ && safety_->is_safe(world_.clock.now()); }
+  bool safe() const { return id_ && safety_->safe_for(world_.clock.now()) > Duration(0); }
   /// Runs `done` when a keepalive was acknowledged (true) or the lease is known to be lost (false).
   void confirm(std::function<void(bool)> done);
 
@@ -55,8 +55,7 @@ class KeptLease {
   Caller& caller_;
   session::Endpoints endpoints_;
   LeaseId id_;
-  std::optional<session::SafeUntil> safety_;
-  bool strict_ = false;
+  std::optional<session::Lease> safety_;
   Instant cut_off_until_;
   Instant armed_ = kNever;
   std::uint64_t generation_ = 0;  // of leases: timers and answers of former ones do nothing

@@ -70,14 +70,18 @@ void LockChecker::begin_with(const state::Machine& machine, Token last_token) {
 }
 
 void LockChecker::check(const state::Command& command, const state::Applied& applied,
-                        const state::Machine& machine) {
+                        const state::Machine& machine, bool is_newest) {
   if (!applied.fresh) return;
   now_ = {machine.time(), machine.wall_time()};
   has_nesting_ = machine.feature_level() >= state::level::kLockNesting;
   requested_ = claim_requested_by(command, machine);
   last_granted_ = {};
   successor_.clear();
-  if (requested_.lease) check_response(command, applied);
+  replacing_ = is_newest ? requested_.lease : LeaseId();
+  const bool has_older_claims = std::ranges::any_of(model_.locks, [this](const auto& row) {
+    return replacing_ && row.second.claim_of(replacing_) != nullptr;
+  });
+  if (requested_.lease && !has_older_claims) check_response(command, applied);
   bool has_changes = false;
   for (const state::Event& event : applied.events) {
     const auto* const change = std::get_if<lock::Change>(&event);
@@ -85,6 +89,9 @@ void LockChecker::check(const state::Command& command, const state::Applied& app
     has_changes |= change != nullptr;
   }
   if (applied.reply) check_effect(command);
+  const auto has_claim = [this](const auto& row) { return row.second.claim_of(replacing_) != nullptr; };
+  if (!applied.reply && has_changes && replacing_ && std::ranges::any_of(model_.locks, has_claim))
+    verdict_.fail(Invariant::kHonestOutcome, "a rejected acquire leaves a claim");
   if (!has_changes) return;
   for (const auto& [name, lock] : model_.locks) {
     check_whole(name, lock);
@@ -185,7 +192,7 @@ void LockChecker::follow(const lock::Change& change, const state::Command& comma
     return verdict_.fail(Invariant::kQueueOrder,
                          "one leaves the queue of " + change.lock + " that is not in it");
   // A wait that a newer attempt takes over keeps its place.
-  const bool is_taken_over = change.type == kCancelled && change.lease == asked.lease;
+  const bool is_taken_over = change.type == kCancelled && change.lease == asked.lease && !replacing_;
   is_taken_over ? static_cast<void>(*waiter = asked) : static_cast<void>(lock.queue.erase(waiter));
 }
 
@@ -253,7 +260,7 @@ void LockChecker::released(const lock::Change& change, const state::Command& com
   holder.restart_minimum_hold(now_);
   const bool has_minimum_hold = holder.terms.at_least > milliseconds(0);
   if (frees_at_once(command)) freed_.insert(change.token);
-  if (frees_at_once(command) || is_one_of<state::CancelAcquire>(command)) {
+  if (frees_at_once(command) || is_one_of<state::CancelAcquire>(command) || change.lease == replacing_) {
     if (has_minimum_hold) verdict_.count(Figure::kHoldCleared);
     return;
   }

@@ -20,7 +20,9 @@ class LockChecker {
   /// With the state of a backup. `last_token`: none up to it may come again.
   void begin_with(const state::Machine& machine, Token last_token);
   /// `machine`: after the command.
-  void check(const state::Command& command, const state::Applied& applied, const state::Machine& machine);
+  /// `is_newest`: the command has a higher sequence number than its lease had.
+  void check(const state::Command& command, const state::Applied& applied, const state::Machine& machine,
+             bool is_newest);
   /// An operator took the lock from that holder without waiting for its lease.
   bool was_freed(Token token) const { return freed_.contains(token); }
 
@@ -55,6 +57,7 @@ class LockChecker {
   // Of the command that is being checked.
   LockModel::Time now_;
   bool has_nesting_ = false;  // the feature level is at least level::kLockNesting
+  LeaseId replacing_;         ///< the lease whose older claims the command cancels
   Claim requested_;           // no lease: the command is not an acquire
   LeaseId last_granted_;
   std::string successor_;

@@ -90,6 +90,20 @@ Result<Backup> World::left_by(Member& member, bool with_log) const {
   return backup;
 }
 
+Result<Backup> World::stop_for_restore(Index index) {
+  is_stopped_ = true;
+  faults_.end();
+  for (auto& member : members_) member->crash();
+  std::vector<raft::Entry> entries;
+  for (Index each(1); each <= index; each = each.next()) entries.push_back(oracle_.entry(each));
+  Backup backup{{}, {}, oracle_.machine().revision(), oracle_.machine().locks().last_token()};
+  const auto checkpoint = with_entries({}, entries, backup.changes);
+  auto made = checkpoint ? backup_of(*checkpoint) : checkpoint;
+  if (!made) return fail(made.error());
+  backup.checkpoint = *std::move(made);
+  return backup;
+}
+
 /// Nobody can lead any more, and the operator goes on with this member: a new cluster begins with all that it
 /// has, and this one is over.
 void World::force_new_cluster(Member& survivor) {

@@ -22,6 +22,7 @@ constexpr std::uint64_t kUnknown = 100'000;
 Oracle::Oracle(const Schedule& schedule, Verdict& verdict)
     : schedule_(schedule),
       verdict_(verdict),
+      order_(verdict),
       operators_word_(verdict),
       health_(schedule, verdict),
       locks_(verdict),
@@ -46,6 +47,7 @@ void Oracle::begin_with(const Backup& backup) {
   machine_.swap(**machine);
   founded_at_ = machine_.applied();
   rights_->begin_with(machine_);
+  order_.begin_with(machine_);
   health_.begin_with(machine_);
   catalog_.begin_with(machine_);
   sessions_.begin_with(machine_);
@@ -139,7 +141,9 @@ void Oracle::apply(const raft::Entry& entry) {
   }
   check_once(*command, applied);
   check_condition(*command, applied);
-  locks_.check(*command, applied, machine_);
+  const OrderChecker::Order order = order_.check(*command, applied, machine_);
+  if (order == OrderChecker::Order::kStale) return;
+  locks_.check(*command, applied, machine_, order == OrderChecker::Order::kNew);
   check_beliefs();
   for (const state::Event& event : applied.events) {
     if (const auto* change = std::get_if<config::Change>(&event)) {
@@ -148,7 +152,7 @@ void Oracle::apply(const raft::Entry& entry) {
     }
   }
   operators_word_.check(*command, applied, machine_.feature_level());
-  health_.check(*command, applied, machine_);
+  if (checks_health_) health_.check(*command, applied, machine_);
   catalog_.check(*command, applied, machine_);
   for (const LeaseId invalid : sessions_.check(*command, applied, machine_))
     leases_[invalid].over = schedule_.now();

@@ -18,6 +18,7 @@
 #include "tests/sim/kept_history.h"
 #include "tests/sim/lock_checker.h"
 #include "tests/sim/operators_word.h"
+#include "tests/sim/order_checker.h"
 #include "tests/sim/schedule.h"
 #include "tests/sim/verdict.h"
 #include "tests/sim/versions.h"
@@ -62,6 +63,9 @@ class Oracle {
 
   /// As the options of all members have them.
   void limit_history(const node::HistoryLimits& limits) { kept_history_.set_limits(limits); }
+
+  /// The HealthChecker has no model of shared instances.
+  void skip_health_model() { checks_health_ = false; }
 
   /// Requires: the entry follows the last one.
   void commit(const raft::Entry& entry);
@@ -145,8 +149,10 @@ class Oracle {
   std::vector<State> states_;  // at founded_at_, and after each entry
   std::vector<config::Change> changes_;
   KeptHistory kept_history_;
+  OrderChecker order_;
   OperatorsWord operators_word_;
   HealthChecker health_;
+  bool checks_health_ = true;
   LockChecker locks_;
   CatalogChecker catalog_;
   SessionChecker sessions_;

@@ -20,7 +20,11 @@ bool Oracle::is_before_first_revision() const {
 /// What holds for every command.
 void Oracle::check_effect(const state::Command& command, const state::Applied& applied) {
   if (!applied.fresh) return;
-  if (!applied.reply && !applied.events.empty())
+  // An ordered acquire cancels the older claims of its lease in any case. The LockChecker follows those
+  // events.
+  const auto* const acquire = std::get_if<lock::Acquire>(&command.operation);
+  const bool may_cancel = acquire != nullptr && acquire->sequence != 0;
+  if (!applied.reply && !applied.events.empty() && !may_cancel)
     verdict_.fail(Invariant::kHonestOutcome, "a command that was refused has changed something");
   for (const state::Event& event : applied.events) {
     const auto* change = std::get_if<config::Change>(&event);

@@ -11,6 +11,7 @@
 #include "tests/sim/catalog/names.h"
 #include "tests/sim/catalog/session_client.h"
 #include "tests/sim/checked_instance.h"
+#include "tests/sim/clients/client_world.h"
 #include "tests/sim/past_reader.h"
 #include "tests/sim/service_owner.h"
 #include "tests/sim/transactor.h"
@@ -29,9 +30,16 @@ std::size_t count_leases(const state::Machine& machine) {
 }
 }  // namespace
 
-World::World(std::uint64_t seed, WorldOptions options)
+World::World(std::uint64_t seed, WorldOptions options) : World(seed, std::move(options), nullptr) {}
+World::World(std::uint64_t seed, WorldOptions options, World& previous)
+    : World(seed, std::move(options), &previous) {}
+World::~World() = default;
+
+World::World(std::uint64_t seed, WorldOptions options, World* previous)
     : options_(std::move(options)),
       random_(seed),
+      schedule_(previous != nullptr ? previous->schedule_ : own_schedule_),
+      verdict_(previous != nullptr ? previous->verdict_ : own_verdict_),
       network_(schedule_, verdict_, random_.fork(), options_.network,
                [this](const Greeting& from, raft::Message message) { deliver(from, std::move(message)); }),
       faults_(schedule_, network_, verdict_, oracle_, members_, random_.fork(), options_.faults) {}
@@ -83,6 +91,7 @@ void World::make_member(const raft::Member& each, std::optional<raft::Membership
       },
       [this](Member& member) { connect_soon(member); },
       [this](const Member& member) {
+        if (is_stopped_) return false;
         return !member.is_lone_copy(oracle_.membership()) ||
                !who_can_tell(members_, network_, member).empty();
       },
@@ -187,12 +196,23 @@ void World::begin() {
   if (options_.upgrade_after) schedule_.after(*options_.upgrade_after, [this] { upgrade(); });
 }
 
+void World::begin_cluster() {
+  oracle_.skip_health_model();
+  make_members();
+  for (auto& member : members_) member->start();
+  tell_connections();
+}
+
 void World::upgrade() {
   if (oracle_.machine().feature_level() == options_.node.feature_level) verdict_.count(Figure::kUpgraded);
   for (auto& member : members_) member->upgrade();
 }
 
 void World::live() {
+  if (options_.client_drill != ClientDrill::kNone) {
+    client_world_ = std::make_unique<ClientWorld>(*this);
+    return client_world_->run();
+  }
   begin();
   run_for(options_.trouble);
   if (options_.drill != Drill::kNone) run_drill();

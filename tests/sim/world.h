@@ -25,6 +25,11 @@ namespace holdfast::sim {
 /// A single partial failure in an otherwise healthy world, so that its effect on availability can be checked.
 enum class Drill { kNone, kSlowDisks, kHungDisk, kWrongClock, kDamagedCheckpoint };
 
+/// What a ClientWorld does. kNone: the world has the other clients.
+enum class ClientDrill { kNone, kFaults, kSlowLinks, kOverload };
+
+class ClientWorld;
+
 /// What kind of world a seed makes.
 struct WorldOptions {
   std::size_t voters = 3;
@@ -60,6 +65,7 @@ struct WorldOptions {
   bool mistaken_backup = false;  ///< one founder begins with another one at first
   bool careless_clients = false;
   Drill drill = Drill::kNone;  ///< replaces the random faults
+  ClientDrill client_drill = ClientDrill::kNone;
 };
 
 /// The seeds in this range have a catalog, sessions and held keys. Other seeds have none.
@@ -68,6 +74,9 @@ constexpr std::uint64_t kLastCatalogSeed = 2'000'000'000'000;
 /// The seeds in this range run a drill.
 constexpr std::uint64_t kFirstDrillSeed = 3'000'000'000'001;
 constexpr std::uint64_t kLastDrillSeed = 4'000'000'000'000;
+/// The seeds in this range run a ClientWorld.
+constexpr std::uint64_t kFirstClientSeed = 5'000'000'000'001;
+constexpr std::uint64_t kLastClientSeed = 6'000'000'000'000;
 
 WorldOptions draw_options(std::uint64_t seed);
 
@@ -85,6 +94,9 @@ struct WorldResult {
 class World {
  public:
   World(std::uint64_t seed, WorldOptions options);
+  /// A cluster that follows `previous` in the same time, and reports to the same verdict.
+  World(std::uint64_t seed, WorldOptions options, World& previous);
+  ~World();
   WorldResult run();
   /// Every event as a line.
   void print_to(std::FILE* out) {
@@ -93,8 +105,15 @@ class World {
   }
 
  private:
+  friend class ClientWorld;
+
+  World(std::uint64_t seed, WorldOptions options, World* previous);
   void live();
   void begin();
+  /// Starts the members, but no clients and no faults.
+  void begin_cluster();
+  /// Stops all members permanently. Returns: a backup that was taken at a committed index.
+  Result<Backup> stop_for_restore(Index index);
   void upgrade();
   std::shared_ptr<const Backup> old_cluster();
   Result<Backup> leave(bool with_log);
@@ -139,14 +158,18 @@ class World {
 
   WorldOptions options_;
   Random random_;
-  Schedule schedule_;
-  Verdict verdict_{schedule_};
+  Schedule own_schedule_;
+  Verdict own_verdict_{own_schedule_};
+  Schedule& schedule_;
+  Verdict& verdict_;
+  bool is_stopped_ = false;
   Oracle oracle_{schedule_, verdict_};
   std::uint64_t events_ = 0;
   std::map<MemberId, milliseconds> clock_errors_;
   std::FILE* out_ = nullptr;
   std::shared_ptr<const Backup> backup_;        // owners: the founders' disks too
   std::vector<std::unique_ptr<Actor>> actors_;  // outlive the nodes that call them
+  std::unique_ptr<ClientWorld> client_world_;   // likewise
   std::vector<std::unique_ptr<Member>> members_;
   Checker checker_{schedule_, verdict_, oracle_, members_};
   Network network_;

@@ -1,5 +1,6 @@
 #include <initializer_list>
 
+#include "tests/sim/clients/client_world.h"
 #include "tests/sim/world.h"
 
 namespace holdfast::sim {
@@ -219,6 +220,7 @@ WorldOptions draw_drill(std::uint64_t seed) {
 
 WorldOptions draw_options(std::uint64_t seed) {
   if (seed >= kFirstDrillSeed && seed <= kLastDrillSeed) return draw_drill(seed);
+  if (seed >= kFirstClientSeed && seed <= kLastClientSeed) return draw_client_world(seed);
   Random random(seed ^ 0x5eed5eed5eed5eed);
   WorldOptions options;
   constexpr std::size_t kVoters[] = {1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 5, 7};

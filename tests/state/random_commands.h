@@ -25,6 +25,14 @@ class RandomCommands {
     for (const auto& [id, lease] : machine.leases().all()) live_.push_back(id);
     now_ += milliseconds(random_.below(20));
     Command command{{}, now_, any_operation(machine)};
+    std::visit(
+        [this, &machine]<typename T>(T& operation) {
+          if constexpr (Ordered<T>) {
+            if (machine.feature_level() >= level::kLeaseOrder && random_.chance(30))
+              operation.sequence = any_number(8);
+          }
+        },
+        command.operation);
     if (random_.chance(40)) {
       // Mostly new, sometimes asked again, sometimes already acknowledged.
       const std::uint64_t newest = 1 + machine.applied().value() / 10;

@@ -17,7 +17,7 @@ TEST_CASE("no world with a catalog violates an invariant") {
   }
   // Each rule must have been exercised. A build with a sanitizer runs too few worlds for that.
   constexpr std::uint64_t kLeast = kWorlds / 150 * 10;
-  for (std::size_t i = kFirstCatalogFigure; i < kFigures; ++i) {
+  for (std::size_t i = kFirstCatalogFigure; i < kFirstClientFigure; ++i) {
     INFO("figure " << name_of(static_cast<Figure>(i)));
     CHECK(figures[i] >= kLeast);
   }

@@ -16,10 +16,11 @@ int main(int argc, char** argv) {
   bool list_seeded_bugs = false;
   bool all_seeded_bugs = false;
   batch.processes = std::max(1U, std::thread::hardware_concurrency());
-  auto* seed = app.add_option("--seed", batch.first_seed,
-                              "the first seed (1); worlds with a catalog start at " +
-                                  std::to_string(kFirstCatalogSeed) + ", and drills at " +
-                                  std::to_string(kFirstDrillSeed));
+  auto* seed = app.add_option(
+      "--seed", batch.first_seed,
+      "the first seed (1); worlds with a catalog start at " + std::to_string(kFirstCatalogSeed) +
+          ", drills at " + std::to_string(kFirstDrillSeed) + ", and worlds of the client protocol at " +
+          std::to_string(kFirstClientSeed));
   auto* seeds = app.add_option("--seeds", batch.seeds, "how many (1; with --minutes: as many as fit)")
                     ->check(CLI::PositiveNumber);
   auto* minutes = app.add_option("--minutes", batch.minutes, "stop after so long; fractions too")

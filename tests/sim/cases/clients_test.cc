@@ -1,0 +1,26 @@
+#include <string>
+
+#include "tests/catch.h"
+#include "tests/sim/world.h"
+
+namespace holdfast::sim {
+namespace {
+
+TEST_CASE("the client protocol survives late duplicates, slow links, restores and mixed versions") {
+  constexpr std::uint64_t kWorlds = HOLDFAST_SIM_SEEDS / 3;
+  Figures figures{};
+  for (std::uint64_t seed = kFirstClientSeed; seed < kFirstClientSeed + kWorlds; ++seed) {
+    INFO("replay: holdfast-sim --seed " << seed << " --trace");
+    const WorldResult result = World(seed, draw_options(seed)).run();
+    REQUIRE((result.failure ? result.failure->what : "") == "");
+    for (std::size_t i = 0; i < kFigures; ++i) figures[i] += result.figures[i];
+  }
+  // Each rule must have been exercised. A build with a sanitizer runs too few worlds for that.
+  for (std::size_t i = kFirstClientFigure; i < kFigures; ++i) {
+    INFO("figure " << name_of(static_cast<Figure>(i)));
+    CHECK(figures[i] >= kWorlds / 200 * 5);
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::sim

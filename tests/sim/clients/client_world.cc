@@ -1,0 +1,362 @@
+#include "tests/sim/clients/client_world.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "tests/sim/world.h"
+
+namespace holdfast::sim {
+
+namespace {
+
+constexpr std::uint16_t kOlderLevel = kJudgedClaimsLevel - 1;
+
+/// The holds of a healthy client last up to three TTLs, and a deaf client blocks a lock for two.
+constexpr int kTtlsForProgress = 40;
+
+bool is_judged(const LockClient& client) { return client.claim()->sequence() != 0; }
+
+}  // namespace
+
+WorldOptions draw_client_world(std::uint64_t seed) {
+  Random random(seed ^ 0xc11e27c11e27);
+  WorldOptions options;
+  const std::uint64_t kind = seed % 10;
+  options.client_drill = kind == 0   ? ClientDrill::kSlowLinks
+                         : kind == 5 ? ClientDrill::kOverload
+                                     : ClientDrill::kFaults;
+  options.voters = random.chance(35) ? 1 : 3;
+  options.trouble = milliseconds(random.between(3000, 7000));
+  options.election_timeout = milliseconds(200);
+  options.heartbeats_per_election_timeout = 4;
+  options.node.raft.listen_first = options.election_timeout;
+  options.disk.slowest = milliseconds(2);
+  options.disk.stall_percent = 0;
+  options.network = {.slowest = milliseconds(1), .straggler_percent = 0};
+  options.churn.spares = 0;
+  if (options.client_drill != ClientDrill::kFaults) return options;
+  options.drift_permille = kMostDriftPermille;
+  options.faults = {.between = milliseconds(random.between(800, 4000)),
+                    .election_timeout = options.election_timeout,
+                    .pause = 6,
+                    .wipe = 0,
+                    .failing_disk = 0,
+                    .full_disk = 0,
+                    .flipped_bit = 0,
+                    .older_copy = 0,
+                    .empty_disks = 0};
+  if (random.chance(30)) options.node.feature_level = kOlderLevel;
+  return options;
+}
+
+ClientWorld::ClientWorld(World& first)
+    : cluster_(&first),
+      random_(first.random_.fork()),
+      stage_{first.schedule_, first.verdict_, &first.members_, &first.oracle_},
+      ttl_(random_.between(600, 1200)),
+      starts_ordered_(first.options_.node.feature_level >= kJudgedClaimsLevel) {}
+
+ClientWorld::~ClientWorld() = default;
+
+void ClientWorld::run() {
+  cluster_->options_.node.busy_until = [this](Instant) { return busy_until_; };
+  cluster_->begin_cluster();
+  run_until(std::chrono::seconds(5),
+            [this] { return stage_.oracle->machine().feature_level() >= kOlderLevel; });
+  make_clients();
+  switch (cluster_->options_.client_drill) {
+    case ClientDrill::kSlowLinks:
+      run_slow_links();
+      break;
+    case ClientDrill::kOverload:
+      run_overload();
+      break;
+    default:
+      run_faults();
+  }
+  heal_and_check();
+}
+
+void ClientWorld::make_clients() {
+  const auto new_line = [this]() -> Line& {
+    const bool is_released_client =
+        cluster_->options_.client_drill == ClientDrill::kFaults && random_.chance(10);
+    return lines_.emplace_back(stage_, random_.fork(), cluster_->draw_drift(), is_released_client);
+  };
+  const LockClient::Observer observer{[this](const LockClient& client) { started_work(client); },
+                                      [this](const LockClient& client) { lost_lock(client); }};
+  for (std::uint64_t i = random_.between(3, 5); i > 0; --i) {
+    Line& line = new_line();
+    lockers_.emplace_back(line, random_.fork(), i, ttl_, observer).start();
+  }
+  for (std::uint64_t i = random_.between(2, 4); i > 0; --i) {
+    Line& line = new_line();
+    instances_.emplace_back(line, random_.fork(), i, ttl_, i > 2 || random_.chance(30)).start();
+  }
+}
+
+// --- Faults
+
+void ClientWorld::run_faults() {
+  has_faults_ = true;
+  const Duration trouble = cluster_->options_.trouble;
+  cluster_->faults_.begin();
+  for (Line& line : lines_) line.faults = draw_line_faults();
+  change_a_line();
+  if (random_.chance(60)) upgrade_members(*cluster_, trouble / 3);
+  run_for(trouble / 2);
+  const Index backup_index = stage_.oracle->committed();
+  run_for(trouble * static_cast<int>(random_.between(1, 8)) / 10);
+  if (random_.chance(50)) restore(backup_index);
+  run_for(trouble / 4);
+}
+
+void ClientWorld::change_a_line() {
+  stage_.schedule.after(milliseconds(random_.between(50, 700)), [this] {
+    if (is_healed_) return;
+    LineFaults& faults = lines_[random_.below(lines_.size())].faults;
+    // A slow link that breaks leaves its client with the oldest possible confirmation.
+    const bool breaks = faults.one_way > ttl_ / 10 && !faults.drops_requests && random_.chance(40);
+    if (!breaks) faults = draw_line_faults();
+    faults.drops_requests |= breaks;
+    change_a_line();
+  });
+}
+
+LineFaults ClientWorld::draw_line_faults() {
+  LineFaults faults;
+  if (random_.chance(35)) faults.one_way = ttl_ * static_cast<int>(random_.between(2, 30)) / 100;
+  if (random_.chance(30)) faults.loss_percent = static_cast<double>(random_.between(1, 25));
+  if (random_.chance(60)) faults.duplicate_percent = static_cast<double>(random_.between(5, 50));
+  faults.drops_requests = random_.chance(8);
+  faults.drops_responses = random_.chance(15);
+  faults.buffers_streams = random_.chance(25);
+  return faults;
+}
+
+/// One member at a time, so that both versions run together.
+void ClientWorld::upgrade_members(World& cluster, Duration after) {
+  if (cluster.options_.node.feature_level != kOlderLevel) return;
+  for (const auto& member : cluster.members_) {
+    after += milliseconds(random_.between(100, 600));
+    stage_.schedule.after(after, [this, one = member.get()] {
+      if (!is_healed_) one->upgrade();
+    });
+  }
+}
+
+void ClientWorld::restore(Index backup_index) {
+  Result<Backup> backup = cluster_->stop_for_restore(backup_index);
+  if (!backup)
+    return stage_.verdict.fail(Invariant::kRestored, "there is no backup: " + backup.error().message);
+  restored_at_ = now();
+  stage_.verdict.trace("restore", "", backup_index.value());
+  stage_.verdict.count(Figure::kClientsRestored);
+  run_for(random_.chance(60) ? milliseconds(random_.between(1, 200)) : ttl_ * 3 / 2);
+
+  WorldOptions options = cluster_->options_;
+  if (load(backup->checkpoint).value()->feature_level() > kOlderLevel)
+    options.node.feature_level = state::kSupportedLevel;
+  restored_ = std::make_unique<World>(random_.next(), options, *cluster_);
+  cluster_ = restored_.get();
+  cluster_->backup_ = std::make_shared<const Backup>(*std::move(backup));
+  cluster_->begin_cluster();
+  stage_.members = &cluster_->members_;
+  stage_.oracle = &cluster_->oracle_;
+  for (Line& line : lines_) {
+    if (random_.chance(60)) line.faults = {};
+  }
+  if (random_.chance(50)) upgrade_members(*cluster_, {});
+}
+
+/// Without other faults, no client may lose anything.
+void ClientWorld::run_slow_links() {
+  run_for(ttl_);
+  for (Line& line : lines_) {
+    line.faults.one_way = Duration(ttl_) * static_cast<int>(random_.between(60, 100)) / 600;
+    line.faults.buffers_streams = random_.chance(50);
+  }
+  run_for(cluster_->options_.trouble);
+  check_progress(true);
+}
+
+/// The members read no request for longer than a TTL. A registration survives that, and a lease whose client
+/// has died expires although the overload continues.
+void ClientWorld::run_overload() {
+  run_for(2 * ttl_);
+  has_faults_ = true;  // a holder cannot know of the grace period
+  const bool is_reported = cluster_->members_.size() > 1 && random_.chance(50);
+  busy_until_ = is_reported ? Instant::min() : kNever;
+  if (is_reported) report_overload();
+  stage_.overloaded_until = now() + ttl_ * 5 / 4;
+  run_for(2 * ttl_);
+  for (const InstanceClient& instance : instances_) {
+    if (instance.lost_leases() > 0)
+      stage_.verdict.fail(Invariant::kLeaseLowerBound,
+                          instance.id() + " expires while its renewals are unread");
+  }
+  const LeaseId silent = instances_.back().lease();
+  lines_.back().faults.drops_requests = true;
+  if (!run_until(ttl_ * 9 / 4, [&] { return !stage_.oracle->machine().leases().is_live(silent); }))
+    stage_.verdict.fail(Invariant::kNoOrphan,
+                        "an overload keeps the lease of a dead client for over two TTLs");
+  stage_.verdict.count(Figure::kOverloads);
+  busy_until_ = Instant::min();
+}
+
+void ClientWorld::report_overload() {
+  if (is_healed_) return;
+  for (const auto& member : cluster_->members_)
+    member->run([one = member.get()] { one->node()->report_overload(milliseconds(300)); });
+  stage_.schedule.after(milliseconds(100), [this] { report_overload(); });
+}
+
+// --- After the faults
+
+void ClientWorld::heal_and_check() {
+  if (stage_.verdict.failure()) return;
+  cluster_->heal();
+  is_healed_ = true;
+  for (Line& line : lines_) line.faults = {.buffers_streams = line.faults.buffers_streams};
+  for (InstanceClient& instance : instances_) instance.settle();
+  for (LockClient& locker : lockers_) locker.stop_giving_up();
+  run_for(Line::kLatestCopy + 2 * ttl_);
+  has_faults_ = false;
+  check_health();
+  check_progress(stage_.oracle->machine().feature_level() >= kJudgedClaimsLevel);
+
+  for (Line& line : lines_) line.faults = {};
+  for (LockClient& locker : lockers_) locker.finish();
+  for (InstanceClient& instance : instances_) instance.finish();
+  const state::Machine& machine = stage_.oracle->machine();
+  if (!run_until(10 * ttl_, [&] { return machine.leases().all().empty(); }))
+    stage_.verdict.fail(Invariant::kNoOrphan, "a lease remains after all clients have finished");
+}
+
+/// One client's link stays too bad to work with. That client must not block the others.
+void ClientWorld::check_progress(bool has_judgements) {
+  if (Line& line = lines_.front(); is_healed_ && random_.chance(70)) {
+    impaired_ = &line;
+    if (has_judgements && !line.is_released_client() && random_.chance(60)) {
+      line.faults.drops_responses = true;
+    } else {
+      line.faults.one_way = ttl_ * 31 / 100;
+      line.faults.has_jitter = false;
+    }
+  }
+  std::vector<std::uint64_t> before;
+  for (LockClient& locker : lockers_) {
+    locker.stop_giving_up();
+    before.push_back(locker.grants());
+  }
+  const auto blocked = [&]() -> const LockClient* {
+    for (std::size_t i = 0; i < lockers_.size(); ++i) {
+      if (&lockers_[i].line() != impaired_ && lockers_[i].grants() < before[i] + 3) return &lockers_[i];
+    }
+    return nullptr;
+  };
+  if (!run_until(kTtlsForProgress * ttl_, [&] { return blocked() == nullptr; }) && !stage_.verdict.failure())
+    stage_.verdict.fail(Invariant::kProgress, blocked()->name() + " does not get lock " + blocked()->lock());
+}
+
+/// Below feature level 12, and for a released client, a late report can win.
+void ClientWorld::check_health() {
+  for (const InstanceClient& client : instances_) {
+    const registry::Instance* const listed =
+        stage_.oracle->machine().registry().find(InstanceClient::kService, client.id());
+    std::vector<registry::Share> reports;
+    if (listed != nullptr)
+      reports = listed->shares.empty() ? decltype(reports){{listed->lease, listed->health}} : listed->shares;
+    const auto own = std::ranges::find(reports, client.lease(), &registry::Share::lease);
+    if (own == reports.end()) {
+      stage_.verdict.fail(Invariant::kProgress, client.id() + " is not registered");
+    } else if (starts_ordered_ && !client.line().is_released_client() && own->health != client.health()) {
+      stage_.verdict.fail(Invariant::kHealth,
+                          client.id() + " does not have the health that it reported last");
+    }
+  }
+}
+
+// --- At all times
+
+bool ClientWorld::run_until(Duration most, const std::function<bool()>& done) {
+  return cluster_->run_until(most, [&] {
+    check_holders();
+    if (is_healed_) check_claims();
+    return done();
+  });
+}
+
+void ClientWorld::run_for(Duration time) {
+  run_until(time, [] { return false; });
+}
+
+bool ClientWorld::holds(const LockClient& client) const {
+  const session::Claim& claim = *client.claim();
+  const lock::LockTable& locks = stage_.oracle->machine().locks();
+  const auto* const listed = locks.claim_of(client.lock(), claim.lease()->id());
+  if (listed == nullptr || !listed->holds) return false;
+  const bool is_downgrading = claim.downgrade() == session::Claim::Downgrade::kUncertain;
+  return Token(listed->number) == claim.token() || (is_downgrading && Token(listed->number) > claim.token());
+}
+
+/// The old cluster's last response is on its way for less than a third of a TTL.
+bool ClientWorld::may_rely_on_old_cluster() const {
+  return now() >= restored_at_ && now() < restored_at_ + ttl_ * 4 / 3;
+}
+
+void ClientWorld::check_holders() {
+  if (may_rely_on_old_cluster()) return;
+  for (const LockClient& client : lockers_) {
+    // After a restore, only a renewal that is judged reveals that a grant is missing.
+    if (!client.is_safe() || (restored_at_ != kNever && !is_judged(client))) continue;
+    if (!holds(client))
+      stage_.verdict.fail(Invariant::kMutualExclusion,
+                          client.name() + " is sure of " + client.lock() + " without holding it");
+  }
+}
+
+/// A claim that its client has finished with lasts at most as long as its cleanup and its lease.
+void ClientWorld::check_claims() {
+  const auto is_wanted = [this](const auto& listed) {
+    return std::ranges::any_of(lockers_, [&listed](const LockClient& client) {
+      const session::Claim* const claim = client.claim();
+      return claim != nullptr && claim->attempt() == listed.attempt && claim->lease() &&
+             claim->lease()->id() == listed.lease;
+    });
+  };
+  const auto check = [&](const std::string& name, const auto& listed) {
+    if (is_wanted(listed)) return;
+    const Instant since = unwanted_since_.try_emplace({listed.lease, listed.attempt}, now()).first->second;
+    if (now() - since > 3 * ttl_ + std::chrono::seconds(1))
+      stage_.verdict.fail(Invariant::kNoOrphan,
+                          listed.owner + " has finished with a claim that stays on " + name);
+  };
+  for (const auto& [name, lock] : stage_.oracle->machine().locks().all()) {
+    for (const auto& [token, holder] : lock.holders) check(name, holder);
+    for (const auto& [ticket, waiter] : lock.queue.waiters()) check(name, waiter);
+  }
+}
+
+void ClientWorld::started_work(const LockClient& client) {
+  const Token token = client.claim()->token();
+  Token& highest = highest_tokens_[client.lock()];
+  const bool is_delayed = now() >= restored_at_ && now() < restored_at_ + ttl_ / 3 && !holds(client);
+  const bool may_be_older = restored_at_ != kNever && (!is_judged(client) || is_delayed);
+  if (token <= highest && !may_be_older)
+    stage_.verdict.fail(Invariant::kTokenOrder, client.name() + " receives a lower token of " +
+                                                    client.lock() + " than an earlier holder");
+  highest = std::max(highest, token);
+}
+
+void ClientWorld::lost_lock(const LockClient& client) {
+  const bool is_refuted = client.claim()->lease()->state() == session::Lease::State::kRefuted;
+  if (is_refuted) stage_.verdict.count(Figure::kHoldRefuted);
+  const bool has_cause = has_faults_ || &client.line() == impaired_;
+  if (!has_cause || (is_refuted && holds(client)))
+    stage_.verdict.fail(Invariant::kNoFalseLoss,
+                        client.name() + " loses " + client.lock() + " without a cause");
+}
+
+}  // namespace holdfast::sim

@@ -1,0 +1,117 @@
+#include "tests/sim/clients/line.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "rpc/stages/request_level.h"
+#include "tests/sim/service.h"
+
+namespace holdfast::sim {
+
+namespace {
+
+constexpr milliseconds kMemberTimeout{400};
+constexpr milliseconds kRetryPause{20};
+
+bool has_newest_fields(const rpc::Request& request) {
+  const auto* const renewal = std::get_if<rpc::KeepAlive>(&request);
+  return renewal != nullptr ? !renewal->claims.empty() : rpc::required_level(request) >= kJudgedClaimsLevel;
+}
+
+void remove_newest_fields(rpc::Answer& answer) {
+  if (auto* const granted = std::get_if<state::LeaseGranted>(&answer)) granted->feature_level = 0;
+  if (auto* const kept = std::get_if<rpc::KeptAlive>(&answer))
+    *kept = {kept->ttls, kept->ended, kept->instances};
+}
+
+}  // namespace
+
+Line::Line(Stage& stage, Random random, int drift_permille, bool is_released_client)
+    : stage_(stage),
+      random_(random),
+      clock_(stage.schedule, drift_permille),
+      is_released_client_(is_released_client),
+      member_(random_.next() % 16) {}
+
+bool Line::is_definite(const Result<rpc::Answer>& answer) {
+  return answer || !(is_unknown(answer.error().code) || is_safe_to_retry(answer.error().code));
+}
+
+void Line::attempt(const rpc::Request& request, Duration timeout, Duration limit, Done done) {
+  // Owners: the timer, and the responses to all copies of the request. The first of them counts.
+  const auto waiting = std::make_shared<Done>(std::move(done));
+  const Done finish = [waiting](Result<rpc::Answer> answer) {
+    if (const Done first = std::exchange(*waiting, nullptr)) first(std::move(answer));
+  };
+  after(limit, [finish] { finish(fail(Errc::kUnknown, "no response")); });
+  if (faults.drops_requests) return;
+  const auto send = [&](Duration delay) {
+    // A proxy sends each copy to whichever cluster runs at that time.
+    stage_.schedule.after(delay, [this, number = member_, request, timeout, finish] {
+      deliver(*(*stage_.members)[number % stage_.members->size()], request, timeout, finish);
+    });
+  };
+  if (!random_.chance(faults.loss_percent)) send(draw_delay());
+  if (random_.chance(faults.duplicate_percent))
+    send(draw_delay() + milliseconds(random_.below(random_.chance(50) ? 100 : kLatestCopy.count())));
+}
+
+void Line::deliver(Member& member, const rpc::Request& request, Duration timeout, const Done& done) {
+  if (stage_.schedule.now() < stage_.overloaded_until) {
+    return stage_.schedule.at(stage_.overloaded_until, [this, &member, request, timeout, done] {
+      deliver(member, request, timeout, done);
+    });
+  }
+  const auto respond = [this, done](Result<rpc::Answer> answer) {
+    if (faults.drops_responses || random_.chance(faults.loss_percent)) return;
+    if (answer && is_released_client_) remove_newest_fields(*answer);
+    stage_.schedule.after(draw_delay(), [done, answer = std::move(answer)] { done(answer); });
+  };
+  if (!member.up()) return respond(fail(Errc::kUnknown, "the proxy cannot reach the member"));
+  if (member.options().feature_level < kJudgedClaimsLevel && has_newest_fields(request))
+    return respond(fail(Errc::kInvalidArgument, "unknown field"));
+  member.run([this, &member, request, timeout, respond, floor = stage_.acknowledged] {
+    rpc::CallOptions options;
+    options.timeout = timeout;
+    member.service().call(request, options, [this, &member, respond, floor](Result<rpc::Answer> answer) {
+      if (answer) check_header(member, *answer, floor);
+      respond(std::move(answer));
+    });
+  });
+}
+
+/// Every call of these clients is linearizable. etcd's API puts one of two revisions into its header.
+void Line::check_header(Member& member, const rpc::Answer& answer, Revision floor) {
+  const auto* const kept = std::get_if<rpc::KeptAlive>(&answer);
+  if ((kept != nullptr ? kept->revision : member.service().context().read_fence.newest_known()) < floor)
+    stage_.verdict.fail(Invariant::kLinearizableRead,
+                        member.name() + " reports a revision below an acknowledged write");
+  if (const auto* const done = std::get_if<state::Done>(&answer))
+    stage_.acknowledged = std::max(stage_.acknowledged, done->revision);
+}
+
+void Line::attempt(const rpc::Request& request, Done done) {
+  attempt(request, kMemberTimeout, kMemberTimeout + 3 * faults.one_way,
+          [this, done = std::move(done)](Result<rpc::Answer> answer) {
+            if (!is_definite(answer)) leave();
+            done(std::move(answer));
+          });
+}
+
+void Line::call(const rpc::Request& request, Instant deadline, Done done) {
+  attempt(request, [this, request, deadline, done = std::move(done)](Result<rpc::Answer> answer) {
+    if (is_definite(answer)) return done(std::move(answer));
+    if (now() >= deadline) return done(fail(Errc::kUnknown, "the deadline has passed"));
+    after(kRetryPause, [this, request, deadline, done] { call(request, deadline, done); });
+  });
+}
+
+/// The jitter lets requests and responses overtake each other.
+Duration Line::draw_delay() {
+  if (!faults.has_jitter) return faults.one_way;
+  const auto jitter = static_cast<std::uint64_t>(Duration(faults.one_way / 2).count());
+  return faults.one_way - Duration(random_.below(random_.chance(20) ? jitter : jitter / 50));
+}
+
+}  // namespace holdfast::sim

@@ -1,0 +1,190 @@
+#include "tests/sim/clients/lock_client.h"
+
+#include <utility>
+#include <variant>
+
+namespace holdfast::sim {
+
+namespace {
+constexpr milliseconds kRequestPause{20};
+constexpr milliseconds kWatchDelay{60};
+constexpr milliseconds kIdleTime{1000};
+}  // namespace
+
+LockClient::LockClient(Line& line, Random random, std::uint64_t number, milliseconds ttl, Observer observer)
+    : line_(line),
+      random_(random),
+      name_("locker" + std::to_string(number)),
+      ttl_(ttl),
+      enqueues_(random_.chance(60)),
+      observer_(std::move(observer)),
+      attempt_((number + 1) << 32) {}
+
+bool LockClient::is_safe() const {
+  return claim_ && claim_->state() == State::kHeld && claim_->lease()->safe_for(line_.now()) > Duration(0);
+}
+
+void LockClient::finish() {
+  is_finishing_ = true;
+  if (claim_ && claim_->is_pending()) end();
+}
+
+void LockClient::pause() {
+  ++step_;
+  claim_.reset();
+  line_.after(milliseconds(random_.between(1, random_.chance(70) ? 5 : 300)), [this] {
+    if (!is_finishing_) begin();
+  });
+}
+
+void LockClient::begin() {
+  // A claim that is left behind on the rare lock is not replaced soon by the next request.
+  lock_ = random_.chance(8) ? "rare" : random_.chance(70) ? "busy" : "quiet";
+  queues_ = !gives_up_ || random_.chance(85);
+  claim_.emplace(++attempt_);
+  if (const Renewer::Lease idle = std::exchange(idle_, nullptr)) {
+    const bool is_usable = idle->safe_for(line_.now()) > Duration(ttl_) / 2;
+    is_usable ? use(idle, true) : renewer_.revoke(idle->id(), ttl_);
+  }
+  if (random_.chance(15)) {
+    line_.after(milliseconds(random_.between(1, 600)), [this, attempt = attempt_] {
+      if (gives_up_ && attempt == attempt_ && claim_ && claim_->is_pending()) end();
+    });
+  }
+  advance();
+}
+
+void LockClient::use(const Renewer::Lease& lease, bool is_reused) {
+  if (is_reused) line_.stage().verdict.count(Figure::kLeaseReused);
+  claim_->use(lease, is_reused);
+  const auto lost = [this] {
+    claim_->lost();
+    if (claim_->state() == State::kRestarting || claim_->state() == State::kLost) advance();
+  };
+  const auto renewed = [this](const session::Renewed& news) {
+    const State before = claim_->state();
+    claim_->renewed(news, line_.now());
+    const State state = claim_->state();
+    if (state == State::kGranted && before != state) line_.stage().verdict.count(Figure::kGrantInRenewal);
+    if (state == State::kGranted || (state == State::kRequesting && before != state)) advance();
+  };
+  renewer_.keep(lease, {lost, renewed});
+}
+
+void LockClient::advance() {
+  ++step_;
+  if (claim_->accept(line_.now())) return work();
+  line_.stage().verdict.trace("claim", name_ + " " + lock_, static_cast<int>(claim_->state()),
+                              claim_->token().value());
+  switch (claim_->state()) {
+    case State::kLeasing:
+      return renewer_.grant(ttl_, [this, number = step_](const Renewer::Lease& lease) {
+        if (number != step_) return renewer_.revoke(lease->id(), ttl_);
+        use(lease, false);
+        advance();
+      });
+    case State::kRequesting:
+    case State::kWaiting:
+      return request();
+    case State::kGranted:
+      if (line_.now() < claim_->give_back_at())
+        line_.at(claim_->give_back_at(), in_this_step([this] { advance(); }));
+      return;
+    case State::kRestarting:
+      line_.stage().verdict.count(Figure::kClaimRestarted);
+      withdraw();
+      return advance();
+    default:
+      observer_.lost_lock(*this);
+      return end();
+  }
+}
+
+void LockClient::request() {
+  lock::Acquire acquire{lock_, claim_->lease()->id(), lock::Mode::kExclusive, name_, queues_, {}};
+  acquire.attempt = claim_->attempt();
+  acquire.sequence = claim_->sequence();
+  claim_->request_sent();
+  line_.attempt(rpc::AcquireLock{acquire, enqueues_ && queues_},
+                in_this_step([this](const Result<rpc::Answer>& answer) { answered(answer); }));
+}
+
+void LockClient::answered(const Result<rpc::Answer>& answer) {
+  const auto again = in_this_step([this] { request(); });
+  if (!Line::is_definite(answer)) return line_.after(kRequestPause, again);
+  if (!answer) {
+    claim_->request_failed();
+    // A new cluster rejects locks/enqueue until it has raised its feature level.
+    if (answer.error().code == Errc::kNotEnabled && claim_->sequence() == 0)
+      return line_.after(kRequestPause, again);
+    return claim_->rejected(answer.error().code) ? end() : advance();
+  }
+  if (const Token token = std::get<node::Grant>(*answer).token) {
+    claim_->granted(token, line_.now());
+    return advance();
+  }
+  claim_->queued();
+  // Only a claim that renewals report on can do without its watch.
+  const bool is_judged = claim_->lease()->renewal(line_.now()).claim.attempt != 0;
+  if (!line_.faults.buffers_streams || !is_judged) line_.after(kWatchDelay, again);
+}
+
+void LockClient::work() {
+  ++grants_;
+  renewer_.watch_for_lapse(claim_->lease()->id());
+  line_.stage().verdict.trace("holds", name_ + " " + lock_, claim_->token().value());
+  observer_.started_work(*this);
+  const auto longest = static_cast<std::uint64_t>(random_.chance(20) ? 3 * ttl_.count() : 40);
+  line_.after(milliseconds(random_.between(1, longest)),
+              in_this_step([this] { random_.chance(20) ? downgrade() : release(); }));
+}
+
+void LockClient::downgrade() {
+  claim_->set_downgrade(session::Claim::Downgrade::kUncertain);
+  const rpc::DowngradeLock request{{lock_, claim_->lease()->id(), claim_->token()}};
+  line_.call(request, line_.now() + ttl_, in_this_step([this](const Result<rpc::Answer>& answer) {
+               if (!answer) return release();
+               claim_->set_downgrade(session::Claim::Downgrade::kDone, std::get<node::Grant>(*answer).token);
+               line_.after(milliseconds(random_.between(1, 100)), in_this_step([this] { release(); }));
+             }));
+}
+
+void LockClient::release() {
+  claim_->begin_release();
+  line_.call(state::ReleaseLock{lock_, claim_->token()}, line_.now() + ttl_,
+             in_this_step([this](const Result<rpc::Answer>& answer) {
+               const bool is_reusable = Line::is_definite(answer) && claim_->released(line_.now());
+               if (!answer || !is_reusable) return end();
+               keep_idle(claim_->lease());
+               pause();
+             }));
+}
+
+void LockClient::keep_idle(const Renewer::Lease& lease) {
+  idle_ = lease;
+  renewer_.keep(lease, {});
+  line_.after(kIdleTime, [this, attempt = attempt_] {
+    if (attempt == attempt_ && idle_) renewer_.revoke(std::exchange(idle_, nullptr)->id(), ttl_);
+  });
+}
+
+void LockClient::withdraw() {
+  using First = session::Cleanup::First;
+  if (claim_->lease()) renewer_.drop(claim_->lease()->id());
+  const session::Cleanup cleanup = claim_->withdraw();
+  if (!cleanup.lease) return;
+  if (cleanup.first == First::kNothing) return renewer_.revoke(cleanup.lease, ttl_);
+  const rpc::Request first =
+      cleanup.first == First::kRelease
+          ? rpc::Request(state::ReleaseLock{lock_, claim_->token()})
+          : rpc::Request(state::CancelAcquire{lock_, cleanup.lease, claim_->attempt(), cleanup.sequence});
+  line_.call(first, line_.now() + ttl_,
+             [this, cleanup](const Result<rpc::Answer>&) { renewer_.revoke(cleanup.lease, ttl_); });
+}
+
+void LockClient::end() {
+  withdraw();
+  pause();
+}
+
+}  // namespace holdfast::sim
