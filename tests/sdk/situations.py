@@ -269,6 +269,9 @@ class Outage(Situations):
         self.await_stream()
         with self.fault():
             yield self.progress(lock)
+        if not self.client.is_pending(lock):
+            yield becomes("left the queue", lambda: not self.cluster.waiters(self.name))
+            return
         self.release_holder()
         yield self.client.outcome(lock)
         yield self.same_lease(lease)
