@@ -34,7 +34,7 @@ def withdraw(core: Core, claim: Claim) -> None:
         core.leases.revoke(claim.lease)
     else:
         request = {"lock": claim.lock, "lease": claim.lease.id, "attempt": claim.attempt, **claim.order}
-        core.leases.revoke(claim.lease, ("locks/cancel", request))
+        core.leases.revoke(claim.lease, lambda send: send("locks/cancel", request))
 
 
 class Acquisition:

@@ -27,6 +27,7 @@ _MAX_RENEWAL_TIME = 30
 _LATE_GRANT_TIME = 2
 _SPARE_TIME = 1
 _MAX_ACQUISITIONS = 2 ** 32 - 1
+Send = Callable[[str, Json], Awaitable[Json]]  # takes a method and a request
 
 
 async def send_in_order(lease: Lease, send: Callable[[Json], Awaitable[Json]], request: Json) -> Json:
@@ -100,18 +101,23 @@ class Leases:
         lease.has_ended = True
         lease.on_change()
 
-    def revoke(self, lease: Lease, *first: tuple[str, Json]) -> None:
-        """Sends the requests in `first` and then revokes the lease, in the background and for at most a TTL."""
-        async def send() -> None:
-            deadline = max(now() + lease.ttl, self._transport.deadline())
-            for method, request in [*first, ("leases/revoke", {"lease": lease.id})]:
-                call = partial(self._transport.call, method, deadline=deadline, attempt_limit=min(lease.ttl / 2, 2))
-                with contextlib.suppress(HoldfastError):  # The lease expires anyway.
-                    await send_in_order(lease, call, request)
+    def revoke(self, lease: Lease, first: Callable[[Send], Awaitable[object]] | None = None) -> None:
+        """Runs `first` and then revokes the lease, in the background and for at most a TTL."""
+        deadline = max(now() + lease.ttl, self._transport.deadline())
+
+        async def send(method: str, request: Json) -> Json:
+            call = partial(self._transport.call, method, deadline=deadline, attempt_limit=min(lease.ttl / 2, 2))
+            return await send_in_order(lease, call, request)
+
+        async def clean_up() -> None:
+            if first:
+                with contextlib.suppress(HoldfastError):
+                    await first(send)
+            await send("leases/revoke", {"lease": lease.id})  # After a failure, the lease expires.
 
         self.stop_renewing(lease)
         if not lease.has_ended:
-            self._runtime.spawn(send(), AtClose.FINISH)
+            self._runtime.spawn(clean_up(), AtClose.FINISH)
 
     def keep_spare(self, lease: Lease) -> None:
         """Delays the revocation after a confirmed release, so that the next lock request needs no grant."""

@@ -11,6 +11,7 @@ from ._acquisition import Acquisition, withdraw
 from ._core import Core, Resource
 from ._errors import HoldfastError, LockLostError, RejectedError, code_of, invalid
 from ._lease_state import Claim, ClaimState
+from ._leases import Send
 from ._model import Json, Leader, TransactionResult, transaction_result
 from ._runtime import AtClose, Loop, Notifier
 from ._subscription import Feed, Subscription
@@ -38,6 +39,10 @@ def lock_terms(shared: bool, permits: int | None, also: Iterable[str], delay: fl
     if "atLeastMs" in terms:
         return {**terms, "mode": "withMinimumHold", "actualMode": mode}
     return {**terms, "mode": "exclusiveOnTerms" if terms and mode == "exclusive" else mode}
+
+
+def _downgrade(claim: Claim) -> Json:
+    return {"lock": claim.lock, "lease": claim.lease.id, "token": claim.token}
 
 
 class Hold(Resource):
@@ -201,9 +206,8 @@ class Hold(Resource):
     async def _finish_downgrade(self, claim: Claim, deadline: float, write: Write | None = None) -> None:
         """After a downgrade with an unknown outcome, only a repetition reveals the valid token."""
         if claim.is_downgrading:
-            request = {"lock": self.name, "lease": claim.lease.id, "token": claim.token}
             try:
-                result = await self.core.transport.call("locks/downgrade", request, deadline, write)
+                result = await self.core.transport.call("locks/downgrade", _downgrade(claim), deadline, write)
                 claim.token, claim.is_downgrading = int(result["token"]), False
             except RejectedError as error:
                 claim.is_downgrading = not write or write.is_ambiguous
@@ -256,15 +260,19 @@ class Hold(Resource):
         return self.claim
 
     async def _send_release(self, claim: Claim, deadline: float) -> None:
+        async def repeat(send: Send) -> None:
+            """A revocation without a release would start the lock delay."""
+            token = (await send("locks/downgrade", _downgrade(claim)))["token"] if claim.is_downgrading else claim.token
+            await send("locks/release", {**request, "token": token})
+
         request: Json = {"lock": self.name, "successor": self._successor}
-        write, retries, is_confirmed = Write(), [], False
+        write, must_repeat, is_confirmed = Write(), False, False
         try:
             await self._finish_downgrade(claim, deadline)
             await self.core.transport.call("locks/release", {**request, "token": claim.token}, deadline, write)
             is_confirmed = True
         except HoldfastError as error:
-            if code_of(error) not in ("not_holder", "lock_not_found"):
-                retries.append(("locks/release", {**request, "token": claim.token}))
+            if must_repeat := code_of(error) not in ("not_holder", "lock_not_found"):
                 raise
             if not (write.is_ambiguous and claim.lease.safe_for()):
                 raise self._lose() from None
@@ -272,7 +280,7 @@ class Hold(Resource):
             if is_confirmed and not self.core.is_closed:
                 self.core.leases.keep_spare(claim.lease)
             else:
-                self.core.leases.revoke(claim.lease, *retries)
+                self.core.leases.revoke(claim.lease, repeat if must_repeat else None)
             self._forget()
 
 

@@ -24,6 +24,7 @@ _MAX_DISCOVERED = 100
 _MAX_IDLE = 72
 _IDLE_TIME = 5
 _CONNECT_TIMEOUT = 1
+FIRST_EVENT_TIMEOUT = 1.5
 _LIST_TIMEOUT = 1  # limits a call of cluster/endpoints and the lookup of the returned names
 _random = random.SystemRandom()  # Processes that seed `random` alike must still choose different members.
 
@@ -47,7 +48,6 @@ class Endpoint:
     target: Target
     failures: int = 0
     avoid_until: float = 0
-    last_success: float = -math.inf  # of a call or a renewal
     # How often the connections were dropped.
     generations: collections.Counter[Use] = field(default_factory=collections.Counter)
     rank: float = field(default_factory=_random.random)  # breaks ties
@@ -68,7 +68,8 @@ class Endpoint:
             if connection.is_alive():
                 return connection
             connection.close()
-        return None
+        # On a slow link, a new connection could make the renewal too late.
+        return self.borrow(Use.CALL) if use is Use.RENEWAL else None
 
     def _take(self, use: Use) -> Connection | None:
         if use is not Use.RENEWAL:
@@ -89,7 +90,6 @@ class Loan:
         self.endpoint = endpoint
         self.connection = connection
         self.use = use
-        self.started = now()
         self._generation = endpoint.generations[use]
 
     def is_current(self) -> bool:
@@ -155,7 +155,8 @@ class Members:
             if idle:
                 return loan
             try:
-                limit = math.inf if use is Use.RENEWAL else _CONNECT_TIMEOUT + self.round_trip
+                handshakes = 2 if self._options.tls else 1
+                limit = math.inf if use is Use.RENEWAL else _CONNECT_TIMEOUT + handshakes * self.round_trip
                 await connection.open(self._options, min(deadline, now() + limit))
                 return loan
             except OSError as error:
@@ -226,8 +227,6 @@ class Members:
 
     def succeeded(self, loan: Loan) -> None:
         self._outage.end()
-        if loan.use is not Use.STREAM:
-            loan.endpoint.last_success = now()
         is_late = loan in self._late_renewals and loan.endpoint in self._endpoints.values()
         if is_late:  # The link is only slow, so the renewals return to it.
             self._move_renewals(self._renewing or loan.endpoint)
@@ -259,12 +258,22 @@ class Members:
         # buffers streams still forwards renewals.
         is_silent = isinstance(error, SilentStreamError)
         self._disconnect(endpoint, keeps_renewals=is_silent or (failed_to_connect and loan.use is not Use.RENEWAL))
-        if is_silent and endpoint.last_success > loan.started:
-            self._outage.record_buffered_stream(str(endpoint))
+        if is_silent:
+            self._runtime.spawn(self._probe(endpoint))
         else:
             self._outage.record_failure(f"{endpoint}: {error}")
         endpoint.name.refresh()
         self._refresh_unresolved()
+
+    async def _probe(self, endpoint: Endpoint) -> None:
+        """Distinguishes a buffering proxy from an outage, after a stream has stayed silent."""
+        deadline = now() + FIRST_EVENT_TIMEOUT + 3 * self.round_trip
+        connection = Connection(self._runtime, endpoint.address, endpoint.target, for_renewal=False)
+        with contextlib.suppress(OSError), contextlib.closing(connection):
+            await connection.open(self._options, deadline)
+            if await connection.post("cluster/self", b"{}", "", deadline) == 200:
+                return self._outage.record_buffered_stream(str(endpoint))
+        self._outage.record_failure(f"{endpoint}: no response in time")
 
     def _disconnect(self, endpoint: Endpoint, keeps_renewals: bool = False) -> None:
         endpoint.disconnect(Use.CALL)

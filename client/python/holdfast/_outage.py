@@ -36,7 +36,7 @@ class Outage:
             self._notify(False)
 
     def record_buffered_stream(self, address: str) -> None:
-        """A stream has stayed silent while other requests to its address succeeded, which is not an outage."""
+        """A stream has stayed silent although a call to its address succeeds, which is not an outage."""
         self._buffered_streams += 1
         if self._buffered_streams == 2:
             self._warn(f"streams from {address} stay silent while calls work, so a proxy probably buffers the "

@@ -204,17 +204,16 @@ class Registrar(Resource):
 
     async def _deregister(self, lease: Lease, deadline: float | None) -> None:
         """An instance that disappears only with its lease counts as lost, and may keep receiving traffic."""
-        request, retries = {**self._names, "lease": lease.id, **lease.next_order()}, []
+        request, must_repeat = {**self._names, "lease": lease.id, **lease.next_order()}, False
         try:
             if self._may_be_registered:
                 call = partial(self.core.transport.call, "registry/deregister", deadline=deadline, write=Write())
                 await send_in_order(lease, call, request)
         except HoldfastError as error:
-            if code_of(error) not in _ABSENT_CODES:
-                retries.append(("registry/deregister", request))
+            if must_repeat := code_of(error) not in _ABSENT_CODES:
                 raise
         finally:
-            self.core.leases.revoke(lease, *retries)
+            self.core.leases.revoke(lease, (lambda send: send("registry/deregister", request)) if must_repeat else None)
 
 
 def _skipping_repeats(listener: InstanceListener) -> Callable[[Rotation], None]:

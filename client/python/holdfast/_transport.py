@@ -14,7 +14,7 @@ from ._connection import Connection
 from ._errors import (STATE_MACHINE_CODES, HoldfastError, RejectedError, UnknownOutcomeError, code_of, invalid,
                       is_transient, rejected, unavailable)
 from ._login import Login
-from ._members import Loan, Members, SilentStreamError, Use
+from ._members import FIRST_EVENT_TIMEOUT, Loan, Members, SilentStreamError, Use
 from ._model import Json
 from ._options import Options
 from ._outage import Outage
@@ -117,7 +117,7 @@ class Transport:
     def attempt_timeout(self, deadline: float, limit: float = math.inf) -> float:
         """Leaves time to repeat the request on another member."""
         remaining = deadline - now()
-        return min(remaining, max(min(remaining / 2, limit), 0.5 + 2 * self.members.round_trip))
+        return min(remaining, max(min(remaining / 2, limit), 0.5) + self.members.round_trip)
 
     async def call(self, method: str, request: Json, deadline: float | None = None,
                    write: Write | None = None, attempt_limit: float = math.inf, backoff: Backoff | None = None) -> Json:
@@ -202,14 +202,12 @@ class Transport:
             def silence_limit() -> float:
                 return min(deadline, leave_at, now() + 3 * interval)
 
+            first_event_by = min(deadline, now() + FIRST_EVENT_TIMEOUT + self.members.round_trip)
             try:
-                await _start(connection, method, body, token, min(deadline, now() + 1.5 + self.members.round_trip))
+                await _start(connection, method, body, token, first_event_by)
                 await connection.await_event(silence_limit)
             except TimeoutError:
-                if now() >= deadline:
-                    raise
                 raise SilentStreamError("no response in time") from None
-            self.outage.record_stream_event()
             started = now()
             while True:
                 try:
@@ -218,6 +216,7 @@ class Transport:
                     if leave_at < math.inf:
                         raise ConnectionError("the member has no leader") from None
                     raise
+                self.outage.record_stream_event()
                 event = _decode(data)
                 if name == "ended":
                     error = error_from(event, 200)
@@ -246,7 +245,8 @@ class Transport:
             with contextlib.suppress(OSError):  # The end of the response makes the connection reusable.
                 await connection.read_body(now() + 0.05)
 
-        await self._authenticated(exchange, min(deadline, self.deadline()), anonymous, Use.STREAM)
+        connected_by = self.deadline() + 2 * self.members.round_trip
+        await self._authenticated(exchange, min(deadline, connected_by), anonymous, Use.STREAM)
 
     async def _authenticated(self, exchange: Callable[[Loan, str], Awaitable[T]], deadline: float,
                              anonymous: bool, use: Use, on_loan: Callable[[Loan], None] | None = None) -> T:

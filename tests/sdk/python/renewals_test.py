@@ -146,6 +146,20 @@ class Holders(RenewalCase):
         repeated.respond()
         self.received("leases/revoke")
 
+    def test_a_repeated_release_first_learns_the_token_of_an_uncertain_downgrade(self) -> None:
+        lock, next_downgrade = self.hold(), self.intercept("locks/downgrade")
+        downgraded = self.pool.submit(lock.downgrade)
+        for code in ("unknown", "permission_denied"):
+            next_downgrade().reject(code)
+        self.assertRaises(holdfast.UnknownOutcomeError, downgraded.result, PATIENCE)
+        released, downgrade = self.pool.submit(lock.release), next_downgrade()
+        self.offset += 600
+        downgrade.reject("unavailable")
+        self.assertRaises(holdfast.HoldfastError, released.result, PATIENCE)
+        next_downgrade().respond(token=8)
+        self.received("leases/revoke")
+        self.assertEqual([one["token"] for one in self.member.received("locks/release")], [8])
+
 
 class LateRenewals(RenewalCase):
     def late_and_next_renewal(self) -> tuple[Request, Request]:
@@ -195,6 +209,22 @@ class LateRenewals(RenewalCase):
         self.offset += TTL / 3
         first.judge("held", 7)
         self.assertEqual([one.body["call"]["timeoutMs"] for one in (first, self.next_renewal())], [9800, 19800])
+
+    def test_a_slow_link_gives_each_attempt_of_a_call_more_time(self) -> None:
+        lock, renewal = self.hold(), self.renewal()
+        self.offset += 5
+        renewal.judge("held", 7)
+        self.await_extension(lock)
+        lock.release()
+        self.assertAlmostEqual(self.received("locks/release")[0]["call"]["timeoutMs"], 305_000, delta=2000)
+
+    def test_the_first_renewal_takes_over_an_idle_connection(self) -> None:
+        self.enterContext(mock.patch("holdfast._members._IDLE_TIME", 600))
+        next_request = self.intercept("locks/enqueue")
+        lock, request = self.pool.submit(self.lock), next_request()
+        request.respond(token=7)
+        lock.result(PATIENCE)
+        self.assertIs(self.renewal().exchange, request.exchange)
 
 
 class Waiters(RenewalCase):
@@ -257,11 +287,7 @@ class Waiters(RenewalCase):
         self.assertRaises(holdfast.UnknownOutcomeError, lock.result, PATIENCE)
 
     def test_silent_streams_are_logged_once_and_keep_the_connection_for_renewals(self) -> None:
-        def stay_silent(exchange: Any) -> None:
-            self.client.leader("a")
-            exchange.rfile.read()
-
-        self.member.methods |= {"streams/watch": stay_silent, "locks/inspect": lambda _: {"locks": []}}
+        self.member.methods["streams/watch"] = lambda exchange: exchange.rfile.read() or None
         self.enterContext(mock.patch("holdfast._outage._MIN_DURATION", 0))
         holder, first = self.hold(), self.renewal()
         first.judge("held", 7)
@@ -271,6 +297,14 @@ class Waiters(RenewalCase):
         self.assertIs(self.renewal().exchange, first.exchange)
         eventually(lambda: self.logged("probably buffers"), "the proxy is reported", PATIENCE)
         self.assertEqual((self.logged("probably buffers"), self.logged("unavailable")), (1, 0))
+
+    def test_silent_streams_are_an_outage_if_calls_fail_too(self) -> None:
+        self.member.methods["streams/watch"] = lambda exchange: exchange.rfile.read() or None
+        self.member.methods["cluster/self"] = lambda exchange: exchange.reject(503, "stopping")
+        self.enterContext(mock.patch("holdfast._outage._MIN_DURATION", 0))
+        self.pool.submit(self.client.watch, "a")
+        eventually(lambda: self.logged("cluster is unavailable"), "the outage is logged", PATIENCE)
+        self.assertEqual(self.logged("probably buffers"), 0)
 
 
 class LowerLevels(RenewalCase):
