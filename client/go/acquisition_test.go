@@ -113,14 +113,19 @@ func TestSilentStreamsAreLoggedAsBufferingAndKeepTheRenewalConnection(t *testing
 	m := startFakeMemberWith(t, holdfast.Options{ErrorLog: log.New(lines, "", 0)}, keepAlive)
 	enqueue, _ := m.acquire()
 	enqueue.respond(0, 1)
-	connections := map[string]bool{}
-	for i := 0; i < 3; i++ {
-		receive(t, m.requests)
-		wantEqual(t, i == 2 || len(lines) == 0, true)
-		renewal := m.renewalAfter(untilRenewal)
-		renewal.judge("waiting", 0)
-		connections[renewal.connection] = true
-	}
+	first := m.renewalAfter(untilRenewal)
+	first.judge("waiting", 0)
 	wantEqual(t, strings.Contains(receive(t, lines), "probably buffers"), true)
-	wantEqual(t, []int{len(connections), len(lines)}, []int{1, 0})
+	for i := 0; i < 4; i++ {
+		receive(t, m.requests)
+	}
+	wantEqual(t, []any{m.renewalAfter(untilRenewal).connection, len(lines)}, []any{first.connection, 0})
+}
+
+func TestSilentStreamsAreAnOutageIfCallsFailToo(t *testing.T) {
+	lines := make(logLines, 100)
+	m := startFakeMemberWith(t, holdfast.Options{ErrorLog: log.New(lines, "", 0)}, "cluster/self")
+	enqueue, _ := m.acquire()
+	enqueue.respond(0, 1)
+	wantEqual(t, strings.Contains(receive(t, lines), "cluster is unavailable"), true)
 }

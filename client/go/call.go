@@ -182,12 +182,12 @@ func (c *Client) exchange(parent context.Context, p pool, r *request) *failure {
 	if hasEnded(parent) {
 		return fail(temporary, "the call ended before a request was sent to %s", used)
 	}
-	limit := timeLeft(parent)
+	limit, delay := timeLeft(parent), c.roundTrip.get()
 	if p == callPool && (r.effect != exactlyOnce || r.stamp != nil) { // Leaves time for another member.
-		limit = shorter(limit, longer(limit/2, 500*time.Millisecond))
+		limit = shorter(limit, longer(limit/2, 500*time.Millisecond)+delay)
 	}
 	if r.limit != 0 {
-		limit = shorter(limit, r.limit)
+		limit = shorter(limit, r.limit+delay)
 	}
 	ctx, cancel := context.WithTimeout(parent, limit)
 	defer cancel()
@@ -230,9 +230,6 @@ func (c *Client) record(ctx context.Context, used *route, f *failure) {
 		c.outages.end()
 	case f.retryAfter > 0:
 		c.members.overloaded(used, f.retryAfter)
-	case f.isBuffered: // The address works, so the renewals stay.
-		c.members.leave(used, true)
-		c.outages.streamBuffered(used)
 	case f.blamesMember() && ctx.Err() != context.Canceled:
 		c.members.leave(used, f.unsent)
 		f.skipsPause = f.unsent && !used.isDetour && c.members.hasUntried()

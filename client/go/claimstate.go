@@ -142,13 +142,6 @@ func (l *lease) applyVerdict(verdict claimVerdict) {
 	}
 }
 
-// applyLevel stores the feature level of a renewal. A cluster below orderLevel cannot have an ordered claim.
-func (l *lease) applyLevel(level number) {
-	if l.level = level; level < orderLevel && l.claim.isOrdered && l.claim.phase != noClaim {
-		l.endLocked("the cluster was restored from a backup without the claim")
-	}
-}
-
 func (s *claimState) wake() {
 	if s.notify != nil {
 		s.notify()

@@ -33,6 +33,8 @@ type Client struct {
 	claims   *claimTable
 	slots    *slots
 
+	roundTrip roundTrip
+
 	// A client shuts down in three steps. Close first cancels the operations of the application. The tasks
 	// then have one timeout to clean up, until lingering ends. Finally connected ends, but only when the last
 	// lock has been released.
@@ -81,7 +83,7 @@ func newClient(o Options, now func() instant, lookup lookupFunc) (*Client, error
 	c.keeper = &keeper{client: c, now: now, wake: make(chan struct{}, 1), leases: map[uint64]*lease{}}
 	c.connected, c.disconnect = context.WithCancel(context.Background())
 	c.lingering, c.stopLingering = context.WithCancel(c.connected)
-	d := &dialer{secure: secure, proxy: o.Proxy, conns: map[*trackedConn]struct{}{}}
+	d := &dialer{secure: secure, proxy: o.Proxy, roundTrip: &c.roundTrip, conns: map[*trackedConn]struct{}{}}
 	c.members = newMembers(c.connected, o.Endpoints, d, lookup)
 	discovers := !o.DisableDiscovery && o.Proxy == nil
 	c.members.needsList = discovers

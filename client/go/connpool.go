@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,6 +25,7 @@ var errUnsolicited = errors.New("the member sent data without a request")
 type connPool struct {
 	dial     func(context.Context) (net.Conn, error)
 	idleTime time.Duration
+	donor    *connPool // optional; the pool takes over an idle connection of the donor instead of dialing
 
 	mu      sync.Mutex
 	idle    []*pooledConn // the most recently used comes last, so that surplus connections expire
@@ -32,10 +34,11 @@ type connPool struct {
 
 type pooledConn struct {
 	net.Conn
+	pool     atomic.Pointer[connPool]
 	replies  chan reply
 	expected atomic.Bool // a request waits for its reply
 	expiry   *time.Timer // closes the connection if it is idle
-	broken   bool        // guarded by connPool.mu
+	broken   atomic.Bool
 }
 
 type reply struct {
@@ -77,18 +80,28 @@ func (p *connPool) get(ctx context.Context) (*pooledConn, error) {
 	if c := p.takeIdle(); c != nil {
 		return c, nil
 	}
+	if p.donor != nil {
+		if c := p.donor.takeIdle(); c != nil {
+			c.pool.Store(p)
+			return c, nil
+		}
+	}
 	conn, err := p.dial(ctx)
 	if err != nil {
 		return nil, err
 	}
+	if trace := httptrace.ContextClientTrace(ctx); trace != nil && trace.GotConn != nil {
+		trace.GotConn(httptrace.GotConnInfo{Conn: conn})
+	}
 	c := &pooledConn{Conn: conn, replies: make(chan reply, 1)}
+	c.pool.Store(p)
 	c.expected.Store(true)
 	c.expiry = time.AfterFunc(p.idleTime, func() {
-		if p.remove(c, false) {
+		if c.leavePool() {
 			c.Close()
 		}
 	})
-	go p.read(c)
+	go c.read()
 	return c, nil
 }
 
@@ -106,7 +119,7 @@ func (p *connPool) takeIdle() (c *pooledConn) {
 func (p *connPool) put(c *pooledConn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if c.broken || len(p.idle) >= p.maxIdle {
+	if c.broken.Load() || len(p.idle) >= p.maxIdle {
 		return false
 	}
 	p.idle = append(p.idle, c)
@@ -114,11 +127,11 @@ func (p *connPool) put(c *pooledConn) bool {
 	return true
 }
 
-// remove reports whether the connection was idle.
-func (p *connPool) remove(c *pooledConn, isBroken bool) bool {
+// leavePool reports whether the connection was idle.
+func (c *pooledConn) leavePool() bool {
+	p := c.pool.Load()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c.broken = c.broken || isBroken
 	for i := range p.idle {
 		if p.idle[i] == c {
 			p.idle = append(p.idle[:i], p.idle[i+1:]...)
@@ -140,7 +153,7 @@ func (p *connPool) retire() {
 }
 
 // read also runs while the connection is idle, so that the pool notices when the member closes it.
-func (p *connPool) read(c *pooledConn) {
+func (c *pooledConn) read() {
 	defer c.Close()
 	defer c.expiry.Stop()
 	limited := &io.LimitedReader{R: c}
@@ -154,7 +167,8 @@ func (p *connPool) read(c *pooledConn) {
 		}
 		isLast = r.err != nil || r.response.Close || r.response.StatusCode < http.StatusOK || input.Buffered() > 0
 		if isLast {
-			p.remove(c, true)
+			c.broken.Store(true)
+			c.leavePool()
 		}
 		if c.expected.Swap(false) {
 			c.replies <- r

@@ -32,7 +32,10 @@ var (
 // LeaseID returns the ID of the lock's lease.
 func (l *Lock) LeaseID() uint64 { return l.lease.id }
 
-const MaxFeedBytes = maxFeedBytes
+const (
+	MaxFeedBytes    = maxFeedBytes
+	FirstClaimLimit = firstClaimLimit
+)
 
 // SkipRebalanceDelay makes a pending rebalancing due, and returns the skipped time. It returns 0 if none is
 // pending.

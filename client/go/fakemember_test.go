@@ -36,6 +36,7 @@ type fakeRequest struct {
 		ID     string
 		Claims struct{ Group uint64 }
 	}
+	Call                            struct{ TimeoutMs int64 }
 	Claims                          []fakeClaim
 	Instance                        struct{ Health string }
 	Lease, Attempt, Sequence, TTLMs uint64

@@ -3,6 +3,7 @@ package holdfast
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -14,18 +15,24 @@ const (
 	clockCheckInterval = 250 * time.Millisecond
 )
 
+// A roundTrip is the duration of the last acknowledged renewal, or 0 while the client has no lease. The limits
+// of all attempts grow by this time, so that they work on a slow link.
+type roundTrip struct{ nanoseconds atomic.Int64 }
+
+func (r *roundTrip) get() time.Duration  { return time.Duration(r.nanoseconds.Load()) }
+func (r *roundTrip) set(d time.Duration) { r.nanoseconds.Store(int64(d)) }
+
 // A keeper renews leases in batches. It has its own connections, and never runs application code.
 type keeper struct {
 	client *Client
 	now    func() instant
 	wake   chan struct{}
 
-	mu        sync.Mutex
-	leases    map[uint64]*lease // by ID
-	nextScan  time.Time         // zero while the keeper is idle
-	wasUsed   bool              // since the last scan; keeps short-lived leases from waking an idle keeper
-	open      int               // counts the renewals in progress
-	roundTrip time.Duration     // of the last acknowledged renewal; 0 while the keeper is idle
+	mu       sync.Mutex
+	leases   map[uint64]*lease // by ID
+	nextScan time.Time         // zero while the keeper is idle
+	wasUsed  bool              // since the last scan; keeps short-lived leases from waking an idle keeper
+	open     int               // counts the renewals in progress
 }
 
 // A renewal is one attempt to renew leases of the same TTL. A late renewal stays open while the next renewal
@@ -58,12 +65,6 @@ func (k *keeper) add(l *lease) *lease {
 	k.leases[l.id], k.wasUsed = l, true
 	k.scanWithin(l.ttl/3 - k.now().since(l.sent))
 	return l
-}
-
-func (k *keeper) lastRoundTrip() time.Duration {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.roundTrip
 }
 
 // scanWithin wakes the keeper unless it will scan in time anyway. The caller must hold k.mu.
@@ -103,7 +104,8 @@ func (k *keeper) scan() (renewals map[time.Duration]*renewal, next time.Duration
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if len(k.leases) == 0 && k.open == 0 && !k.wasUsed {
-		k.nextScan, k.roundTrip = time.Time{}, 0
+		k.nextScan = time.Time{}
+		k.client.roundTrip.set(0) // No renewal would correct an outlier.
 		return nil, time.Hour
 	}
 	k.wasUsed = false
@@ -135,7 +137,7 @@ func (k *keeper) scan() (renewals map[time.Duration]*renewal, next time.Duration
 
 // newRenewal allows for the last round trip, so that a slow link causes no new connections. It requires k.mu.
 func (k *keeper) newRenewal(ttl time.Duration, now instant) *renewal {
-	lateAfter := longer(shorter(ttl/6, maxLateAfter), shorter(k.roundTrip*5/4, ttl/3))
+	lateAfter := longer(shorter(ttl/6, maxLateAfter), shorter(k.client.roundTrip.get()*5/4, ttl/3))
 	return &renewal{request: request{method: "leases/keepAlive", lateAfter: lateAfter},
 		ttl: ttl, sent: now, sentAt: time.Now(), jitter: 0.5 + random()/2}
 }
@@ -176,7 +178,9 @@ func (k *keeper) send(ctx context.Context, n *renewal) {
 	var result renewalResult
 	n.body, n.result = object{"leases": ids}, &result
 	n.body.setIf(hasClaims, "claims", n.claims)
-	ctx, cancel := context.WithTimeout(ctx, shorter(n.ttl/3*2, maxRenewalTime))
+	limit := shorter(n.ttl/3*2, maxRenewalTime)
+	n.limit = 2 * limit
+	ctx, _, cancel := limitSteps(ctx, limit, limit)
 	defer cancel()
 	f := k.client.attempt(ctx, renewalPool, &n.request)
 	if f == nil && len(result.TTLMs) != len(ids) {
@@ -205,7 +209,7 @@ func (k *keeper) send(ctx context.Context, n *renewal) {
 		}
 	}
 	if isNewest {
-		k.roundTrip = time.Since(n.sentAt)
+		k.client.roundTrip.set(time.Since(n.sentAt))
 	}
 	if n.setAside != nil {
 		k.client.members.settle(n.setAside, isNewest)
@@ -230,7 +234,7 @@ func (n *renewal) apply(i int, result *renewalResult) bool {
 		return false
 	}
 	l.renewal, l.retryAt, l.pause = nil, instant{}, 0
-	if l.applyLevel(result.FeatureLevel); isExtended {
+	if l.level = result.FeatureLevel; isExtended {
 		isEmpty := i < len(result.Instances) && result.Instances[i] == 0
 		l.sent, l.status = n.sent, leaseStatus{n.sentAt, isEmpty, uint64(itemAt(result.Sequences, i))}
 		signal(l.renewed)

@@ -85,6 +85,31 @@ func TestALateRenewalCountsFromItsSendTimeAndKeepsItsConnection(t *testing.T) {
 	wantEqual(t, lock.IsSafe(), false)
 }
 
+func TestTheFirstRenewalTakesOverAnIdleConnection(t *testing.T) {
+	m := startFakeMember(t, keepAlive)
+	enqueue, result := m.acquire()
+	enqueue.respond(7, 7)
+	lock := m.granted(result)
+	renewal := m.renewalAfter(untilRenewal)
+	renewal.judge("held", 7)
+	m.awaitResponses(0)
+	wantError(t, lock.Release(background), nil)
+	wantEqual(t, renewal.connection, enqueue.connection)
+	wantEqual(t, m.next("locks/release").connection != renewal.connection, true)
+}
+
+func TestASlowRenewalGivesEachAttemptOfACallMoreTime(t *testing.T) {
+	const roundTrip = 300 * time.Millisecond
+	m := startFakeMember(t, keepAlive)
+	m.hold()
+	renewal := m.renewalAfter(untilRenewal)
+	time.Sleep(roundTrip)
+	renewal.judge("held", 7)
+	m.awaitResponses(0)
+	enqueue, _ := m.acquire()
+	wantEqual(t, enqueue.Call.TimeoutMs >= holdfast.MemberTimeout(holdfast.FirstClaimLimit+roundTrip), true)
+}
+
 func TestALateResponseDoesNotReviveALock(t *testing.T) {
 	m := startFakeMember(t, keepAlive)
 	lock, _ := m.hold()
@@ -113,13 +138,12 @@ func TestAnOvertakenResponseChangesNeitherTheLeaseNorTheClaim(t *testing.T) {
 
 func TestALockThatARenewalDoesNotConfirmIsLost(t *testing.T) {
 	for name, respond := range map[string]func(*fakeMember, *fakeRequest){
-		"lost":        func(_ *fakeMember, r *fakeRequest) { r.judge("lost", 0) },
-		"lower level": func(_ *fakeMember, r *fakeRequest) { r.extend("") },
+		"lost": func(_ *fakeMember, r *fakeRequest) { r.judge("lost", 0) },
 		"older version": func(m *fakeMember, r *fakeRequest) {
 			r.reject(holdfast.ErrInvalidArgument)
 			r = m.next(keepAlive)
 			wantEqual(m.t, len(r.Claims), 0)
-			r.extend("")
+			r.output <- `{"ttlMs": [0]}`
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

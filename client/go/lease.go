@@ -26,7 +26,7 @@ type lease struct {
 	renewal  *renewal      // the newest attempt, while the lease waits for its result
 	retryAt  instant       // the end of the pause after a failed or late renewal
 	pause    time.Duration // after the last renewal, before jitter; 0 after a success
-	level    number        // the cluster's feature level, or 0 below orderLevel
+	level    number        // the cluster's feature level, or 0 if it is unknown
 	requests uint64        // counts the acquisitions, or the requests of a registration
 	claim    claimState
 	status   leaseStatus
@@ -131,7 +131,7 @@ func (c *Client) retryInOrder(ctx context.Context, l *lease, sequence uint64, r 
 		return err
 	}
 	delete(r.body, "sequence")
-	if err = c.retry(ctx, r); !hasCode(err, ErrInvalidArgument) { // Otherwise another field is invalid.
+	if err = c.retry(ctx, r); err == nil { // Otherwise another field may have caused the rejection.
 		l.stopOrdering()
 	}
 	return err

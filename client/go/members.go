@@ -21,7 +21,6 @@ type endpoint struct {
 	penalty         time.Duration // doubles with each consecutive failure
 	avoidUntil      time.Time
 	overloadedUntil time.Time // new streams avoid the endpoint until then
-	succeededAt     time.Time // of the last response that needed a leader
 }
 
 // rank orders equally healthy endpoints, with a random part that spreads the clients. Discovered addresses may
@@ -178,26 +177,20 @@ func (m *members) moveRenewals() {
 func (m *members) succeeded(used *route) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if used.succeededAt = time.Now(); used == m.current {
+	if used == m.current {
 		used.penalty, used.avoidUntil, m.unreachable = 0, time.Time{}, nil
 	}
-}
-
-func (m *members) hasSucceededSince(e *endpoint, t time.Time) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return e.succeededAt.After(t)
 }
 
 // leave replaces the route, even if the client has only one endpoint. Only the first failure of a route
 // counts, so that a burst of failures does not close the new connections. The route can be nil.
 //
 // The renewals stay after a failure to connect, because a member that accepts no new connection may still serve
-// its established connections.
-func (m *members) leave(used *route, failedToConnect bool) {
+// its established connections. A stream that never starts counts as such a failure.
+func (m *members) leave(used *route, failedToConnect bool) (counts bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	counts := used != nil && (used == m.current || used.isDetour)
+	counts = used != nil && (used == m.current || used.isDetour)
 	if r := m.renewing; r != nil && !failedToConnect && (used == r || counts && used.endpoint == r.endpoint) {
 		m.moveRenewals()
 	}
@@ -208,6 +201,7 @@ func (m *members) leave(used *route, failedToConnect bool) {
 		m.unreachable[used.endpoint] = failedToConnect
 		m.penalize(used)
 	}
+	return counts
 }
 
 // penalize counts a failure of the route's endpoint, and moves away from it. The caller must hold m.mu.

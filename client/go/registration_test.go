@@ -41,8 +41,8 @@ func TestOnlyARejectedSequenceStopsTheOrderingOfReports(t *testing.T) {
 		wantEqual(t, []uint64{ordered.Sequence, plain.Sequence}, []uint64{rejected, 0})
 		return plain
 	}
-	reportWithoutSequence(2).reject(holdfast.ErrInvalidArgument)
-	wantError(t, receive(t, done), holdfast.ErrInvalidArgument)
+	reportWithoutSequence(2).reject(holdfast.ErrLimitExceeded)
+	wantError(t, receive(t, done), holdfast.ErrLimitExceeded)
 	m.next("registry/mark").respond(0, 1) // The background task sends the last valid health again.
 	reportWithoutSequence(4).respond(0, 2)
 	wantError(t, receive(t, done), nil)

@@ -91,7 +91,7 @@ func (c *Client) runStream(ctx context.Context, s *stream) error {
 				return nil
 			}
 		}
-		if time.Since(opened) >= healthyAfter && !f.isBuffered {
+		if time.Since(opened) >= healthyAfter && !f.isSilent {
 			pace, refreshes = backoff{}, 0
 		}
 		s.ambiguous = s.ambiguous || f.class == ambiguous
@@ -105,7 +105,7 @@ func (c *Client) runStream(ctx context.Context, s *stream) error {
 		case !s.established || !c.auth.awaitsRotation(f):
 			return f.rejection()
 		}
-		if f.isBuffered {
+		if f.isSilent {
 			sleep(ctx, pace.nextInBackground())
 		} else if !f.skipsPause {
 			pace.wait(ctx)
@@ -129,12 +129,11 @@ func (c *Client) streamOnce(parent context.Context, s *stream) *failure {
 		f.retryAfter = rest
 		return f
 	}
-	ctx, cancel := context.WithCancel(parent)
+	delay := c.roundTrip.get()
+	limit := 3*s.heartbeat + delay
+	ctx, timer, cancel := limitSteps(parent, limit+delay, limit) // TCP and TLS each need a round trip.
 	defer cancel()
-	// On a slow link, the first event arrives one round trip later.
-	requested, limit := time.Now(), 3*s.heartbeat+c.keeper.lastRoundTrip()
-	reader := &silenceReader{limit: limit, timer: time.AfterFunc(limit, cancel)}
-	defer reader.timer.Stop()
+	reader := &silenceReader{limit: limit, timer: timer}
 	request := s.body()
 	request["heartbeatMs"] = milliseconds(s.heartbeat)
 	request["call"] = object{"timeoutMs": memberTimeout(c.timeout)}
@@ -158,12 +157,27 @@ func (c *Client) streamOnce(parent context.Context, s *stream) *failure {
 	if f.Code == ErrUnavailable && ctx.Err() != nil && !reader.finished {
 		unsent := f.unsent
 		f = fail(f.class, "%s was silent for %v", used, reader.limit.Round(time.Millisecond))
-		f.unsent = unsent
-		f.isBuffered = !unsent && !reader.hadEvent && c.members.hasSucceededSince(used.endpoint, requested)
+		f.unsent, f.isSilent = unsent, !unsent && !reader.hadEvent
 	}
-	c.record(parent, used, f)
+	if !f.isSilent {
+		c.record(parent, used, f)
+	} else if c.members.leave(used, true) {
+		c.startDaemon(func(ctx context.Context) { c.probe(ctx, used) })
+	}
 	f.skipsPause = f.skipsPause || f.retryAfter > 0 // The next attempt avoids this address.
 	return f
+}
+
+// probe distinguishes a buffering proxy from an outage, after a stream has stayed silent.
+func (c *Client) probe(parent context.Context, used *route) {
+	ctx, cancel := context.WithTimeout(parent, 3*heartbeatInterval+3*c.roundTrip.get())
+	defer cancel()
+	if body, f := used.post(ctx, callPool, "cluster/self", "", object{}); f == nil {
+		body.Close()
+		c.outages.streamBuffered(used)
+	} else if parent.Err() == nil {
+		c.outages.failed(f)
+	}
 }
 
 // readEvents calls available for each event that shows that the member has a leader.

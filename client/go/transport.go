@@ -26,8 +26,9 @@ type dialFunc func(ctx context.Context, network, address string) (net.Conn, erro
 
 // A dialer opens and tracks all connections to the cluster.
 type dialer struct {
-	secure *tlsDialer // nil without TLS
-	proxy  func(*http.Request) (*url.URL, error)
+	secure    *tlsDialer // nil without TLS
+	proxy     func(*http.Request) (*url.URL, error)
+	roundTrip *roundTrip
 
 	mu    sync.Mutex
 	conns map[*trackedConn]struct{} // nil after close
@@ -48,7 +49,7 @@ func (c *trackedConn) Close() error {
 func (d *dialer) dial(ctx context.Context, network, address string, limit time.Duration) (net.Conn, error) {
 	var limited net.Dialer
 	if _, err := netip.ParseAddrPort(address); err == nil { // The name of a proxy can need a slow lookup.
-		limited.Timeout = limit
+		limited.Timeout = limit + d.roundTrip.get()
 	}
 	conn, err := limited.DialContext(ctx, network, address)
 	if err != nil {
@@ -135,6 +136,9 @@ func (d *dialer) newRoute(e *endpoint) *route {
 			r.direct[p] = &connPool{dial: dial, maxIdle: limits.maxIdle, idleTime: limits.idleTime}
 		}
 	}
+	if renewals := r.direct[renewalPool]; renewals != nil {
+		renewals.donor = r.direct[callPool] // On a slow link, a new connection could make the renewal too late.
+	}
 	return r
 }
 
@@ -161,7 +165,7 @@ func (d *dialer) connect(ctx context.Context, e *endpoint, limit time.Duration) 
 	if d.secure == nil {
 		return d.dial(ctx, "tcp", e.address, limit)
 	}
-	ctx, cancel := context.WithTimeout(ctx, 3*limit)
+	ctx, cancel := context.WithTimeout(ctx, 3*limit+2*d.roundTrip.get())
 	defer cancel()
 	return d.secure.dial(ctx, d.dialTo(e, limit), e.host.name)
 }
@@ -194,6 +198,18 @@ func (r *route) retire(pools ...pool) {
 		} else {
 			r.direct[p].retire()
 		}
+	}
+}
+
+// limitSteps returns a context for one request, which ends if connecting or the response takes too long. The
+// timer cancels the context.
+func limitSteps(parent context.Context, connecting, response time.Duration) (context.Context, *time.Timer, func()) {
+	ctx, cancel := context.WithCancel(parent)
+	timer := time.AfterFunc(connecting, cancel)
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { timer.Reset(response) }}
+	return httptrace.WithClientTrace(ctx, trace), timer, func() {
+		timer.Stop()
+		cancel()
 	}
 }
 

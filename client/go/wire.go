@@ -128,7 +128,7 @@ type failure struct {
 
 	unsent     bool // the connection failed before the request was sent
 	skipsPause bool // the request was not sent, and another address has not failed yet
-	isBuffered bool // a stream delivered no event, although other requests to its address succeeded
+	isSilent   bool // a stream delivered no event before its timeout
 }
 
 func fail(class class, format string, args ...any) *failure {
