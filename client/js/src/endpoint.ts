@@ -39,8 +39,6 @@ export class Member {
   pool = new Pool();
   consecutiveFailures = 0;
   avoidUntil = 0;
-  /** When a call or a renewal last succeeded. */
-  respondedAt = -Infinity;
   /** The end of the time for which the member has asked not to receive new streams. */
   noStreamsUntil = 0;
   /** True while the member is known to have no TLS. Only `tls: "optional"` sets it. */

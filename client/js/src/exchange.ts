@@ -16,6 +16,9 @@ const MAX_RETRY_AFTER_MS = 60_000;
  * a failure before that moment is certain to have had no effect. The caller must call close().
  */
 export class Exchange {
+  /** Runs when the request has a connection. */
+  onSent = ignore;
+
   readonly #request: ClientRequest;
   readonly #member: Member;
   readonly #head: Promise<IncomingMessage>;
@@ -114,6 +117,7 @@ export class Exchange {
       if (this.#error) return;
       this.#isSent = true;
       this.#request.end(body);
+      this.onSent();
     };
     if (this.#request.reusedSocket) {
       send();
@@ -121,7 +125,7 @@ export class Exchange {
     }
     if (this.#error) return;
     this.#cancelConnectTimer = afterInput(connectMs, () => {
-      this.#fail(new Error(`no connection within ${String(connectMs / 1000)} s`));
+      this.#fail(new Error(`no connection within ${String(Math.round(connectMs))} ms`));
     });
     socket.once("connect", () => { this.#cancelConnectTimer(); });
     socket.once(socket instanceof TLSSocket ? "secureConnect" : "connect", send);

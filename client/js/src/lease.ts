@@ -72,19 +72,15 @@ export class Lease {
 
   /** Repeats a request without `sequence` if the cluster rejects the field, for example after a restore. */
   async sendOrdered<T>(sequence: number | undefined, send: (sequence?: number) => Promise<T>): Promise<T> {
-    const { level } = this;
     if (sequence === undefined || !this.isOrdered) return send();
     try {
       return await send(sequence);
     } catch (error) {
       if (!rejectsSequence(error)) throw error;
     }
-    this.level = 0;
-    return send().catch((error: unknown) => {
-      // Another field is invalid, which must not leave the following requests unordered.
-      if (hasCode(error, "invalid_argument")) this.level = level;
-      throw error;
-    });
+    const result = await send();
+    this.level = 0; // Only this success shows that no other field has caused the rejection.
+    return result;
   }
 
   /** Responses can arrive in any order, and can describe a belief that has changed since. */
@@ -93,17 +89,14 @@ export class Lease {
     if (this.ended.aborted) return;
     const verdict = isSame(renewal.belief, this.belief) ? renewal.verdict : undefined;
     if (verdict?.status === "lost") {
-      this.#loseClaim("the cluster has not confirmed its fencing token");
+      this.claim?.lost();
+      this.end("the cluster has not confirmed its fencing token");
     } else if (!renewal.isExtended) {
       if (renewal.verdict?.status !== "lost") this.end();
     } else if (renewal.sent.monotonic >= this.confirmed.monotonic) {
       this.lastRenewal = renewal;
       this.level = renewal.level;
-      if (this.claim?.sequence !== undefined && !this.isOrdered) {
-        this.#loseClaim("the cluster was restored from a backup that is older than the lock");
-      } else if (verdict && verdict.status !== "none") {
-        this.claim?.judged(verdict);
-      }
+      if (verdict && verdict.status !== "none") this.claim?.judged(verdict);
       this.changed.wakeAll();
     }
   }
@@ -111,11 +104,6 @@ export class Lease {
   end(reason = "its lease has expired or was revoked"): void {
     this.#ended.abort(reason);
     this.changed.wakeAll();
-  }
-
-  #loseClaim(reason: string): void {
-    this.claim?.lost();
-    this.end(reason);
   }
 }
 

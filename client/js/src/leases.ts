@@ -65,7 +65,8 @@ export class Leases {
     lease.ended.addEventListener("abort", () => {
       renewer.remove(lease);
       if (this.#renewers.get(ttlMs)?.leases.size === 0) this.#renewers.delete(ttlMs);
-      if (this.#renewers.size === 0) this.#rpc.roundTripMs = 0; // No renewal would correct an outlier.
+      // No renewal would correct an outlier.
+      if (this.#renewers.size === 0) this.#rpc.transport.roundTripMs = 0;
     });
   }
 }

@@ -53,7 +53,7 @@ export class Members {
 
   /** Renewals stay on their route when another request fails to connect. */
   renewalRoute({ member }: Route): Route {
-    return this.#renewing ??= { member, pool: new Pool("renewals") };
+    return this.#renewing ??= { member, pool: member.pool.splitForRenewals() };
   }
 
   /** Like route(), but avoids the members that have rejected a stream. */
@@ -90,13 +90,15 @@ export class Members {
     this.#unreachable.clear();
   }
 
-  /** The next attempt uses a new connection, which a load balancer can send to another member. */
-  leave(route: Route, symptom: Symptom | "late"): void {
+  /**
+   * The next attempt uses a new connection, which a load balancer can send to another member. Returns false
+   * if the client has already left the route, so that requests that fail together count as one failure.
+   */
+  leave(route: Route, symptom: Symptom | "late"): boolean {
     const { member } = route;
     if (symptom !== "unsent") this.#unreachable.clear();
     if (symptom !== "late" && this.#late.delete(route)) route.pool.drain();
-    // Concurrent requests that fail together count as one failure.
-    if (!this.#isCurrent(route)) return;
+    if (!this.#isCurrent(route)) return false;
     if (symptom === "late") {
       this.#late.add(route);
       this.#renewing = undefined;
@@ -110,6 +112,7 @@ export class Members {
     member.avoidUntil = now() + backoffMs(++member.consecutiveFailures, 50, 2000);
     this.avoid(route);
     this.#lookUp(member.endpoint);
+    return true;
   }
 
   /** Sends further calls to another address if possible, but leaves the member's connections open. */

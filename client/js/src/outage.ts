@@ -31,7 +31,7 @@ export class OutageLog {
     this.#listener?.enqueue(false);
   }
 
-  /** Records a stream that delivered no event, although calls to the same address succeeded. */
+  /** Records a stream that delivered no event, although a call to the same address succeeds. */
   streamWasSilent(address: string): void {
     if (++this.#silentStreams !== 2) return;
     this.#warn(`streams from ${address} stay silent while calls work, so a proxy probably buffers responses: `

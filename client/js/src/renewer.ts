@@ -82,12 +82,10 @@ export class Renewer {
       beliefs = leases.map(({ belief }) => belief);
       return { leases: leases.map(({ id }) => id), claims: hasClaims() ? beliefs : undefined };
     };
+    const limitMs = Math.max(Math.min(this.#ttlMs * 2 / 3, MAX_ATTEMPT_MS), MIN_ATTEMPT_MS);
     let response;
     try {
-      response = await this.#rpc.renew(request, Math.max(lateMs, MIN_ATTEMPT_MS), {
-        signal: scope.signal,
-        deadline: now() + Math.max(Math.min(this.#ttlMs * 2 / 3, MAX_ATTEMPT_MS), MIN_ATTEMPT_MS),
-      });
+      response = await this.#rpc.renew(request, Math.max(lateMs, MIN_ATTEMPT_MS), limitMs, scope.signal);
     } catch (error) {
       const rejectsClaims = hasClaims() && hasCode(error, "invalid_argument");
       if (rejectsClaims) for (const lease of leases) lease.level = 0;
@@ -98,7 +96,7 @@ export class Renewer {
     }
     if (round === this.#round) {
       this.#round = this.#loggedProblem = undefined;
-      this.#rpc.roundTripMs = now() - sent.monotonic;
+      if (this.leases.size > 0) this.#rpc.transport.roundTripMs = now() - sent.monotonic;
     }
     const mustRepeat = deliver(response, leases, beliefs, sent);
     if (this.#round) return;
@@ -109,7 +107,7 @@ export class Renewer {
   /** Adapts to a slow link, which would otherwise cost a new connection for every renewal. */
   #lateMs(): number {
     const usualMs = Math.min(this.#ttlMs / 6, MAX_LATE_MS);
-    return Math.max(usualMs, Math.min(1.25 * this.#rpc.roundTripMs, this.#ttlMs / 3));
+    return Math.max(usualMs, Math.min(1.25 * this.#rpc.transport.roundTripMs, this.#ttlMs / 3));
   }
 
   /** The pause grows only if no held lock depends on the next attempt. */

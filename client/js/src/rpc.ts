@@ -21,6 +21,7 @@ const MAX_ATTEMPT_MS = 600_000;
 const MAX_LOGINS = 2;
 /** Limits a call of cluster/endpoints and the lookup of the returned names. */
 const LIST_TIMEOUT_MS = 1000;
+const PROBE_TIMEOUT_MS = 1500;
 /** A stream without a leader lasts for 50% to 100% of this time, which limits the rate of new connections. */
 const LEADERLESS_STREAM_MS = 1000;
 /** A member without a leader reports `leaderLost` within this time after the start of a stream. */
@@ -57,16 +58,14 @@ export function idempotent(limits: Limits): Call {
 
 export class Rpc {
   readonly members: Members;
+  readonly transport: Transport;
   /** Runs after every successful attempt. */
   onContact = ignore;
   /** Runs after the first success that follows a failure. */
   onRecovery = ignore;
-  /** The duration of the last acknowledged renewal, which shows how slow the link is. */
-  roundTripMs = 0;
 
   readonly #stopped: AbortSignal;
   readonly #auth: Auth;
-  readonly #transport: Transport;
   readonly #outage: OutageLog;
   readonly #slots = new Semaphore(MAX_CONCURRENT_CALLS, RESERVED_CALLS);
   readonly #recovered = new Waiters();
@@ -76,7 +75,7 @@ export class Rpc {
   constructor(config: Config, { closing, stopped }: Lifetime) {
     this.members = new Members(config.addresses, config.discover);
     this.#stopped = stopped;
-    this.#transport = new Transport(config.tls);
+    this.transport = new Transport(config.tls);
     this.#outage = new OutageLog(config, closing);
     // A login skips the queue, because the queued calls wait for it.
     this.#auth = new Auth(config.credentials, (request) =>
@@ -108,27 +107,30 @@ export class Rpc {
 
   /**
    * Sends a renewal on the connection for renewals, without waiting for other calls. `timeoutMs` limits the
-   * member's work. The signal marks the attempt as late: the client leaves the member, but the attempt stays
-   * open until the deadline, and its connection is kept if it succeeds first.
+   * member's work, and `limitMs` applies once to connecting and once to the response. The signal marks the
+   * attempt as late: the client leaves the member, but keeps the connection if the attempt succeeds first.
    */
-  renew(request: () => object, timeoutMs: number, limits: Limits): Promise<Responses["leases/keepAlive"]> {
+  renew(request: () => object, timeoutMs: number, limitMs: number, signal: AbortSignal):
+      Promise<Responses["leases/keepAlive"]> {
     const method = "leases/keepAlive";
+    const limits = { signal, deadline: now() + limitMs };
     return this.retry({ ...limits, neverPauses: true }, async () => {
       const token = await this.#auth.token(limits);
       let current;
       while (!(current = this.members.route())) await this.#resolve(limits);
       const route = this.members.renewalRoute(current);
       const body = { ...request(), call: { timeoutMs: memberTimeoutMs(timeoutMs) } };
-      const unlink = onAbort(limits.signal, () => {
+      const attempt = { ...route, ...limits, method, body, token, responseMs: limitMs };
+      const unlink = onAbort(signal, () => {
         this.members.leave(route, "late");
         this.#outage.failed(this.#lastProblem = `${route.member.name}: no response in time`);
       });
       try {
-        return await this.#send({ ...route, ...limits, method, body, token, signal: this.#stopped }, route);
+        return await this.#send({ ...attempt, signal: this.#stopped }, route);
       } catch (error) {
         // A late attempt has already been counted as a failure, but a rejection can still require a login.
-        if (limits.signal.aborted) this.members.leave(route, "other");
-        const isNews = !limits.signal.aborted || (error instanceof Failure && error.kind === "rejected");
+        if (signal.aborted) this.members.leave(route, "other");
+        const isNews = !signal.aborted || (error instanceof Failure && error.kind === "rejected");
         if (isNews && !this.#stopped.aborted) this.#failed(route, token, error);
         throw error;
       } finally {
@@ -180,7 +182,7 @@ export class Rpc {
     let lacksLeader = false;
     let isFinished = false;
     try {
-      for await (const event of this.#transport.stream(attempt, heartbeatMs, 2 * this.roundTripMs)) {
+      for await (const event of this.transport.stream(attempt, heartbeatMs)) {
         this.#outage.streamDelivered();
         const { name } = event;
         if (name === "ended") {
@@ -208,9 +210,9 @@ export class Rpc {
         this.members.avoidForStreams(route, error.retryAfterMs);
         if (this.members.needsList && this.members.streamDelayMs > 0) await this.#requestList(route, limits);
       }
-      if (error instanceof Failure && error.symptom === "silent" && route.member.respondedAt > openedAt) {
-        this.members.leave(route, "silent");
-        this.#outage.streamWasSilent(route.member.name);
+      if (error instanceof Failure && error.symptom === "silent") {
+        this.#lastProblem = error.message;
+        if (this.members.leave(route, "silent")) void this.#probe(route);
       } else if (!limits.signal.aborted) {
         this.#failed(route, token, error);
       }
@@ -244,7 +246,8 @@ export class Rpc {
     const leftMs = call.deadline - now();
     // Half of the time is kept for another member, in case this member hangs.
     const shareMs = call.write === "single" ? leftMs : Math.max(leftMs / 2, 500);
-    const limitMs = Math.min(leftMs, shareMs, call.maxAttemptMs ?? MAX_ATTEMPT_MS);
+    const usualMs = Math.min(shareMs, call.maxAttemptMs ?? Infinity);
+    const limitMs = Math.min(leftMs, usualMs + this.transport.roundTripMs, MAX_ATTEMPT_MS);
     const fields = typeof request === "function" ? (request as () => object)() : request;
     const body = { ...fields, call: { timeoutMs: memberTimeoutMs(limitMs), ...call.session?.() } };
     const signal = call.finishesAttempt ? this.#stopped : call.signal;
@@ -257,10 +260,22 @@ export class Rpc {
   }
 
   async #send(attempt: Attempt, route: Route): Promise<object> {
-    const response = await this.#transport.post(attempt);
-    this.#lastResponseAt = route.member.respondedAt = now();
+    const response = await this.transport.post(attempt);
+    this.#lastResponseAt = now();
     this.#succeeded(route);
     return response;
+  }
+
+  /** Distinguishes a buffering proxy from an outage, after a stream has stayed silent. */
+  async #probe(route: Route): Promise<void> {
+    const deadline = now() + PROBE_TIMEOUT_MS + 3 * this.transport.roundTripMs;
+    const request = { method: "cluster/self", body: {}, token: undefined };
+    try {
+      await this.transport.post({ ...route, ...request, signal: this.#stopped, deadline });
+      this.#outage.streamWasSilent(route.member.name);
+    } catch (error) {
+      if (!this.#stopped.aborted) this.#outage.failed(messageOf(error));
+    }
   }
 
   /** Discovery needs a stream, so a client that knows only overloaded members gets its list with a call. */
@@ -268,7 +283,7 @@ export class Rpc {
     const limits = { signal, deadline: Math.min(deadline, now() + LIST_TIMEOUT_MS) };
     const request = { method: "cluster/endpoints", body: { known: [] }, token: undefined };
     try {
-      const response = await this.#transport.post({ ...route, ...limits, ...request });
+      const response = await this.transport.post({ ...route, ...limits, ...request });
       this.members.discovered((response as { endpoints: string[] }).endpoints);
     } catch {
       return; // The client stays on the member, because the renewals may not get another connection.

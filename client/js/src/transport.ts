@@ -35,10 +35,15 @@ export interface Attempt extends Limits, Route {
   readonly method: string;
   readonly body: object;
   readonly token: string | undefined;
+  /** If set, the deadline limits only the time to connect, and the response has this time. */
+  readonly responseMs?: number;
 }
 
 /** The methods of this class throw Failure. */
 export class Transport {
+  /** The duration of the last acknowledged renewal. The limits of all attempts grow by this time. */
+  roundTripMs = 0;
+
   readonly #tls: Tls | undefined;
 
   constructor(tls: Tls | undefined) {
@@ -47,6 +52,8 @@ export class Transport {
 
   async post(attempt: Attempt): Promise<object> {
     const exchange = this.#open(attempt);
+    const { responseMs } = attempt;
+    if (responseMs) exchange.onSent = () => { exchange.limit(responseMs); };
     try {
       exchange.limit(attempt.deadline - now());
       const status = await exchange.status();
@@ -60,18 +67,16 @@ export class Transport {
     }
   }
 
-  /**
-   * Fails after three heartbeat intervals of silence. The member can announce a longer interval. The first
-   * event may take `openingMs` longer.
-   */
-  async *stream(attempt: Attempt, heartbeatMs: number, openingMs: number): AsyncGenerator<StreamEvent, void> {
+  /** Fails after three heartbeat intervals of silence. The member can announce a longer interval. */
+  async *stream(attempt: Attempt, heartbeatMs: number): AsyncGenerator<StreamEvent, void> {
     const exchange = this.#open(attempt);
     let hasEvents = false;
-    const expectInput = (): void => {
-      exchange.limit(Math.min(3 * heartbeatMs + (hasEvents ? 0 : openingMs), attempt.deadline - now()));
+    const expectInput = (roundTrips = hasEvents ? 0 : 1): void => {
+      exchange.limit(Math.min(3 * heartbeatMs + roundTrips * this.roundTripMs, attempt.deadline - now()));
     };
+    exchange.onSent = expectInput;
     try {
-      expectInput();
+      expectInput(2); // TCP and TLS each need a round trip.
       const status = await exchange.status();
       if (status !== 200) throw exchange.rejection(status, await exchange.readJson());
       const parser = new EventParser();
@@ -111,7 +116,8 @@ export class Transport {
         ...token === undefined ? {} : { authorization: `Bearer ${token}` },
       },
     };
-    return new Exchange(new NativeRequest(options), member, text, signal, CONNECT_TIMEOUT_MS[pool.purpose]);
+    const connectMs = CONNECT_TIMEOUT_MS[pool.purpose] + this.roundTripMs;
+    return new Exchange(new NativeRequest(options), member, text, signal, connectMs);
   }
 
   #classify(error: unknown, exchange: Exchange, { member, signal }: Attempt): Failure {

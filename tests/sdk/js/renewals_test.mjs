@@ -41,7 +41,7 @@ async function start(test, handlers = {}, addresses = 1) {
       ...next,
       answer: (status, token = 0, fields = {}) => respond(
         { ttlMs: [status === "lost" ? 0 : TTL], featureLevel: 12, claims: [{ status, token }], ...fields }),
-      answerAsOldMember: () => respond({ ttlMs: [TTL] }),
+      answerAsOldMember: (ttlMs) => respond({ ttlMs: [ttlMs] }),
       reject: (code) => respond(reject(next.response, 400, code)),
     };
   }
@@ -194,6 +194,27 @@ describe("late renewals", { timeout: 4 * LIMIT_MS }, () => {
     assert.deepEqual(renewals, []);
   });
 
+  it("a slow renewal gives each attempt of a call more time", async (test) => {
+    const { client, renewal, received } = await start(test);
+    const lock = await client.lock("a", OPTIONS);
+    const slow = await renewal();
+    advance(3300);
+    await slow.answer("held", 1);
+    await lock.release({ timeoutMs: 20_000 });
+    assert.ok((await received("locks/release", 1))[0].call.timeoutMs > 12_000);
+  });
+
+  it("the first renewal takes over an idle connection", async (test) => {
+    const sockets = [];
+    const record = (_, { socket }) => void sockets.push(socket);
+    const { client, renewal } = await start(test, { "locks/enqueue": record, "locks/release": record });
+    const lock = await client.lock("a", OPTIONS);
+    const first = await renewal();
+    await first.answer("held", 1);
+    await lock.release();
+    assert.deepEqual(sockets.map((socket) => socket === first.socket), [true, false]);
+  });
+
   it("an older response neither shortens the lease nor overrules a newer verdict", async (test) => {
     const { waiting, renewal, settle } = await startWaiter(test);
     const [older, newer] = [await renewal(), await renewal(TTL / 5)];
@@ -258,16 +279,17 @@ describe("feature levels", { timeout: 4 * LIMIT_MS }, () => {
     await (await renewal()).reject("invalid_argument");
     const repeated = await renewal(0);
     assert.equal(repeated.claims, undefined);
-    await repeated.answerAsOldMember();
+    await repeated.answerAsOldMember(0);
     assert.equal(lock.isSafe(), false);
   });
 
   it("a registration drops a rejected sequence, but not because of an invalid note", async (test) => {
     const invalid = (_, response) => reject(response, 400, "invalid_argument");
+    const tooLong = (_, response) => reject(response, 400, "limit_exceeded");
     const { client, member } =
-      await start(test, { "registry/mark": inTurn(invalid, invalid, rejectsSequence) });
+      await start(test, { "registry/mark": inTurn(invalid, tooLong, rejectsSequence) });
     const registration = await client.register("web", INSTANCE);
-    await assert.rejects(registration.setHealth("warning"), { code: "invalid_argument" });
+    await assert.rejects(registration.setHealth("warning"), { code: "limit_exceeded" });
     for (const health of ["critical", "passing"]) await registration.setHealth(health);
     assert.deepEqual(pick(member.received("registry/mark"), "sequence").flat(),
       [2, undefined, 3, undefined, undefined]);
@@ -313,13 +335,22 @@ describe("restores and outages", { timeout: 4 * LIMIT_MS }, () => {
     await received("streams/watch", 1);
     const first = await renewal();
     await first.answer("waiting");
-    for (let streams = 2; streams <= 5; streams++) {
+    for (let streams = 2; streams <= 4; streams++) {
       await received("streams/watch", streams);
+      await received("cluster/self", streams - 1);
       await settle();
       advance(2000);
     }
     assert.equal((await renewal()).socket, first.socket);
     assert.equal(log.length, 1, log.join());
     assert.match(log[0], /127\.0\.0\.1.*probably buffers.*\/v1\/streams\//);
+  });
+
+  it("silent streams are an outage if calls fail too", async (test) => {
+    const { client, log } =
+      await start(test, { "locks/enqueue": () => QUEUED, "streams/watch": never, "cluster/self": never });
+    client.lock("a", OPTIONS).catch(() => {});
+    await until(() => log.length > 0, "the client logs");
+    assert.match(log[0], /cluster is unavailable/);
   });
 });
