@@ -152,12 +152,11 @@ final class Call {
         }
         Json request = slot != null ? body.copy().put("call", slot.stamp())
                 : sequence != 0 ? body.copy().put("sequence", sequence) : body;
-        long shortest = Math.max(MIN_ATTEMPT_MILLIS, core.renewals().expectedMillis());
-        Deadline limit = lacksSession ? deadline
-                : deadline.atMost(Math.max(deadline.remainingMillis() / 2, shortest));
+        long share = Math.max(deadline.remainingMillis() / 2, MIN_ATTEMPT_MILLIS);
+        Deadline limit = lacksSession ? deadline : deadline.atMost(share + core.roundTripMillis());
         try {
             Json response = core.transport().post(route, method, request, credential, limit);
-            core.members().succeeded(route); // Every call of this SDK needs a leader.
+            core.members().succeeded(); // Every call of this SDK needs a leader.
             core.connections().recordProgress();
             return response;
         } catch (InterruptedException e) {

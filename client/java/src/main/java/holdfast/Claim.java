@@ -136,7 +136,7 @@ final class Claim {
         credential = "";
         long sequence = lease.claimSequence();
         try {
-            Deadline limit = owner.deadline().atMost(CALL_MILLIS);
+            Deadline limit = owner.deadline().atMost(CALL_MILLIS + core.roundTripMillis());
             credential = core.authenticator().token(limit);
             Json body = request.json(key, sequence);
             String method = request.queues() ? "locks/enqueue" : "locks/acquire";

@@ -26,7 +26,6 @@ final class Core {
     private final Multiplexer multiplexer = new Multiplexer(this, threads.newPool("holdfast-stream"));
     private final Claims claims = new Claims(this);
     private final Threads.Pool callbacks = threads.newPool("holdfast-callback");
-    private final SilentStreams silentStreams = new SilentStreams(lanes);
     private final Outage outage;
     private final Members members;
     private final Discovery discovery;
@@ -52,7 +51,7 @@ final class Core {
         outage = new Outage(tasks, config.onAvailabilityChange());
         members = new Members(config, tasks, outage);
         discovery = new Discovery(this, config);
-        transport = new Transport(config.tls(), Route.Pool.CALLS);
+        transport = new Transport(config.tls(), Route.Pool.CALLS, this::roundTripMillis);
         authenticator = new Authenticator(this, config);
         renewals = new Renewals(this, config, threads.newPool("holdfast-renewal"));
         leases = new Leases(this, renewals);
@@ -63,12 +62,13 @@ final class Core {
         return Deadline.in(config.timeoutMillis());
     }
 
-    Outage outage() {
-        return outage;
+    /** Returns the time by which the limits of attempts grow on a slow link. */
+    long roundTripMillis() {
+        return renewals.roundTripMillis();
     }
 
-    SilentStreams silentStreams() {
-        return silentStreams;
+    Outage outage() {
+        return outage;
     }
 
     Threads.Pool callbacks() {
@@ -89,10 +89,6 @@ final class Core {
 
     Authenticator authenticator() {
         return authenticator;
-    }
-
-    Renewals renewals() {
-        return renewals;
     }
 
     Leases leases() {

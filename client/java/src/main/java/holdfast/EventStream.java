@@ -14,6 +14,7 @@ final class EventStream {
     private static final long STABLE_MILLIS = 1000;
     private static final long LEADER_WAIT_MILLIS = 1000;
     private static final long DRAIN_MILLIS = 20;
+    private static final long PROBE_MILLIS = 1500;
 
     @FunctionalInterface
     interface Handler {
@@ -28,7 +29,8 @@ final class EventStream {
     private Route route;
     private Deadline probation;
     private Deadline stable;
-    private boolean hasEvent;
+    /** The deadline of the first event, or null before the request is sent and after that event. */
+    private Deadline firstEvent;
     private boolean isLive;
     private boolean missesLeader;
 
@@ -76,11 +78,13 @@ final class EventStream {
         if (route.isOverloaded()) {
             throw Failure.temporary("all members are overloaded");
         }
-        Timestamp requested = Timestamp.now();
-        Deadline silence = Deadline.in(Math.max(3 * heartbeatMillis, core.renewals().expectedMillis()));
+        long roundTrip = core.roundTripMillis();
+        long limit = 3 * heartbeatMillis + roundTrip;
         Failure failure;
         try (Response response = core.transport().open(route, method,
-                request.put("heartbeatMs", heartbeatMillis), token, opening.orEarlier(silence))) {
+                request.put("heartbeatMs", heartbeatMillis), token,
+                opening.atMost(limit + roundTrip), // TCP and TLS each need a round trip.
+                () -> firstEvent = opening.atMost(limit))) {
             Json last = readEvents(response, handler, deadline);
             drain(response);
             return last;
@@ -90,25 +94,23 @@ final class EventStream {
             failure = e;
         }
         Tasks.checkInterruption(); // An interruption closes the connection, which is not the member's fault.
-        if (!hasEvent && silence.hasPassed() && failure.kind() == Failure.Kind.AMBIGUOUS) {
-            reportSilence(requested, failure);
-        } else {
+        if (firstEvent == null || !firstEvent.hasPassed()) {
             report(failure);
+        } else if (core.members().moveCalls(route, failure)) { // Renewals work through a buffering proxy.
+            core.background((Tasks.Action) this::probe);
         }
         throw failure;
     }
 
-    /**
-     * A stream that never starts can mean a buffering proxy or a slow link, and renewals work through both.
-     * The renewals therefore keep their connection, and rely on their own timeout.
-     */
-    private void reportSilence(Timestamp requested, Failure failure) {
-        if (route.hasSucceededSince(requested)) {
-            core.silentStreams().add(route);
-        } else {
+    /** Distinguishes a buffering proxy from an outage, after the stream has stayed silent. */
+    private void probe() throws InterruptedException {
+        Deadline deadline = Deadline.in(PROBE_MILLIS + 3 * core.roundTripMillis());
+        try {
+            core.transport().open(route, "cluster/self", Json.object(), "", deadline).close();
+            core.outage().streamBuffered(route);
+        } catch (Failure failure) {
             core.outage().failed(failure);
         }
-        core.members().moveCalls(route, failure);
     }
 
     private Json readEvents(Response response, Handler handler, Deadline deadline)
@@ -124,10 +126,8 @@ final class EventStream {
             } catch (SocketTimeoutException e) {
                 throw isLive ? e : new IOException("the member has no leader");
             }
-            if (!hasEvent) {
-                hasEvent = true;
-                core.silentStreams().reset();
-            }
+            firstEvent = null;
+            core.outage().streamDelivered();
             switch (event.name()) {
                 case "started", "heartbeat" -> {
                     long millis = event.data().number("heartbeatMs");
@@ -161,7 +161,8 @@ final class EventStream {
         String name = "";
         Json data = Json.object();
         while (true) {
-            byte[] line = response.readLine(3 * heartbeatMillis, deadline);
+            long silenceMillis = firstEvent == null ? 3 * heartbeatMillis : firstEvent.totalMillis();
+            byte[] line = response.readLine(silenceMillis, deadline);
             String start = new String(line, 0, Math.min(line.length, 64), UTF_8).stripTrailing();
             if (start.startsWith("event:")) {
                 name = start.substring("event:".length()).strip();

@@ -143,7 +143,8 @@ final class Hold implements Lease.Holder {
     }
 
     private LockLostException loss() {
-        return new LockLostException(name, isReleasing.get() ? "it was released" : lease.endCause());
+        return isReleasing.get() ? new LockLostException(name)
+                : new LockLostException(name, lease.endCause());
     }
 
     private LockLostException failRelease() {

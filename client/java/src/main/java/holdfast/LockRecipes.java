@@ -71,7 +71,8 @@ final class LockRecipes {
     private static boolean needsNewCampaign(Throwable error, boolean isFromCampaign) {
         Throwable cause = Stream.iterate(error, Objects::nonNull, Throwable::getCause).limit(MAX_CAUSES)
                 .filter(HoldfastException.class::isInstance).findFirst().orElse(error);
-        return cause instanceof UnknownOutcomeException || cause instanceof LockLostException
+        return cause instanceof UnknownOutcomeException
+                || cause instanceof LockLostException loss && !loss.isMisuse()
                 || cause instanceof RejectedException rejection && isTemporary(rejection, isFromCampaign);
     }
 

@@ -125,12 +125,6 @@ final class Members {
         outage.succeeded();
     }
 
-    /** Records a successful call or renewal. */
-    void succeeded(Route route) {
-        route.recordSuccess();
-        succeeded();
-    }
-
     /** Leaves the member if the failure requires that. */
     void report(Route route, Failure failure) {
         if (failure.isFromStateMachine()) {
@@ -147,12 +141,14 @@ final class Members {
         }
     }
 
-    /** Makes calls and streams leave the member. Only the first failure of a route counts. */
-    void moveCalls(Route route, Failure failure) {
-        monitor.update(() -> {
+    /** Makes calls and streams leave the member. Returns false if the route has already failed. */
+    boolean moveCalls(Route route, Failure failure) {
+        monitor.enter();
+        try (monitor) {
             failedConnections = hasSucceeded || !failure.isUnsent() ? 0 : failedConnections;
             hasSucceeded = false;
-            if (isListed(route)) {
+            boolean counts = isListed(route);
+            if (counts) {
                 failures++;
                 failedConnections += failure.isUnsent() ? 1 : 0;
                 hosts.values().forEach(host -> host.leave(route.address()));
@@ -161,7 +157,9 @@ final class Members {
             if (failedConnections < addresses) {
                 failure.noteUntriedAddress();
             }
-        });
+            monitor.signalAll();
+            return counts;
+        }
     }
 
     void reportRenewal(Route route, Failure failure) {

@@ -5,9 +5,10 @@ import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
-/** Tracks the results of all attempts of a client, and reports the start and the end of each outage. */
+/** Tracks the results of all attempts of a client, and reports outages and proxies that buffer streams. */
 final class Outage {
     private static final long MIN_MILLIS = 2000;
     private static final long RECOVERY_MILLIS = 1000;
@@ -15,6 +16,8 @@ final class Outage {
     private final Tasks tasks;
     private final Consumer<Boolean> listener;
     private final Monitor monitor = new Monitor();
+    /** Counts the buffered streams since a stream has delivered an event. */
+    private final AtomicLong bufferedStreams = new AtomicLong();
 
     // Written under the monitor.
     /** Null after a success. */
@@ -59,6 +62,18 @@ final class Outage {
         }
     }
 
+    /** Logs only the second stream in a row, because a short stall has the same effect on a single stream. */
+    void streamBuffered(Route route) {
+        if (bufferedStreams.incrementAndGet() == 2) {
+            monitor.run(() -> log("streams from " + route + " stay silent while calls work, so a proxy "
+                    + "probably buffers responses; disable its response buffering for /v1/streams/"));
+        }
+    }
+
+    void streamDelivered() {
+        bufferedStreams.set(0);
+    }
+
     /** Returns whether the last attempt has failed. */
     boolean isSuspected() {
         return cause != null;
@@ -89,6 +104,10 @@ final class Outage {
     private void report(boolean isAvailable, String message) {
         notifying = notifying.whenCompleteAsync(
                 (none, error) -> Core.runCallback(() -> listener.accept(isAvailable)), tasks);
+        log(message);
+    }
+
+    private void log(String message) {
         logging = logging.whenCompleteAsync((none, error) -> Core.LOG.log(Level.WARNING, message), tasks);
     }
 }

@@ -9,6 +9,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Supplier;
 
 /**
  * Renews leases in batches. Renewals have their own threads and connections, on which application code never
@@ -54,7 +55,7 @@ final class Renewals {
         this.core = core;
         this.pool = pool;
         tasks = new Tasks(pool);
-        transport = new Transport(config.tls(), Route.Pool.RENEWALS);
+        transport = new Transport(config.tls(), Route.Pool.RENEWALS, this::roundTripMillis);
     }
 
     /** Fails if the process cannot start the threads that a lease needs. */
@@ -62,9 +63,8 @@ final class Renewals {
         pool.reserve(RESERVED_THREADS);
     }
 
-    /** Returns how long a response may take on the current link, according to the last renewal. */
-    long expectedMillis() {
-        return roundTripMillis * 5 / 4;
+    long roundTripMillis() {
+        return roundTripMillis;
     }
 
     /** Renews a lease until it ends. */
@@ -135,7 +135,7 @@ final class Renewals {
     /** Returns the time after which an attempt is late. A link that is known to be slow gets more time. */
     private long lateMillis(long ttl) {
         long usual = Math.max(MIN_ATTEMPT_MILLIS, Math.min(ttl / 6, MAX_LATE_MILLIS));
-        return Math.max(usual, Math.min(expectedMillis(), ttl / 3));
+        return Math.max(usual, Math.min(roundTripMillis * 5 / 4, ttl / 3));
     }
 
     private static Lease.Renewal renewalOf(Json response, int index, Timestamp sent) {
@@ -158,15 +158,14 @@ final class Renewals {
         void run() throws InterruptedException {
             long ttl = batch.keySet().stream().mapToLong(Lease::ttlMillis).min().orElse(0);
             Deadline late = Deadline.in(lateMillis(ttl));
-            Deadline limit = Deadline.in(
-                    Math.max(MIN_ATTEMPT_MILLIS, Math.min(ttl * 2 / 3, MAX_ATTEMPT_MILLIS)));
+            long limitMillis = Math.max(MIN_ATTEMPT_MILLIS, Math.min(ttl * 2 / 3, MAX_ATTEMPT_MILLIS));
             boolean pauses = true;
             String token = "";
             try {
                 token = core.authenticator().token(late);
                 route = core.members().forRenewal(late);
                 monitor.update(() -> allowNextIn(late.remainingMillis() + pauseMillis()));
-                renew(token, late, limit);
+                renew(token, late, () -> Deadline.in(limitMillis));
                 pauses = false;
             } catch (Failure failure) {
                 Core.LOG.log(Level.DEBUG, "cannot renew leases: " + failure.getMessage());
@@ -185,7 +184,9 @@ final class Renewals {
             }
         }
 
-        private void renew(String token, Deadline late, Deadline limit) throws Failure, InterruptedException {
+        /** Connecting and the response each get a new limit. */
+        private void renew(String token, Deadline late, Supplier<Deadline> limit)
+                throws Failure, InterruptedException {
             List<Lease> leases = new ArrayList<>(batch.keySet());
             List<Belief> beliefs = leases.stream().map(Lease::belief).toList();
             boolean hasClaims = !beliefs.stream().allMatch(Belief.NO_CLAIM::equals);
@@ -204,7 +205,7 @@ final class Renewals {
                 }
                 throw failure;
             }
-            core.members().succeeded(route);
+            core.members().succeeded();
             for (int i = 0; i < leases.size(); i++) {
                 leases.get(i).apply(beliefs.get(i), renewalOf(response, i, sent));
             }
@@ -214,9 +215,11 @@ final class Renewals {
             });
         }
 
-        private Json post(Json request, String token, Deadline limit) throws Failure, InterruptedException {
-            try (Response response = transport.open(route, "leases/keepAlive", request, token, limit)) {
-                Json body = Json.parse(response.readAll(limit));
+        private Json post(Json request, String token, Supplier<Deadline> limit)
+                throws Failure, InterruptedException {
+            try (Response response =
+                    transport.open(route, "leases/keepAlive", request, token, limit.get(), limit)) {
+                Json body = Json.parse(response.readAll(limit.get()));
                 if (body.list("ttlMs").size() != batch.size()) {
                     throw Failure.ambiguous(route + " returned a malformed response");
                 }

@@ -6,7 +6,6 @@ import java.util.EnumSet;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicReference;
 import javax.net.ssl.SSLContext;
 
 /**
@@ -33,8 +32,6 @@ final class Route {
     }
 
     private final Endpoint.Address address;
-    /** The time of the last successful call or renewal, which all routes to the address share. */
-    private final AtomicReference<Timestamp> lastSuccess;
     private final Monitor monitor = new Monitor();
     private volatile long lastFailure;
     private volatile Deadline overload = Deadline.in(0);
@@ -45,18 +42,17 @@ final class Route {
     private final Set<Pool> closed = EnumSet.noneOf(Pool.class);
 
     Route(Endpoint.Address address) {
-        this(address, new AtomicReference<>(Timestamp.now()), 0);
+        this(address, 0);
     }
 
-    private Route(Endpoint.Address address, AtomicReference<Timestamp> lastSuccess, long lastFailure) {
+    private Route(Endpoint.Address address, long lastFailure) {
         this.address = address;
-        this.lastSuccess = lastSuccess;
         this.lastFailure = lastFailure;
     }
 
     /** Returns a route to the same address without connections. */
     Route successor(long failure) {
-        return new Route(address, lastSuccess, failure);
+        return new Route(address, failure);
     }
 
     Endpoint.Address address() {
@@ -72,14 +68,6 @@ final class Route {
         lastFailure = 0;
     }
 
-    void recordSuccess() {
-        lastSuccess.set(Timestamp.now());
-    }
-
-    boolean hasSucceededSince(Timestamp time) {
-        return lastSuccess.get().isAfter(time);
-    }
-
     /** Keeps new streams away from the address. Its open connections remain in use. */
     void markOverloaded(long millis) {
         overload = Deadline.in(millis);
@@ -89,11 +77,12 @@ final class Route {
         return !overload.hasPassed();
     }
 
+    /** A renewal also takes over a connection for calls, because connecting can take long on a slow link. */
     Optional<Connection> take(Pool pool, SSLContext context) {
         while (true) {
             Idle idle = monitor.get(pools.get(pool)::poll);
             if (idle == null) {
-                return Optional.empty();
+                return pool == Pool.RENEWALS ? take(Pool.CALLS, context) : Optional.empty();
             } else if (!idle.expiry().hasPassed() && idle.connection().isReusable(context)) {
                 return Optional.of(idle.connection());
             }

@@ -4,6 +4,8 @@ import java.io.IOException;
 import java.net.SocketTimeoutException;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLHandshakeException;
 
@@ -19,10 +21,12 @@ final class Transport {
 
     private final Tls tls;
     private final Route.Pool pool;
+    private final LongSupplier roundTripMillis;
 
-    Transport(Tls tls, Route.Pool pool) {
+    Transport(Tls tls, Route.Pool pool, LongSupplier roundTripMillis) {
         this.tls = tls;
         this.pool = pool;
+        this.roundTripMillis = roundTripMillis;
     }
 
     /** Returns a copy of a request whose timeout ends shortly before the deadline. */
@@ -44,12 +48,19 @@ final class Transport {
     /** Returns a response with status 200, which the caller must close. */
     Response open(Route route, String method, Json body, String token, Deadline deadline)
             throws Failure, InterruptedException {
+        return open(route, method, body, token, deadline, () -> deadline);
+    }
+
+    /** Obtains the deadline of the response once the request has a connection. */
+    Response open(Route route, String method, Json body, String token, Deadline connectedBy,
+            Supplier<Deadline> respondedBy) throws Failure, InterruptedException {
         Tasks.checkInterruption();
         byte[] content = body.encode();
         SSLContext context = tls.context();
         Optional<Connection> idle = route.take(pool, context);
         Connection connection =
-                idle.isPresent() ? idle.get() : connect(route, context, tls.isOn(), deadline);
+                idle.isPresent() ? idle.get() : connect(route, context, tls.isOn(), connectedBy);
+        Deadline deadline = respondedBy.get();
         var response = new Response(connection, reusable -> route.put(pool, reusable));
         boolean isOpen = false;
         try {
@@ -125,7 +136,7 @@ final class Transport {
 
     /** A renewal may connect slowly, because another attempt starts when the renewal is late. */
     private Deadline limit(Deadline deadline, long millis) {
-        return pool == Route.Pool.RENEWALS ? deadline : deadline.atMost(millis);
+        return pool == Route.Pool.RENEWALS ? deadline : deadline.atMost(millis + roundTripMillis.getAsLong());
     }
 
     private static void tunnel(Connection proxy, Endpoint endpoint, Deadline deadline)

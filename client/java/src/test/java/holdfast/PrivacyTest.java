@@ -89,7 +89,7 @@ class PrivacyTest extends ServerTestBase {
         String truncated = "{\"token\": \"" + SECRET;
         try (var member = new FakeMember(exchange -> FakeMember.respond(exchange, 200, truncated))) {
             // A call usually times out just before its login does, so ask the transport for the failure.
-            var transport = new Transport(Tls.off(), Route.Pool.CALLS);
+            var transport = new Transport(Tls.off(), Route.Pool.CALLS, () -> 0);
             Route route = routeTo(member.address());
             assertNoSecret(assertThrows(Failure.class,
                     () -> transport.post(route, "auth/logIn", Json.object(), "", limit())));

@@ -32,6 +32,13 @@ class RecipesTest extends ServerTestBase {
     }
 
     @Test
+    void leadReportsTheUseOfAReleasedLock() throws Exception {
+        Lock released = client.lock(name + "other", LONG_TTL);
+        released.close();
+        assertFails(LockLostException.class, client.async().lead(name, "me", leader -> released.downgrade()));
+    }
+
+    @Test
     void cancellingTheFutureOrClosingTheClientStopsLead() throws Exception {
         startLeading().cancel(true);
         Future<Void> successor = startLeading();

@@ -56,7 +56,21 @@ class RenewalsTest extends ServerTestBase {
             member.judge("absent", 0);
             member.accept(renewal);
             // An attempt of a lock request usually has 3 s.
-            assertTrue(member.next(ENQUEUE).body().get("call").number("timeoutMs") > 4000);
+            assertTrue(member.next(ENQUEUE).body().get("call").number("timeoutMs") > 6500);
+        }
+    }
+
+    @Test
+    void theFirstRenewalTakesOverAnIdleConnection() throws Exception {
+        try (var member = new ScriptedMember(); var holder = member.client()) {
+            var request = holder.async().lock(name, LONG_TTL.ttl(Duration.ofSeconds(6)));
+            Request enqueue = member.next(ENQUEUE);
+            enqueue.grant(7);
+            try (var lock = await(request)) {
+                assertEquals(enqueue.exchange().getRemoteAddress(),
+                        member.next(RENEW).exchange().getRemoteAddress());
+                assertTrue(lock.isSafe());
+            }
         }
     }
 
@@ -171,13 +185,12 @@ class RenewalsTest extends ServerTestBase {
             while (member.hasPending("streams/watch")) {
                 member.next("streams/watch");
             }
-            for (int i = 0; i < 4; i++) {
-                member.next("streams/watch");
-                waiter.get(name);
-            }
+            member.next("streams/watch");
+            member.next("streams/watch");
             eventually("the proxy is logged", () -> log.stream().anyMatch(line -> line.contains("buffers")));
             assertEquals(connection, member.next(RENEW).exchange().getRemoteAddress());
             assertEquals(1, log.stream().filter(line -> line.contains("probably buffers")).count());
+            assertFalse(log.stream().anyMatch(line -> line.contains("cluster is unavailable")));
         } finally {
             logger.setFilter(null);
         }

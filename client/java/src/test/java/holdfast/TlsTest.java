@@ -150,7 +150,7 @@ class TlsTest extends ServerTestBase {
             // A handshake has a short time limit, which a loaded machine can miss.
             eventually("a request succeeds", () -> {
                 try {
-                    new Transport(tls, Route.Pool.CALLS)
+                    new Transport(tls, Route.Pool.CALLS, () -> 0)
                             .post(routeTo(member.address()), "m", Json.object(), "", limit());
                     return true;
                 } catch (Failure e) {

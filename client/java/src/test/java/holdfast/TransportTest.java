@@ -19,7 +19,7 @@ class TransportTest extends ServerTestBase {
     private static final String CHUNKED = OK + "transfer-encoding: Chunked\r\n\r\n";
     private static final String BODY = "Content-Length: 7\r\n\r\n{\"a\":1}";
 
-    private final Transport transport = new Transport(Tls.off(), Route.Pool.CALLS);
+    private final Transport transport = new Transport(Tls.off(), Route.Pool.CALLS, () -> 0);
 
     @ParameterizedTest(name = "{index}")
     @ValueSource(strings = {OK + BODY, "HTTP/1.1 100 Continue\r\n\r\n" + OK + BODY,
@@ -90,8 +90,8 @@ class TransportTest extends ServerTestBase {
             var core = new Core(new Config(List.of(endpoint), 1000, false, null, Tls.off(), "", null,
                     isAvailable -> { }));
             Route old = core.members().current(limit());
-            for (Route.Pool pool : Route.Pool.values()) {
-                new Transport(Tls.off(), pool).post(old, "m", Json.object(), "", limit());
+            for (Route.Pool pool : List.of(Route.Pool.RENEWALS, Route.Pool.CALLS)) {
+                new Transport(Tls.off(), pool, () -> 0).post(old, "m", Json.object(), "", limit());
             }
             core.members().report(old, Failure.temporary("first"));
             eventually("both connections are closed",
