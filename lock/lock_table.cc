@@ -135,10 +135,11 @@ Result<Acquired> LockTable::repeat(const Acquire& acquire, const Moment& moment,
                                    std::vector<Change>& changes) {
   if (claim_of(acquire.lock, acquire.lease) != nullptr)
     return acquire_again(acquire, names_of(acquire), moment, changes);
-  const Run* const run = runs_.find(acquire.lock, acquire.terms.once, moment.now);
-  const Holder* const outer = run == nullptr ? find_outer_hold(*this, acquire) : nullptr;
-  if (outer != nullptr) return Acquired{outer->token, 0, outer->lease};
-  return finished(acquire, run);
+  if (const Run* const run = runs_.find(acquire.lock, acquire.terms.once, moment.now))
+    return fail(already_run(acquire.lock, acquire.terms.once, run->owner));
+  if (const Holder* const outer = find_outer_hold(*this, acquire))
+    return Acquired{outer->token, 0, outer->lease};
+  return finished(acquire);
 }
 
 /// Only a new nested waiter can close a cycle of waits. Any nested waiter in the cycle may be the one that

@@ -44,12 +44,11 @@ tl::unexpected<Error> other_owner(const Acquire& acquire, const std::string& own
                                           "\" cannot use it; grant a separate lease for each acquire");
 }
 
-tl::unexpected<Error> finished(const Acquire& acquire, const Run* run) {
-  if (run != nullptr) return fail(already_run(acquire.lock, acquire.terms.once, run->owner));
+tl::unexpected<Error> finished(const Acquire& acquire) {
   if (!acquire.queue)
     return fail(Errc::kLockHeld, "lock \"" + acquire.lock + "\" was busy, or this request has already ended");
-  return fail(acquire.wait ? Errc::kWaitTimedOut : Errc::kCancelled,
-              "the wait for lock \"" + acquire.lock + "\" timed out or was cancelled");
+  return fail(Errc::kLeaseNotFound, "the lease's request for lock \"" + acquire.lock +
+                                        "\" has ended; request the lock again with a new lease");
 }
 
 tl::unexpected<Error> outdated(const Acquire& acquire) {

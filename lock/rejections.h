@@ -6,7 +6,6 @@
 #include "base/result.h"
 #include "lock/change.h"
 #include "lock/claim.h"
-#include "lock/runs.h"
 
 /// The errors of an acquire.
 namespace holdfast::lock {
@@ -17,7 +16,8 @@ tl::unexpected<Error> other_permits(const std::string& name, std::uint32_t has, 
 tl::unexpected<Error> other_terms(const Acquire& acquire);
 tl::unexpected<Error> other_owner(const Acquire& acquire, const std::string& owner);
 tl::unexpected<Error> outdated(const Acquire& acquire);
-/// For a request that was rejected earlier, or whose claim has ended. `run`: null unless its run was made.
-tl::unexpected<Error> finished(const Acquire& acquire, const Run* run);
+/// For the repetition of a request that was rejected, or whose claim has ended. The cause is not stored, so a
+/// waiter gets the error that makes every client start again if it has time left.
+tl::unexpected<Error> finished(const Acquire& acquire);
 
 }  // namespace holdfast::lock

@@ -93,7 +93,7 @@ kj::Promise<Result<void>> deregister(Engine& engine, std::string service, std::s
                                      Instant deadline, std::uint64_t sequence) {
   Request about{"deregister \"" + service + "/" + id + "\"", lease ? Repeat::kHarmless : Repeat::kNever,
                 deadline, bool(lease)};
-  auto send = [service = std::move(service), id = std::move(id), lease, sequence](const Attempt& attempt) {
+  auto send = [service, id, lease, sequence](const Attempt& attempt) {
     auto request = attempt.link.registry().deregisterRequest();
     attempt.fill(request.initCall());
     request.setService(as_text(service));
@@ -113,7 +113,13 @@ kj::Promise<Result<void>> deregister(Engine& engine, std::string service, std::s
           return result;
         });
   };
-  return without_value(engine.caller().call<std::uint64_t>(std::move(about), std::move(send)));
+  return without_value(engine.caller().call<std::uint64_t>(std::move(about), std::move(send)))
+      .then(
+          [&engine, service, id, lease, deadline, sequence](Result<void> done) -> kj::Promise<Result<void>> {
+            // A restore has lowered the feature level.
+            const bool falls_back = !done && sequence != 0 && done.error().code == Errc::kNotEnabled;
+            return falls_back ? deregister(engine, service, id, lease, deadline) : done;
+          });
 }
 
 kj::Promise<Result<void>> mark_instance(Engine& engine, std::string service, std::string id,

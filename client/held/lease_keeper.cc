@@ -47,6 +47,12 @@ void LeaseKeeper::keep(std::shared_ptr<session::Lease> lease, User user) {
   kept_.insert_or_assign(id, Kept{std::move(lease), std::move(user)});
 }
 
+void LeaseKeeper::watch_for_lapse(const session::Lease& lease) {
+  arm_at(lease.next_event());
+  // On a slow link, the first renewal has no time left to connect.
+  if (channel_.current().get() == nullptr) channel_.stay_connected();
+}
+
 void LeaseKeeper::expose(LeaseId lease) {
   const auto found = kept_.find(lease);
   if (found != kept_.end() && found->second.user.state) found->second.user.state->expose();

@@ -37,7 +37,7 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
   /// Starts to renew the lease, or replaces its user.
   void keep(std::shared_ptr<session::Lease> lease, User user);
   /// Call after the lease has started to guard a lock, so that a lapse is reported on time.
-  void watch_for_lapse(const session::Lease& lease) { arm_at(lease.next_event()); }
+  void watch_for_lapse(const session::Lease& lease);
   /// Calls LeaseState::expose() if the lease is kept.
   void expose(LeaseId lease);
   /// Stops the renewals and the callbacks. Does nothing if the lease is not kept.

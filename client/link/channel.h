@@ -31,6 +31,8 @@ class Channel final : private kj::TaskSet::ErrorHandler {
   kj::Own<Link> current();
   /// Waits for one. Errors: kUnavailable, naming every endpoint and what happened to it.
   kj::Promise<Result<kj::Own<Link>>> link(Instant deadline);
+  /// Starts to connect unless there is a link.
+  void stay_connected();
   /// The member did not serve well: further calls go elsewhere, at least for a while.
   void leave(const Link& link, std::string why);
   /// A late response has arrived on a link that was left. Uses the link again, unless it has a successor.
@@ -58,7 +60,6 @@ class Channel final : private kj::TaskSet::ErrorHandler {
 
   /// Begins to connect, if that is not under way.
   void reconnect();
-  void stay_connected();
   kj::Promise<void> connect();
   /// Looks up all names in the background, each at most once per second.
   void refresh_names();

@@ -4,7 +4,6 @@
 #include <optional>
 #include <utility>
 
-#include "lock/rejections.h"
 #include "rpc/propose.h"
 
 namespace holdfast::rpc {
@@ -37,8 +36,12 @@ std::optional<Outcome> standing(const state::Machine& machine, const lock::Acqui
     return Outcome(fail(Errc::kLeaseNotFound,
                         "the lease expired or was revoked while waiting for lock \"" + acquire.lock + "\""));
   }
-  const lock::Run* const run = machine.locks().runs().find(acquire.lock, acquire.terms.once, machine.time());
-  return Outcome(lock::finished(acquire, run));
+  if (const lock::Run* const run =
+          machine.locks().runs().find(acquire.lock, acquire.terms.once, machine.time())) {
+    return Outcome(fail(lock::already_run(acquire.lock, acquire.terms.once, run->owner)));
+  }
+  return Outcome(fail(acquire.wait ? Errc::kWaitTimedOut : Errc::kCancelled,
+                      "the wait for lock \"" + acquire.lock + "\" timed out or was cancelled"));
 }
 
 /// Goes with the call that waits.

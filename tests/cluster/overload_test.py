@@ -9,7 +9,7 @@ import socket
 import time
 import unittest
 
-from cluster import FIXED_LEADER, PATIENCE, Cluster, eventually
+from cluster import AT_NEWEST_LEVEL, FIXED_LEADER, PATIENCE, Cluster, eventually
 from http2_client import Http2
 from stalled_clients import connect
 
@@ -84,7 +84,7 @@ class Overload(unittest.TestCase):
         self.cluster = self.enterContext(Cluster(options=("--max-connections", "10", *FIXED_LEADER)))
         leader = self.cluster.leader()
         follower = next(name for name in self.cluster.names if name != leader)
-        self.cluster.await_log(follower, "event=feature_level level=11")
+        self.cluster.await_log(follower, AT_NEWEST_LEVEL)
         self.link = self.enterContext(contextlib.closing(http.client.HTTPConnection(self.cluster.endpoint(leader), timeout=PATIENCE)))
         address = ("127.0.0.1", self.cluster.client_ports[follower])
         with contextlib.ExitStack() as stack:

@@ -5,7 +5,7 @@ import subprocess
 import unittest
 
 from changing import Changing
-from cluster import PATIENCE, STABLE_LEADER, eventually
+from cluster import AT_NEWEST_LEVEL, PATIENCE, STABLE_LEADER, eventually
 from small_disk import take_own_mounts
 
 
@@ -89,7 +89,7 @@ class ForcedRecovery(unittest.TestCase):
 class Members(unittest.TestCase):
     def test_the_leader_promotes_a_late_voter_but_no_learner(self):
         with Shared() as cluster:
-            cluster.await_log(cluster.leader(), "event=feature_level level=11")
+            cluster.await_log(cluster.leader(), AT_NEWEST_LEVEL)
             for name, more in (("n4", ["--learner"]), ("n5", [])):
                 cluster.add_name(name)
                 added = cluster.run("member", "add", name, cluster.peer(name), *more, options=("--timeout", "4s"))

@@ -6,14 +6,14 @@ import unittest
 import urllib.request
 
 import bulk
-from cluster import Cluster, eventually
+from cluster import AT_NEWEST_LEVEL, Cluster, eventually
 
 
 class Routing(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(Cluster(members=1))
-        eventually(lambda: "event=feature_level level=11" in cls.cluster.log("n1"), "the feature level has risen")
+        eventually(lambda: AT_NEWEST_LEVEL in cls.cluster.log("n1"), "the feature level has risen")
 
     def setUp(self):
         self.service = self.id().rsplit(".", 1)[1]

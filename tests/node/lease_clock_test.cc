@@ -174,7 +174,7 @@ TEST_CASE("a keepalive of several leases waits for the one whose end is undecide
   auto done = [&](Result<std::vector<KeptAlive>> result) { answer = std::move(result); };
 
   clock.end_proposed(kLease);
-  keep_alives.renew({LeaseId(8), kLease, LeaseId(9)}, at(500), at(100), done);
+  keep_alives.renew({{LeaseId(8)}, {kLease}, {LeaseId(9)}}, at(500), at(100), done);
   CHECK_FALSE(answer);
 
   SECTION("until it is applied") {

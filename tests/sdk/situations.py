@@ -306,11 +306,12 @@ class MissedGrant(Situations):
         yield self.revoked(lease)
 
     def when_another_client_releases_a_missed_grant(self) -> Observations:
-        lock, _ = self.wait_behind_holder()
+        lock, lease = self.wait_behind_holder()
         with self.fault():
             self.release_holder()
             self.release_holder()
         yield self.client.outcome(lock)
+        yield self.same_lease(lease)
 
     def when_a_run_misses_its_grant_and_loses_its_lease(self) -> Observations:
         lock, lease = self.wait_behind_holder(once="monday")

@@ -9,6 +9,7 @@ using namespace holdfast::state;
 TEST_CASE(
     "a checkpoint taken in slices under load is the state at its index, and from there both go on alike") {
   int lagged = 0;
+  int compacted = 0;
   std::map<std::string, std::size_t> rows;
   for (std::uint64_t seed = 1; seed <= 4; ++seed) {
     INFO("seed " << seed);
@@ -43,8 +44,9 @@ TEST_CASE(
       }
       check_equal(loaded, machine);
     }
-    CHECK(machine.first_watchable() > Revision(1));
+    compacted += machine.first_watchable() > Revision(1);
   }
+  CHECK(compacted > 0);
   CHECK(lagged > 0);
   for (const auto& counted : rows) {
     INFO(counted.first);

@@ -19,7 +19,7 @@ struct NewCluster : ClusterOfOne {
 TEST_CASE_METHOD(NewCluster, "a lease has the id that its client chose, unless that is taken") {
   const Applied granted = apply(GrantLease{kTtl, LeaseId(7)});
   REQUIRE(granted.reply);
-  CHECK(std::get<LeaseGranted>(*granted.reply) == LeaseGranted{LeaseId(7), kTtl});
+  CHECK(std::get<LeaseGranted>(*granted.reply) == LeaseGranted{LeaseId(7), kTtl, kSupportedLevel});
   const Applied again = apply(GrantLease{kTtl, LeaseId(7)});
   CHECK(code_of(again) == Errc::kLeaseExists);
   CHECK(again.reply.error().message.find("0000000000000007") != std::string::npos);

@@ -58,13 +58,15 @@ TEST_CASE("no command that can be decoded brings the machine down, however absur
     RandomCommands commands(seed, true);
     Revision revision;
     for (int i = 0; i < 1000; ++i) {
-      const Blob bytes = encode(commands.next(machine)).value();
-      const Applied applied = machine.apply(machine.applied().next(), bytes);
+      const Command command = commands.next(machine);
+      const Applied applied = machine.apply(machine.applied().next(), encode(command).value());
       // Raising the feature level of an empty cluster uses revision 1.
       if (machine.feature_level() > level::kFirst) revision = std::max(revision, Revision(1));
       CHECK(machine.revision() == (applied.events.empty() ? revision : revision.next()));
       revision = machine.revision();
-      if (!applied.reply) CHECK(applied.events.empty());
+      // A rejected acquire with a sequence number still cancels the older claims of its lease.
+      const auto* const acquire = std::get_if<lock::Acquire>(&command.operation);
+      if (!applied.reply && (acquire == nullptr || acquire->sequence == 0)) CHECK(applied.events.empty());
       for (const auto& [name, lock] : machine.locks().all()) {
         REQUIRE_FALSE(lock.is_unused());
         if (lock.holders.size() < 2) continue;

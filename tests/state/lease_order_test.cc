@@ -54,7 +54,7 @@ TEST_CASE_METHOD(OrderedLease,
   const Token token = acquired_of(request("a", 1)).token;
   CHECK(acquired_of(request("a", 1)).token == token);
   REQUIRE(apply(ReleaseLock{"a", token}).reply);
-  CHECK(code_of(request("a", 1)) == Errc::kCancelled);
+  CHECK(code_of(request("a", 1)) == Errc::kLeaseNotFound);
   const Token next = acquired_of(request("b", 2)).token;
   CHECK(code_of(request("a", 1)) == Errc::kCancelled);
   CHECK(machine.locks().find("a") == nullptr);
@@ -67,7 +67,7 @@ TEST_CASE_METHOD(OrderedLease, "a rejected or cancelled acquire stays finished")
   REQUIRE(apply(ReleaseLock{"a", other}).reply);
   CHECK(code_of(request("a", 1, false)) == Errc::kLockHeld);
   REQUIRE(apply(CancelAcquire{"a", lease, 2, 2}).reply);
-  CHECK(code_of(request("a", 2)) == Errc::kCancelled);
+  CHECK(code_of(request("a", 2)) == Errc::kLeaseNotFound);
   CHECK(machine.locks().all().empty());
 }
 
