@@ -124,9 +124,15 @@ void LockClient::answered(const Result<rpc::Answer>& answer) {
     return advance();
   }
   claim_->queued();
-  // Only a claim that renewals report on can do without its watch.
-  const bool is_judged = claim_->lease()->renewal(line_.now()).claim.attempt != 0;
-  if (!line_.faults.buffers_streams || !is_judged) line_.after(kWatchDelay, again);
+  await_watch();
+}
+
+/// Only a claim that renewals report on can do without its watch, and a restore can end those reports.
+void LockClient::await_watch() {
+  line_.after(kWatchDelay, in_this_step([this] {
+                const bool is_judged = claim_->lease()->renewal(line_.now()).claim.attempt != 0;
+                line_.faults.buffers_streams&& is_judged ? await_watch() : request();
+              }));
 }
 
 void LockClient::work() {

@@ -49,6 +49,7 @@ class LockClient {
   void use(const Renewer::Lease& lease, bool is_reused);
   void request();
   void answered(const Result<rpc::Answer>& answer);
+  void await_watch();
   void work();
   void downgrade();
   void release();
