@@ -115,15 +115,14 @@ export class LockRequest {
 
   /** Returns true if the request can continue, either under this lease or under a new lease. */
   #recover(error: unknown): boolean {
-    if (hasCode(error, "lease_not_found")) {
-      this.#lease.end();
-    } else if (this.claim.sequence !== undefined && rejectsSequence(error)) {
+    if (this.claim.sequence !== undefined && rejectsSequence(error)) {
       this.#lease.level = 0;
       this.claim.sequence = undefined;
       // An unordered request could inherit an older claim of the lease.
       if (this.#isLeaseReused) this.claim.state = "lost";
-    } else if (this.#isLeaseReused && hasCode(error, "permission_denied")) {
-      // After a rotation of the credentials, a reused lease can belong to another user.
+    } else if (hasCode(error, "lease_not_found")
+      || (this.#isLeaseReused && hasCode(error, "permission_denied"))) {
+      // The lease can outlive a finished request, and a reused lease can belong to an earlier user.
       this.claim.state = "lost";
     } else {
       return false;

@@ -107,6 +107,14 @@ describe("verdicts", { timeout: 4 * LIMIT_MS }, () => {
     assert.deepEqual(pick(await received("locks/cancel", 1), "attempt", "sequence"), [[claim.attempt, 1]]);
   });
 
+  it("a waiter whose repeated request finds no claim revokes its lease", async (test) => {
+    const { waiting, renewal, received } =
+      await startWaiter(test, {}, (_, response) => reject(response, 404, "lease_not_found"));
+    await (await renewal()).answer("absent");
+    await waiting;
+    assert.equal((await received("leases/revoke", 1))[0].lease, "1");
+  });
+
   it("a renewal that crosses a release and an acquire causes no loss, and is repeated", async (test) => {
     const { client, renewal, acquires } = await start(test);
     const first = await client.lock("a", OPTIONS);
