@@ -73,7 +73,8 @@ std::string_view name_of(Errc code);
 /// Distinguishes causes that share a code.
 enum class Reason : std::uint8_t {
   kNone,
-  kSessionExpired,  ///< with kLeaseNotFound: the missing lease is the call's session
+  kSessionExpired,   ///< with kLeaseNotFound: the missing lease is the call's session
+  kAlreadyReleased,  ///< with kNotHolder: a release has ended the hold of this token
 };
 
 struct Error {

@@ -232,7 +232,11 @@ Result<void> LockTable::release(std::string_view name, Token token, const Moment
     token = lock->holders.begin()->first;
   }
   const Holder* const holder = find_holder(name, token);
-  if (holder == nullptr) return not_holder(name, token);
+  if (holder == nullptr) {
+    Error error = not_holder(name, token).value();
+    if (past_.was_released(std::string(name), token)) error.reason = Reason::kAlreadyReleased;
+    return fail(std::move(error));
+  }
   const Waiter* const next = holder->mode == Mode::kCandidate
                                  ? lock->find_candidate(successor.empty() ? holder->successor : successor)
                                  : nullptr;

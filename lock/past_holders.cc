@@ -33,6 +33,12 @@ void PastHolders::forget_oldest(ByLock::iterator lock) {
   if (rows.empty()) by_lock_.erase(lock);
 }
 
+bool PastHolders::was_released(const std::string& lock, Token token) const {
+  return std::ranges::any_of(of(lock), [token](const PastHolder& past) {
+    return past.token == token && past.ending == Ending::kReleased && past.eviction.by.empty();
+  });
+}
+
 std::vector<PastHolder> PastHolders::of(const std::string& lock) const {
   std::vector<PastHolder> found;
   const auto rows = by_lock_.find(lock);

@@ -50,6 +50,8 @@ class PastHolders {
   void add(PastHolder holder);
   /// The newest first.
   std::vector<PastHolder> of(const std::string& lock) const;
+  /// Whether a release has ended the hold, and no operator had unlocked it.
+  bool was_released(const std::string& lock, Token token) const;
   const Table& all() const { return holders_; }
   std::size_t memory_bytes() const { return memory_bytes_; }
 

@@ -47,6 +47,9 @@ tl::unexpected<Error> other_owner(const Acquire& acquire, const std::string& own
 tl::unexpected<Error> finished(const Acquire& acquire) {
   if (!acquire.queue)
     return fail(Errc::kLockHeld, "lock \"" + acquire.lock + "\" was busy, or this request has already ended");
+  // A new lease would leave the client in doubt about its run, which is known to be unused.
+  if (acquire.wait && !acquire.terms.once.empty())
+    return fail(Errc::kWaitTimedOut, "the wait for lock \"" + acquire.lock + "\" has ended without a grant");
   return fail(Errc::kLeaseNotFound, "the lease's request for lock \"" + acquire.lock +
                                         "\" has ended; request the lock again with a new lease");
 }

@@ -19,8 +19,9 @@ struct Error {
   # With `revision_mismatch`, the key's current revision. With `compacted`, the oldest available revision. When a watch of
   # keys ends for another reason, the revision at which to resume. 0 or absent if the error has no revision.
   reason @3 :Text;
-  # A more specific cause than the code. Empty or absent if there is none. The only value is `session_expired`, which comes
-  # with `lease_not_found` if the missing lease is the request's session.
+  # A more specific cause than the code. Empty or absent if there is none. `session_expired` comes with
+  # `lease_not_found` if the missing lease is the request's session. `already_released` comes with `not_holder` if a release
+  # without a session names a token that was released recently.
 }
 
 struct Outcome(T) {

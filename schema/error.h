@@ -13,12 +13,16 @@ namespace holdfast {
 
 /// The text of `reason` on the wire. Empty for Reason::kNone.
 constexpr std::string_view name_of(Reason reason) {
-  return reason == Reason::kSessionExpired ? "session_expired" : "";
+  if (reason == Reason::kSessionExpired) return "session_expired";
+  return reason == Reason::kAlreadyReleased ? "already_released" : "";
 }
 
 /// A reason from a later version reads as Reason::kNone.
 constexpr Reason reason_named(std::string_view name) {
-  return name == name_of(Reason::kSessionExpired) ? Reason::kSessionExpired : Reason::kNone;
+  for (const Reason reason : {Reason::kSessionExpired, Reason::kAlreadyReleased}) {
+    if (name == name_of(reason)) return reason;
+  }
+  return Reason::kNone;
 }
 
 inline void write_error(const Error& error, schema::Error::Builder out) {

@@ -78,8 +78,9 @@ void Sessions::remember(const Stamp& stamp, const Reply& reply) {
   INVARIANT(session != sessions_.end(), "an outcome is kept for a session that was not met");
   const OutcomeKey key(stamp.session, stamp.sequence);
   outcome_changes_.touch(key, nullptr);
-  const bool inserted = outcomes_.emplace(key, reply).second;
+  const auto [stored, inserted] = outcomes_.emplace(key, reply);
   INVARIANT(inserted, "a command ran twice");
+  if (!reply) stored->second.error().reason = Reason::kNone;  // a checkpoint has no place for it
   ++session->second.outcomes;
   outcome_bytes_ += outcome_memory_bytes(reply);
 }

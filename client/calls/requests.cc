@@ -77,8 +77,10 @@ kj::Promise<Result<void>> release_claim(Caller& caller, Release release, Instant
     if (!release.successor.empty()) request.setSuccessor(as_text(release.successor));
     return ask_for_outcome<Nothing>(kj::mv(request), [](schema::Done::Reader) { return Nothing{}; })
         .then([is_safe, repeated = attempt.repeated](Result<Nothing> result) -> Result<Nothing> {
-          if (!result && result.error().code == Errc::kNotHolder && repeated && is_safe()) return Nothing{};
-          return result;
+          if (result || result.error().code != Errc::kNotHolder) return result;
+          // A proxy can repeat a request without the client's knowledge.
+          const bool is_copy = repeated || result.error().reason == Reason::kAlreadyReleased;
+          return is_copy && is_safe() ? Nothing{} : result;
         });
   };
   return without_value(caller.call<Nothing>(std::move(about), std::move(ask)));

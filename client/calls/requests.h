@@ -40,8 +40,8 @@ struct Release {
   Token token;
   std::string successor;  ///< of a leader; empty: the next candidate
 };
-/// If a retry finds the hold gone while `is_safe` is true, an earlier attempt released it, and the call
-/// succeeds. Errors: kNotHolder, kUnavailable, kUnknown.
+/// If a retry, or a copy that a proxy made, finds the hold gone while `is_safe` is true, an earlier attempt
+/// released it, and the call succeeds. Errors: kNotHolder, kUnavailable, kUnknown.
 kj::Promise<Result<void>> release_claim(Caller& caller, Release release, Instant deadline,
                                         std::function<bool()> is_safe);
 /// Returns: the token of the shared hold. `token` is that of the exclusive hold.

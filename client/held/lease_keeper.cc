@@ -34,8 +34,13 @@ std::vector<session::RenewalResult> read_renewals(schema::Leases::KeptAlive::Rea
 
 }  // namespace
 
-LeaseKeeper::LeaseKeeper(net::EventLoop& loop, Channel& channel, Login& login)
-    : loop_(loop), channel_(channel), login_(login), tasks_(*this), alarm_(loop.io(), [this]() {
+LeaseKeeper::LeaseKeeper(net::EventLoop& loop, Channel& channel, Channel& calls, Login& login)
+    : loop_(loop),
+      channel_(channel),
+      calls_(calls),
+      login_(login),
+      tasks_(*this),
+      alarm_(loop.io(), [this]() {
         armed_ = kNever;
         tasks_.add(kj::evalLater([this]() { tick(); }));
       }) {}
@@ -85,7 +90,7 @@ void LeaseKeeper::send_due(Instant at) {
       lease.attempt_started();
     }
     login_.look_again();  // so that warn mode stops listing a client that only renews leases
-    tasks_.add(channel_.link(at + batch->late_after)
+    tasks_.add(link(at + batch->late_after)
                    .then([this, batch](Result<kj::Own<Link>> link) -> kj::Promise<void> {
                      if (link) return send(batch, kj::mv(*link));
                      failed(*batch, nullptr, {});
@@ -93,6 +98,16 @@ void LeaseKeeper::send_due(Instant at) {
                    })
                    .then([this] { tick(); }));
   }
+}
+
+/// On a slow link, connecting takes longer than a lease is safe. The link for calls bridges that time, unless
+/// renewals are failing, because it may lead to the same member.
+kj::Promise<Result<kj::Own<Link>>> LeaseKeeper::link(Instant deadline) {
+  if (is_failing_ || channel_.current().get() != nullptr) return channel_.link(deadline);
+  kj::Own<Link> borrowed = calls_.current();
+  if (borrowed.get() == nullptr) return channel_.link(deadline);
+  channel_.stay_connected();
+  return Result<kj::Own<Link>>(kj::mv(borrowed));
 }
 
 void LeaseKeeper::arm_at(Instant time) {
@@ -116,6 +131,7 @@ kj::Promise<void> LeaseKeeper::send(std::shared_ptr<Batch> batch, kj::Own<Link> 
     if (!results) return failed(*batch, &used, results.error().message);
     if (results->size() != batch->leases.size())
       return failed(*batch, &used, "invalid response to a keepalive");
+    is_failing_ = false;
     if (batch->has_failed) channel_.resume(used);
     answered(*batch, *results);
   });
@@ -159,6 +175,7 @@ void LeaseKeeper::answered(const Batch& batch, const std::vector<session::Renewa
 
 void LeaseKeeper::failed(Batch& batch, Link* link, const std::string& why) {
   if (std::exchange(batch.has_failed, true)) return;
+  is_failing_ = true;
   if (link != nullptr) channel_.leave(*link, why);
   const Instant at = now();
   for (const auto& lease : batch.leases) lease->attempt_failed(at);

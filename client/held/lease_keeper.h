@@ -32,7 +32,7 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
   };
 
   /// Errors: as BootAlarm.
-  LeaseKeeper(net::EventLoop& loop, Channel& channel, Login& login);
+  LeaseKeeper(net::EventLoop& loop, Channel& channel, Channel& calls, Login& login);
 
   /// Starts to renew the lease, or replaces its user.
   void keep(std::shared_ptr<session::Lease> lease, User user);
@@ -63,6 +63,7 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
   void tick();
   void send_due(Instant at);
   void arm_at(Instant time);
+  kj::Promise<Result<kj::Own<Link>>> link(Instant deadline);
   kj::Promise<void> send(std::shared_ptr<Batch> batch, kj::Own<Link> link);
   kj::Promise<Results> ask(Batch& batch, Link& link);
   void answered(const Batch& batch, const std::vector<session::RenewalResult>& results);
@@ -75,8 +76,10 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
 
   net::EventLoop& loop_;
   Channel& channel_;
+  Channel& calls_;
   Login& login_;
-  std::string refusal_;  ///< of the last renewal, if this client was not let in
+  bool is_failing_ = false;  ///< an attempt has failed or is late, and none has succeeded since
+  std::string refusal_;      ///< of the last renewal, if this client was not let in
   std::map<LeaseId, Kept> kept_;
   kj::TaskSet tasks_;
   Instant armed_ = kNever;

@@ -60,7 +60,7 @@ Engine::Engine(net::EventLoop& loop, const client::Options& options, net::Encryp
                if (const auto& on_rejected = options_.credentials.on_rejected)
                  notify([on_rejected, error = to_public(why)] { on_rejected(error); });
              }),
-      keeper_(loop, keepalives_, login_),
+      keeper_(loop, keepalives_, calls_, login_),
       idle_leases_(loop, keeper_,
                    [this](LeaseId lease) {
                      remote_release(revoke_lease(caller_, lease, call_deadline()).ignoreResult());

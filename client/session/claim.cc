@@ -29,7 +29,6 @@ bool Claim::rejected(Errc error) {
     state_ = State::kRequesting;
     return false;
   }
-  if (error == Errc::kLeaseNotFound) lease_->end();
   // A reused lease may belong to the client's previous user.
   const bool is_foreign = error == Errc::kPermissionDenied && is_lease_reused_ && open_requests_ == 0;
   if (!falls_back && !is_foreign && error != Errc::kLeaseNotFound) return true;

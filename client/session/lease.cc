@@ -76,9 +76,11 @@ std::optional<Renewed> Lease::answered(const Renewal& sent, const RenewalResult&
   }
   failures_ = 0;
   due_ = renewed_at_ + Duration(ttl_) / 3;
+  // An instance without a number was registered below level 12, where a restore cannot be recognized.
+  const std::uint64_t expected = std::max<std::uint64_t>(sent.sequence, result.sequence ? 1 : 0);
   return Renewed{is_current && is_newest ? result.claim : ClaimVerdict(),
                  sent.has_instance && result.instances == 0U,
-                 result.sequence && *result.sequence < sent.sequence};
+                 sent.has_instance && result.sequence.value_or(0) < expected};
 }
 
 void Lease::claims_rejected(Instant now) {
@@ -110,7 +112,7 @@ void Lease::guard() {
 
 void Lease::instance_confirmed(std::uint64_t sequence) {
   has_instance_ = true;
-  confirmed_sequence_ = std::max(confirmed_sequence_, sequence);
+  confirmed_sequence_ = sequence;
 }
 
 }  // namespace holdfast::session

@@ -37,7 +37,7 @@ struct RenewalResult {
 struct Renewed {
   ClaimVerdict claim = {};           ///< kNone if it concerns an older belief, or was overtaken
   bool is_instance_missing = false;  ///< another client has deregistered or replaced the instance
-  bool is_outdated = false;          ///< the cluster was restored, and lacks an acknowledged request
+  bool is_outdated = false;          ///< the cluster may lack an acknowledged request, as after a restore
 };
 
 /// A lease as its client sees it: how long it is safe, when to renew it, and the numbers of its requests.

@@ -48,7 +48,8 @@ Result<void> check_cluster(const ServiceContext& context, ClusterId cluster) {
   if (!cluster || cluster == context.identity.cluster) return {};
   return fail(Errc::kHistoryChanged,
               "the member at " + context.identity.client_endpoint +
-                  " belongs to another cluster, not the one that was watched; check the endpoints");
+                  " belongs to another cluster, not the one that was watched; a restore creates a new "
+                  "cluster, so start the watch again, or else check the endpoints");
 }
 
 void check_position(ServiceContext& context, const Position& seen, Duration within,

@@ -61,6 +61,25 @@ TEST_CASE_METHOD(OrderedLease,
   CHECK(machine.locks().find_holder("b", next) != nullptr);
 }
 
+TEST_CASE_METHOD(OrderedLease, "a repeated release differs from the release of a lost lock") {
+  const Token released = acquired_of(request("a", 1)).token;
+  apply(ReleaseLock{"a", released});
+  const Token lost = acquired_of(request("a", 2)).token;
+  apply(RevokeLease{lease});
+  CHECK(apply(ReleaseLock{"a", released}).reply.error().reason == Reason::kAlreadyReleased);
+  CHECK(apply(ReleaseLock{"a", lost}).reply.error().reason == Reason::kNone);
+}
+
+TEST_CASE_METHOD(OrderedLease, "a copy of a finished wait for a run shows that the run is unused") {
+  acquire("a", grant());
+  lock::Acquire waiter{"a", lease, lock::Mode::kExclusive, "me", true, milliseconds(1), 1};
+  waiter.terms.once = "monday";
+  waiter.sequence = 1;
+  REQUIRE(acquired_of(apply(waiter)).position == 1);
+  apply(CancelAcquire{"a", lease, 1, 1});
+  CHECK(code_of(apply(waiter)) == Errc::kWaitTimedOut);
+}
+
 TEST_CASE_METHOD(OrderedLease, "a rejected or cancelled acquire stays finished") {
   const Token other = acquired_of(acquire("a", grant())).token;
   CHECK(code_of(request("a", 1, false)) == Errc::kLockHeld);

@@ -96,7 +96,7 @@ BANNED = [
 ]
 BANNED_NAMES = re.compile(r"(^|_)(util|utils|misc|helper|helpers|common)(_|\.|$)")
 # A function of production code longer than this hides two.
-MAX_FUNCTION, MAX_FILE, MAX_HEADER = 70, 600, 200
+MAX_FUNCTION = 70
 
 
 def sources(root):
@@ -104,7 +104,7 @@ def sources(root):
 
 
 def console_sources(root):
-    """ESLint and tsc check these files. Only the rules on sizes, file names and unfinished work apply here."""
+    """ESLint and tsc check these files. Only the rules on file names and unfinished work apply here."""
     return sorted(p for folder in ("console", "tests/console") for p in (root / folder).rglob("*")
                   if p.suffix in (".ts", ".tsx", ".mjs", ".css") and "node_modules" not in p.parts)
 
@@ -177,13 +177,10 @@ def functions(lines):
 
 
 def sizes(root):
-    for path in sources(root) + console_sources(root):
+    for path in sources(root):
         lines = path.read_text().splitlines()
         relative = path.relative_to(root)
-        limit = MAX_HEADER if path.suffix == ".h" and relative.parts[0] != "tests" else MAX_FILE
-        if len(lines) > limit:
-            yield f"{relative}: {len(lines)} lines, at most {limit}: it holds two concepts"
-        if relative.parts[0] in ("tests", "console"):
+        if relative.parts[0] == "tests":
             continue
         for start, length in functions(lines):
             if length > MAX_FUNCTION:

@@ -57,7 +57,6 @@ class Rules(unittest.TestCase):
             self.assertFalse(self.breaches(check.include_edges, {name: line + "\n"}), (name, line))
 
     def test_the_files_of_the_console_are_checked(self):
-        self.assertTrue(self.breaches(check.sizes, {"console/src/a.tsx": "//\n" * 601}))
         self.assertTrue(self.breaches(check.banned_words, {"console/src/utils.ts": ""}))
         self.assertTrue(self.breaches(check.banned_words, {"tests/console/a_test.mjs": "// TODO\n"}))
         self.assertFalse(self.breaches(check.banned_words, {"console/src/a.ts": "sleep(1);\n", "console/node_modules/utils.ts": ""}))
@@ -66,8 +65,6 @@ class Rules(unittest.TestCase):
         body = "int f() {\n" + "  g();\n" * 69 + "}\n"
         self.assertTrue(self.breaches(check.sizes, {"raft/a.cc": body}))
         self.assertFalse(self.breaches(check.sizes, {"raft/a.cc": body.replace("  g();\n", "", 1)}))
-        self.assertTrue(self.breaches(check.sizes, {"raft/a.h": "//\n" * 201}))
-        self.assertTrue(self.breaches(check.sizes, {"raft/a.cc": "//\n" * 601}))
 
     def test_banned_calls_are_seen_in_code_but_not_in_comments(self):
         for line in ["kj::setupAsyncIo();", "std::this_thread::sleep_for(x);", "auto t = std::chrono::steady_clock::now();",

@@ -94,6 +94,21 @@ TEST_CASE("a lost claim ends the lease only if the client still believes the sam
   }
 }
 
+TEST_CASE("an instance is outdated if the cluster cannot show its newest request") {
+  const auto is_outdated = [](std::uint64_t confirmed, std::optional<std::uint64_t> reported) {
+    Lease lease = lease_of(1s);
+    lease.instance_confirmed(confirmed);
+    return lease.answered(lease.renewal(at(0s)), {.ttl = 1s, .sequence = reported}, at(0s))
+        .value()
+        .is_outdated;
+  };
+  CHECK_FALSE(is_outdated(3, 3));
+  CHECK(is_outdated(3, 2));
+  CHECK(is_outdated(3, std::nullopt));
+  CHECK(is_outdated(0, 0));
+  CHECK_FALSE(is_outdated(0, std::nullopt));
+}
+
 TEST_CASE("the fields of feature level 12 are used only while the cluster reports that level") {
   Lease lease = lease_of(1s, 0);
   lease.believe({7});

@@ -203,8 +203,10 @@ TEST_CASE("the headers of a lagging follower are not below an acknowledged write
   std::int64_t newest = write();
   CHECK(ask<pb::LeaseGrantResponse>(follower, kGrant, grant_request(60, 7)).header().revision() == newest);
   newest = write();
-  CHECK(ask<pb::LeaseKeepAliveResponse>(follower, kKeepAlive, keep_alive_request(7)).header().revision() ==
-        newest);
+  Asked<pb::LeaseKeepAliveResponse> renewals(follower, kKeepAlive);
+  renewals.send_request(keep_alive_request(7));
+  renewals.end_requests();
+  CHECK(renewals.answer().header().revision() == newest);
   newest = write();
   pb::RangeRequest at_first = range_request("a");
   at_first.set_revision(first);

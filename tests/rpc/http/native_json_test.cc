@@ -134,7 +134,9 @@ TEST_CASE("small and large requests follow the same JSON rules", "[http]") {
 }
 
 TEST_CASE("lists of numbers keep their width in JSON", "[http]") {
-  const std::string text = R"({"ttlMs":[1,"18446744073709551615"],"ended":[],"instances":[4294967295,2,3]})";
+  const std::string text =
+      R"({"ttlMs":[1,"18446744073709551615"],"ended":[],"instances":[4294967295,2,3],)"
+      R"("featureLevel":12,"sequences":["18446744073709551615"],"claims":[],"revision":4})";
   CHECK(read_and_write<schema::Leases::KeptAlive>(text) == text);
 }
 
