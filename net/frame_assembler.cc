@@ -114,7 +114,12 @@ std::span<std::byte> FrameAssembler::space() {
       buffer_ = kj::heapArray<kj::byte>(wanted_capacity_);
     }
   } else if (begin_ > 0 && end_ == buffer_.size()) {
-    std::memmove(buffer_.begin(), buffer_.begin() + begin_, end_ - begin_);
+    // Under load, a read rarely ends with a frame, so the buffer must also grow here.
+    kj::Array<kj::byte> old;
+    const kj::byte* const rest = buffer_.begin() + begin_;
+    if (wanted_capacity_ > buffer_.size())
+      old = std::exchange(buffer_, kj::heapArray<kj::byte>(wanted_capacity_));
+    std::memmove(buffer_.begin(), rest, end_ - begin_);
     end_ -= begin_;
     begin_ = 0;
   }

@@ -217,6 +217,15 @@ TEST_CASE("a queue gives out what the library would have written") {
   CHECK(written == expected);
 }
 
+TEST_CASE("the read buffer grows under load even if no read ends with a frame") {
+  FrameAssembler assembler(kMax);
+  const std::string frame = frame_of(124, 'a');
+  std::string frames;
+  for (int i = 0; i < 64; ++i) frames += frame;
+  CHECK(feed(assembler, frames + frame.substr(0, 100), frames.size()).size() == 64);
+  CHECK(assembler.space().size() > 4 * 1024);
+}
+
 TEST_CASE("a large read buffer keeps its size after small reads") {
   FrameAssembler assembler(kMax);
   assembler.use_large_buffer();
