@@ -61,7 +61,7 @@ class Rules(unittest.TestCase):
         self.assertTrue(self.breaches(check.banned_words, {"tests/console/a_test.mjs": "// TODO\n"}))
         self.assertFalse(self.breaches(check.banned_words, {"console/src/a.ts": "sleep(1);\n", "console/node_modules/utils.ts": ""}))
 
-    def test_a_long_function_and_a_long_file_are_seen(self):
+    def test_a_long_function_is_seen(self):
         body = "int f() {\n" + "  g();\n" * 69 + "}\n"
         self.assertTrue(self.breaches(check.sizes, {"raft/a.cc": body}))
         self.assertFalse(self.breaches(check.sizes, {"raft/a.cc": body.replace("  g();\n", "", 1)}))

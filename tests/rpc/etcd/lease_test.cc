@@ -210,8 +210,12 @@ TEST_CASE("the headers of a lagging follower are not below an acknowledged write
   newest = write();
   pb::RangeRequest at_first = range_request("a");
   at_first.set_revision(first);
-  CHECK(ask<pb::RangeResponse>(follower, "/etcdserverpb.KV/Range", at_first).header().revision() == newest);
+  Asked<pb::RangeResponse> range(follower, "/etcdserverpb.KV/Range", at_first);
+  store.cluster.run_for(milliseconds(10));
+  follower.catch_up();
+  CHECK(range.answer().header().revision() == newest);
 
+  follower.lags = true;
   newest = write();
   watches.ask_progress();
   store.cluster.run_for(milliseconds(10));
