@@ -206,13 +206,12 @@ final class Renewals {
                 throw failure;
             }
             core.members().succeeded();
+            // A verdict can start a request on another thread, and that request needs the new round trip.
+            monitor.run(() -> roundTripMillis = isAwaited() ? sent.elapsedMillis() : roundTripMillis);
             for (int i = 0; i < leases.size(); i++) {
                 leases.get(i).apply(beliefs.get(i), renewalOf(response, i, sent));
             }
-            monitor.run(() -> {
-                roundTripMillis = isAwaited() ? sent.elapsedMillis() : roundTripMillis;
-                batch.forEach((lease, round) -> rounds.replace(lease, round, new Round()));
-            });
+            monitor.run(() -> batch.forEach((lease, round) -> rounds.replace(lease, round, new Round())));
         }
 
         private Json post(Json request, String token, Supplier<Deadline> limit)
