@@ -155,7 +155,7 @@ func (c *Client) acquire(parent context.Context, cl *claim, options []LockOption
 func (c *Client) claimWithin(ctx, parent context.Context, cl *claim) (*Lock, error) {
 	waiting, cancel := cl.limit(ctx, c.timeout)
 	defer cancel()
-	mayReuse := true
+	mayReuse := !c.claims.usesFallback() // Before streams/acquire, only the lease grant fails in an outage.
 	for cl.outlastsOutages = cl.fields["mode"] == "candidate"; ; cl.outlastsOutages = cl.queue {
 		var err error
 		var lease *lease

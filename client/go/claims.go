@@ -81,6 +81,12 @@ func (t *claimTable) register(id claimID) *waiter {
 	return w
 }
 
+func (t *claimTable) usesFallback() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return time.Now().Before(t.fallbackUntil)
+}
+
 func (t *claimTable) unregister(w *waiter) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

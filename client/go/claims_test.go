@@ -72,6 +72,8 @@ func TestAWaiterUsesItsOwnStreamIfTheClaimsWatchFails(t *testing.T) {
 	wantEqual(t, stream.Acquire, a.Acquire)
 	stream.event("granted", `"token": 2`)
 	wantEqual(t, receive(t, result), 2)
+	go m.client.Lock(background, "b", longTTL) // Without a lease grant, the request would wait through an outage.
+	wantEqual(t, m.expect("streams/acquire").Acquire.Lease != a.Acquire.Lease, true)
 }
 
 func TestLocksWorkWithoutEnqueue(t *testing.T) {

@@ -33,7 +33,7 @@ type Client struct {
 	claims   *claimTable
 	slots    *slots
 
-	roundTrip roundTrip
+	roundTrip atomicDuration // of the last acknowledged renewal, or 0 without a lease; extends all attempts
 
 	// A client shuts down in three steps. Close first cancels the operations of the application. The tasks
 	// then have one timeout to clean up, until lingering ends. Finally connected ends, but only when the last

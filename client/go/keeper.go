@@ -15,12 +15,10 @@ const (
 	clockCheckInterval = 250 * time.Millisecond
 )
 
-// A roundTrip is the duration of the last acknowledged renewal, or 0 while the client has no lease. The limits
-// of all attempts grow by this time, so that they work on a slow link.
-type roundTrip struct{ nanoseconds atomic.Int64 }
+type atomicDuration struct{ nanoseconds atomic.Int64 }
 
-func (r *roundTrip) get() time.Duration  { return time.Duration(r.nanoseconds.Load()) }
-func (r *roundTrip) set(d time.Duration) { r.nanoseconds.Store(int64(d)) }
+func (a *atomicDuration) get() time.Duration  { return time.Duration(a.nanoseconds.Load()) }
+func (a *atomicDuration) set(d time.Duration) { a.nanoseconds.Store(int64(d)) }
 
 // A keeper renews leases in batches. It has its own connections, and never runs application code.
 type keeper struct {
@@ -236,7 +234,7 @@ func (n *renewal) apply(i int, result *renewalResult) bool {
 	l.renewal, l.retryAt, l.pause = nil, instant{}, 0
 	if l.level = result.FeatureLevel; isExtended {
 		isEmpty := i < len(result.Instances) && result.Instances[i] == 0
-		l.sent, l.status = n.sent, leaseStatus{n.sentAt, isEmpty, uint64(itemAt(result.Sequences, i))}
+		l.sent, l.status = n.sent, leaseStatus{n.sentAt, isEmpty, uint64(itemAt(result.Sequences, i)), l.level}
 		signal(l.renewed)
 	}
 	return true

@@ -38,6 +38,13 @@ type leaseStatus struct {
 	sent     time.Time
 	isEmpty  bool   // the lease has no service instance
 	sequence uint64 // the highest number that the cluster has received; 0 below orderLevel
+	level    number
+}
+
+// isOutdated is true after a restore, and after an upgrade, because only a sequence number can reveal a later
+// restore.
+func (s leaseStatus) isOutdated(confirmed uint64) bool {
+	return s.sequence < confirmed || s.sequence == 0 && s.level >= orderLevel
 }
 
 func checkTTL(ttl time.Duration) error {

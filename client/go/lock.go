@@ -262,10 +262,12 @@ func (l *Lock) release(ctx context.Context, deadline time.Time) error {
 		r.body = object{"lock": l.name, "token": l.Token()}
 		err = l.client.retry(ctx, r)
 	}
+	last := r.last.Load()
+	isCopy := r.ambiguous || last != nil && last.Reason == "already_released" // A proxy can repeat a request.
 	switch {
 	case !hasCode(err, ErrNotHolder, ErrLeaseNotFound):
 		return err
-	case r.ambiguous && l.lease.isSafeFor(0): // An earlier attempt has released the lock.
+	case isCopy && l.lease.isSafeFor(0):
 		return nil
 	}
 	return l.lose()

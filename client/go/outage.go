@@ -56,12 +56,12 @@ func (o *outageLog) end() {
 	o.failing, o.logged, o.succeeded = false, false, time.Now()
 }
 
-// streamBuffered logs only the second stream in a row, because one hung member behind a load balancer has the
-// same effect on a single stream.
+// streamBuffered logs only the fourth stream in a row, because a load balancer can send several streams to a hung
+// member before it notices.
 func (o *outageLog) streamBuffered(used *route) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.buffered++; o.buffered == 2 {
+	if o.buffered++; o.buffered == 4 {
 		o.print(fmt.Sprintf("holdfast: streams from %s are silent while other requests work, so a proxy "+
 			"probably buffers responses; disable response buffering for /v1/streams/ in the proxy", used))
 	}

@@ -218,7 +218,7 @@ func (r *Registration) repair(ctx context.Context) (err error) {
 	switch status := r.lease.lastStatus(); {
 	case r.registeredAt.IsZero(), isDone(r.lease.ended), status.isEmpty && status.sent.After(r.registeredAt):
 		err = r.restore(ctx, h)
-	case status.sequence < r.sequence && status.sent.After(r.succeededAt): // The cluster was restored from a backup.
+	case status.isOutdated(r.sequence) && status.sent.After(r.succeededAt):
 		err = r.register(ctx, h)
 	case r.accepted != h:
 		err = r.mark(ctx, h)

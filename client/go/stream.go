@@ -129,7 +129,7 @@ func (c *Client) streamOnce(parent context.Context, s *stream) *failure {
 		f.retryAfter = rest
 		return f
 	}
-	delay := c.roundTrip.get()
+	delay := c.members.dialer.linkDelay()
 	limit := 3*s.heartbeat + delay
 	ctx, timer, cancel := limitSteps(parent, limit+delay, limit) // TCP and TLS each need a round trip.
 	defer cancel()
@@ -170,7 +170,7 @@ func (c *Client) streamOnce(parent context.Context, s *stream) *failure {
 
 // probe distinguishes a buffering proxy from an outage, after a stream has stayed silent.
 func (c *Client) probe(parent context.Context, used *route) {
-	ctx, cancel := context.WithTimeout(parent, 3*heartbeatInterval+3*c.roundTrip.get())
+	ctx, cancel := context.WithTimeout(parent, 3*heartbeatInterval+3*c.members.dialer.linkDelay())
 	defer cancel()
 	if body, f := used.post(ctx, callPool, "cluster/self", "", object{}); f == nil {
 		body.Close()

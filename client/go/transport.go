@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -19,6 +20,7 @@ import (
 
 const (
 	connectTimeout  = time.Second
+	maxConnectTime  = 4 * time.Second
 	maxMessageBytes = 64 << 20 // of a response or an event
 )
 
@@ -26,9 +28,10 @@ type dialFunc func(ctx context.Context, network, address string) (net.Conn, erro
 
 // A dialer opens and tracks all connections to the cluster.
 type dialer struct {
-	secure    *tlsDialer // nil without TLS
-	proxy     func(*http.Request) (*url.URL, error)
-	roundTrip *roundTrip
+	secure      *tlsDialer // nil without TLS
+	proxy       func(*http.Request) (*url.URL, error)
+	roundTrip   *atomicDuration
+	connectTime atomicDuration // of the last new connection for a call or a stream
 
 	mu    sync.Mutex
 	conns map[*trackedConn]struct{} // nil after close
@@ -46,10 +49,32 @@ func (c *trackedConn) Close() error {
 	return c.Conn.Close()
 }
 
+// linkDelay extends the limits of connections and streams, which must also work before the first renewal.
+func (d *dialer) linkDelay() time.Duration {
+	return longer(d.roundTrip.get(), shorter(d.connectTime.get(), maxConnectTime))
+}
+
+// measured makes dial update connectTime, unless the connections are for renewals.
+func (d *dialer) measured(p pool, dial dialFunc) dialFunc {
+	if p == renewalPool {
+		return dial
+	}
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		start := time.Now()
+		conn, err := dial(ctx, network, address)
+		elapsed := time.Since(start)
+		if cause := net.Error(nil); ctx.Err() != nil || errors.As(err, &cause) && cause.Timeout() {
+			elapsed = longer(elapsed, d.connectTime.get()) // The elapsed time is only a lower bound.
+		}
+		d.connectTime.set(elapsed)
+		return conn, err
+	}
+}
+
 func (d *dialer) dial(ctx context.Context, network, address string, limit time.Duration) (net.Conn, error) {
 	var limited net.Dialer
 	if _, err := netip.ParseAddrPort(address); err == nil { // The name of a proxy can need a slow lookup.
-		limited.Timeout = limit + d.roundTrip.get()
+		limited.Timeout = limit + d.linkDelay()
 	}
 	conn, err := limited.DialContext(ctx, network, address)
 	if err != nil {
@@ -129,10 +154,13 @@ func (d *dialer) newRoute(e *endpoint) *route {
 	r := &route{endpoint: e, scheme: d.scheme()}
 	for p, limits := range poolLimits {
 		connectTime := limits.connectTime
-		dial := func(ctx context.Context) (net.Conn, error) { return d.connect(ctx, e, connectTime) }
+		connect := d.measured(pool(p), func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return d.connect(ctx, e, connectTime)
+		})
 		if pool(p) == streamPool || d.proxy != nil {
-			r.transports[p] = d.newTransport(e, limits.maxIdle, limits.idleTime, connectTime)
+			r.transports[p] = d.newTransport(e, pool(p), connect)
 		} else {
+			dial := func(ctx context.Context) (net.Conn, error) { return connect(ctx, "tcp", e.address) }
 			r.direct[p] = &connPool{dial: dial, maxIdle: limits.maxIdle, idleTime: limits.idleTime}
 		}
 	}
@@ -165,26 +193,25 @@ func (d *dialer) connect(ctx context.Context, e *endpoint, limit time.Duration) 
 	if d.secure == nil {
 		return d.dial(ctx, "tcp", e.address, limit)
 	}
-	ctx, cancel := context.WithTimeout(ctx, 3*limit+2*d.roundTrip.get())
+	ctx, cancel := context.WithTimeout(ctx, 3*limit+2*d.linkDelay())
 	defer cancel()
 	return d.secure.dial(ctx, d.dialTo(e, limit), e.host.name)
 }
 
-func (d *dialer) newTransport(e *endpoint, maxIdle int, idleTime, connectTime time.Duration) *http.Transport {
+func (d *dialer) newTransport(e *endpoint, p pool, connect dialFunc) *http.Transport {
+	limits := poolLimits[p]
 	t := &http.Transport{
 		Proxy:                  d.proxy,
-		DialContext:            d.dialTo(e, connectTime),
+		DialContext:            d.measured(p, d.dialTo(e, limits.connectTime)),
 		DisableCompression:     true,
-		MaxIdleConnsPerHost:    maxIdle,
-		IdleConnTimeout:        idleTime,
+		MaxIdleConnsPerHost:    limits.maxIdle,
+		IdleConnTimeout:        limits.idleTime,
 		MaxResponseHeaderBytes: 64 << 10,
 	}
 	if d.secure != nil && d.proxy != nil {
 		t.TLSClientConfig = d.secure.config.Load().Clone()
 	} else if d.secure != nil {
-		t.DialTLSContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return d.connect(ctx, e, connectTime)
-		}
+		t.DialTLSContext = connect
 	}
 	return t
 }

@@ -142,6 +142,14 @@ class Tls(Connecting):
         self.await_copy(client, follower, {self.key: "encrypted"})
         self.assertEqual(self.cluster.ok("get", self.key)["entries"][0]["value"], "encrypted")
 
+    def test_a_client_without_a_lease_starts_on_a_slow_link(self) -> None:
+        """No renewal measures the link, and the handshake exceeds the usual limits of connections and streams."""
+        self.proxy.slow_down(round_trip=2.2)
+        client = self.connect(certs=str(self.certs), discovery=False, timeout_ms=60_000)
+        follower = client.open("follow", prefix=self.prefix)
+        self.cluster.ok("put", self.key, "slow")
+        self.await_copy(client, follower, {self.key: "slow"})
+
     def test_certificates_come_from_variables(self):
         self.connect_with_variables(HOLDFAST_CERTS=self.certs).put(self.key, "directory")
         files = {f"HOLDFAST_{name.upper()}": self.certs / f"{name}.pem" for name in ("ca", "cert", "key")}

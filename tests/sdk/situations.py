@@ -76,9 +76,18 @@ class Situations(Scenario):
     def prepare(self) -> None:
         """Runs once. Each row then gets a copy of this object."""
         self.proxy = RequestProxy(self.cluster.client_ports["n1"])
+        self.requests: list[Request] = []
+        self.proxy.on_request = self.record
         self.addCleanup(self.proxy.refuse)
         self.client = self.connect(endpoints=[self.proxy.address], discovery=False, timeout_ms=self.timeout_ms)
         until(lambda: self.client.outcome(self.client.send("get", key=self.key)) == "ok", "the client connects")
+
+    def record(self, request: Request) -> None:
+        self.requests.append(request)
+
+    def own_requests(self) -> list[Request]:
+        """Returns the requests that name the row's lock or service."""
+        return [request for request in self.requests if self.name.encode() in request.data]
 
     def start_fault(self) -> None:
         raise NotImplementedError
@@ -320,6 +329,17 @@ class MissedGrant(Situations):
             self.cluster.revoke(lease)
         yield self.client.outcome(lock)
 
+    def when_a_run_misses_the_end_of_its_wait(self) -> Observations:
+        """The next snapshot lacks the claim, so the client repeats its request."""
+        lock, lease = self.wait_behind_holder(once="monday", wait_ms=LONG_TTL_MS)
+        with self.fault():
+            # A higher attempt shortens the wait only in the cluster. After its own limit, the client would have only 500 ms left.
+            shorter = {"lease": lease, "owner": self.cluster.lock_state(self.name)["queue"][0]["owner"], "attempt": 2 ** 63, "waitMs": 1}
+            self.cluster.call("locks/acquire", acquire={"lock": self.name, "queue": True, "once": "monday"} | shorter,
+                              tolerate=["wait_timed_out"])
+            self.assertFalse(self.cluster.waiters(self.name))
+        yield self.client.outcome(lock)
+
 
 class BufferedStreams(Situations):
     def when_a_waiter_receives_no_events(self) -> Observations:
@@ -382,13 +402,16 @@ class NoResponses(Situations):
 
 class LateCopies(Situations):
     def prepare(self) -> None:
+        self.doubled: list[str] = []  # A copy overtakes each request that contains one of these names.
         super().prepare()
-        self.requests: list[Request] = []
-        self.proxy.on_request = self.requests.append
+
+    def record(self, request: Request) -> None:
+        super().record(request)
+        if any(name.encode() in request.data for name in self.doubled):
+            self.repeat(request)
 
     def last_request(self) -> Request:
-        """Returns the latest request that names the row's lock or service."""
-        return [request for request in self.requests if self.name.encode() in request.data][-1]
+        return self.own_requests()[-1]
 
     def repeat(self, request: Request) -> None:
         self.assertTrue(self.proxy.repeat(request, LIMIT), "the member does not respond to the copy")
@@ -411,6 +434,12 @@ class LateCopies(Situations):
         self.repeat(request)
         yield observe("free", not self.holder())
         yield self.release(second)
+
+    def when_a_release_arrives_twice(self) -> Observations:
+        lock = self.hold(self.client, delay_ms=LOCK_DELAY_MS)
+        self.doubled.append(self.name)
+        yield self.release(lock)
+        yield self.released()
 
     def when_a_health_report_arrives_after_a_newer_report(self) -> Observations:
         registration = self.register(LONG_TTL_MS)
@@ -512,7 +541,7 @@ class LowFeatureLevel(Restores):
             self.cluster.options = []
             self.cluster.start("n1")
             until(lambda: self.cluster.call("cluster/self")["member"]["featureLevel"] >= 12, "the feature level rises")
-            self.cluster.await_renewal(*(lease["lease"] for lease in self.cluster.call("leases/list")["leases"]
+            self.cluster.await_renewal(*(f"{int(lease['lease']):016x}" for lease in self.cluster.call("leases/list")["leases"]
                                          if lease["ttlMs"] == SHORT_TTL_MS))
         self.rendezvous.meet(restart)
 
@@ -535,6 +564,23 @@ class LowFeatureLevel(Restores):
         lock = self.enqueue(self.client, ttl_ms=SHORT_TTL_MS)
         self.restore_backup()
         yield from self.continue_wait(lock)
+
+    def quiet(self) -> str:
+        """Lasts for more than two renewals."""
+        count = len(self.own_requests())
+        return stays("quiet", lambda: len(self.own_requests()) == count, SHORT_TTL_MS)
+
+    def when_an_instance_is_older_than_an_upgrade_and_a_restore(self) -> Observations:
+        registration = self.register(SHORT_TTL_MS)
+        lease = self.cluster.instances(self.name)["one"]["lease"]
+        self.save_backup()
+        self.raise_level()
+        yield becomes("registered again", lambda: self.cluster.call("leases/keepAlive", leases=[lease])["sequences"][0])
+        yield self.quiet()
+        self.client.call("set_health", handle=registration, health="critical")
+        self.restore_backup()
+        yield becomes("critical", lambda: self.health() == "critical")
+        yield self.quiet()
 
 
 class Denial(Situations):

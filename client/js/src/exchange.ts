@@ -5,7 +5,7 @@ import { TLSSocket } from "node:tls";
 import type { Member } from "./endpoint.js";
 import { messageOf } from "./errors.js";
 import { Failure } from "./failure.js";
-import { afterInput } from "./time.js";
+import { afterInput, now } from "./time.js";
 import { ignore, onAbort } from "./waiting.js";
 
 const TIMED_OUT = "no response in time";
@@ -18,6 +18,8 @@ const MAX_RETRY_AFTER_MS = 60_000;
 export class Exchange {
   /** Runs when the request has a connection. */
   onSent = ignore;
+  /** Runs when connecting has ended. `isFinished` is false after a timeout or a cancellation. */
+  onConnectEnd: (elapsedMs: number, isFinished: boolean) => void = ignore;
 
   readonly #request: ClientRequest;
   readonly #member: Member;
@@ -29,6 +31,7 @@ export class Exchange {
   #response: IncomingMessage | undefined;
   #chunks: AsyncIterator<string, undefined> | undefined;
   #error: Error | undefined;
+  #connectingSince: number | undefined;
   #isSent = false;
 
   constructor(request: ClientRequest, member: Member, body: string, signal: AbortSignal, connectMs: number) {
@@ -41,7 +44,10 @@ export class Exchange {
         resolve(this.#response = response.setEncoding("utf8").on("error", ignore));
       });
     });
-    request.on("error", (error) => { this.#fail(error); });
+    request.on("error", (error) => {
+      this.#endConnect(true);
+      this.#fail(error);
+    });
     request.on("socket", (socket) => { this.#sendWhenConnected(socket, body, connectMs); });
     this.#unlinkSignal = onAbort(signal, () => { this.#fail(new Error("the request was cancelled")); });
   }
@@ -115,6 +121,7 @@ export class Exchange {
     socket.unref();
     const send = (): void => {
       if (this.#error) return;
+      this.#endConnect(true);
       this.#isSent = true;
       this.#request.end(body);
       this.onSent();
@@ -124,6 +131,7 @@ export class Exchange {
       return;
     }
     if (this.#error) return;
+    this.#connectingSince = now();
     this.#cancelConnectTimer = afterInput(connectMs, () => {
       this.#fail(new Error(`no connection within ${String(Math.round(connectMs))} ms`));
     });
@@ -131,7 +139,13 @@ export class Exchange {
     socket.once(socket instanceof TLSSocket ? "secureConnect" : "connect", send);
   }
 
+  #endConnect(isFinished: boolean): void {
+    if (this.#connectingSince !== undefined) this.onConnectEnd(now() - this.#connectingSince, isFinished);
+    this.#connectingSince = undefined;
+  }
+
   #fail(error: Error): void {
+    this.#endConnect(false);
     this.#error ??= error;
     this.#rejectHead(error);
     // After a complete response, the connection may already serve another request.

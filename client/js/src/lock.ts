@@ -218,8 +218,10 @@ export class Lock implements AsyncDisposable {
       this.#work.abort(released(this.name));
       await keepAlive(lifetime.track(this.#sendRelease(call))).catch((error: unknown) => {
         if (!hasCode(error, ...NOT_HELD)) throw error;
-        // Under a safe lease, the earlier ambiguous attempt explains why the token is missing.
-        if (!call.isAmbiguous || lease.safeMs() === 0) throw this.lose("another client has removed it", true);
+        // Under a safe lease, an earlier attempt or a proxy's copy explains why the token is missing.
+        const isCopy = call.isAmbiguous === true
+          || (error instanceof RejectedError && error.reason === "already_released");
+        if (!isCopy || lease.safeMs() === 0) throw this.lose("another client has removed it", true);
       });
       if (this.#claim.sequence === undefined) leases.revoke(lease);
       else idleLeases.put(lease);

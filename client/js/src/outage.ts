@@ -5,6 +5,8 @@ import { now } from "./time.js";
 
 /** An election or a move to another member is shorter, and is not logged. */
 const MIN_OUTAGE_MS = 2000;
+/** A load balancer can send several streams to a hung member before it notices. */
+const MIN_SILENT_STREAMS = 4;
 
 /** Logs each outage and each buffering proxy once, and notifies the application of outages. */
 export class OutageLog {
@@ -33,7 +35,7 @@ export class OutageLog {
 
   /** Records a stream that delivered no event, although a call to the same address succeeds. */
   streamWasSilent(address: string): void {
-    if (++this.#silentStreams !== 2) return;
+    if (++this.#silentStreams !== MIN_SILENT_STREAMS) return;
     this.#warn(`streams from ${address} stay silent while calls work, so a proxy probably buffers responses: `
       + "disable response buffering for /v1/streams/ in the proxy");
   }

@@ -212,7 +212,9 @@ export class Registration implements AsyncDisposable {
     if (ended.aborted) return "missing";
     if (!lastRenewal || lastRenewal.sent.monotonic <= this.#answeredAt) return "current";
     if (lastRenewal.instances === 0) return "missing";
-    return (lastRenewal.sequence ?? Infinity) < this.#applied ? "outdated" : "current";
+    // After an upgrade, the lease needs a number, because only a number can reveal a later restore.
+    const expected = Math.max(this.#applied, this.#lease.isOrdered ? 1 : 0);
+    return (lastRenewal.sequence ?? 0) < expected ? "outdated" : "current";
   }
 
   /** Checks the state again, because setHealth() may have done the work during the wait for the turn. */

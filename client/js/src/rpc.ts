@@ -268,7 +268,7 @@ export class Rpc {
 
   /** Distinguishes a buffering proxy from an outage, after a stream has stayed silent. */
   async #probe(route: Route): Promise<void> {
-    const deadline = now() + PROBE_TIMEOUT_MS + 3 * this.transport.roundTripMs;
+    const deadline = now() + PROBE_TIMEOUT_MS + 3 * this.transport.linkDelayMs;
     const request = { method: "cluster/self", body: {}, token: undefined };
     try {
       await this.transport.post({ ...route, ...request, signal: this.#stopped, deadline });

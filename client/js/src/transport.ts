@@ -15,6 +15,7 @@ import { serialize, type StreamEvent } from "./wire.js";
 const NO_TLS_CODE = /^(ERR_SSL_.*|EPROTO|ECONNRESET)$/;
 /** The connection for a renewal may take as long as its attempt, so that a slow link keeps its locks. */
 const CONNECT_TIMEOUT_MS = { calls: 1000, renewals: Infinity };
+const MAX_CONNECT_TIME_MS = 4000;
 /** Lets a member with thousands of streams send fewer heartbeats than the request asks for. */
 const WATCH_HEADERS = { "Holdfast-Max-Heartbeat-Ms": "5000" };
 
@@ -45,9 +46,16 @@ export class Transport {
   roundTripMs = 0;
 
   readonly #tls: Tls | undefined;
+  /** The duration of the last new connection for a call or a stream. */
+  #connectTimeMs = 0;
 
   constructor(tls: Tls | undefined) {
     this.#tls = tls;
+  }
+
+  /** Extends the limits of connections and streams, which must also work before the first renewal. */
+  get linkDelayMs(): number {
+    return Math.max(this.roundTripMs, Math.min(this.#connectTimeMs, MAX_CONNECT_TIME_MS));
   }
 
   async post(attempt: Attempt): Promise<object> {
@@ -72,7 +80,7 @@ export class Transport {
     const exchange = this.#open(attempt);
     let hasEvents = false;
     const expectInput = (roundTrips = hasEvents ? 0 : 1): void => {
-      exchange.limit(Math.min(3 * heartbeatMs + roundTrips * this.roundTripMs, attempt.deadline - now()));
+      exchange.limit(Math.min(3 * heartbeatMs + roundTrips * this.linkDelayMs, attempt.deadline - now()));
     };
     exchange.onSent = expectInput;
     try {
@@ -116,8 +124,14 @@ export class Transport {
         ...token === undefined ? {} : { authorization: `Bearer ${token}` },
       },
     };
-    const connectMs = CONNECT_TIMEOUT_MS[pool.purpose] + this.roundTripMs;
-    return new Exchange(new NativeRequest(options), member, text, signal, connectMs);
+    const connectMs = CONNECT_TIMEOUT_MS[pool.purpose] + this.linkDelayMs;
+    const exchange = new Exchange(new NativeRequest(options), member, text, signal, connectMs);
+    exchange.onConnectEnd = (elapsedMs, isFinished) => {
+      if (pool.purpose === "renewals") return;
+      // The time of an unfinished attempt is only a lower bound.
+      this.#connectTimeMs = Math.max(elapsedMs, isFinished ? 0 : this.#connectTimeMs);
+    };
+    return exchange;
   }
 
   #classify(error: unknown, exchange: Exchange, { member, signal }: Attempt): Failure {

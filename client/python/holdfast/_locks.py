@@ -9,7 +9,7 @@ from typing import Optional
 
 from ._acquisition import Acquisition, withdraw
 from ._core import Core, Resource
-from ._errors import HoldfastError, LockLostError, RejectedError, code_of, invalid
+from ._errors import HoldfastError, LockLostError, RejectedError, code_of, invalid, reason_of
 from ._lease_state import Claim, ClaimState
 from ._leases import Send
 from ._model import Json, Leader, TransactionResult, transaction_result
@@ -274,7 +274,8 @@ class Hold(Resource):
         except HoldfastError as error:
             if must_repeat := code_of(error) not in ("not_holder", "lock_not_found"):
                 raise
-            if not (write.is_ambiguous and claim.lease.safe_for()):
+            is_copy = write.is_ambiguous or reason_of(error) == "already_released"  # A proxy can repeat a request.
+            if not (is_copy and claim.lease.safe_for()):
                 raise self._lose() from None
         finally:
             if is_confirmed and not self.core.is_closed:

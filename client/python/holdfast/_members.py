@@ -1,12 +1,12 @@
 """Chooses the address for the next attempt, connects to that address, and keeps its idle connections."""
 from __future__ import annotations
 
+import asyncio
 import collections
 import contextlib
 import enum
 import errno
 import json
-import math
 import random
 from collections.abc import Callable, Container, Iterable
 from dataclasses import dataclass, field
@@ -24,6 +24,7 @@ _MAX_DISCOVERED = 100
 _MAX_IDLE = 72
 _IDLE_TIME = 5
 _CONNECT_TIMEOUT = 1
+_MAX_CONNECT_TIME = 4
 FIRST_EVENT_TIMEOUT = 1.5
 _LIST_TIMEOUT = 1  # limits a call of cluster/endpoints and the lookup of the returned names
 _random = random.SystemRandom()  # Processes that seed `random` alike must still choose different members.
@@ -104,6 +105,7 @@ class Loan:
 class Members:
     def __init__(self, runtime: Runtime, options: Options, outage: Outage) -> None:
         self.round_trip = 0.0  # of the last acknowledged renewal. It extends the limits of attempts on a slow link.
+        self._connect_time = 0.0  # of the last new connection for a call or a stream
         self._runtime = runtime
         self._options = options
         self._outage = outage
@@ -117,6 +119,11 @@ class Members:
         self._needs_list = options.discover
         self._changed = Signal()
         self._idle_timer = Timer(self._close_idle)
+
+    @property
+    def link_delay(self) -> float:
+        """Extends the limits of connections and streams, which must also work before the first renewal."""
+        return max(self.round_trip, min(self._connect_time, _MAX_CONNECT_TIME))
 
     async def resolve(self, deadline: float) -> None:
         """Waits until at least one address is known."""
@@ -155,9 +162,8 @@ class Members:
             if idle:
                 return loan
             try:
-                handshakes = 2 if self._options.tls else 1
-                limit = math.inf if use is Use.RENEWAL else _CONNECT_TIMEOUT + handshakes * self.round_trip
-                await connection.open(self._options, min(deadline, now() + limit))
+                await (connection.open(self._options, deadline) if use is Use.RENEWAL
+                       else self._connect(connection, deadline))
                 return loan
             except OSError as error:
                 connection.close()
@@ -173,6 +179,16 @@ class Members:
             except BaseException:
                 connection.close()
                 raise
+
+    async def _connect(self, connection: Connection, deadline: float) -> None:
+        start, handshakes, is_finished = now(), 2 if self._options.tls else 1, True
+        try:
+            await connection.open(self._options, min(deadline, start + _CONNECT_TIMEOUT + handshakes * self.link_delay))
+        except (TimeoutError, asyncio.CancelledError):
+            is_finished = False  # The elapsed time is only a lower bound.
+            raise
+        finally:
+            self._connect_time = max(now() - start, 0 if is_finished else self._connect_time)
 
     def _accepts_streams(self) -> bool:
         return not all(endpoint.is_overloaded(Use.STREAM) for endpoint in self._endpoints.values())
@@ -267,7 +283,7 @@ class Members:
 
     async def _probe(self, endpoint: Endpoint) -> None:
         """Distinguishes a buffering proxy from an outage, after a stream has stayed silent."""
-        deadline = now() + FIRST_EVENT_TIMEOUT + 3 * self.round_trip
+        deadline = now() + FIRST_EVENT_TIMEOUT + 3 * self.link_delay
         connection = Connection(self._runtime, endpoint.address, endpoint.target, for_renewal=False)
         with contextlib.suppress(OSError), contextlib.closing(connection):
             await connection.open(self._options, deadline)

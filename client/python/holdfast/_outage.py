@@ -8,6 +8,7 @@ from ._clock import now
 from ._waiting import Pauses
 
 _MIN_DURATION = 2  # An election or a failover is shorter.
+_MIN_BUFFERED_STREAMS = 4  # A load balancer can send several streams to a hung member before it notices.
 
 
 class Outage:
@@ -38,7 +39,7 @@ class Outage:
     def record_buffered_stream(self, address: str) -> None:
         """A stream has stayed silent although a call to its address succeeds, which is not an outage."""
         self._buffered_streams += 1
-        if self._buffered_streams == 2:
+        if self._buffered_streams == _MIN_BUFFERED_STREAMS:
             self._warn(f"streams from {address} stay silent while calls work, so a proxy probably buffers the "
                        "responses: disable response buffering for /v1/streams/ in the proxy")
 

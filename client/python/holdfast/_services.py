@@ -55,7 +55,7 @@ class Registrar(Resource):
         self._wanted = self._stored = _health(health, "")  # compared by identity, because each mark counts
         self._refusal: tuple[Json, RejectedError] | None = None
         self._revision = 0
-        self._sequence = 0  # of the last request that has succeeded
+        self._sequence = 0  # of the last request that has succeeded, or 0 if that request had none
         self._checked = 0.0  # Only a renewal that was sent later shows that the instance is missing or outdated.
         self._may_be_registered = False
         self._is_unsettled = False  # The last registration has neither succeeded nor been rejected.
@@ -98,7 +98,7 @@ class Registrar(Resource):
         order = self.lease.next_order()
         call = partial(self.core.transport.call, method, deadline=deadline, write=Write(), backoff=backoff)
         result = await send_in_order(self.lease, call, request | order)
-        self._sequence, self._checked = order.get("sequence", 0), now()
+        self._sequence, self._checked = order.get("sequence", 0) if self.lease.is_ordered else 0, now()
         return result
 
     async def _register_again(self, is_lost: bool) -> None:
@@ -115,10 +115,10 @@ class Registrar(Resource):
         return not lease or lease.has_ended or (lease.instances == 0 and lease.renewed > self._checked)
 
     def _is_outdated(self) -> bool:
-        """True if the cluster was restored to a state before the last successful request."""
+        """True after a restore, and after an upgrade, because only a sequence number can reveal a later restore."""
         lease = self.lease
-        return (lease is not None and lease.stored_sequence is not None and lease.stored_sequence < self._sequence
-                and lease.renewed > self._checked)
+        return (lease is not None and lease.renewed > self._checked
+                and (lease.stored_sequence or 0) < max(self._sequence, 1 if lease.is_ordered else 0))
 
     def _must_register(self) -> bool:
         return self._is_unsettled or self._is_missing() or self._is_outdated()

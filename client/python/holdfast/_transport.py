@@ -202,7 +202,7 @@ class Transport:
             def silence_limit() -> float:
                 return min(deadline, leave_at, now() + 3 * interval)
 
-            first_event_by = min(deadline, now() + FIRST_EVENT_TIMEOUT + self.members.round_trip)
+            first_event_by = min(deadline, now() + FIRST_EVENT_TIMEOUT + self.members.link_delay)
             try:
                 await _start(connection, method, body, token, first_event_by)
                 await connection.await_event(silence_limit)
@@ -245,7 +245,7 @@ class Transport:
             with contextlib.suppress(OSError):  # The end of the response makes the connection reusable.
                 await connection.read_body(now() + 0.05)
 
-        connected_by = self.deadline() + 2 * self.members.round_trip
+        connected_by = self.deadline() + 2 * self.members.link_delay
         await self._authenticated(exchange, min(deadline, connected_by), anonymous, Use.STREAM)
 
     async def _authenticated(self, exchange: Callable[[Loan, str], Awaitable[T]], deadline: float,

@@ -79,6 +79,14 @@ describe("claims", { timeout: 4 * LIMIT_MS }, () => {
     assert.deepEqual(member.received("streams/acquire")[0].acquire, claim);
   });
 
+  it("grants a lease before streams/acquire, so that a request fails in an outage", async (test) => {
+    const { client, member, waiting, watch } = await startWaiter(test, assert.fail, STREAM_GRANTS);
+    watch.send("ended", { error: { code: "permission_denied", message: "denied" } });
+    await (await waiting).release();
+    await client.lock("b", OPTIONS);
+    assert.equal(member.received("leases/grant").length, 2);
+  });
+
   it("remembers that a member lacks locks/enqueue", async (test) => {
     const { client, member } = await connectToFake(test, {
       ...STREAM_GRANTS,

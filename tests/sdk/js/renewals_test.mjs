@@ -336,17 +336,18 @@ describe("restores and outages", { timeout: 4 * LIMIT_MS }, () => {
     assert.deepEqual(order, ["release", "revoke"]);
   });
 
-  it("the second silent stream is logged, and is neither an outage nor moves renewals", async (test) => {
-    const { client, log, renewal, received, settle } =
+  it("the fourth silent stream is logged, and is neither an outage nor moves renewals", async (test) => {
+    const { client, member, log, renewal, received, settle } =
       await start(test, { "locks/enqueue": () => QUEUED, "streams/watch": never });
     client.lock("a", OPTIONS).catch(() => {});
     await received("streams/watch", 1);
     const first = await renewal();
     await first.answer("waiting");
-    for (let streams = 2; streams <= 4; streams++) {
+    for (let streams = 2; streams <= 6; streams++) {
       await received("streams/watch", streams);
       await received("cluster/self", streams - 1);
       await settle();
+      assert.ok(log.length === 0 || member.received("cluster/self").length >= 4);
       advance(2000);
     }
     assert.equal((await renewal()).socket, first.socket);

@@ -293,9 +293,10 @@ class Waiters(RenewalCase):
         first.judge("held", 7)
         self.await_extension(holder)
         self.pool.submit(self.client.watch, "a")
-        self.received("streams/watch", 4)
-        self.assertIs(self.renewal().exchange, first.exchange)
         eventually(lambda: self.logged("probably buffers"), "the proxy is reported", PATIENCE)
+        self.assertGreaterEqual(len(self.member.received("cluster/self")), 4)
+        self.received("streams/watch", 6)
+        self.assertIs(self.renewal().exchange, first.exchange)
         self.assertEqual((self.logged("probably buffers"), self.logged("unavailable")), (1, 0))
 
     def test_silent_streams_are_an_outage_if_calls_fail_too(self) -> None:

@@ -58,9 +58,9 @@ final class Call {
         return sequence;
     }
 
-    /** Returns whether an attempt may have taken effect without a response. */
-    boolean isAmbiguous() {
-        return isAmbiguous;
+    /** Returns whether an earlier attempt or a proxy's copy can explain the rejection of a release. */
+    boolean mayBeCopy() {
+        return isAmbiguous || cause != null && cause.isAlreadyReleased();
     }
 
     /** Lets the current attempt finish, and prevents further attempts. Any thread can call this method. */

@@ -78,7 +78,7 @@ final class EventStream {
         if (route.isOverloaded()) {
             throw Failure.temporary("all members are overloaded");
         }
-        long roundTrip = core.roundTripMillis();
+        long roundTrip = core.transport().linkDelayMillis();
         long limit = 3 * heartbeatMillis + roundTrip;
         Failure failure;
         try (Response response = core.transport().open(route, method,
@@ -104,7 +104,7 @@ final class EventStream {
 
     /** Distinguishes a buffering proxy from an outage, after the stream has stayed silent. */
     private void probe() throws InterruptedException {
-        Deadline deadline = Deadline.in(PROBE_MILLIS + 3 * core.roundTripMillis());
+        Deadline deadline = Deadline.in(PROBE_MILLIS + 3 * core.transport().linkDelayMillis());
         try {
             core.transport().open(route, "cluster/self", Json.object(), "", deadline).close();
             core.outage().streamBuffered(route);

@@ -99,6 +99,10 @@ final class Failure extends Exception {
                 && (reason.equals("session_expired") || reason.isEmpty() && !namesOtherLease);
     }
 
+    boolean isAlreadyReleased() {
+        return reason.equals("already_released");
+    }
+
     /** Records that another address has not failed yet. */
     void noteUntriedAddress() {
         skipsPause = isUnsent();

@@ -218,7 +218,7 @@ final class Hold implements Lease.Holder {
             if (!(e instanceof RejectedException error && error.is("not_holder", "lease_not_found"))) {
                 core.leases().dispose(lease, this::repeatRelease);
                 throw e;
-            } else if (!call.isAmbiguous() || !lease.isSafe()) { // else an earlier attempt succeeded
+            } else if (!call.mayBeCopy() || !lease.isSafe()) {
                 throw failRelease();
             }
         }

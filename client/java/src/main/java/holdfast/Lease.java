@@ -24,6 +24,10 @@ final class Lease {
      */
     record Renewal(Timestamp sent, boolean isExtended, long level, Verdict verdict, long instances,
             long sequence) {
+        /** True after a restore, and after an upgrade, because only a number can reveal a later restore. */
+        boolean isOutdated(long confirmedSequence) {
+            return sequence < Math.max(confirmedSequence, level >= ORDERING_LEVEL ? 1 : 0);
+        }
     }
 
     /** The lock that a lease holds. The methods run under the lease's monitor, so they must not block. */

@@ -12,6 +12,8 @@ import java.util.function.Consumer;
 final class Outage {
     private static final long MIN_MILLIS = 2000;
     private static final long RECOVERY_MILLIS = 1000;
+    /** A load balancer can send several streams to a hung member before it notices. */
+    private static final long MIN_BUFFERED_STREAMS = 4;
 
     private final Tasks tasks;
     private final Consumer<Boolean> listener;
@@ -62,9 +64,8 @@ final class Outage {
         }
     }
 
-    /** Logs only the second stream in a row, because a short stall has the same effect on a single stream. */
     void streamBuffered(Route route) {
-        if (bufferedStreams.incrementAndGet() == 2) {
+        if (bufferedStreams.incrementAndGet() == MIN_BUFFERED_STREAMS) {
             monitor.run(() -> log("streams from " + route + " stay silent while calls work, so a proxy "
                     + "probably buffers responses; disable its response buffering for /v1/streams/"));
         }

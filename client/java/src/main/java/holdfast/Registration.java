@@ -256,8 +256,7 @@ public final class Registration implements AutoCloseable {
     private void repair() throws InterruptedException {
         Lease.Renewal renewal = lease.lastRenewal();
         boolean isNewer = renewal.sent().isAfter(updatedAt);
-        // A restored cluster can have the instance with an older health.
-        boolean isRestored = isNewer && renewal.sequence() < updatedSequence;
+        boolean isOutdated = isNewer && renewal.isOutdated(updatedSequence);
         if (lease.hasEnded()) {
             lose(lease.endCause());
         } else if (isNewer && renewal.instances() == 0) {
@@ -265,7 +264,7 @@ public final class Registration implements AutoCloseable {
         }
         Report report = reports.pending().orElse(null);
         try {
-            if (!isListed || isRestored) {
+            if (!isListed || isOutdated) {
                 register();
             } else if (report != null) {
                 mark(report, core.deadline());

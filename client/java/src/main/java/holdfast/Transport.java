@@ -18,15 +18,23 @@ import javax.net.ssl.SSLHandshakeException;
 final class Transport {
     private static final long CONNECT_MILLIS = 1000;
     private static final long HANDSHAKE_MILLIS = 2000;
+    private static final long MAX_CONNECT_TIME_MILLIS = 4000;
 
     private final Tls tls;
     private final Route.Pool pool;
     private final LongSupplier roundTripMillis;
+    /** The duration of the last new connection. */
+    private volatile long connectMillis;
 
     Transport(Tls tls, Route.Pool pool, LongSupplier roundTripMillis) {
         this.tls = tls;
         this.pool = pool;
         this.roundTripMillis = roundTripMillis;
+    }
+
+    /** Extends the limits of connections and streams, which must also work before the first renewal. */
+    long linkDelayMillis() {
+        return Math.max(roundTripMillis.getAsLong(), Math.min(connectMillis, MAX_CONNECT_TIME_MILLIS));
     }
 
     /** Returns a copy of a request whose timeout ends shortly before the deadline. */
@@ -106,6 +114,8 @@ final class Transport {
         Endpoint endpoint = route.address().endpoint();
         Wire wire = null;
         boolean isConnected = false;
+        boolean isRefused = false;
+        Timestamp start = Timestamp.now();
         try {
             var tcp = new TcpWire();
             wire = tcp;
@@ -121,12 +131,15 @@ final class Transport {
             isConnected = true;
             return new Connection(wire, context);
         } catch (IOException e) {
-            if (!(wire instanceof TlsWire) || e instanceof SocketTimeoutException) {
+            isRefused = !(e instanceof SocketTimeoutException);
+            if (!(wire instanceof TlsWire) || !isRefused) {
                 throw Failure.unreachable("cannot connect to " + describe(route, e));
             } else if (!(e instanceof SSLHandshakeException alert && tls.allowsPlaintextAfter(alert))) {
                 throw handshakeFailure(route, e);
             }
         } finally {
+            // The time of an unfinished attempt is only a lower bound.
+            connectMillis = Math.max(start.elapsedMillis(), isConnected || isRefused ? 0 : connectMillis);
             if (wire != null && !isConnected) {
                 wire.close();
             }
@@ -136,7 +149,7 @@ final class Transport {
 
     /** A renewal may connect slowly, because another attempt starts when the renewal is late. */
     private Deadline limit(Deadline deadline, long millis) {
-        return pool == Route.Pool.RENEWALS ? deadline : deadline.atMost(millis + roundTripMillis.getAsLong());
+        return pool == Route.Pool.RENEWALS ? deadline : deadline.atMost(millis + linkDelayMillis());
     }
 
     private static void tunnel(Connection proxy, Endpoint endpoint, Deadline deadline)
