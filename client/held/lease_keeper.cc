@@ -100,12 +100,15 @@ void LeaseKeeper::send_due(Instant at) {
   }
 }
 
-/// On a slow link, connecting takes longer than a lease is safe. The link for calls bridges that time, unless
-/// renewals are failing, because it may lead to the same member.
+/// Renewals borrow the link for calls in two cases:
+/// - On a slow link, connecting takes longer than a lease is safe. This does not apply while renewals are
+///   failing, because both links may lead to the same member.
+/// - A member accepts an expired or revoked token only on a connection that used it while it was valid.
 kj::Promise<Result<kj::Own<Link>>> LeaseKeeper::link(Instant deadline) {
-  if (is_failing_ || channel_.current().get() != nullptr) return channel_.link(deadline);
+  const bool is_connecting = !is_failing_ && channel_.current().get() == nullptr;
   kj::Own<Link> borrowed = calls_.current();
-  if (borrowed.get() == nullptr) return channel_.link(deadline);
+  if (borrowed.get() == nullptr || (!is_connecting && rejected_token_ != login_.token()))
+    return channel_.link(deadline);
   channel_.stay_connected();
   return Result<kj::Own<Link>>(kj::mv(borrowed));
 }
@@ -149,7 +152,8 @@ kj::Promise<LeaseKeeper::Results> LeaseKeeper::ask(Batch& batch, Link& link) {
   if (std::ranges::none_of(claims, &ClaimBelief::attempt)) claims.clear();
   auto request = link.leases().keepAliveRequest();
   const auto timeout = std::chrono::ceil<milliseconds>(batch.late_after);
-  Attempt{link, login_.token(), timeout, {}}.fill(request.initCall());
+  batch.token = login_.token();
+  Attempt{link, batch.token, timeout, {}}.fill(request.initCall());
   write_renewal(ids, claims, static_cast<schema::Leases::KeepAliveParams::Builder&>(request));
   return sdk::send(ask_for_outcome<Results::value_type>(kj::mv(request), &read_renewals))
       .catch_([](kj::Exception&& exception) -> Results {
@@ -183,6 +187,7 @@ void LeaseKeeper::failed(Batch& batch, Link* link, const std::string& why) {
 
 void LeaseKeeper::refused(const std::shared_ptr<Batch>& batch, const Error& why) {
   failed(*batch, nullptr, {});
+  if (why.code == Errc::kInvalidToken) rejected_token_ = batch->token;
   // A user needs no permission to renew the user's own leases.
   if (why.code == Errc::kPermissionDenied) login_.user_removed();
   if (!login_.retries_after(why.code, batch->sent.front().sent_at)) return give_up(*batch, why);

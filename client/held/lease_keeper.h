@@ -4,6 +4,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -54,6 +55,7 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
   struct Batch {
     std::vector<std::shared_ptr<session::Lease>> leases;
     std::vector<session::Renewal> sent = {};
+    std::string token = {};
     Duration late_after = Duration::max();
     Duration limit = Duration::max();
     bool has_failed = false;  ///< or is late
@@ -80,6 +82,7 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
   Login& login_;
   bool is_failing_ = false;  ///< an attempt has failed or is late, and none has succeeded since
   std::string refusal_;      ///< of the last renewal, if this client was not let in
+  std::optional<std::string> rejected_token_;  ///< the last token that a member called invalid
   std::map<LeaseId, Kept> kept_;
   kj::TaskSet tasks_;
   Instant armed_ = kNever;

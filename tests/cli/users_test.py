@@ -188,9 +188,7 @@ class Enabled(unittest.TestCase):
         lease = cluster.ok_as(token, "lease", "grant", "8s")["lease"]
         kept = cluster.spawn_as(token, "lease", "keep-alive", lease)
         kept.line()
-        # A lease outlasts the token only after its first renewal. That includes the leases of the queued claims.
         leases += [cluster.lock(name)[1][0]["lease"] for name in ("fay", "fay/other")]
-        cluster.await_renewal(*leases)
 
         cluster.ok("user", "token", "fay", "--revoke")
         self.assertIn("log in again", cluster.refusal(token, "get", "fay"))
