@@ -1,0 +1,71 @@
+"""The files that the tarball and the image take from the build machine's Debian packages, and their licences."""
+import pathlib
+import re
+import subprocess
+from collections.abc import Iterable
+
+from workspace import TREE, ReleaseError, Workspace, copy, run, write
+
+# These libraries are compiled into the programs. The static libraries in the tarball's command need no entry, because
+# holdfastd uses the shared libraries of the same source packages.
+HEADER_PACKAGES = ("libasio-dev", "libcli11-dev", "libexpected-dev", "nlohmann-json3-dev")
+COMMON_LICENSES = pathlib.Path("/usr/share/common-licenses")
+NOTICE = """\
+Holdfast is licensed under the Apache License, Version 2.0, which is in the file LICENSE.
+
+This distribution also contains code from the Debian packages below. Their licences are in this directory,
+and common-licenses/ has the texts that they refer to. To download the source code of a package, run
+"apt-get source SOURCE=VERSION" on Debian. Debian's snapshot archive keeps the superseded versions.
+
+PACKAGE SOURCE=VERSION
+"""
+
+
+def architecture() -> str:
+    return run("dpkg", "--print-architecture").strip()
+
+
+def copy_stripped(program: pathlib.Path, destination: pathlib.Path) -> None:
+    destination.parent.mkdir(parents=True, exist_ok=True)
+    run("strip", "-o", destination, program)
+
+
+def loader(program: pathlib.Path) -> pathlib.Path:
+    """Returns: the path of the program's dynamic loader."""
+    return pathlib.Path(re.findall(r"program interpreter: (.*)\]", run("readelf", "--program-headers", program))[0])
+
+
+def shared_libraries(*programs: pathlib.Path) -> set[pathlib.Path]:
+    """Returns: the direct and indirect dependencies, except the loader. Each file name is the name that the loader looks for."""
+    listing = run("ldd", *programs, LD_LIBRARY_PATH="", LD_PRELOAD="")
+    if missing := sorted(set(re.findall(r"(\S+) => not found", listing))):
+        raise ReleaseError(f"the programs need {', '.join(missing)}, which this machine lacks. Run scripts/deps and build again.")
+    return {pathlib.Path(path) for path in re.findall(r"=> (/.*) \(0x", listing)}
+
+
+def owning_packages(files: Iterable[pathlib.Path]) -> set[str]:
+    # /lib is a link to /usr/lib. dpkg knows each file by only one of its two paths, and reports an error for the other.
+    paths = {str(file.resolve()).removeprefix("/usr") for file in files}
+    listing = subprocess.run(["dpkg-query", "--search", *paths, *(f"/usr{path}" for path in paths)], capture_output=True, text=True,
+                             check=False).stdout
+    owners = {path.removeprefix("/usr"): package for package, path in re.findall(r"^(\S+): (/.*)", listing, re.M)}
+    if unknown := sorted(paths - owners.keys()):
+        raise ReleaseError(f"no Debian package contains {', '.join(unknown)}, so the licence is unknown. Build with Debian's libraries.")
+    return set(owners.values())
+
+
+def copy_licenses(workspace: Workspace, packages: set[str], destination: pathlib.Path) -> None:
+    """Writes the licences of Holdfast, of the libraries that are compiled into it, and of `packages`."""
+    console = workspace.build / "console/licenses.txt"
+    if not console.exists():
+        raise ReleaseError("a release must include the web console, but holdfastd was built without it. "
+                           "Run scripts/deps, build again with HOLDFAST_CONSOLE=ON, and check the build's warnings.")
+    copy(console, destination / "web-console.txt")
+    copy(TREE / "LICENSE", destination / "LICENSE")
+    listing = run("dpkg-query", "--show", "--showformat=${Package} ${source:Package}=${source:Version}\n", *packages, *HEADER_PACKAGES)
+    write(destination / "NOTICE", NOTICE + listing)
+    for line in listing.splitlines():
+        package = line.split()[0]
+        copy(pathlib.Path("/usr/share/doc", package, "copyright"), destination / f"{package}.txt")
+    for text in COMMON_LICENSES.iterdir():
+        copy(text, destination / "common-licenses" / text.name)

@@ -1,0 +1,50 @@
+"""The packages of the five SDKs."""
+from workspace import TREE, Workspace, copy, copy_source, pack, run
+
+
+def build_python(workspace: Workspace) -> None:
+    source = copy_source("client/python", workspace.scratch / "python")
+    copy(TREE / "LICENSE", source / "LICENSE")
+    # Debian's Python has the build tools, so pip downloads nothing.
+    run("/usr/bin/python3", "-I", "-m", "pip", "--isolated", "--disable-pip-version-check", "--no-cache-dir", "wheel", "--no-index",
+        "--no-deps", "--no-build-isolation", "--wheel-dir", workspace.output, source)
+
+
+def build_npm(workspace: Workspace) -> None:
+    source = copy_source("client/js", workspace.scratch / "js")
+    copy(TREE / "LICENSE", source / "LICENSE")
+    tools = workspace.build / "sdk/js/tools"  # shared with the SDK's tests
+    run("cmake", f"-DSOURCE={source}", f"-DMODULES={tools}", "-P", TREE / "cmake/NpmInstall.cmake")
+    (source / "node_modules").symlink_to(tools / "node_modules")
+    # The script "prepack" compiles the SDK, so it must run even if the user's configuration disables scripts.
+    run("npm", "pack", "--ignore-scripts=false", "--no-update-notifier", "--pack-destination", workspace.output, cwd=source)
+
+
+def build_java(workspace: Workspace) -> None:
+    source = copy_source("client/java", workspace.scratch / "java")
+    copy(TREE / "LICENSE", source / "src/main/resources/META-INF/LICENSE")
+    run("mvn", "--batch-mode", "--quiet", "--offline", "-Daether.offline.protocols=file", "--settings", "debian-settings.xml",
+        f"-Dmaven.repo.local={workspace.scratch / 'repository'}", "-Dmaven.test.skip", "-Dmaven.javadoc.skip", "package",
+        cwd=source, MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC")
+    name = f"holdfast-client-{workspace.version}"
+    copy(source / "pom.xml", workspace.output / f"{name}.pom")
+    for jar in (f"{name}.jar", f"{name}-sources.jar"):
+        copy(source / "target" / jar, workspace.output / jar)
+
+
+def build_go(workspace: Workspace) -> None:
+    name = f"holdfast-go-{workspace.version}"
+    source = copy_source("client/go", workspace.scratch / name, "*_test.go")
+    copy(TREE / "LICENSE", source / "LICENSE")
+    pack(workspace, f"{name}.tar.gz")
+
+
+def build_cpp(workspace: Workspace) -> None:
+    """The source that CMakeLists.txt uses inside another project. The compiled library is in libholdfast-dev."""
+    name = f"holdfast-cpp-{workspace.version}"
+    top = workspace.scratch / name
+    for folder in ("cmake", "base", "schema", "tls", "net", "client"):
+        copy_source(folder, top / folder, "go", "java", "js", "python")
+    for file in ("CMakeLists.txt", "LICENSE"):
+        copy(TREE / file, top / file)
+    pack(workspace, f"{name}.tar.gz")
