@@ -19,25 +19,25 @@ tl::unexpected<Error> no_secret() {
 
 tl::unexpected<Error> other_secret() {
   return fail(Errc::kPermissionDenied,
-              "the two members have different secrets; use the same --peer-secret-file on every member");
+              "the two members have different secrets; use the same --peer-secret-file on every member, "
+              "and --peer-extra-secret-file to rotate the secret");
 }
 
 }  // namespace
 
-std::string SecretCheck::code(char side) const {
-  return tls::hmac_sha256(secret_.bytes, side + hex(hello_->cluster.value(), 16) +
-                                             hex(hello_->member.value(), 16) +
-                                             hex(hello_->expected.value(), 16) + hello_->nonce + nonce_);
+std::string SecretCheck::code(const std::string& secret, char side) const {
+  return tls::hmac_sha256(secret, side + hex(hello_->cluster.value(), 16) + hex(hello_->member.value(), 16) +
+                                      hex(hello_->expected.value(), 16) + hello_->nonce + nonce_);
 }
 
 Hello SecretCheck::greet(Hello hello) {
-  if (!secret_.bytes.empty()) hello.nonce = tls::random_bytes(kNonceBytes);
+  if (!secret_.keyring.empty()) hello.nonce = tls::random_bytes(kNonceBytes);
   nonce_.clear();
   return hello_.emplace(std::move(hello));
 }
 
 Result<std::optional<Proof>> SecretCheck::as_dialling(const Decoded& frame) {
-  if (secret_.bytes.empty() || !nonce_.empty()) return std::nullopt;
+  if (secret_.keyring.empty() || !nonce_.empty()) return std::nullopt;
   const auto* const proof = std::get_if<Proof>(&frame);
   if (proof == nullptr) {
     // Other refusals need the proof too: by them a stranger could end this member.
@@ -47,23 +47,31 @@ Result<std::optional<Proof>> SecretCheck::as_dialling(const Decoded& frame) {
     return no_secret();
   }
   nonce_ = proof->nonce;
-  if (nonce_.size() != kNonceBytes || !is_same_secret(proof->code, code(kAccepting))) return other_secret();
-  return Proof{{}, code(kDialling)};
+  if (nonce_.size() != kNonceBytes) return other_secret();
+  const Keyring::Secrets& secrets = secret_.keyring.secrets();
+  for (const std::string& secret : {secrets.primary, secrets.extra}) {
+    if (!secret.empty() && is_same_secret(proof->code, code(secret, kAccepting)))
+      return Proof{{}, code(secret, kDialling)};
+  }
+  return other_secret();
 }
 
 Result<std::optional<Proof>> SecretCheck::as_accepting(const Decoded& frame) {
   if (hello_) {
     const auto* const proof = std::get_if<Proof>(&frame);
-    if (proof == nullptr || !is_same_secret(proof->code, code(kDialling))) return other_secret();
+    if (proof == nullptr || expected_code_.empty() || !is_same_secret(proof->code, expected_code_))
+      return other_secret();
     return std::nullopt;
   }
   hello_ = std::get<Hello>(frame);
-  if (secret_.bytes.empty() || hello_->nonce.size() != kNonceBytes) {
+  if (secret_.keyring.empty() || hello_->nonce.size() != kNonceBytes) {
     if (secret_.is_required()) return no_secret();
     return std::nullopt;
   }
   nonce_ = tls::random_bytes(kNonceBytes);
-  return Proof{nonce_, code(kAccepting)};
+  const std::string& primary = secret_.keyring.secrets().primary;
+  expected_code_ = code(primary, kDialling);
+  return Proof{nonce_, code(primary, kAccepting)};
 }
 
 }  // namespace holdfast::peer

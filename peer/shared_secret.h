@@ -5,15 +5,16 @@
 
 #include "base/result.h"
 #include "peer/codec.h"
+#include "peer/keyring.h"
 
 /// Members without TLS prove to each other that they are members.
 namespace holdfast::peer {
 
 struct SharedSecret {
-  std::string bytes = {};    ///< empty: there is none
+  Keyring keyring = {};
   bool is_optional = false;  ///< members that have none are taken too, while a cluster moves
 
-  bool is_required() const { return !bytes.empty() && !is_optional; }
+  bool is_required() const { return !keyring.empty() && !is_optional; }
 };
 
 /// One side of one connection, until the other has proved that it has the secret, or need not.
@@ -23,6 +24,9 @@ struct SharedSecret {
 ///                             <--     Proof with a nonce
 ///     Proof                   -->     only here the Hello counts
 ///                             <--     Hello, or Refusal
+///
+/// The accepting side uses its primary secret. The dialling side accepts either of its secrets, and responds
+/// with the secret that matched.
 class SecretCheck {
  public:
   explicit SecretCheck(const SharedSecret& secret) : secret_(secret) {}
@@ -39,11 +43,12 @@ class SecretCheck {
 
  private:
   /// Over the side, so that no proof serves as the other's, the cluster, both members and both nonces.
-  std::string code(char side) const;
+  std::string code(const std::string& secret, char side) const;
 
   const SharedSecret& secret_;
   std::optional<Hello> hello_;
-  std::string nonce_;  // of the accepting side
+  std::string nonce_;          // of the accepting side
+  std::string expected_code_;  // stored, because the keyring can change before the dialling side responds
 };
 
 }  // namespace holdfast::peer

@@ -1,16 +1,13 @@
 #include "server/options/option_values.h"
 
-#include <cerrno>
 #include <charconv>
 #include <cmath>
-#include <cstring>
 #include <set>
 #include <string_view>
 #include <utility>
 
 #include "base/letter_case.h"
 #include "base/member_name.h"
-#include "base/read_file.h"
 #include "base/text.h"
 #include "server/listening.h"
 #include "server/options/automatic_options.h"
@@ -18,6 +15,7 @@
 #include "server/options/cors_option.h"
 #include "server/options/discovery_options.h"
 #include "server/options/dns_options.h"
+#include "server/options/security_options.h"
 #include "server/options/tls_options.h"
 
 namespace holdfast::server {
@@ -220,33 +218,12 @@ Applied apply_allowed_hosts(const std::string& text, Options& options) {
   return {};
 }
 
-Applied apply_peer_secret_file(const std::string& path, Options& options) {
-  constexpr std::size_t kLeastBytes = 32;
-  const auto wrong_size = [&path] {
-    return fail(
-        Errc::kInvalidArgument,
-        path + " must contain 32 to 1024 random bytes; create it with: head -c 32 /dev/urandom >" + path);
-  };
-  const auto bytes = read_file(path, 2 * limits::kKiB);
-  if (!bytes && bytes.error() == EFBIG) return wrong_size();
-  if (!bytes) return fail(Errc::kInvalidArgument, path + " cannot be read: " + std::strerror(bytes.error()));
-  // A text means the same with a line end or a byte order mark.
-  std::string_view secret = *bytes;
-  if (is_utf8(secret)) secret = trimmed(secret.substr(secret.starts_with("\xEF\xBB\xBF") ? 3 : 0));
-  if (secret.size() < kLeastBytes || secret.size() > limits::kKiB) return wrong_size();
-  options.peer_secret = secret;
-  return {};
-}
-
-Applied apply_peer_secret(const std::string& text, Options& options) {
-  if (text != "optional" && text != "required")
-    return fail(
-        Errc::kInvalidArgument,
-        "must be optional or required; put the secret itself in the file named by --peer-secret-file");
-  if (options.peer_secret.empty())
-    return fail(Errc::kInvalidArgument, "this option requires --peer-secret-file");
-  options.is_peer_secret_optional = text == "optional";
-  return {};
+Applied apply_empty_start(const std::string& text, Options& options) {
+  EmptyStart& mode = options.backups.empty_start;
+  if (text == "warn") return mode = EmptyStart::kWarn, Applied();
+  if (text == "wait") return mode = EmptyStart::kWait, Applied();
+  if (text == "allow") return mode = EmptyStart::kAllow, Applied();
+  return fail(Errc::kInvalidArgument, "\"" + abbreviated(text) + "\" must be warn, wait or allow");
 }
 
 std::vector<OptionValue> options_of_member() {
@@ -317,21 +294,14 @@ std::vector<OptionValue> options_of_cluster() {
 }
 
 std::vector<OptionValue> options_of_security() {
-  return {
-      {"peer-secret-file", "FILE",
-       "File with a shared secret of 32 to 1024 random bytes, which authenticates members to each other "
-       "without TLS. Use the same secret on every member",
-       apply_peer_secret_file},
-      {"peer-secret", "MODE",
-       "Whether other members must have the shared secret: required or optional. Use optional while you roll "
-       "out the secret [required]",
-       apply_peer_secret},
+  std::vector<OptionValue> values = options_of_peer_secret();
+  values.push_back(
       {"allow-host", "NAME,...",
        "Host names whose web pages may call this member, for example the name of a reverse proxy. localhost "
        "and the host of --advertise need not be listed unless a proxy uses them",
-       apply_allowed_hosts},
-      cors_option(),
-  };
+       apply_allowed_hosts});
+  values.push_back(cors_option());
+  return values;
 }
 
 std::vector<OptionValue> options_of_data() {
@@ -365,6 +335,10 @@ std::vector<OptionValue> options_of_backups() {
        }},
       {"backup-keep", "NUMBER", "Number of scheduled backups to keep [24]",
        [](const std::string& text, Options& options) { return apply_count(text, options.backups.keep); }},
+      {"empty-start", "MODE",
+       "What to do before bootstrapping an empty cluster while --backup-dir contains backups: warn, wait or "
+       "allow. With wait, the member waits until you restart it with --restore or with allow [warn]",
+       apply_empty_start},
   };
 }
 
@@ -444,6 +418,7 @@ const std::vector<OptionGroup>& option_groups() {
       {"Discovery", options_of_discovery()},
       {"TLS", options_of_tls()},
       {"Security", options_of_security()},
+      {"Users", options_of_users()},
       {"DNS", options_of_dns()},
       {"Consul", options_of_consul()},
       {"Storage", options_of_data()},
@@ -563,6 +538,7 @@ Result<void> check_together(const Options& options) {
                 "--force-new-cluster cannot be combined with --rejoin; use --force-new-cluster to keep this "
                 "member's data, or --rejoin to move it aside");
   }
+  if (auto good = check_users(options); !good) return good;
   if (auto good = check_discovery(options); !good) return good;
   if (auto good = check_addresses(options); !good) return good;
   return check_tls(options);

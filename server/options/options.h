@@ -15,6 +15,7 @@
 #include "base/time.h"
 #include "net/encryption.h"
 #include "node/history/history_limits.h"
+#include "peer/keyring.h"
 #include "rpc/service_context.h"
 #include "server/probes/address_rules.h"
 
@@ -23,6 +24,7 @@ namespace holdfast::server {
 
 enum class LogFormat { kText, kJson };
 enum class UiMode { kAuto, kWrite, kOff };
+enum class EmptyStart { kWarn, kWait, kAllow };
 
 struct ClusterMember {
   std::string name;
@@ -92,6 +94,21 @@ struct BackupOptions {
   std::filesystem::path directory = {};  ///< empty: no backups are scheduled
   milliseconds interval = std::chrono::hours(1);
   std::size_t keep = 24;
+  EmptyStart empty_start = EmptyStart::kWarn;
+};
+
+/// docs/operating/users-and-audit.md
+struct UserOptions {
+  std::string root_password = {};  ///< empty: a new cluster has no users
+  std::string operator_name = {};  ///< may be empty
+  std::string operator_password = {};
+  bool restores_passwords = false;
+};
+
+/// docs/operating/tls.md
+struct PeerSecretFiles {
+  std::string primary = {};
+  std::string extra = {};  ///< empty: the secret is read only at startup
 };
 
 struct Options {
@@ -136,8 +153,10 @@ struct Options {
   std::string certs;                       ///< directory whose files complete the two below
   PortTls client_tls;                      ///< of `listen`, and of what this member asks at others' ports
   PortTls peer_tls;                        ///< between members
-  std::string peer_secret;                 ///< what its file has
+  peer::Keyring peer_secret;               ///< the contents of `peer_secret_files`
+  PeerSecretFiles peer_secret_files = {};
   bool is_peer_secret_optional = false;
+  UserOptions users = {};
 };
 
 /// Looks up an environment variable.

@@ -91,10 +91,37 @@ TEST_CASE("members talk at each step of introducing a secret") {
   });
 }
 
+TEST_CASE("members that are at most one step of a rotation apart connect in both directions") {
+  const std::string old_secret(32, 'a');
+  const std::string new_secret(32, 'b');
+  const SharedSecret steps[] = {{Keyring(old_secret)},
+                                {Keyring(old_secret, new_secret)},
+                                {Keyring(new_secret, old_secret)},
+                                {Keyring(new_secret)}};
+  const int step = GENERATE(0, 1, 2);
+  WithSecrets pair(steps[step], steps[step + 1]);
+  run_until(pair.loop, [&] { return pair.one.connected.size() == 1 && pair.two.connected.size() == 1; });
+  pair.one.transport->send(vote(pair.one, pair.two, 1));
+  run_until(pair.loop, [&] { return pair.two.received.size() == 1; });
+}
+
+TEST_CASE("a change of the keyring applies to the next handshake, and not to one in progress") {
+  SharedSecret rotating{std::string(32, 'a')};
+  SecretCheck accepting(rotating);
+  SecretCheck dialling(kRequired);
+  const Hello hello = dialling.greet(hello_of(identity(1), MemberId(2)));
+  const Proof challenge = accepting.as_accepting(hello).value().value_or(Proof());
+  Keyring(rotating.keyring).replace(kAnother.keyring.secrets());
+  CHECK(accepting.as_accepting(dialling.as_dialling(challenge).value().value_or(Proof())));
+
+  const Hello next = dialling.greet(hello);
+  CHECK_FALSE(dialling.as_dialling(SecretCheck(rotating).as_accepting(next).value().value_or(Proof())));
+}
+
 TEST_CASE("a member without the secret is told why it is refused, and its Hello counts for nothing") {
   const SharedSecret other = GENERATE(SharedSecret(), kAnother);
   WithSecrets pair(kRequired, other);
-  const std::string why = other.bytes.empty() ? "has no shared secret" : "different secrets";
+  const std::string why = other.keyring.empty() ? "has no shared secret" : "different secrets";
   run_until(pair.loop, [&] {
     return pair.one.lines.count({"refused_by_peer", why}) > 0 &&
            pair.two.lines.count({"refused_by_peer", why}) > 0;

@@ -64,9 +64,9 @@ TEST_CASE_METHOD(Hashing, "a token is 32 new letters, and its digest is the same
 TEST_CASE("the members' secret is the bytes of its file, and of a text without its line end") {
   const std::string text(32, 's');
   for (const std::string& content : {text, text + "\n", "\xEF\xBB\xBF" + text + "\r\n"})
-    CHECK(with_secret(content).value().options.peer_secret == text);
+    CHECK(with_secret(content).value().options.peer_secret.secrets().primary == text);
   const std::string bytes = "\n" + std::string(30, '\xff') + " ";
-  CHECK(with_secret(bytes).value().options.peer_secret == bytes);
+  CHECK(with_secret(bytes).value().options.peer_secret.secrets().primary == bytes);
   CHECK_FALSE(with_secret(text).value().options.is_peer_secret_optional);
   CHECK(with_secret(text, {"--peer-secret", "optional"}).value().options.is_peer_secret_optional);
 }
