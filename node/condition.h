@@ -16,6 +16,8 @@ namespace holdfast::node {
 
 /// Of a member that is to be brought up to date before it counts.
 constexpr std::string_view kOlderCopy = "older_copy";
+/// A member with this condition must not serve clients.
+constexpr std::string_view kAwaitsUsers = "awaits_users";
 
 struct Condition {
   std::string name;    ///< for scripts. DO NOT CHANGE: it is part of the API
@@ -42,6 +44,7 @@ struct Facts {
   Duration backlog_age{0};    ///< how long the oldest of them has waited
   bool disputed = false;      ///< its state differs from others', and no majority has either
   Space space;
+  bool awaits_users = false;  ///< Options::initial_users may be missing from its state
 };
 
 /// The conditions of a member, the gravest first; none: it does its part.

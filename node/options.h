@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "base/ids.h"
@@ -8,6 +9,7 @@
 #include "base/time.h"
 #include "node/bounds.h"
 #include "node/history/history_limits.h"
+#include "node/initial_users.h"
 #include "raft/core.h"
 #include "state/feature_level.h"
 
@@ -51,6 +53,7 @@ struct Options {
   /// get a grace period until then: see LeaseClock::to_end(). Empty: the member is never overloaded.
   std::function<Instant(Instant now)> busy_until;
   Bounds bounds;
+  std::optional<InitialUsers> initial_users;  ///< nothing: a new cluster has no users
 };
 
 }  // namespace holdfast::node
