@@ -11,6 +11,8 @@
 #include <system_error>
 #include <utility>
 
+#include "base/sync_directory.h"
+
 namespace holdfast::cli {
 
 namespace {
@@ -81,12 +83,11 @@ client::Result<void> NewFile::write(std::string_view bytes) {
 
 client::Result<void> NewFile::commit() {
   const fs::path folder = path_.has_parent_path() ? path_.parent_path() : fs::path(".");
-  const int directory = open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  const bool done = directory >= 0 && fsync(descriptor_) == 0 &&
-                    std::rename(unfinished_.c_str(), path_.c_str()) == 0 && fsync(directory) == 0;
-  const int error = errno;
-  if (directory >= 0) close(directory);
-  if (!done) return failed("cannot be written: " + std::string(std::strerror(error)));
+  if (fsync(descriptor_) != 0 || std::rename(unfinished_.c_str(), path_.c_str()) != 0)
+    return failed("cannot be written: " + std::string(std::strerror(errno)));
+  if (const std::error_code error = sync_directory_if_supported(folder))
+    return failed("was written, but may not survive a crash: syncing its directory failed: " +
+                  error.message());
   close(std::exchange(descriptor_, -1));
   to_remove = nullptr;
   return {};

@@ -6,11 +6,11 @@
 #include <charconv>
 #include <ctime>
 #include <filesystem>
-#include <limits>
 #include <system_error>
 #include <tuple>
 #include <utility>
 
+#include "base/sync_directory.h"
 #include "storage/backup/backup_file.h"
 #include "storage/files.h"
 #include "storage/sqlite/failure.h"
@@ -19,6 +19,8 @@ namespace holdfast::storage {
 namespace {
 
 constexpr std::string_view kStoredPrefix = "holdfast-";
+constexpr const char* kPartialPrefix = ".holdfast-";
+constexpr const char* kPartialSuffix = ".partial";
 constexpr const char* kStoredTimeFormat = "%Y%m%dT%H%M%SZ";
 constexpr std::size_t kOriginDigits = 12;
 constexpr std::size_t kMaxMemberChars = 128;
@@ -34,6 +36,11 @@ std::string file_name_part(std::string_view text) {
 
 std::string mebibytes_text(std::uint64_t bytes) {
   return std::to_string((bytes + (1 << 20) - 1) >> 20) + " MiB";
+}
+
+/// The file system failed, so the file may be intact.
+bool is_unreadable(const Result<BackupFacts>& facts) {
+  return !facts && facts.error().code == Errc::kStorage;
 }
 
 /// Runs `action`, and returns a StorageFailure as an error.
@@ -90,24 +97,35 @@ Result<StoredBackup> BackupDirectory::store(const std::string& source, std::uint
   Result<StoredBackup> stored = in_backup_directory(path_, [&]() -> Result<StoredBackup> {
     if (!check_space(size)) {
       // After --backup-keep was lowered, the directory may be too full for the backup that would rotate it.
-      if (const auto newest = newest_intact(std::numeric_limits<std::uint64_t>::max())) {
-        if (auto rotated = rotate(*newest); !rotated) return fail(rotated.error());
-      }
+      if (auto rotated = rotate_existing(); !rotated) return fail(rotated.error());
     }
     if (auto copied = copy(source, size); !copied) return fail(copied.error());
     const Result<BackupFacts> facts = read_backup(partial_path());
+    if (is_unreadable(facts)) return fail(keep_unverified(facts.error()));
     if (!facts || facts->digest != digest) {
       return fail(Errc::kCorrupt, "the copy in \"" + path_ + "\" failed verification; check its disk" +
                                       (facts ? "" : " (" + facts.error().message + ")"));
     }
     const std::string name = file_name(facts->made, facts->revision);
-    SystemFiles files;
-    files.rename(partial_path(), path_in(path_, name));
-    files.sync_directory(path_);
+    SystemFiles().rename(partial_path(), path_in(path_, name));
+    if (const std::error_code error = sync_directory_if_supported(path_)) {
+      return fail(Errc::kStorage,
+                  "syncing the directory \"" + path_ + "\" failed: " + error.message() +
+                      "; the new backup may not survive a crash, so no old backup was deleted");
+    }
+    remove_backup({unverified_path(), "", nullptr});
     return StoredBackup{name, facts->made, facts->revision};
   });
   if (!stored) remove_backup({partial_path(), "", nullptr});
   return stored;
+}
+
+Error BackupDirectory::keep_unverified(const Error& read_error) const {
+  SystemFiles().rename(partial_path(), unverified_path());
+  return {Errc::kStorage,
+          "the copy could not be read back, and was kept as \"" + unverified_path() +
+              "\"; check it with holdfast snapshot show (" + read_error.message + ")",
+          {}};
 }
 
 /// Opens the source for each piece, so that a hanging write does not keep a deleted source on the data disk.
@@ -126,11 +144,12 @@ Result<void> BackupDirectory::copy(const std::string& source, std::uint64_t size
 }
 
 Result<void> BackupDirectory::check_space(std::uint64_t bytes) const {
-  SystemFiles files;
-  const std::uint64_t total = files.total_bytes(path_);
-  const std::uint64_t free = files.free_bytes(path_);
-  const std::uint64_t spare = std::min(total / 5, kMaxSpareBytes);
-  if (total == 0 || free >= bytes + spare) return {};  // some network file systems report no size
+  std::error_code error;
+  const std::filesystem::space_info space = std::filesystem::space(path_, error);
+  if (error || space.capacity == 0) return {};  // some network file systems report no size
+  const std::uint64_t free = space.available;
+  const std::uint64_t spare = std::min<std::uint64_t>(space.capacity / 5, kMaxSpareBytes);
+  if (free >= bytes + spare) return {};
   return fail(Errc::kStorage, "not enough disk space in \"" + path_ + "\": the backup needs " +
                                   mebibytes_text(bytes) + " and must leave " + mebibytes_text(spare) +
                                   " free, but only " + std::to_string(free >> 20) +
@@ -143,6 +162,16 @@ Result<void> BackupDirectory::rotate(const StoredBackup& newest) const {
     for (const std::string& name : expired(files.list(path_), newest)) files.remove(path_in(path_, name));
     return {};
   });
+}
+
+/// Deletes nothing if the newest backup cannot be read, because that backup may be intact.
+Result<void> BackupDirectory::rotate_existing() const {
+  for (const StoredBackup& backup : own_backups(SystemFiles().list(path_))) {
+    const Result<BackupFacts> facts = read_backup(path_in(path_, backup.name));
+    if (facts) return rotate(backup);
+    if (is_unreadable(facts)) break;
+  }
+  return {};
 }
 
 /// Creates no parents: a missing parent usually means that a volume is not mounted.
@@ -164,7 +193,15 @@ std::optional<StoredBackup> BackupDirectory::newest_intact(std::uint64_t now) co
 }
 
 std::string BackupDirectory::partial_path() const {
-  return path_in(path_, ".holdfast-" + origin_ + ".partial");
+  return path_in(path_, kPartialPrefix + origin_ + kPartialSuffix);
+}
+
+std::string BackupDirectory::unverified_path() const {
+  return path_in(path_, std::string(kStoredPrefix) + "unverified-" + origin_ + ".backup");
+}
+
+bool BackupDirectory::is_partial(std::string_view name) {
+  return name.starts_with(kPartialPrefix) && name.ends_with(kPartialSuffix);
 }
 
 std::string BackupDirectory::file_name(std::uint64_t made, Revision revision) const {

@@ -23,6 +23,7 @@ struct StoredBackup {
 ///
 ///     holdfast-20250131T120000Z-MEMBER-r1234-ORIGIN.backup    complete and verified
 ///     .holdfast-ORIGIN.partial                                being written
+///     holdfast-unverified-ORIGIN.backup                       the newest copy, if it could not be read back
 ///
 /// ORIGIN is the start of the data id. Files with another origin are never deleted, so neither another member
 /// nor a member that lost its data can delete good backups. DO NOT CHANGE the names.
@@ -51,6 +52,7 @@ class BackupDirectory {
   /// Deletes expired(). Requires: `newest` is verified.
   Result<void> rotate(const StoredBackup& newest) const;
 
+  static bool is_partial(std::string_view name);
   std::string file_name(std::uint64_t made, Revision revision) const;
   /// The backups of this data directory among `names`, by descending revision and then descending time.
   std::vector<StoredBackup> own_backups(const std::vector<std::string>& names) const;
@@ -61,6 +63,9 @@ class BackupDirectory {
  private:
   std::optional<StoredBackup> parse(const std::string& name) const;
   std::string partial_path() const;
+  std::string unverified_path() const;
+  Error keep_unverified(const Error& read_error) const;
+  Result<void> rotate_existing() const;
   void create_if_missing() const;
   std::optional<StoredBackup> newest_intact(std::uint64_t now) const;
   Result<void> check_space(std::uint64_t bytes) const;

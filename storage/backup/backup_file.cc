@@ -1,6 +1,9 @@
 #include "storage/backup/backup_file.h"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -183,14 +186,16 @@ Result<BackupFacts> read_backup(const fs::path& path) {
   const std::string name = "\"" + path.string() + "\"";
   std::error_code error;
   if (!fs::exists(path, error)) {
-    return fail(Errc::kInvalidArgument,
-                name + (error ? " cannot be read: " + error.message() : " does not exist"));
+    if (error) return fail(Errc::kStorage, name + " cannot be read: " + error.message());
+    return fail(Errc::kInvalidArgument, name + " does not exist");
   }
   if (!fs::is_regular_file(path, error)) return fail(Errc::kInvalidArgument, name + " is not a file");
   try {
-    Connection file(path.string(), "", 0, Access::kReadOnly);
+    // A backup never changes, so reading it needs no file locks, which some network file systems lack.
+    Connection file(path.string(), "", 0, Access::kImmutable);
     const Result<std::string> digest = check_bytes(file, name);
     if (!digest) return fail(digest.error());
+    file.execute("PRAGMA temp_store=MEMORY");  // a container may have no writable directory
     if (auto whole = check_tables(file, name); !whole) return fail(whole.error());
     BackupFacts facts = facts_of(file);
     facts.digest = *digest;
@@ -200,8 +205,11 @@ Result<BackupFacts> read_backup(const fs::path& path) {
     return facts;
   } catch (const StorageFailure& failure) {
     const Error why = failure.to_error();
-    if (why.code != Errc::kCorrupt) return fail(why);
-    return fail(Errc::kCorrupt, name + " is damaged: " + why.message);
+    if (why.code == Errc::kCorrupt) return fail(Errc::kCorrupt, name + " is damaged: " + why.message);
+    if (::access(path.c_str(), R_OK) != 0 && errno == EACCES)
+      return fail(Errc::kStorage,
+                  name + " cannot be read: permission denied; only its owner can read a backup");
+    return fail(why);
   }
 }
 
@@ -227,7 +235,7 @@ std::string seal_backup(const Location& checkpoint) {
 Result<void> copy_from_backup(const fs::path& path, const BackupFacts& facts, const Location& to) {
   try {
     return with_files(to, [&](Files& files) -> Result<void> {
-      Connection from(path.string(), "", 0, Access::kReadOnly);
+      Connection from(path.string(), "", 0, Access::kImmutable);
       files.remove(to.path + "-wal");
       const auto copy = files.create(to.path);
       const std::uint64_t size = from.file_size() - FileDigest::kLineBytes;

@@ -1,31 +1,44 @@
 // Preloaded into a server to slow down its disk and to change its clocks. faults.py controls it through the
-// file that FAULT_FILE names.
+// file that FAULT_FILE names. The directory FAULT_DIRECTORY can fail as a network file system does.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
 #include <poll.h>
 #include <algorithm>
+#include <array>
 #include <atomic>
+#include <cerrno>
+#include <climits>
 #include <csignal>
+#include <cstdarg>
 #include <cstdint>
 #include <cstdlib>
 #include <ctime>
+#include <string>
+#include <string_view>
 
 namespace {
 
 constexpr std::int64_t kSecond = 1'000'000'000;
 constexpr std::int64_t kSyncStep = 10'000'000;
 
-/// In nanoseconds.
 struct Faults {
+  // In nanoseconds.
   std::atomic<std::int64_t> sync_time;
   std::atomic<std::int64_t> wall_offset;
   std::atomic<std::int64_t> monotonic_stop;  ///< the time at which the clock stops, or 0
   std::atomic<std::int64_t> wall_stop;
+  // The errno of an operation in FAULT_DIRECTORY, or 0.
+  std::atomic<std::int64_t> lock_error;
+  std::atomic<std::int64_t> directory_sync_error;
+  std::atomic<std::int64_t> read_error;
+  std::atomic<std::int64_t> size_error;
 };
 
 const Faults& faults() {
@@ -49,6 +62,27 @@ void delay_sync() {
     poll(nullptr, 0, kSyncStep / 1'000'000);
 }
 
+/// Returns whether an operation on `path` must fail, and then sets errno.
+bool fails(std::string_view path, std::int64_t error) {
+  const char* const directory = error == 0 ? nullptr : std::getenv("FAULT_DIRECTORY");
+  if (directory == nullptr || !path.starts_with(directory)) return false;
+  errno = static_cast<int>(error);
+  return true;
+}
+
+bool fails(int file, std::int64_t error) {
+  if (error == 0) return false;
+  std::array<char, PATH_MAX> path{};
+  const std::string link = "/proc/self/fd/" + std::to_string(file);
+  return readlink(link.c_str(), path.data(), path.size() - 1) > 0 && fails(path.data(), error);
+}
+
+bool sync_fails(int file) {
+  const std::int64_t error = faults().directory_sync_error;
+  struct stat status {};
+  return error != 0 && fstat(file, &status) == 0 && S_ISDIR(status.st_mode) && fails(file, error);
+}
+
 std::int64_t limit_time(std::int64_t now, std::int64_t stop) { return stop == 0 ? now : std::min(now, stop); }
 
 bool has_clock_stopped() {
@@ -68,12 +102,33 @@ void dump_counts(int) { getsid(0); }
 // NOLINTBEGIN(readability-inconsistent-declaration-parameter-name): glibc uses reserved names
 int fsync(int file) {
   delay_sync();
-  return original<fsync>("fsync")(file);
+  return sync_fails(file) ? -1 : original<fsync>("fsync")(file);
 }
 
 int fdatasync(int file) {
   delay_sync();
-  return original<fdatasync>("fdatasync")(file);
+  return sync_fails(file) ? -1 : original<fdatasync>("fdatasync")(file);
+}
+
+// SQLite calls the 64-bit variants of fcntl() and pread().
+int fcntl64(int file, int command, ...) {  // NOLINT(cert-dcl50-cpp): glibc's signature
+  va_list arguments;
+  va_start(arguments, command);
+  void* const argument = va_arg(arguments, void*);
+  va_end(arguments);
+  const bool is_lock = command == F_GETLK || command == F_SETLK || command == F_SETLKW;
+  if (is_lock && fails(file, faults().lock_error)) return -1;
+  return original<fcntl64>("fcntl64")(file, command, argument);
+}
+
+ssize_t pread64(int file, void* bytes, size_t count, off64_t offset) {
+  return fails(file, faults().read_error) ? -1 : original<pread64>("pread64")(file, bytes, count, offset);
+}
+
+int statvfs(const char* path, struct statvfs* status) noexcept {
+  using Function = int (*)(const char*, struct statvfs*);
+  static const auto real = reinterpret_cast<Function>(dlsym(RTLD_NEXT, "statvfs"));
+  return fails(path, faults().size_error) ? -1 : real(path, status);
 }
 
 int clock_gettime(clockid_t clock, timespec* time) noexcept {

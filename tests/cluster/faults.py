@@ -1,11 +1,12 @@
-"""Members with slow disks and wrong clocks. fault_shim.cc implements the faults."""
+"""Members with slow disks, wrong clocks and failing file systems. fault_shim.cc implements the faults."""
 import os
 import struct
 import time
+from collections.abc import Sequence
 
 from cluster import BIN, Cluster
 
-FIELDS = ("sync_time", "wall_offset", "monotonic_stop", "wall_stop")
+FIELDS = ("sync_time", "wall_offset", "monotonic_stop", "wall_stop", "lock_error", "directory_sync_error", "read_error", "size_error")
 HUNG = 3600  # the time of a sync that does not return during a test
 
 
@@ -21,10 +22,17 @@ class Faulty(Cluster):
                              "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
 
     def set_fault(self, field, seconds, names):
+        self.set_field(field, round(seconds * 1e9), names)
+
+    def set_error(self, field: str, number: int) -> None:
+        """The operation fails with this errno in the directory that the variable FAULT_DIRECTORY names."""
+        self.set_field(field, number, ())
+
+    def set_field(self, field: str, value: int, names: Sequence[str]) -> None:
         """Without names, the fault applies to all members."""
         for name in names or self.names:
             with open(self.fault_file(name), "r+b") as file:
-                os.pwrite(file.fileno(), struct.pack("q", round(seconds * 1e9)), 8 * FIELDS.index(field))
+                os.pwrite(file.fileno(), struct.pack("q", value), 8 * FIELDS.index(field))
 
     def set_sync_time(self, seconds, *names):
         self.set_fault("sync_time", seconds, names)

@@ -39,7 +39,8 @@ EDGES = {
     # Backups and certificates are read and made where they lie, without a member.
     "cli": {"holdfast", "base/digest.h", "base/instance_address.h",
             "base/endpoint.h", "base/help_layout.h", "base/instance_choice.h", "base/limits.h", "base/read_file.h", "base/text.h",
-            "base/json_string.h", "storage/backup/backup_file.h", "tls/certificates.h", "tls/pem_file.h"},
+            "base/json_string.h", "base/sync_directory.h", "storage/backup/backup_directory.h", "storage/backup/backup_file.h",
+            "tls/certificates.h", "tls/pem_file.h"},
     "examples": {"holdfast"},
 }
 # What a folder may name of its own module, if not all of it.
