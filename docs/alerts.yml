@@ -11,6 +11,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not responding"
 
+      # A pending pod is no target, so it has no series at all. The first part reports each cluster that had a target
+      # in the last day, and the second part reports a job without any target.
+      - alert: HoldfastNoMembers
+        expr: |
+          (
+            group by (job, namespace) (last_over_time(up{job="holdfast"}[1d]))
+              unless on (job, namespace) etcd_server_has_leader{job="holdfast"}
+          ) or on (job) absent(up{job="holdfast"})
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "no member of the cluster reports metrics"
+          description: "All members are down, pending or waiting, or Prometheus does not find them."
+
       - alert: HoldfastNoLeader
         expr: etcd_server_has_leader{job="holdfast"} == 0
         for: 30s
@@ -139,11 +153,21 @@ groups:
           summary: "a {{ $labels.kind }} certificate of {{ $labels.instance }} expires within 2 days or has expired; new connections fail after the expiry"
           description: "The member's log line with event=certificate_ends names the certificate. docs/operating/tls.md explains how to renew it."
 
+      # A member saves its first backup as soon as the cluster has a leader.
+      - alert: HoldfastBackupMissing
+        expr: holdfast_backup_present{job="holdfast"} == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has no scheduled backup"
+          description: "The member's log line with event=backup_failed has the reason. docs/operating/backups.md explains scheduled backups."
+
       # A member retries a failed backup, so a backup may be late by one interval, up to an hour.
       - alert: HoldfastBackupTooOld
         expr: |
           holdfast_backup_age_seconds{job="holdfast"}
             > holdfast_backup_interval_seconds{job="holdfast"} + clamp_max(holdfast_backup_interval_seconds{job="holdfast"}, 3600)
+            unless holdfast_backup_present{job="holdfast"} == 0
         for: 10m
         labels: {severity: warning}
         annotations:

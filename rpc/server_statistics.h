@@ -30,6 +30,7 @@ struct BackupStatistics {
   Duration age{0};
   Duration interval{0};
   std::uint64_t failures = 0;
+  bool is_present = false;  ///< if false, `age` is the time since the start
 };
 
 /// Statistics of the server's other components, for metrics and for the member's status.

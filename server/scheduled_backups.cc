@@ -48,7 +48,7 @@ ScheduledBackups::ScheduledBackups(const BackupOptions& options, net::EventLoop&
       newest_(loop.now()),
       alarm_(loop) {
   context_.server.backups = [this] {
-    return rpc::BackupStatistics{loop_.now() - newest_, options_.interval, failures_};
+    return rpc::BackupStatistics{loop_.now() - newest_, options_.interval, failures_, has_backup_};
   };
 }
 
@@ -118,6 +118,7 @@ void ScheduledBackups::resume(const storage::BackupDirectory::Contents& contents
   const Instant now = loop_.now();
   Instant due = now;
   if (contents.newest_made) {
+    has_backup_ = true;
     const auto age = unix_time() - std::chrono::seconds(*contents.newest_made);
     newest_ = now - std::max<Duration>(age, Duration(0));
     due = std::max<Instant>(due, newest_ + options_.interval);
@@ -179,6 +180,7 @@ void ScheduledBackups::store(const node::BackupFile& file) {
 }
 
 void ScheduledBackups::stored(const storage::StoredBackup& backup, std::uint64_t size) {
+  has_backup_ = true;
   newest_ = attempted_;
   retry_delay_ = Duration(0);
   run_task([backup](const storage::BackupDirectory& directory) { return directory.rotate(backup); },

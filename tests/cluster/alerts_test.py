@@ -22,6 +22,7 @@ PEER_EXPIRY = EXPIRY.replace("client", "peer")
 CA_EXPIRY = EXPIRY.replace("member", "ca")
 BACKUP_AGE = "holdfast_backup_age_seconds"
 BACKUP_INTERVAL = "holdfast_backup_interval_seconds"
+BACKUP_PRESENT = "holdfast_backup_present"
 AUDIT_DROPS = "holdfast_audit_dropped_lines_total"
 STARTED = "process_start_time_seconds"
 BEHIND = 'holdfast_condition{name="behind"}'
@@ -50,7 +51,7 @@ HEALTHY = {
     AUDIT_DROPS: 5, "holdfast_log_dropped_lines_total": 5,
     "holdfast_clock_skew_seconds": -1.9,
     EXPIRY: 15 * DAY,
-    BACKUP_AGE: 7100, BACKUP_INTERVAL: 3600,
+    BACKUP_AGE: 7100, BACKUP_INTERVAL: 3600, BACKUP_PRESENT: 1,
     "etcd_mvcc_db_total_size_in_bytes": 89, "etcd_server_quota_backend_bytes": 100,
     STATE: 39, 'holdfast_memory_state_bytes{kind="history"}': 40, "holdfast_memory_quota_bytes": 100,
     "process_open_fds": 89, "process_max_fds": 100,
@@ -94,11 +95,18 @@ def rolling_restart(names):
     return {name: restarted(name, series) for name, series in cluster(names).items()}
 
 
+def pending(start: int, end: int) -> dict[str, dict[str, object]]:
+    """A healthy cluster that has no targets between these minutes."""
+    return {name: {key: lambda minute, value=value: None if start <= minute < end else at(value, minute) for key, value in series.items()}
+            for name, series in cluster().items()}
+
+
 def alert(name, instance="n2", severity="warning", /, **labels):
     return {"alertname": f"Holdfast{name}", "severity": severity} | ({"instance": instance} if instance else {}) | labels
 
 
 NO_TOLERANCE = alert("NoFailureTolerance", None, "critical", **JOB)
+NO_MEMBERS = alert("NoMembers", None, "critical", **JOB)
 
 # Each case lists every alert that fires at any time, so it also shows that all other rules stay silent.
 CASES = {
@@ -106,11 +114,16 @@ CASES = {
     "a single node": (cluster(["n1"]), []),
     "two members": (cluster(["n1", "n2"]), []),
     "no TLS, backups or memory quota": (
-        cluster(every={EXPIRY: None, BACKUP_AGE: None, BACKUP_INTERVAL: None, "holdfast_memory_quota_bytes": 0}), []),
+        cluster(every={EXPIRY: None, BACKUP_AGE: None, BACKUP_INTERVAL: None, BACKUP_PRESENT: None, "holdfast_memory_quota_bytes": 0}), []),
     "a rolling restart of three members": (rolling_restart(MEMBERS), []),
     "a rolling restart of five members": (rolling_restart((*MEMBERS, "n4", "n5")), []),
 
     "a member is down": (cluster(n2={"up": during(5, 7, 0, 1)}), [alert("MemberDown", **JOB)]),
+    "all pods have always been pending": ({}, [NO_MEMBERS]),
+    "all pods become pending": (pending(5, END + 1), [NO_MEMBERS]),
+    "all pods are pending for 4 minutes": (pending(5, 9), []),
+    "all members are down or waiting": (
+        {name: {"up": 0} for name in MEMBERS}, [NO_MEMBERS, *(alert("MemberDown", name, **JOB) for name in MEMBERS)]),
     "the quorum is lost": (
         cluster(every={LEADER: 0, "etcd_server_has_leader": 0, TOLERANCE: -1, STALENESS: rising(60)}),
         [alert("NoLeader", name, "critical", **JOB) for name in MEMBERS]),
@@ -145,6 +158,11 @@ CASES = {
         [alert(name, member, severity, kind="member", **JOB) for member in ("n2", "n3")
          for name, severity in (("CertificateExpiresSoon", "warning"), ("CertificateExpiryImminent", "critical"))]),
     "backups have stopped": (cluster(n2={BACKUP_AGE: 7300}), [alert("BackupTooOld", **JOB)]),
+    "an older version's backups have stopped": (cluster(n2={BACKUP_AGE: 7300, BACKUP_PRESENT: None}), [alert("BackupTooOld", **JOB)]),
+    "no backup has succeeded": (
+        cluster(n2={BACKUP_PRESENT: 0, BACKUP_AGE: rising(60)}, n3={BACKUP_PRESENT: 0, BACKUP_AGE: DAY}),
+        [alert("BackupMissing", name, **JOB) for name in ("n2", "n3")]),
+    "the first backup takes 10 minutes": (cluster(n2={BACKUP_PRESENT: during(0, 10, 0, 1)}), []),
     "daily and frequent backups are late": (
         cluster(n1={BACKUP_INTERVAL: 300, BACKUP_AGE: 590}, n2={BACKUP_INTERVAL: 300, BACKUP_AGE: 610},
                 n3={BACKUP_INTERVAL: DAY, BACKUP_AGE: DAY + 3700}),
@@ -196,11 +214,12 @@ class Alerts(unittest.TestCase):
                                                           FAST_SYNCS: rising(980)}),
             "restarting": cluster(every={LEADER: 0, STARTED: rising(60), STALENESS: 100, STATE: 0, SLOW_CALLS: 0}),
             "single": cluster(["n1"]),
+            "pending": pending(5, END + 1),
         }
         series = [one for namespace, members in clusters.items() for one in input_series(members, namespace=namespace)]
         alerts = [labels | {"namespace": "degraded"} for labels in
                   (NO_TOLERANCE, alert("LeaderChangesOften", **JOB), alert("LowMemory"), alert("SlowCalls"), alert("SlowDisk"))]
-        self.evaluate(promtool_case("three namespaces", series, alerts))
+        self.evaluate(promtool_case("four namespaces", series, [*alerts, NO_MEMBERS | {"namespace": "pending"}]))
 
     def test_every_rule_fires_in_a_case_and_has_the_labels_that_its_text_uses(self):
         rules = dict(re.findall(r"- alert: (\w+)(.*?)(?=- alert:|\Z)", RULES.read_text(), re.S))

@@ -30,11 +30,11 @@ class MonitoredCluster(Cluster):
         self.prometheus, *pages = (f"127.0.0.1:{port}" for port in free_ports(members + 1))
         self.pages = dict(zip(self.names, pages))
         self.labels = labels
+        self.backups = self.dir
         self.started = time.time()
 
     def server_words(self, name):
-        backups = self.dir / f"{name}-backups"
-        backups.mkdir(exist_ok=True)
+        backups = self.backups / f"{name}-backups"
         return [*super().server_words(name), "--pages-listen", self.pages[name], "--backup-dir", str(backups), "--backup-interval", "5s"]
 
     @contextlib.contextmanager
@@ -165,6 +165,22 @@ class Dashboard(unittest.TestCase):
         self.await_data(cluster, [(title, target) for title, target in TARGETS if title not in empty])
         self.await_panel(cluster, "Failure tolerance", 0)
         cluster.await_silence()
+
+    def test_a_member_without_a_backup_shows_no_backup_age(self) -> None:
+        cluster = MonitoredCluster(1, {})
+        cluster.backups = cluster.dir / "volume"
+        with cluster, cluster.scraped():
+            eventually(lambda: "HoldfastBackupMissing" in cluster.active_alerts(), "the missing backup is noticed", LIMIT)
+            self.assertEqual((cluster.shown("Newest backup"), cluster.shown("Backup age")), ([], []))
+            cluster.backups.mkdir()
+            eventually(lambda: cluster.shown("Newest backup") and cluster.shown("Backup age"), "the age is shown", LIMIT)
+
+    def test_the_health_panels_are_red_without_data(self) -> None:
+        panels = {panel["title"]: panel for panel in DASHBOARD["panels"]}
+        for title in ("Members up", "Leader", "Failure tolerance", "Unhealthy members", "Newest backup"):
+            field = panels[title]["fieldConfig"]["defaults"]
+            mapped = [one["options"]["result"] for one in field.get("mappings", []) if one["options"].get("match") == "null"]
+            self.assertEqual((mapped or field["thresholds"]["steps"])[0]["color"], "red", title)
 
     def test_panels_are_distinct_and_use_the_selected_data_source(self):
         panels = DASHBOARD["panels"]

@@ -50,7 +50,8 @@ class Metrics(unittest.TestCase):
             self.assertGreater(len(asked), 8)
             while_unwell = {"holdfast_condition"}
             # dashboard_test.py checks these on members with TLS and scheduled backups.
-            optional = {"holdfast_certificate_expiry_timestamp_seconds", "holdfast_backup_age_seconds", "holdfast_backup_interval_seconds",
+            optional = {"holdfast_certificate_expiry_timestamp_seconds", "holdfast_backup_age_seconds", "holdfast_backup_present",
+                        "holdfast_backup_interval_seconds",
                         "holdfast_backup_failures_total"}
             self.assertEqual((told | asked) - there, while_unwell | optional)
 

@@ -184,6 +184,8 @@ void add_backups(const BackupStatistics& backups, Metrics& out) {
   out.gauge("holdfast_backup_age_seconds",
             "Age of this member's newest scheduled backup, or the time since the start if there is none.",
             Seconds(backups.age).count());
+  out.gauge("holdfast_backup_present", "1 if this member has saved or found a scheduled backup of its data.",
+            backups.is_present ? 1 : 0);
   out.gauge("holdfast_backup_interval_seconds", "The value of --backup-interval.",
             Seconds(backups.interval).count());
   out.counter("holdfast_backup_failures_total", "Scheduled backups that failed.",
