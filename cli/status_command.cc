@@ -187,6 +187,7 @@ Json format_json(const client::ClusterStatus& status) {
 }
 
 int status(Context& context, const NoArguments&) {
+  context.options.credentials.serializable_login = true;
   client::Client client = context.connect();
   const auto found = client.status();
   if (!found) return fail(found.error());
@@ -199,13 +200,31 @@ struct HealthArguments {
   bool alive = false;
 };
 
+/// The best survivor for --force-new-cluster. Null if any member that responded has a leader.
+const client::EndpointHealth* newest_log(const std::vector<client::EndpointHealth>& endpoints) {
+  const auto position = [](const client::EndpointHealth& one) {
+    return std::pair(one.last_term, one.last_index);
+  };
+  const client::EndpointHealth* newest = nullptr;
+  for (const client::EndpointHealth& endpoint : endpoints) {
+    if (endpoint.last_index == 0) continue;
+    if (std::ranges::count(endpoint.conditions, "no_leader", &client::Condition::name) == 0) return nullptr;
+    if (!newest || position(endpoint) > position(*newest)) newest = &endpoint;
+  }
+  return newest;
+}
+
 std::string format_text(const std::vector<client::EndpointHealth>& endpoints) {
   Table table({"ENDPOINT", "MEMBER", "CONDITION"});
   for (const client::EndpointHealth& endpoint : endpoints) {
     table.add({endpoint.endpoint + (endpoint.ip.empty() ? "" : " at " + endpoint.ip), or_dash(endpoint.name),
                condition_text(endpoint.healthy, endpoint.conditions)});
   }
-  return table.text();
+  const client::EndpointHealth* const newest = newest_log(endpoints);
+  if (!newest) return table.text();
+  return table.text() + "of the members that responded, " + one_line(newest->name) +
+         " has the newest log (term " + std::to_string(newest->last_term) + ", index " +
+         std::to_string(newest->last_index) + ")\n";
 }
 
 Json format_json(const std::vector<client::EndpointHealth>& endpoints) {
@@ -221,6 +240,8 @@ Json format_json(const std::vector<client::EndpointHealth>& endpoints) {
     one["conditions"] = conditions_json(endpoint.conditions);
     if (!endpoint.ip.empty()) one["ip"] = endpoint.ip;
   }
+  if (const client::EndpointHealth* const newest = newest_log(endpoints))
+    json["newest_log"] = {{"name", newest->name}, {"term", newest->last_term}, {"index", newest->last_index}};
   return json;
 }
 

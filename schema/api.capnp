@@ -1355,11 +1355,14 @@ interface Cluster {
 interface Auth {
   # Authentication, users, roles and permissions. See docs/operating/users-and-audit.md.
 
-  logIn @0 (call :Call, user :Text, password :Text, reuse :Bool) -> (outcome :Outcome(Token));
+  logIn @0 (call :Call, user :Text, password :Text, reuse :Bool, serializable :Bool) -> (outcome :Outcome(Token));
   # Logs in with a password. The token expires 5 minutes after its last use.
   # - user: Required. The name of the user.
   # - password: Required. The user's password.
   # - reuse: If true, the member may return a token that this host has already received for the same password.
+  # - serializable: If true, the member checks the password against its own state, so the login needs no quorum. The token
+  #   is valid only on this member, and only for `cluster/status` and a serializable `cluster/backup`. Members before
+  #   version 0.6.0 do not support this field.
 
   logOut @1 (call :Call) -> (outcome :Outcome(Done));
   # Revokes the token of this request.

@@ -191,6 +191,8 @@ kj::Promise<EndpointHealth> ask(Link& link, EndpointHealth health, bool alive, m
        within](auto&& response) mutable -> kj::Promise<EndpointHealth> {
         const auto member = response.getMember();
         health.name = string_of(member.getName());
+        health.last_term = member.getLastTerm();
+        health.last_index = member.getLastIndex();
         health.healthy = true;
         if (alive) return std::move(health);
         health.conditions = read_conditions(member);

@@ -19,14 +19,15 @@ constexpr milliseconds kWhileAuthIsOff{60'000};
 }  // namespace
 
 kj::Promise<Result<std::string>> log_in(Caller& caller, std::string user, std::string password,
-                                        Instant deadline) {
+                                        Instant deadline, bool serializable) {
   const Request about{.what = "log in", .deadline = deadline, .is_login = true};
   return caller.call<std::string>(
-      about, [user = std::move(user), password = std::move(password)](const Attempt& attempt) {
+      about, [user = std::move(user), password = std::move(password), serializable](const Attempt& attempt) {
         auto request = attempt.link.auth().logInRequest();
         attempt.fill(request.initCall());
         request.setUser(as_text(user));
         request.setPassword(as_text(password));
+        request.setSerializable(serializable);
         return ask_for_outcome<std::string>(
             kj::mv(request), [](schema::Auth::Token::Reader ok) { return string_of(ok.getToken()); });
       });
@@ -36,6 +37,7 @@ Login::Login(Caller& caller, const client::Credentials& credentials, millisecond
              Callback<void(const Error&)> on_rejected)
     : caller_(caller),
       user_(credentials.user),
+      is_serializable_(credentials.serializable_login),
       timeout_(timeout),
       on_rejected_(std::move(on_rejected)),
       password_(Secret::password_of(credentials)),
@@ -82,7 +84,7 @@ void Login::begin() {
 
 /// Also tries a password that was written to the file during the login.
 kj::Promise<Result<std::string>> Login::try_password(Instant deadline) {
-  return log_in(caller_, user_, password_.value(), deadline)
+  return log_in(caller_, user_, password_.value(), deadline, is_serializable_)
       .then([this, deadline](Result<std::string> token) -> kj::Promise<Result<std::string>> {
         const bool is_wrong = !token && token.error().code == Errc::kWrongPassword;
         if (is_wrong && now() < deadline && reload_password()) return try_password(deadline);

@@ -17,7 +17,7 @@ class Caller;
 
 /// Errors: kWrongPassword, kAuthOff.
 kj::Promise<Result<std::string>> log_in(Caller& caller, std::string user, std::string password,
-                                        Instant deadline);
+                                        Instant deadline, bool serializable = false);
 
 /// The pause between attempts of work that waits for a rejected secret to be replaced.
 constexpr milliseconds kRotationRetryInterval{500};
@@ -56,6 +56,7 @@ class Login {
 
   Caller& caller_;
   const std::string user_;
+  const bool is_serializable_;
   const milliseconds timeout_;
   Callback<void(const Error&)> on_rejected_;
   Secret password_;

@@ -17,6 +17,8 @@ namespace {
 /// logs in for every request can add tokens.
 constexpr std::size_t kMaxTokensForCachedLogins = limits::kMaxTokens / 2;
 
+constexpr Duration kMaxOptionalBarrier = std::chrono::seconds(1);
+
 /// A call that waits for password hashes.
 struct PasswordCall {
   ServiceContext& context;
@@ -89,6 +91,15 @@ void after_read_barrier(const SharedPasswordCall& call, Callback<void()> then) {
                                        });
 }
 
+/// The same if a quorum responds quickly. Otherwise `then` runs with this member's state as it is.
+void after_optional_read_barrier(const SharedPasswordCall& call, Callback<void()> then) {
+  if (!call->context.node.leader()) return then();
+  call->context.node.linearizable_read(std::min(call->remaining() / 4, kMaxOptionalBarrier),
+                                       [call, then = std::move(then)](const Result<void>&) mutable {
+                                         if (call->pending.is_wanted()) then();
+                                       });
+}
+
 PasswordQueue::Attempt queued_attempt(const SharedPasswordCall& call, std::string user,
                                       std::string password) {
   call->pending.reached(Pending::Point::kQueued);
@@ -127,6 +138,13 @@ tl::unexpected<Error> reject_login(const PasswordCall& call, const std::string& 
               wrong.value().message + "; requests need no login while authentication only warns");
 }
 
+void log_in_locally(PasswordCall& call, const std::string& user, const std::string& verified_hash) {
+  // The password can change during the verification.
+  if (call.stored_hash(user) != verified_hash) return call.pending.end(state::wrong_password());
+  const std::string token = call.context.gate.add_local_login(call.table().id_of(user), verified_hash);
+  call.pending.end(Answer(issued_token(call.context, token)));
+}
+
 void log_in(const SharedPasswordCall& call, const LogIn& login) {
   if (call->table().mode() == auth::Mode::kOff) return call->pending.end(state::auth_off());
   if (auto able = check_secrets(call->context); !able) return call->pending.end(fail(able.error()));
@@ -141,8 +159,9 @@ void log_in(const SharedPasswordCall& call, const LogIn& login) {
   const bool always_hash =
       call->table().tokens().size() >= kMaxTokensForCachedLogins && !gate.find_login(reuse_key);
   verify_password(call, login.user, login.password, always_hash,
-                  [call, user = login.user, hash, reuse_key](bool is_correct) {
+                  [call, user = login.user, is_local = login.serializable, hash, reuse_key](bool is_correct) {
                     if (!is_correct) return call->pending.end(reject_login(*call, user));
+                    if (is_local) return log_in_locally(*call, user, hash);
                     if (const auto token = call->context.gate.find_login(reuse_key))
                       return call->pending.end(Answer(issued_token(call->context, *token)));
                     add_token<state::LeaseGranted>(call->context, {{}, user, limits::kLoginTtl, hash},
@@ -173,13 +192,17 @@ void change_password(const SharedPasswordCall& call, const ChangePassword& chang
 
 }  // namespace
 
-Result<void> LogIn::validate() const { return check_credentials_size(user, password); }
+Result<void> LogIn::validate() const {
+  if (reuse && serializable) return fail(Errc::kInvalidArgument, "reuse and serializable cannot be combined");
+  return check_credentials_size(user, password);
+}
 
 void LogIn::start(ServiceContext& context, const CallOptions& options, Duration within,
                   Pending pending) const {
   if (auto valid = validate(); !valid) return pending.end(fail(valid.error()));
   const auto call = password_call(context, options, within, std::move(pending));
-  after_read_barrier(call, [call, login = *this] { log_in(call, login); });
+  const auto after_barrier = serializable ? after_optional_read_barrier : after_read_barrier;
+  after_barrier(call, [call, login = *this] { log_in(call, login); });
 }
 
 void LogOut::start(ServiceContext& context, const CallOptions& options, Duration within,

@@ -95,6 +95,7 @@ UserId Gate::identify(const CallOptions& options, const Request& request) {
     if (token->lease && options.reach == Reach::kCluster) renew(token->lease);
     return caller.proven;
   }
+  if (const UserId user = local_user(caller.token_hash, request)) return user;
   const bool outlasts = std::holds_alternative<KeepAlive>(request) || (caller.lasts && !is_write(request));
   return outlasts ? caller.proven : UserId();
 }
@@ -198,6 +199,31 @@ std::optional<std::string> Gate::find_login(const std::string& key) {
 void Gate::remember_login(const std::string& key, const std::string& token) {
   logins_[key] = token;
   tick_later();
+}
+
+std::string Gate::add_local_login(UserId user, const std::string& password_hash) {
+  std::erase_if(local_logins_, [this](const auto& one) { return !is_valid(one.second); });
+  const Instant expires = loop_.now() + limits::kLoginTtl;
+  for (auto& [hash, login] : local_logins_) {
+    if (login.user != user) continue;
+    login.expires = expires;
+    return login.token;
+  }
+  const std::string token = secrets_->new_token() + ".0";  // no log entry created the token
+  local_logins_[hash_of(token)] = {token, user, password_hash, expires};
+  return token;
+}
+
+bool Gate::is_valid(const LocalLogin& login) const {
+  const auth::User* const user = table().find(login.user);
+  return loop_.now() < login.expires && user != nullptr && user->password_hash == login.password_hash;
+}
+
+UserId Gate::local_user(const std::string& token_hash, const Request& request) const {
+  const auto* const backup = std::get_if<MakeBackup>(&request);
+  if (!std::holds_alternative<ShowStatus>(request) && !(backup != nullptr && backup->serializable)) return {};
+  const auto found = local_logins_.find(token_hash);
+  return found != local_logins_.end() && is_valid(found->second) ? found->second.user : UserId();
 }
 
 void Gate::tell_wrong_password(const PasswordQueue::Source& source) {

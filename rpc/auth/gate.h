@@ -61,11 +61,25 @@ class Gate {
   /// Logins that are given again for the same password from the same host, by a digest of these.
   std::optional<std::string> find_login(const std::string& key);
   void remember_login(const std::string& key, const std::string& token);
+  /// Returns a token for a user whose password matched `password_hash`. The token is not in the log, so it
+  /// needs no quorum. This member's state may be stale, so the token is valid only here, and only for the
+  /// requests that a recovery needs: the status and a serializable backup. A new password invalidates it.
+  std::string add_local_login(UserId user, const std::string& password_hash);
   void tell_wrong_password(const PasswordQueue::Source& source);
   /// See WarnList::lines().
   std::vector<std::string> would_refuse() const;
 
  private:
+  struct LocalLogin {
+    std::string token;
+    UserId user;
+    std::string password_hash;
+    Instant expires;
+  };
+
+  bool is_valid(const LocalLogin& login) const;
+  /// Zero if the token is not a valid local login, or if a local login does not permit the request.
+  UserId local_user(const std::string& token_hash, const Request& request) const;
   const auth::AccessToken* find_token(const std::string& hash) const;
   std::string hash_of(std::string_view token) const;
   void renew(LeaseId login);
@@ -83,6 +97,7 @@ class Gate {
   std::map<LeaseId, Instant> renewed_;               // within the last minute or two
   std::map<std::string, std::weak_ptr<void>> held_;  // by the token's hash
   std::map<std::string, std::string> logins_;
+  std::map<std::string, LocalLogin> local_logins_;  // by the token's hash; at most one for each user
   const std::unique_ptr<WarnList> warn_list_;
   std::unique_ptr<Loop::Timer> tick_;
   std::unique_ptr<CallSequence> renewals_;

@@ -26,7 +26,8 @@ struct IssuedToken {
 struct LogIn {
   std::string user;
   std::string password;
-  bool reuse = false;  ///< a login that this host got for the same password will do
+  bool reuse = false;         ///< a login that this host got for the same password will do
+  bool serializable = false;  ///< needs no quorum; see Gate::add_local_login()
 
   Result<void> validate() const;
   void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;

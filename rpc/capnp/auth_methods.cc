@@ -24,12 +24,13 @@ struct LogInMethod : AnsweredWithToken {
   using Request = LogIn;
 
   static LogIn read(Params::Reader in) {
-    return {string_of(in.getUser()), string_of(in.getPassword()), in.getReuse()};
+    return {string_of(in.getUser()), string_of(in.getPassword()), in.getReuse(), in.getSerializable()};
   }
   static void write(const LogIn& asked, Params::Builder out) {
     out.setUser(as_text(asked.user));
     out.setPassword(as_text(asked.password));
     out.setReuse(asked.reuse);
+    out.setSerializable(asked.serializable);
   }
 };
 

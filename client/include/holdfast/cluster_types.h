@@ -67,6 +67,9 @@ struct EndpointHealth {
   bool healthy = false;
   std::vector<Condition> conditions = {};  ///< a healthy member can have the warning "low_memory"
   std::string ip = {};  ///< the address that was checked, if the endpoint is a name that needs a lookup
+  // The newest entry of the member's log, committed or not. Zero if the member did not report it.
+  std::uint64_t last_term = 0;
+  std::uint64_t last_index = 0;
 };
 struct HealthOptions {
   /// Only whether they answer: for a liveness probe, which must not restart a member because others are away.

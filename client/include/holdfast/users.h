@@ -31,6 +31,9 @@ struct Credentials {
   /// Runs on the client's executor, once per rejected secret, when a watch, a lock, a lease or a registration
   /// starts to wait for the secret to be replaced.
   std::function<void(const Error&)> on_rejected = {};
+  /// The member checks the password against its own state, so logging in needs no quorum. Such a login
+  /// permits only status() and a serializable backup().
+  bool serializable_login = false;
 };
 
 struct IssuedToken {
