@@ -163,8 +163,8 @@ std::string describe(const CLI::ParseError& error, const CLI::App& app, const Wo
 
 /// Not those that find their own, ask no member, or ask only what everybody may.
 bool needs_credentials(const CLI::App& command) {
-  for (const std::string name :
-       {"login", "logout", "health", "version", "completion", "cert", "snapshot show"}) {
+  for (const std::string name : {"login", "logout", "health", "version", "completion", "cert",
+                                 "snapshot show", "snapshot list", "member can-stop"}) {
     if (full_name(command).starts_with("holdfast " + name)) return false;
   }
   return true;

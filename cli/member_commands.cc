@@ -6,6 +6,7 @@
 #include "base/read_file.h"
 #include "base/text.h"
 #include "cli/arguments.h"
+#include "cli/can_stop_command.h"
 #include "cli/command.h"
 #include "cli/table.h"
 
@@ -226,6 +227,8 @@ void add_member_commands(CLI::App& app, Chosen& chosen) {
                    "If this file already contains SIZE, succeed even if the cluster is unavailable")
       ->type_name("FILE");
   choose(command, chosen, resized, resize);
+
+  add_can_stop_command(*members, chosen);
 }
 
 void add_leader_commands(CLI::App& app, Chosen& chosen) {

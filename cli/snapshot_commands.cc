@@ -1,16 +1,22 @@
 #include <unistd.h>
 
+#include <algorithm>
+#include <filesystem>
 #include <memory>
 #include <optional>
 #include <string>
+#include <system_error>
+#include <tuple>
+#include <vector>
 
 #include "cli/command.h"
 #include "cli/new_file.h"
 #include "cli/progress.h"
 #include "cli/table.h"
+#include "storage/backup/backup_directory.h"
 #include "storage/backup/backup_file.h"
 
-/// snapshot save: a member's state as a file. snapshot show: what such a file has; asks no member.
+/// snapshot save writes a member's state to a file. snapshot show and list verify such files offline.
 namespace holdfast::cli {
 
 namespace {
@@ -59,6 +65,7 @@ int save_to_stdout(Context& context, const client::BackupOptions& options) {
 }
 
 int save(Context& context, const SaveArguments& arguments) {
+  context.options.credentials.serializable_login = arguments.options.serializable;
   if (arguments.file == kStandardOutput) return save_to_stdout(context, arguments.options);
   NewFile file(arguments.file);
   // Before the member makes anything.
@@ -121,6 +128,102 @@ int show(Context& context, const ShowArguments& arguments) {
   return kDone;
 }
 
+struct ListedFile {
+  std::string name;
+  std::string state;
+  holdfast::Result<storage::BackupFacts> facts;
+};
+
+const char* invalid_state(const std::filesystem::path& path, holdfast::Errc code) {
+  if (code == holdfast::Errc::kStorage) return "unreadable";
+  if (code == holdfast::Errc::kNotEnabled) return "unsupported";
+  // A backup that has lost its header is recognizable only by its name.
+  return code == holdfast::Errc::kCorrupt || path.extension() == ".backup" ? "damaged" : "foreign";
+}
+
+ListedFile verify(const std::filesystem::path& path) {
+  const std::string name = path.filename();
+  if (storage::BackupDirectory::is_partial(name)) {
+    return {name, "partial",
+            holdfast::fail(holdfast::Errc::kCorrupt,
+                           "a member is writing this file, or was interrupted while writing it")};
+  }
+  const holdfast::Result<storage::BackupFacts> facts = storage::read_backup(path);
+  return {name, facts ? "valid" : invalid_state(path, facts.error().code), facts};
+}
+
+/// The valid backups come last, from the oldest to the newest.
+bool is_listed_before(const ListedFile& a, const ListedFile& b) {
+  const auto key = [](const ListedFile& file) {
+    return std::tuple(file.facts ? file.facts->made : 0, file.facts ? file.facts->revision : Revision(),
+                      file.name);
+  };
+  return key(a) < key(b);
+}
+
+std::string format_text(const std::vector<ListedFile>& files) {
+  Table table({"FILE", "STATE", "MADE", "REVISION", "KEYS", "SIZE"});
+  for (const auto& [name, state, facts] : files) {
+    if (!facts) {
+      table.add({name, state, "-", "-", "-", "-"});
+      continue;
+    }
+    table.add({name, state, time_text(facts->made), std::to_string(facts->revision.value()),
+               std::to_string(facts->keys), size_text(facts->size)});
+  }
+  return table.text();
+}
+
+Json format_json(const ListedFile& file) {
+  Json json;
+  set_bytes(json, "file", file.name);
+  json["state"] = file.state;
+  if (file.facts) {
+    json.update(format_json(file.name, *file.facts));
+  } else {
+    set_bytes(json, "error", file.facts.error().message);
+  }
+  return json;
+}
+
+struct ListArguments {
+  std::string directory;
+};
+
+int list_backups(Context& context, const ListArguments& arguments) {
+  namespace fs = std::filesystem;
+  std::vector<ListedFile> files;
+  std::error_code error;
+  for (fs::directory_iterator entry(arguments.directory, error); !error && entry != fs::directory_iterator();
+       entry.increment(error)) {
+    ListedFile file = verify(entry->path());
+    std::error_code ignored;
+    // A running member can rotate a backup away during the listing.
+    if (file.facts || fs::symlink_status(entry->path(), ignored).type() != fs::file_type::not_found)
+      files.push_back(std::move(file));
+  }
+  if (error) {
+    complain("\"" + arguments.directory + "\" cannot be listed: " + error.message() +
+             (error == std::errc::not_a_directory ? "; use holdfast snapshot show for a single file" : ""));
+    return kRefused;
+  }
+  std::ranges::sort(files, is_listed_before);
+  context.output.show([&] { return format_text(files); },
+                      [&] {
+                        Json json;
+                        set_bytes(json, "directory", arguments.directory);
+                        json["files"] =
+                            list_json(files, [](const ListedFile& file) { return format_json(file); });
+                        return json;
+                      });
+  for (const ListedFile& file : files) {
+    if (file.state == "unreadable" || file.state == "unsupported") complain(file.facts.error().message);
+  }
+  if (files.empty() || !files.back().facts)
+    complain("\"" + arguments.directory + "\" contains no valid backup");
+  return kDone;
+}
+
 }  // namespace
 
 void add_snapshot_commands(CLI::App& app, Chosen& chosen) {
@@ -142,6 +245,11 @@ void add_snapshot_commands(CLI::App& app, Chosen& chosen) {
   command = snapshots->add_subcommand("show", "Verify a backup and summarize its contents");
   command->add_option("FILE", shown->file)->required();
   choose(command, chosen, shown, show);
+
+  auto listed = std::make_shared<ListArguments>();
+  command = snapshots->add_subcommand("list", "Verify and list the backups in a directory")->alias("ls");
+  command->add_option("DIR", listed->directory)->required();
+  choose(command, chosen, listed, list_backups);
 }
 
 }  // namespace holdfast::cli

@@ -1,5 +1,7 @@
 """snapshot: a backup is there whole or not at all, and says what it has without a member."""
+import lzma
 import os
+import pathlib
 import re
 import signal
 import stat
@@ -10,6 +12,7 @@ from cluster import eventually
 from single_node import SingleNode
 
 DIGEST = re.compile(r"^[0-9a-f]{24}$")
+FORMATS = pathlib.Path(__file__).resolve().parents[1] / "formats"
 
 
 class Snapshot(SingleNode):
@@ -89,6 +92,52 @@ class Snapshot(SingleNode):
             path.write_bytes(content)
             self.assert_refused(self.run_cli("snapshot", "show", path), 1, str(path), says)
         self.assert_refused(self.run_cli("snapshot", "show", self.folder / "none"), 1, "none", "does not exist")
+
+    def test_a_list_verifies_every_file_and_ends_with_the_newest_backup(self) -> None:
+        self.ok("snapshot", "save", self.folder / "z older 100%?.backup")
+        self.ok("put", "listed", "1")
+        self.addCleanup(self.ok, "del", "listed")
+        self.ok("snapshot", "save", self.file)
+        whole = self.file.read_bytes()
+        others = {
+            ".holdfast-0123456789ab.partial": ("partial", whole[:5000]),
+            "empty.backup": ("damaged", b""),
+            "flipped": ("damaged", whole[:5000] + bytes([whole[5000] ^ 1]) + whole[5001:]),
+            "newer.backup": ("unsupported", whole[:63] + b"\x63" + whole[64:]),
+            "notes.txt": ("foreign", b"text" * 100),
+            "short.backup": ("damaged", whole[:-1000]),
+        }
+        for name, (_, content) in others.items():
+            (self.folder / name).write_bytes(content)
+        (self.folder / "subdirectory").mkdir()
+        os.mkfifo(self.folder / "x-pipe")
+        (self.folder / "y-loop").symlink_to("y-loop")
+        before = self.files()
+
+        offline = {"endpoints": "127.0.0.1:1", "options": ("--user", "root")}
+        files = self.ok("snapshot", "list", self.folder, **offline)["files"]
+        self.assertEqual([(file["file"], file["state"]) for file in files],
+                         [*((name, state) for name, (state, _) in others.items()), ("subdirectory", "foreign"), ("x-pipe", "foreign"),
+                          ("y-loop", "unreadable"), ("z older 100%?.backup", "valid"), ("one.backup", "valid")])
+        self.assertEqual(files[-1], self.ok("snapshot", "show", self.file) | {"file": "one.backup", "state": "valid"})
+        self.assertIn("is truncated", files[5]["error"])
+        text = self.run_cli("snapshot", "list", self.folder, text=True).out.decode()
+        self.assertRegex(text, rf"(?s)^FILE +STATE +MADE .*\none.backup +valid +[-0-9]+ [:0-9]+ UTC +{files[-1]['revision']} +1 +\d.*iB\n$")
+        self.assertEqual(self.files(), before)
+
+    def test_a_list_reports_a_missing_or_empty_directory(self) -> None:
+        self.assert_refused(self.run_cli("snapshot", "list", self.folder / "none"), 1, "none", "No such file")
+        done = self.run_cli("snapshot", "list", self.folder)
+        self.assertEqual((done.status, done.json["files"]), (0, []))
+        self.assertIn(b"contains no valid backup", done.err)
+        self.file.touch()
+        self.assert_refused(self.run_cli("snapshot", "list", self.file), 1, "snapshot show")
+
+    def test_a_list_reads_the_backups_of_releases(self) -> None:
+        for archive in FORMATS.glob("*/saved.backup.xz"):
+            (self.folder / archive.parent.name).write_bytes(lzma.decompress(archive.read_bytes()))
+        files = self.ok("snapshot", "list", self.folder)["files"]
+        self.assertEqual({(file["state"], file["keys"]) for file in files}, {("valid", 2)})
 
     def test_progress_is_for_terminals(self):
         leader, follower = os.openpty()

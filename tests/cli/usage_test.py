@@ -158,7 +158,7 @@ class Usage(unittest.TestCase):
                 example = example.replace("elect ", "elect --wait 10ms ")  # --timeout does not end a candidate's wait
                 done = subprocess.run([BIN / "holdfast", "--timeout", "10ms", *shlex.split(example.replace("auto:", "127.0.0.1:"))], cwd=self.cluster.dir,
                                       env=self.cluster.environment(), capture_output=True, input=b"", timeout=15, check=False)
-                self.assertTrue(done.returncode in (0, 1, 3, 127) or re.search(b"cannot be read|no terminal", done.stderr), done)
+                self.assertTrue(done.returncode in (0, 1, 3, 6, 127) or re.search(b"cannot be read|no terminal", done.stderr), done)
         check()
 
     def test_the_version_is_told_and_empty_variables_are_not_set(self):

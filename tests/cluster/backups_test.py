@@ -1,4 +1,5 @@
 """Scheduled backups, and the disk space that a backup needs."""
+import errno
 import fcntl
 import os
 import re
@@ -8,11 +9,12 @@ import unittest
 
 import small_disk
 from cluster import BIN, PATIENCE, Cluster, eventually
+from faults import Faulty
 from metrics_test import scrape, value
 
 MIB = 1 << 20
 VALUE = "v" * 100_000
-AGE, FAILURES = "holdfast_backup_age_seconds", "holdfast_backup_failures_total"
+AGE, FAILURES, PRESENT = "holdfast_backup_age_seconds", "holdfast_backup_failures_total", "holdfast_backup_present"
 
 
 class Scheduled(Cluster):
@@ -78,6 +80,7 @@ class Schedule(unittest.TestCase):
             cluster.resume()
             self.assertRegex(cluster.await_log("n1", "event=backups_scheduled"), r"next_in=(59m|35\d\ds)")
             self.assertGreater(cluster.metric(AGE), 3)
+            self.assertEqual(cluster.metric(PRESENT), 1)
             self.assertEqual(cluster.files(), files)
 
             cluster.kill("n1")
@@ -130,8 +133,10 @@ class Schedule(unittest.TestCase):
             eventually(lambda: cluster.metric(FAILURES) >= 2, "the backup is retried")
             self.assertRegex(cluster.await_log("n1", "event=backup_failed"), "event=backup_failed.*No such file or directory")
             cluster.ok("put", "a", "1")
+            self.assertEqual(cluster.metric(PRESENT), 0)
             cluster.backups.parent.mkdir()
             cluster.await_backups(1)
+            self.assertEqual(cluster.metric(PRESENT), 1)
 
     def test_a_member_serves_and_stops_while_its_directory_hangs(self):
         with Scheduled(interval="1h") as cluster:
@@ -162,6 +167,69 @@ class Schedule(unittest.TestCase):
             # Closing a second descriptor of the checkpoint must not release the member's lock on the file.
             with open(cluster.dir / "n1" / "state.db", "r+b") as checkpoint, self.assertRaises(OSError):
                 fcntl.lockf(checkpoint, fcntl.LOCK_EX | fcntl.LOCK_NB)
+
+
+class Mounted(Scheduled, Faulty):
+    """The backup directory returns errors to the member and to the commands."""
+
+    def __init__(self, **errors: int) -> None:
+        super().__init__()
+        self.variables = {name: value for name, value in self.server_environment("n1").items() if os.environ.get(name) != value}
+        for field, number in errors.items():
+            self.set_error(field, number)
+
+    def server_environment(self, name: str) -> dict[str, str]:
+        return super().server_environment(name) | {"FAULT_DIRECTORY": str(self.backups.resolve())}
+
+
+class NetworkFileSystems(unittest.TestCase):
+    def test_backups_need_no_file_locks_no_directory_sync_and_no_size(self) -> None:
+        for errors in ({"lock_error": errno.ENOLCK}, {"directory_sync_error": errno.EINVAL},
+                       {"directory_sync_error": errno.ENOTSUP, "size_error": errno.ENOSYS}):
+            with self.subTest(errors), Mounted(**errors) as cluster:
+                cluster.ok("put", "a", "1")
+                cluster.await_backups(4)
+                self.assertEqual(cluster.metric(FAILURES), 0)
+                manual = cluster.backups / "manual"
+                cluster.ok("snapshot", "save", manual)
+                cluster.stop()
+                self.assertIn(len(cluster.files()), (2, 3))
+                self.assertEqual(cluster.ok("snapshot", "show", manual)["keys"], 1)
+                listed = {file["file"]: file["state"] for file in cluster.ok("snapshot", "list", cluster.backups)["files"]}
+                self.assertEqual({listed[path.name] for path in (manual, *cluster.files())}, {"valid"})
+                shutil.rmtree(cluster.dir / "n1")
+                cluster.options = ["--restore", manual]
+                cluster.resume()
+                self.assertEqual(cluster.ok("get", "a")["entries"][0]["value"], "1")
+
+    def test_a_backup_that_cannot_be_read_is_not_deleted(self) -> None:
+        with Mounted() as cluster:
+            cluster.await_backups(2)
+            cluster.set_error("read_error", errno.EIO)
+            cluster.await_log("n1", "could not be read back")
+            files, failures = cluster.files(), cluster.metric(FAILURES)
+            eventually(lambda: cluster.metric(FAILURES) > failures + 1, "more backups fail")
+            cluster.stop()
+            self.assertEqual(cluster.files(), files)
+            unverified, = cluster.backups.glob("holdfast-unverified-*.backup")
+            states = {file["state"] for file in cluster.ok("snapshot", "list", cluster.backups)["files"]}
+            self.assertEqual(states - {"partial"}, {"unreadable"})
+            cluster.set_error("read_error", 0)
+            cluster.ok("snapshot", "show", unverified)
+            cluster.resume()
+            eventually(lambda: not unverified.exists(), "a verified backup replaces the copy")
+
+    def test_old_backups_stay_while_the_new_names_may_not_be_durable(self) -> None:
+        with Mounted() as cluster:
+            cluster.await_backups(2)
+            cluster.set_error("directory_sync_error", errno.EIO)
+            cluster.await_log("n1", "no old backup was deleted")
+            files = set(cluster.files())
+            eventually(lambda: len(cluster.files()) > len(files) + 1, "more backups are written")
+            self.assertLess(files, set(cluster.files()))
+            done = cluster.run("snapshot", "save", cluster.backups / "manual")
+            self.assertEqual(done.status, 1)
+            self.assertIn(b"may not survive a crash", done.err)
 
 
 class SmallDisks(unittest.TestCase):
