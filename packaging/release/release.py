@@ -2,6 +2,7 @@
 import argparse
 import dataclasses
 import hashlib
+import os
 import pathlib
 import shutil
 import subprocess
@@ -110,6 +111,7 @@ def release(artifacts: dict[str, Artifact], build: pathlib.Path | None, output: 
 
 def main() -> None:
     arguments = parse_arguments()
+    os.umask(0o022)  # cpack would copy a stricter mask to the directories in the packages.
     try:
         release({name: ARTIFACTS[name] for name in arguments.artifacts or ARTIFACTS}, arguments.build_dir, arguments.output)
     except (ReleaseError, OSError) as error:

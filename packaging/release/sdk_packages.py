@@ -45,6 +45,6 @@ def build_cpp(workspace: Workspace) -> None:
     top = workspace.scratch / name
     for folder in ("cmake", "base", "schema", "tls", "net", "client"):
         copy_source(folder, top / folder, "go", "java", "js", "python")
-    for file in ("CMakeLists.txt", "LICENSE"):
+    for file in ("CMakeLists.txt", "LICENSE", "raft/types.h"):
         copy(TREE / file, top / file)
     pack(workspace, f"{name}.tar.gz")
