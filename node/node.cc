@@ -20,6 +20,7 @@ void Node::peer_connected(MemberId member, std::string client_endpoint, raft::Pe
 }
 void Node::peer_greeted(raft::PeerInfo info) { impl_->peer_greeted(std::move(info)); }
 
+std::string Node::client_endpoint(MemberId member) const { return impl_->client_endpoint(member); }
 void Node::peer_lost(MemberId member) { impl_->peer_lost(member); }
 void Node::space_changed(Space space) { impl_->space_changed(space); }
 void Node::report_overload(milliseconds busy) { impl_->report_overload(busy); }

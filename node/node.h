@@ -112,6 +112,9 @@ class Node {
   WatchHub& watches();
   ChangeTracker& changes();
   const state::Machine& machine() const;
+  /// The endpoint to give to clients for a member. Returns: an empty string if it is unknown or may be
+  /// outdated.
+  std::string client_endpoint(MemberId member) const;
   /// What machine() does not have: the configuration as it was.
   PastReads& past_reads();
   /// Cluster time as of now: what held_ms and waiting_ms count in.

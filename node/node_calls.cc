@@ -173,15 +173,24 @@ std::optional<LeaderInfo> Node::Impl::leader() const {
   if (!id) return std::nullopt;
   LeaderInfo info{id, name_of(id), {}};
   auto reached = reached_.find(id);
-  auto announced = machine_->members().find(id);
   if (id == options_.raft.self) {
     info.client_endpoint = options_.client_endpoint;
   } else if (reached != reached_.end() && !reached->second.empty()) {
     info.client_endpoint = reached->second;
-  } else if (announced != machine_->members().end()) {
-    info.client_endpoint = announced->second.client_endpoint;
+  } else {
+    info.client_endpoint = client_endpoint(id);
   }
   return info;
+}
+
+std::string Node::Impl::client_endpoint(MemberId member) const {
+  if (!options_.has_moved) {
+    const auto announced = machine_->members().find(member);
+    return announced == machine_->members().end() ? "" : announced->second.client_endpoint;
+  }
+  if (member == options_.raft.self) return options_.client_endpoint;
+  const auto presented = moved_endpoints_.find(member);
+  return presented == moved_endpoints_.end() ? "" : presented->second;
 }
 
 milliseconds Node::Impl::remaining(LeaseId lease) const {

@@ -209,6 +209,7 @@ void Node::Impl::report_overload(milliseconds busy) {
 void Node::Impl::peer_connected(MemberId member, std::string client_endpoint, raft::PeerInfo info,
                                 std::uint16_t feature_level) {
   reached_[member] = client_endpoint;
+  if (options_.has_moved) moved_endpoints_[member] = client_endpoint;
   memory_.member_connected(member, info.memory, driver_.membership());
   duties_.member_reached(member, std::move(client_endpoint), feature_level);
   driver_.peer_connected(member, std::move(info));

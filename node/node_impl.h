@@ -66,6 +66,7 @@ class Node::Impl final : public DriverListener {
   MemoryStatus memory() const { return memory_.status(); }
   const Counters& counters() const { return counters_; }
   Facts facts() const;
+  std::string client_endpoint(MemberId member) const;
   bool reaches(MemberId member) const { return reached_.contains(member); }
   const state::Machine& machine() const { return *machine_; }
   PastReads& past_reads() { return past_reads_; }
@@ -195,6 +196,8 @@ class Node::Impl final : public DriverListener {
   Instant answering_until_ = kNever;     // then, while the fate of what is in the log is not known
   Instant alarm_ = kNever;
   std::map<MemberId, std::string> reached_;  // where clients reach the connected members, as they say
+  std::map<MemberId, std::string>
+      moved_endpoints_;  // likewise, and kept after a disconnect; only if has_moved
   Lifetime lifetime_;
 };
 

@@ -20,6 +20,9 @@ struct Options {
   ClusterId cluster;
   std::string name;             ///< of this member
   std::string client_endpoint;  ///< where clients reach it; announced through the log
+  /// The cluster has moved, so the client endpoints in its log may belong to the cluster that it was copied
+  /// from.
+  bool has_moved = false;
   /// The highest that this member supports; lower only in tests. state/feature_level.h
   std::uint16_t feature_level = state::kSupportedLevel;
   bool hold_feature_level = false;  ///< the cluster's is not to rise: announced_level()

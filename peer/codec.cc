@@ -355,12 +355,12 @@ Result<Decoded> read_message(schema::RaftMessage::Reader in) {
 
 Result<Decoded> read_refusal(schema::Refusal::Reader in) {
   const auto reason = static_cast<std::uint16_t>(in.getReason());
-  if (reason > static_cast<std::uint16_t>(RefusalReason::kEncryption)) {
+  if (reason > static_cast<std::uint16_t>(RefusalReason::kOtherPattern)) {
     return bad("unknown refusal reason");
   }
   return Decoded(Refusal{static_cast<RefusalReason>(reason), tame(in.getExplanation(), kMaxExplanationBytes),
                          tame(in.getName(), limits::kMaxNameBytes),
-                         tame(in.getPeerAddress(), limits::kMaxAddressBytes)});
+                         tame(in.getPeerAddress(), limits::kMaxAddressBytes), raft::RunId(in.getLiveRun())});
 }
 
 /// A failure of a kind that this version does not know may have taken effect.
@@ -388,6 +388,8 @@ Result<Decoded> read_frame(schema::PeerFrame::Reader in) {
       return Decoded(Alive{});
     case schema::PeerFrame::SECOND_COPY:
       return Decoded(SecondCopy{tame(in.getSecondCopy(), limits::kMaxAddressBytes)});
+    case schema::PeerFrame::CHALLENGE:
+      return Decoded(Challenge{raft::RunId(in.getChallenge().getRun())});
     case schema::PeerFrame::CALL:
       return Decoded(Call{in.getCall().getNumber(), Blob(view_of(in.getCall().getPayload()))});
     case schema::PeerFrame::ANSWER:
@@ -435,6 +437,8 @@ std::string_view name_of(RefusalReason reason) {
       return "other_state";
     case RefusalReason::kEncryption:
       return "encryption";
+    case RefusalReason::kOtherPattern:
+      return "other_pattern";
   }
   return "unknown";
 }
@@ -454,6 +458,7 @@ Frame encode(const Refusal& refusal) {
   out.setExplanation(refusal.explanation.c_str());
   out.setName(refusal.name.c_str());
   out.setPeerAddress(refusal.peer_address.c_str());
+  out.setLiveRun(refusal.live_run.value());
   return capnp::messageToFlatArray(builder);
 }
 
@@ -466,6 +471,12 @@ Frame encode(const Alive&) {
 Frame encode(const SecondCopy& copy) {
   capnp::MallocMessageBuilder builder;
   builder.initRoot<schema::PeerFrame>().setSecondCopy(copy.address.c_str());
+  return capnp::messageToFlatArray(builder);
+}
+
+Frame encode(const Challenge& challenge) {
+  capnp::MallocMessageBuilder builder;
+  builder.initRoot<schema::PeerFrame>().initChallenge().setRun(challenge.run.value());
   return capnp::messageToFlatArray(builder);
 }
 

@@ -46,6 +46,8 @@ struct Hello {
   std::string nonce = {};              ///< of a dialling side that has a shared secret
   MemoryLimit memory = {};
   std::optional<node::MemberReport> inquiry = {};  ///< if set, the connection only exchanges reports
+  std::string member_pattern = {};  ///< --member-address; empty if the sender has none, or does not send it
+  bool answers_challenges = false;
 
   friend bool operator==(const Hello&, const Hello&) = default;
 };
@@ -65,7 +67,8 @@ enum class RefusalReason : std::uint8_t {
   kOtherData,
   kSecondCopy,
   kOtherState,
-  kEncryption  ///< plaintext where only TLS is taken, a certificate for another host, no shared secret
+  kEncryption,  ///< plaintext where only TLS is taken, a certificate for another host, no shared secret
+  kOtherPattern
 };
 
 /// "wrong_cluster"
@@ -78,6 +81,8 @@ struct Refusal {
   // Of the member that refuses. Empty from versions before 0.5.0.
   std::string name = {};
   std::string peer_address = {};
+  /// With kSecondCopy: the run of the connected process, if it has answered the challenge for the receiver.
+  raft::RunId live_run = {};
 
   friend bool operator==(const Refusal&, const Refusal&) = default;
 };
@@ -93,6 +98,14 @@ struct SecondCopy {
   std::string address;  ///< where it came from
 
   friend bool operator==(const SecondCopy&, const SecondCopy&) = default;
+};
+
+/// From the accepting side, which has refused a process with this run. The dialling side sends the frame
+/// back.
+struct Challenge {
+  raft::RunId run;
+
+  friend bool operator==(const Challenge&, const Challenge&) = default;
 };
 
 struct Call {
@@ -124,7 +137,7 @@ constexpr std::size_t kMaxCallBytes = limits::kMaxPeerFrameBytes - limits::kKiB;
 
 using Frame = kj::Array<capnp::word>;
 using Decoded = std::variant<Hello, Refusal, raft::Message, Alive, SecondCopy, Call, Answer, Cancel, Proof,
-                             node::MemberReport>;
+                             node::MemberReport, Challenge>;
 
 Frame encode(const Hello& hello);
 Frame encode(const Refusal& refusal);
@@ -132,6 +145,7 @@ Frame encode(const node::MemberReport& report);
 Frame encode(const Alive& alive);
 Frame encode(const Proof& proof);
 Frame encode(const SecondCopy& copy);
+Frame encode(const Challenge& challenge);
 /// Copies each payload once, straight into the frame.
 Frame encode(const raft::Message& message);
 /// Likewise. Requires: at most kMaxCallBytes.

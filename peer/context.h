@@ -90,6 +90,8 @@ struct Events {
   /// The member of that name has another data directory on record for this one, which founds a cluster: the
   /// cluster exists. May be empty.
   Callback<void(std::string name, std::string recorded_data_id)> displaced;
+  /// The member of that name has proved that this process runs on a copied data directory. May be empty.
+  Callback<void(std::string name)> proven_copy;
   /// An authenticated peer asks for this member's report. `respond` may be called later. May be empty.
   Callback<void(const node::MemberReport& inquiry, Callback<void(node::MemberReport)> respond)> inquired;
 };

@@ -3,13 +3,21 @@
 #include <algorithm>
 #include <array>
 
+#include "base/seeded_bug.h"
 #include "base/text.h"
+
 namespace holdfast::peer {
 
 namespace {
 
 /// Was it named as a founder, and is nothing in its log?
 bool is_new(const Identity& self) { return self.is_founder && !self.membership_index; }
+
+/// A copy of a cluster has the IDs of its original, so only the pattern tells the two clusters apart.
+bool has_other_pattern(const Hello& hello, const Identity& self) {
+  return !hello.member_pattern.empty() && !self.member_pattern.empty() &&
+         hello.member_pattern != self.member_pattern && !HOLDFAST_SEEDED_BUG(patterns_are_not_compared);
+}
 
 /// What to tell a sender that is none of the `peers`.
 std::string why_unknown(const Hello& hello, const Identity& self, const std::vector<Peer>& peers) {
@@ -40,6 +48,8 @@ Hello hello_of(const Identity& self, MemberId expected, const std::vector<Peer>&
   if (is_new(self)) hello.state_index = self.state_index;
   hello.runs = self.runs;
   hello.memory = self.memory;
+  hello.member_pattern = self.member_pattern;
+  hello.answers_challenges = true;
   hello.accepts_older_copy = self.accepts_older_copy;
   const auto known =
       std::find_if(peers.begin(), peers.end(), [&](const Peer& peer) { return peer.id == expected; });
@@ -68,7 +78,7 @@ raft::PeerInfo info_of(const Hello& hello, const Identity& self) {
 
 bool is_for(const Hello& hello, const Identity& self) {
   return hello.protocol_version == kProtocolVersion && hello.cluster == self.cluster &&
-         hello.expected == self.member && hello.member != self.member;
+         hello.expected == self.member && hello.member != self.member && !has_other_pattern(hello, self);
 }
 
 bool displaces(const Hello& hello, const Identity& self) {
@@ -115,6 +125,11 @@ std::optional<Refusal> refuse(const Hello& hello, const Identity& self, const st
                        "; all members must use the same cluster token, the same list of initial members and, "
                        "if they are restored, the same backup"};
   }
+  if (has_other_pattern(hello, self)) {
+    return Refusal{RefusalReason::kOtherPattern, "member '" + self.name + "' uses --member-address " +
+                                                     self.member_pattern + ", not " + hello.member_pattern +
+                                                     "; all members of a cluster must use the same pattern"};
+  }
   const auto known =
       std::find_if(peers.begin(), peers.end(), [&](const Peer& peer) { return peer.id == hello.member; });
   if (known == peers.end() && !knows_more(hello, self)) {
@@ -144,21 +159,9 @@ std::optional<Refusal> refuse(const Hello& hello, const Identity& self, const st
   return std::nullopt;
 }
 
-bool is_second_copy(const Hello& coming, const Hello& there, const std::vector<Peer>& peers) {
-  const auto remembers = [](const Hello& hello, raft::RunId run) {
-    return std::find(hello.runs.begin(), hello.runs.end(), run) != hello.runs.end();
-  };
-  if (coming.runs.empty() || there.runs.empty() || remembers(coming, there.runs.back())) return false;
-  // The log knows which of them was counted, if only one of them remembers that.
-  const auto record =
-      std::find_if(peers.begin(), peers.end(), [&](const Peer& peer) { return peer.id == coming.member; });
-  const bool takes_over = record != peers.end() && record->run && remembers(coming, record->run) &&
-                          !remembers(there, record->run);
-  return !takes_over;
-}
-
 bool is_from(const Refusal& refusal, const Peer& dialled) {
-  if (refusal.reason == RefusalReason::kWrongMember) return false;
+  if (refusal.reason == RefusalReason::kWrongMember || refusal.reason == RefusalReason::kOtherPattern)
+    return false;
   if (refusal.reason != RefusalReason::kWrongCluster)
     return refusal.name.empty() || refusal.name == dialled.name;
   // The members of two clusters often have the same names.
@@ -177,6 +180,7 @@ std::optional<std::string> mistaken(const Hello& answer, const Identity& self, c
   if (answer.cluster != self.cluster) {
     return "the peer belongs to cluster " + hex(answer.cluster.value(), 16);
   }
+  if (has_other_pattern(answer, self)) return "the peer uses --member-address " + answer.member_pattern;
   if (answer.member != dialled.id || answer.expected != self.member) {
     return "the peer is member '" + answer.name + "' with id " + hex(answer.member.value(), 16);
   }

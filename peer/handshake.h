@@ -27,7 +27,8 @@ struct Identity {
   Index state_index = {};              ///< likewise, whether it is new or not
   Index settled_membership = {};       ///< of the newest membership that it knows to be committed
   MemoryLimit memory = {};
-  bool is_waiting = false;  ///< the process is no member yet, and only responds to inquiries
+  bool is_waiting = false;          ///< the process is no member yet, and only responds to inquiries
+  std::string member_pattern = {};  ///< --member-address; empty without automatic membership
 };
 
 /// Another member, and where it listens for peers.
@@ -68,11 +69,6 @@ bool knows_more(const Hello& hello, const Identity& self);
 /// Judges the Hello that came with an accepted connection. A stranger that knows_more() is welcome: whoever
 /// lags must hear the leader of today. Returns: why not, or nullopt if it is welcome.
 std::optional<Refusal> refuse(const Hello& hello, const Identity& self, const std::vector<Peer>& peers);
-
-/// Two processes say that they are the same member: a machine or a data directory was copied, or two were
-/// given one --name. `there` is connected and alive, `coming` has just greeted. A process that was started
-/// again remembers the start before, and takes its place. Returns: is `coming` a second one, to be refused?
-bool is_second_copy(const Hello& coming, const Hello& there, const std::vector<Peer>& peers);
 
 /// Whether a refusal is the verdict of the member that was dialled. After pods have swapped their IP
 /// addresses, another process may respond, and the dialled member is then merely unreachable.

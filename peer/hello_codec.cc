@@ -16,6 +16,9 @@
 namespace holdfast::peer {
 namespace {
 
+// A placeholder is three times as long as the ordinal that replaces it.
+constexpr std::size_t kMaxPatternBytes = 3 * limits::kMaxAddressBytes;
+
 /// A later version may know more than these.
 raft::Founding read_founding(schema::Hello::Founding in) {
   if (in == schema::Hello::Founding::NEW) return raft::Founding::kNew;
@@ -90,7 +93,9 @@ Hello read_hello(schema::Hello::Reader in) {
                in.getForCalls(),
                string_of(in.getNonce()),
                {in.getMemoryLimit(), in.getMemoryQuota()},
-               in.hasInquiry() ? std::optional(read_report(in.getInquiry())) : std::nullopt};
+               in.hasInquiry() ? std::optional(read_report(in.getInquiry())) : std::nullopt,
+               tame(in.getMemberPattern(), kMaxPatternBytes),
+               in.getAnswersChallenges()};
 }
 
 Frame encode(const Hello& hello) {
@@ -119,6 +124,8 @@ Frame encode(const Hello& hello) {
   out.setMemoryQuota(hello.memory.quota_bytes);
   if (!hello.nonce.empty()) out.setNonce(as_data(hello.nonce));
   if (hello.inquiry) fill_report(out.initInquiry(), *hello.inquiry);
+  if (!hello.member_pattern.empty()) out.setMemberPattern(hello.member_pattern.c_str());
+  out.setAnswersChallenges(hello.answers_challenges);
   return capnp::messageToFlatArray(builder);
 }
 

@@ -21,13 +21,6 @@ net::FramedStreamOptions greeting_options(net::StreamCounters& counters, std::si
   return options;
 }
 
-Refusal second_copy(const Hello& hello, const Endpoint& there) {
-  return {RefusalReason::kSecondCopy,
-          "member '" + hello.name + "' is already connected from " + there.to_string() +
-              ", and this process has no record of that start: two processes are running as the same member, "
-              "because a machine or data directory was copied or a --name was reused; stop the duplicate"};
-}
-
 std::optional<Refusal> check_certificate(const net::FramedStream& stream, const std::string& name,
                                          const std::string& peer_address) {
   const auto place = parse_endpoint(peer_address);
@@ -96,10 +89,12 @@ void IncomingLink::on_greeting() {
 void IncomingLink::on_hello(const Hello& hello) {
   if (hello.inquiry && context_.events.inquired) return on_inquiry(hello);
   if (context_.self.is_waiting) return close("this process has not joined a cluster yet");
+  // The records of a copy describe another history, and must not make this member doubt its own data.
+  IncomingLink* const rival = owner_.rival_of(hello);
   // The connection for the log has told it.
-  if (is_for(hello, context_.self) && !hello.for_calls && context_.events.greeted)
+  if (rival == nullptr && is_for(hello, context_.self) && !hello.for_calls && context_.events.greeted)
     context_.events.greeted(info_of(hello, context_.self));
-  if (displaces(hello, context_.self)) {
+  if (rival == nullptr && displaces(hello, context_.self)) {
     context_.events.displaced(hello.name, hello.recorded_data_id);
     return close("the peer's record of this member has data directory " + hello.recorded_data_id);
   }
@@ -109,10 +104,7 @@ void IncomingLink::on_hello(const Hello& hello) {
   if (const auto refusal = check_certificate(stream_, hello.name, hello.peer_address)) {
     return reply_refusal(hello, *refusal);
   }
-  if (IncomingLink* rival = owner_.rival_of(hello)) {
-    rival->tell_of_copy(stream_.remote().to_string());
-    return reply_refusal(hello, second_copy(hello, rival->stream_.remote()));
-  }
+  if (rival != nullptr) return reply_refusal(hello, rival->refuse_rival(hello, stream_.remote().to_string()));
   Hello answer = hello_of(context_.self, hello.member, owner_.peers());
   answer.for_calls = hello.for_calls;
   if (const auto sent = stream_.send(encode(answer)); !sent) {
@@ -150,8 +142,8 @@ void IncomingLink::reply_refusal(const Hello& hello, const Refusal& refusal) {
                             {"explanation", refusal.explanation},
                             {"repeated", *held_back}});
   }
-  send_last(
-      encode(Refusal{refusal.reason, refusal.explanation, context_.self.name, context_.self.peer_address}));
+  send_last(encode(Refusal{refusal.reason, refusal.explanation, context_.self.name,
+                           context_.self.peer_address, refusal.live_run}));
 }
 
 void IncomingLink::send_last(Frame frame) {
@@ -203,7 +195,12 @@ void IncomingLink::on_frames() {
 
 std::optional<std::string> IncomingLink::receive_message(Decoded frame) {
   auto* message = std::get_if<raft::Message>(&frame);
-  if (message == nullptr) return "the peer sent a frame that is not a Raft message";
+  if (message == nullptr) {
+    const auto* const answer = std::get_if<Challenge>(&frame);
+    if (answer == nullptr) return "the peer sent a frame that is not a Raft message";
+    answered_.add(answer->run);
+    return std::nullopt;
+  }
   if (message->from != member_ || message->to != context_.self.member) {
     return "a message from member " + hex(message->from.value(), 16) + " to member " +
            hex(message->to.value(), 16) + " does not belong on this connection";
@@ -222,8 +219,10 @@ std::optional<std::string> IncomingLink::receive_call(Decoded frame) {
   return std::nullopt;
 }
 
-void IncomingLink::tell_of_copy(const std::string& address) {
+Refusal IncomingLink::refuse_rival(const Hello& coming, const std::string& address) {
   static_cast<void>(stream_.send(encode(SecondCopy{address})));
+  if (greeting_.answers_challenges) static_cast<void>(stream_.send(encode(Challenge{run_of(coming)})));
+  return refuse_second_copy(coming, greeting_, stream_.remote().to_string(), answered_);
 }
 
 /// Bytes count, not messages: a large one may take longer than an interval on a slow line.

@@ -12,6 +12,7 @@
 #include "node/lifetime.h"
 #include "peer/call_server.h"
 #include "peer/context.h"
+#include "peer/copies.h"
 #include "peer/traffic_meter.h"
 
 namespace holdfast::peer {
@@ -51,13 +52,13 @@ class IncomingLink {
   const Hello& greeting() const { return greeting_; }
   /// Bytes have come of late.
   bool is_alive() const { return silent_intervals_ <= 1; }
-  /// Another process says that it is this member.
-  void tell_of_copy(const std::string& address);
 
  private:
   void on_greeting();
   void on_hello(const Hello& hello);
   void on_inquiry(const Hello& hello);
+  /// `coming` claims to be the member on this link. Notifies and challenges the connected process.
+  Refusal refuse_rival(const Hello& coming, const std::string& address);
   void reply_refusal(const Hello& hello, const Refusal& refusal);
   void send_last(Frame frame);
   void serve_calls();
@@ -80,6 +81,7 @@ class IncomingLink {
   MemberId member_;
   std::string name_;
   Hello greeting_;
+  AnsweredChallenges answered_;
   // If the connection is for calls. Owners: this link, then Calls while what is under way is cancelled.
   std::shared_ptr<CallServer> calls_;
   bool answers_wait_ = false;  // too many of them: no calls are read until the member has taken some

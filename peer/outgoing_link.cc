@@ -4,6 +4,8 @@
 #include <utility>
 #include <variant>
 
+#include "peer/copies.h"
+
 namespace holdfast::peer {
 namespace {
 
@@ -125,6 +127,7 @@ void OutgoingLink::on_hello(const Hello& answer) {
   context_.logging.write(LogLevel::kInfo, "peer_connected",
                          {{"peer", peer_.name}, {"address", stream_->remote().to_string()}});
   shown_data_id_ = answer.data_id;
+  shown_run_ = run_of(answer);
   // An older version would take a second connection for the log's next one, and close the first.
   if (answer.feature_level >= kCallsLevel) calls_.emplace(context_, peer_, place());
   context_.events.connected(peer_.id, answer.client_endpoint, info_of(answer, context_.self),
@@ -173,6 +176,8 @@ void OutgoingLink::on_refusal(const Refusal& refusal) {
   }
   pause();
   if (!refused_) return;
+  if (proves_copy(refusal, context_.self) && context_.events.proven_copy)
+    return context_.events.proven_copy(peer_.name);
   if (refusal.reason == RefusalReason::kSecondCopy && ++copies_refused_ < kMostRefusalsAsCopy) return;
   context_.events.refused(peer_.id, reason);
   // To a founder without a log this says that the cluster exists.
@@ -191,8 +196,12 @@ void OutgoingLink::on_answer() {
     }
     const auto decoded = decode(**frame);
     const auto* copy = decoded ? std::get_if<SecondCopy>(&*decoded) : nullptr;
+    const auto* challenge = decoded ? std::get_if<Challenge>(&*decoded) : nullptr;
     if (copy != nullptr) {
       on_second_copy(*copy);
+    } else if (challenge != nullptr) {
+      // A peer that reads nothing must not grow the queue. It repeats its challenge with each refusal.
+      if (!stream_->over_bound()) static_cast<void>(stream_->send(encode(*challenge)));
     } else if (!decoded || !std::holds_alternative<Alive>(*decoded)) {
       return give_up("the peer sent unexpected data on a one-way connection");
     }

@@ -20,8 +20,8 @@ namespace holdfast::peer {
 ///        ^                  |                    |                    |
 ///        +---- refused, error, deadline ---------+---- end, error ----+
 ///
-/// Nothing but signs of life is received on it after the Hello. It ends when they do not come: the network
-/// may have forgotten a connection that both kernels believe in.
+/// After the Hello, it receives only signs of life, challenges and reports of a second copy. It closes when
+/// the signs of life stop, because the network may have dropped a connection that both kernels consider open.
 class OutgoingLink {
  public:
   OutgoingLink(Context& context, Peer peer, Random random);
@@ -40,6 +40,8 @@ class OutgoingLink {
   /// Where it is connected, or tries to.
   const Endpoint& place() const;
   bool connected() const { return state_ == State::kConnected; }
+  /// The run of the connected process. Zero without a connection.
+  raft::RunId run() const { return connected() ? shown_run_ : raft::RunId(); }
   std::uint64_t dropped() const { return dropped_; }
 
  private:
@@ -63,6 +65,7 @@ class OutgoingLink {
   TrafficMeter meter_;
   std::size_t place_ = 0;      // of its addresses; the next one after each that failed
   std::string shown_data_id_;  // on the connection there is
+  raft::RunId shown_run_;      // likewise
   Random random_;
 
   State state_ = State::kPausing;

@@ -10,6 +10,8 @@
 #include "net/alarm.h"
 #include "net/listener.h"
 #include "node/lifetime.h"
+#include "peer/address_book.h"
+#include "peer/copies.h"
 #include "peer/incoming_link.h"
 #include "peer/inquiry.h"
 #include "peer/outgoing_link.h"
@@ -41,7 +43,7 @@ class Transport::Impl final : public IncomingLink::Owner {
                  Calls(loop),
                  std::move(options.encryption),
                  std::move(options.secret)},
-        hints_(std::move(options.hints)),
+        addresses_(std::move(options.hints), !context_.self.member_pattern.empty()),
         relink_(loop),
         random_(options.seed),
         peers_(std::move(options.peers)),
@@ -53,6 +55,7 @@ class Transport::Impl final : public IncomingLink::Owner {
   void reconnect(MemberId member);
   void set_members(const raft::Membership& membership, node::MembershipIndex index) {
     context_.self.settled_membership = index.settled;
+    addresses_.set_membership(membership);
     set_peers(peers_of(membership, context_.self.member), index.in_force);
   }
   void ask(const std::vector<std::string>& addresses, const node::MemberReport& self,
@@ -76,15 +79,14 @@ class Transport::Impl final : public IncomingLink::Owner {
   void relink_soon();
   void admit(const Hello& hello);
   void locate(const Hello& hello);
-  void add_places(Peer& peer) const;
+  IncomingLink* find_rival(const Hello& coming, raft::RunId dialed);
   bool meet(const Hello& shown);
   void merge_guests();
   template <typename Condition>
   void drop_outgoing(Condition unwanted);
 
   Context context_;
-  const std::map<std::string, Endpoint> hints_;
-  std::map<MemberId, Endpoint> heard_;  // where members say they are, if it is not where they are on record
+  AddressBook addresses_;
   net::Alarm relink_;
   Random random_;
   std::vector<Peer> peers_;  // as the membership has them
@@ -151,7 +153,7 @@ void Transport::Impl::make_room() {
 /// A process that is gone may have left something in a socket. What it acknowledged may not be on the disk
 /// that its successor has, if that was put back to an older copy.
 bool Transport::Impl::meet(const Hello& shown) {
-  if (rival_of(shown) != nullptr) return false;
+  if (find_rival(shown, run_of(shown)) != nullptr) return false;
   std::erase_if(incoming_, [&](const auto& link) {
     return link->member() == shown.member &&
            (link->greeting().data_id != shown.data_id || link->greeting().runs != shown.runs);
@@ -214,25 +216,12 @@ void Transport::Impl::merge_guests() {
   for (const auto& [id, guest] : guests_) {
     wanted_.push_back(guest.peer);
   }
-  for (Peer& peer : wanted_) add_places(peer);
-}
-
-void Transport::Impl::add_places(Peer& peer) const {
-  peer.elsewhere.clear();
-  const auto heard = heard_.find(peer.id);
-  const auto hint = hints_.find(peer.name);
-  if (heard != heard_.end() && heard->second != peer.endpoint) peer.elsewhere.push_back(heard->second);
-  if (hint == hints_.end() || hint->second == peer.endpoint) return;
-  if (heard == heard_.end() || heard->second != hint->second) peer.elsewhere.push_back(hint->second);
+  for (Peer& peer : wanted_) peer = addresses_.locate(std::move(peer));
 }
 
 /// A member that has moved dials the others; they find it there until its new address is on record.
 void Transport::Impl::locate(const Hello& hello) {
-  const auto endpoint = parse_endpoint(hello.peer_address);
-  if (hello.runs.empty() || !endpoint) return;
-  const auto known = heard_.find(hello.member);
-  if (known != heard_.end() ? known->second == *endpoint : heard_.size() >= kMaxAccepted) return;
-  heard_.insert_or_assign(hello.member, *endpoint);
+  if (!addresses_.learn(hello)) return;
   merge_guests();
   relink_soon();
 }
@@ -328,9 +317,14 @@ OutgoingLink* Transport::Impl::link_to(MemberId member) {
 }
 
 IncomingLink* Transport::Impl::rival_of(const Hello& coming) {
+  const OutgoingLink* const dialed = link_to(coming.member);
+  return find_rival(coming, dialed != nullptr ? dialed->run() : raft::RunId());
+}
+
+IncomingLink* Transport::Impl::find_rival(const Hello& coming, raft::RunId dialed) {
   for (const auto& link : incoming_) {
     if (link->member() == coming.member && !link->greeting().for_calls && link->is_alive() &&
-        is_second_copy(coming, link->greeting(), wanted_))
+        is_second_copy(coming, link->greeting(), wanted_, dialed))
       return link.get();
   }
   return nullptr;

@@ -23,7 +23,7 @@ struct Options {
   Identity self;
   std::vector<Peer> peers;  ///< the other members
   Endpoint listen;
-  /// Where the operator says that members are, by name: tried beside the address on record.
+  /// The addresses from --cluster, or from `self.member_pattern`, by name. See peer/address_book.h.
   std::map<std::string, Endpoint> hints = {};
   Timing timing = {};
   std::size_t max_queue_bytes =

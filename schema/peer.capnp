@@ -19,6 +19,8 @@ struct PeerFrame {
     cancel @7 :Cancel;             # from the dialling side: nobody waits for the answer
     proof @8 :Proof;               # of the shared secret: from the accepting side after a Hello with a nonce, then from the other
     report @9 :MemberReport;       # the response to a Hello with an inquiry; the connection then closes
+    # From the accepting side of a connection for the log. The dialling side sends the frame back.
+    challenge @10 :Challenge;
   }
 
   struct Call {
@@ -39,6 +41,7 @@ struct PeerFrame {
   }
   struct Proof { nonce @0 :Data; code @1 :Data; }  # nonce: of the accepting side only
   struct Cancel { number @0 :UInt64; }
+  struct Challenge { run @0 :UInt64; }  # of a process that was refused as a second copy
 }
 
 struct Hello {
@@ -64,6 +67,8 @@ struct Hello {
   memoryLimit @19 :UInt64;         # the sender's --max-memory in bytes; 0: no limit, or an older version
   memoryQuota @20 :UInt64;         # the part of it that the replicated state may use
   inquiry @21 :MemberReport;       # if set, the connection only exchanges reports
+  memberPattern @22 :Text;         # the sender's --member-address; empty without it, and from versions before 0.6.0
+  answersChallenges @23 :Bool;     # the sender understands PeerFrame.challenge
 
   # new: named as a founder, with nothing in its log. founded: it has a log, or joins a cluster that has one.
   enum Founding { unknown @0; new @1; founded @2; }
@@ -91,7 +96,8 @@ struct Refusal {
   explanation @1 :Text;
   name @2 :Text;                   # of the member that refuses; empty from versions before 0.5.0
   peerAddress @3 :Text;            # likewise
-  enum Reason { wrongCluster @0; unknownMember @1; wrongMember @2; protocolVersion @3; otherData @4; secondCopy @5; otherState @6; encryption @7; }
+  liveRun @4 :UInt64;              # with secondCopy: the run that has answered the challenge for the receiver; 0: none
+  enum Reason { wrongCluster @0; unknownMember @1; wrongMember @2; protocolVersion @3; otherData @4; secondCopy @5; otherState @6; encryption @7; otherPattern @8; }
 }
 
 struct RaftMessage {

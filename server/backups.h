@@ -42,8 +42,6 @@ class Backups final : public node::Backups {
 
   /// The file of a backup that is made and not yet released.
   std::string path(std::uint64_t id) const;
-  /// Identifies the data directory from which the backups are made.
-  const std::string& data_id() const { return checkpoints_.data_id(); }
 
  private:
   class Backup;

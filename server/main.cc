@@ -106,7 +106,7 @@ int serve(const Parsed& parsed, Logging& logging) {
   std::unique_ptr<Server> server;
   bool restarts = true;
   for (std::optional<node::MemberReport> departed; restarts;) {
-    auto opened = Server::open(options, *encryption, loop, logging, ended, departed);
+    auto opened = Server::open(options, *encryption, loop, logging, manager, ended, departed);
     if (!opened) return not_started(opened.error());
     server = *std::move(opened);
     running = server.get();

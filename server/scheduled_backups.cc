@@ -36,14 +36,13 @@ struct ScheduledBackups::Mailbox {
 };
 
 ScheduledBackups::ScheduledBackups(const BackupOptions& options, net::EventLoop& loop, Backups& backups,
-                                   rpc::ServiceContext& context, storage::DataDirectory& /*data_directory*/,
-                                   LogSink& logging)
+                                   rpc::ServiceContext& context, const std::string& origin, LogSink& logging)
     : options_(options),
       loop_(loop),
       backups_(backups),
       context_(context),
       logging_(logging),
-      directory_(options.directory.string(), context.identity.name, backups.data_id(), options.keep),
+      directory_(options.directory.string(), context.identity.name, origin, options.keep),
       mailbox_(std::make_shared<Mailbox>()),
       newest_(loop.now()),
       alarm_(loop) {

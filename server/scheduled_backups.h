@@ -14,7 +14,6 @@
 #include "server/backups.h"
 #include "server/options/options.h"
 #include "storage/backup/backup_directory.h"
-#include "storage/data_directory.h"
 
 namespace holdfast::server {
 
@@ -28,9 +27,9 @@ namespace holdfast::server {
 /// the member abandons at exit if the file system hangs. Thread: the loop's.
 class ScheduledBackups {
  public:
-  /// Sets `context.server.backups`. All references outlive this object.
+  /// Sets `context.server.backups`. `origin`: see backup_origin(). The other references outlive this object.
   ScheduledBackups(const BackupOptions& options, net::EventLoop& loop, Backups& backups,
-                   rpc::ServiceContext& context, storage::DataDirectory& data_directory, LogSink& logging);
+                   rpc::ServiceContext& context, const std::string& origin, LogSink& logging);
   ~ScheduledBackups();
   ScheduledBackups(const ScheduledBackups&) = delete;
   ScheduledBackups& operator=(const ScheduledBackups&) = delete;

@@ -16,6 +16,7 @@
 #include "server/options/automatic_options.h"
 #include "server/probes/probe_runner.h"
 #include "server/scheduled_backups.h"
+#include "server/start/copy_mark.h"
 #include "server/start/identity.h"
 #include "server/start/open_ports.h"
 #include "server/start/startup.h"
@@ -79,14 +80,14 @@ std::uint64_t random_seed() {
 }  // namespace
 
 Result<std::unique_ptr<Server>> Server::open(const Options& options, const PortEncryption& encryption,
-                                             net::EventLoop& loop, Logging& logging,
+                                             net::EventLoop& loop, Logging& logging, ServiceManager& manager,
                                              Callback<void(int status)> ended,
                                              const std::optional<node::MemberReport>& departed) {
   std::unique_ptr<Server> server(new Server(options, encryption, loop, logging, std::move(ended)));
   storage::limit_page_caches(page_cache_bytes(server->memory_));
   DiskPorts ports{server->poster(), server->fatal_handler(),
                   [&loop] { return std::make_unique<LogRunner>(loop); }};
-  auto disk = start_up(options, departed, encryption, loop, std::move(ports), logging);
+  auto disk = start_up(options, departed, encryption, loop, std::move(ports), manager, logging);
   if (!disk) return fail(disk.error());
   server->disk_ = *std::move(disk);
   if (auto taken = server->take_ports(); !taken) return fail(taken.error());
@@ -157,9 +158,8 @@ Result<void> Server::take_ports() {
   peer_options.self.is_founder = is_founder(disk_.identity);
   peer_options.self.memory = memory_.limit;
   peer_options.listen = options_.peer_listen;
-  for (const ClusterMember& member : options_.cluster) {
-    if (!member.peer.is_wildcard()) peer_options.hints.emplace(member.name, member.peer);
-  }
+  peer_options.self.member_pattern = options_.automatic.address;
+  peer_options.hints = configured_addresses(options_);
   peer_options.timing.alive_interval = std::clamp(options_.election_timeout, kLeastAlive, kMostAlive);
   peer_options.seed = random_seed();
   peer_options.encryption = encryption_.members;
@@ -205,6 +205,7 @@ Result<void> Server::make_node() {
   node_options.cluster = disk_.identity.cluster;
   node_options.name = disk_.identity.name;
   node_options.client_endpoint = client_endpoint_;
+  node_options.has_moved = has_moved(options_, disk_.identity, disk_.log->last_addresses());
   node_options.hold_feature_level = options_.hold_feature_level;
   node_options.history = options_.history;
   node_options.checkpoint_interval = options_.checkpoint_interval;
@@ -321,6 +322,16 @@ void Server::give_up_state(const Error& error) {
   logging_.exit(kWrongState);
 }
 
+void Server::exit_as_copy(const std::string& peer) {
+  const auto marked = mark_as_copy(*disk_.directory, disk_.identity);
+  logging_.write(LogLevel::kError, "proven_copy",
+                 {{"name", name()},
+                  {"peer", peer},
+                  {"explanation", copy_explanation(*disk_.directory, disk_.identity)},
+                  {"marked", marked ? "true" : marked.error().message}});
+  logging_.exit(kCannotRun);
+}
+
 void Server::start() {
   logging_.write(LogLevel::kInfo, "starting",
                  {{"name", name()},
@@ -359,8 +370,9 @@ void Server::start() {
   start_probes();
   start_load_monitor();
   if (!options_.backups.directory.empty()) {
-    scheduled_backups_ = std::make_unique<ScheduledBackups>(
-        options_.backups, loop_, *backups_, api_server_->context(), *disk_.directory, logging_);
+    scheduled_backups_ =
+        std::make_unique<ScheduledBackups>(options_.backups, loop_, *backups_, api_server_->context(),
+                                           backup_origin(options_, disk_.identity), logging_);
     scheduled_backups_->start();
   }
   if (dns_) dns_->start(api_server_->context(), random_seed());
@@ -389,6 +401,7 @@ peer::Events Server::peer_events() {
   events.displaced = [this, is_manual](const std::string& peer, const std::string& data_id) {
     if (is_manual) displaced(peer, data_id);
   };
+  events.proven_copy = [this](const std::string& peer) { exit_as_copy(peer); };
   events.inquired = [this](const node::MemberReport& inquiry, Callback<void(node::MemberReport)> respond) {
     membership_->manager().receive_inquiry(inquiry, std::move(respond));
   };

@@ -43,6 +43,7 @@ class ProbeScheduler;
 namespace holdfast::server {
 
 class ScheduledBackups;
+class ServiceManager;
 
 /// What holdfastd ends with; see its --help.
 constexpr int kStopped = 0;
@@ -63,7 +64,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   /// `departed`: departure() of the previous server of this process.
   /// Errors: what keeps it from running, for one line on stderr.
   static Result<std::unique_ptr<Server>> open(const Options& options, const PortEncryption& encryption,
-                                              net::EventLoop& loop, Logging& logging,
+                                              net::EventLoop& loop, Logging& logging, ServiceManager& manager,
                                               Callback<void(int status)> ended,
                                               const std::optional<node::MemberReport>& departed = {});
   /// Requires: not inside a handler or promise of the loop.
@@ -111,6 +112,8 @@ class Server final : private kj::TaskSet::ErrorHandler {
   void log_missing_voters(milliseconds delay);
   /// Ends the process at once: readers here would get wrong answers.
   [[noreturn]] void give_up_state(const Error& error);
+  /// Marks the data directory and exits immediately, so that the copy promises nothing more.
+  [[noreturn]] void exit_as_copy(const std::string& peer);
   void peer_refused(MemberId member, const std::string& reason);
   void tell_refused(const std::string& reason);
   void displaced(const std::string& peer, const std::string& data_id);

@@ -256,7 +256,7 @@ class DiscoveryView {
   Shared<catalog::Node> member_node(const std::string& name) const {
     for (const auto& [id, member] : machine_.members()) {
       if (member.name != name) continue;
-      const Result<Endpoint> endpoint = parse_endpoint(member.client_endpoint);
+      const Result<Endpoint> endpoint = parse_endpoint(node_.client_endpoint(id));
       return share(catalog::Node{.name = name, .address = endpoint ? endpoint->host : "", .has_agent = true});
     }
     return nullptr;

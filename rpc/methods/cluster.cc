@@ -171,11 +171,14 @@ Result<MemberList> ListMembers::read(ServiceContext& context) const {
 
   std::map<MemberId, Index> match = {{context.identity.member, node.status().durable}};
   for (const auto& follower : node.followers()) match[follower.id] = follower.match;
-  const auto& announced = node.machine().members();
+  const auto& pattern = context.member_pattern;
   for (MemberEntry& entry : list.members) {
     if (const auto known = match.find(entry.member.id); known != match.end()) entry.match = known->second;
-    const auto known = announced.find(entry.member.id);
-    if (known != announced.end()) entry.client_endpoint = known->second.client_endpoint;
+    entry.client_endpoint = node.client_endpoint(entry.member.id);
+    // After a change of pattern, a member that has not connected yet is on record with its old address.
+    const auto ordinal =
+        pattern && list.desired_size != 0 ? pattern->ordinal_of(entry.member.name) : std::nullopt;
+    if (ordinal && entry.client_endpoint.empty()) entry.member.peer_address = pattern->address_of(*ordinal);
   }
   return list;
 }

@@ -95,8 +95,7 @@ std::vector<MemberStatus> silent_members(const ServiceContext& context) {
       MemberStatus status;
       status.id = member.id;
       status.name = member.name;
-      const auto known = context.node.machine().members().find(member.id);
-      if (known != context.node.machine().members().end()) status.endpoint = known->second.client_endpoint;
+      status.endpoint = context.node.client_endpoint(member.id);
       members.emplace(member.id, std::move(status));
     }
   }

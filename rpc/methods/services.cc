@@ -113,7 +113,7 @@ std::vector<registry::Maintenance> maintenances_of(const state::Machine& machine
 std::vector<registry::Instance> member_instances(const node::Node& node) {
   std::vector<registry::Instance> instances;
   for (const auto& [id, member] : node.machine().members()) {
-    const Result<Endpoint> endpoint = parse_endpoint(member.client_endpoint);
+    const Result<Endpoint> endpoint = parse_endpoint(node.client_endpoint(id));
     if (!endpoint) continue;
     registry::Instance& instance = instances.emplace_back();
     instance.id = member.name;

@@ -13,8 +13,8 @@ namespace {
 std::vector<std::string> announced_endpoints(const node::Node& node) {
   std::vector<std::string> endpoints;
   for (const MemberId id : raft::all_members(node.membership())) {
-    const auto known = node.machine().members().find(id);
-    if (known != node.machine().members().end()) endpoints.push_back(known->second.client_endpoint);
+    if (std::string endpoint = node.client_endpoint(id); !endpoint.empty())
+      endpoints.push_back(std::move(endpoint));
   }
   std::sort(endpoints.begin(), endpoints.end());
   endpoints.erase(std::unique(endpoints.begin(), endpoints.end()), endpoints.end());

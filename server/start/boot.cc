@@ -7,6 +7,7 @@
 #include <system_error>
 
 #include "server/discovery/discovery.h"
+#include "server/start/copy_mark.h"
 #include "server/start/identity.h"
 #include "state/rows.h"
 #include "storage/file_names.h"
@@ -68,6 +69,9 @@ Result<void> identify(Disk& disk, const Options& options, const FirstBoot& first
   }
   disk.identity = *disk.log->identity();
   if (auto same = check_identity(disk.identity, options); !same) return fail(same.error());
+  const auto is_copy = is_marked_as_copy(*disk.directory, disk.identity);
+  if (!is_copy) return fail(is_copy.error());
+  if (*is_copy) return fail(Errc::kMemberExists, copy_explanation(*disk.directory, disk.identity));
   if (!options.restore.empty()) {
     logging.write(
         LogLevel::kInfo, "restore_ignored",

@@ -51,7 +51,8 @@ using FirstBoot = std::function<Result<NewMember>()>;
 /// Opens the data directory and finds out who this member is; nothing is written about that yet, so that a
 /// first boot that fails for another reason can be tried again with other options.
 /// Requires: `discover` is set if the options enable discovery.
-/// Errors: as `first_boot` and `discover`; kStorage, kCorrupt, kStateDiffers.
+/// Errors: as `first_boot` and `discover`; kStorage, kCorrupt, kStateDiffers; kMemberExists for a proven
+/// copy.
 Result<Disk> open_disk(const Options& options, const FirstBoot& first_boot, storage::Poster post,
                        storage::FatalHandler fatal, storage::RunnerFactory log_runner, LogSink& logging,
                        const DiscoverMembers& discover = {});

@@ -10,7 +10,9 @@
 
 #include "node/membership/admission.h"
 #include "raft/quorum.h"
+#include "server/options/automatic_options.h"
 #include "server/start/boot.h"
+#include "server/start/copy_mark.h"
 #include "server/start/former_peers.h"
 #include "server/start/identity.h"
 #include "server/start/write_backup.h"
@@ -94,10 +96,11 @@ void tell_ignored(LogSink& logging, const std::string& name, const char* explana
 class Survivor {
  public:
   Survivor(const Options& options, storage::DataDirectory& directory,
-           std::unique_ptr<storage::SqliteLogStore> log)
+           std::unique_ptr<storage::SqliteLogStore> log, bool is_copy)
       : options_(options),
         directory_(directory),
         identity_(*log->identity()),
+        is_copy_(is_copy),
         peer_address_(peer_address(options, identity_, log->last_addresses(), options.peer_listen)),
         log_(log->take_contents()) {}
 
@@ -114,7 +117,7 @@ class Survivor {
     if (named == nullptr) return false;
     if (auto opened = lobby.open(report()); !opened) return fail(opened.error());
     for (;;) {
-      const Result<node::MemberReport> peer = lobby.ask({named->peer_address}).front();
+      const Result<node::MemberReport> peer = lobby.ask({address_of(*named)}).front();
       if (is_successor(peer)) return false;
       if (peer && peer->name == named->name && peer->is_running && peer->cluster == identity_.cluster)
         return true;
@@ -134,7 +137,7 @@ class Survivor {
     const char* advice = named == nullptr ? "; its cluster has no member of that name, so correct the option"
                                           : "; start the named member first, with its data from this cluster";
     for (bool is_asking = named != nullptr;;) {
-      if (is_asking && is_successor(lobby.ask({named->peer_address}).front())) {
+      if (is_asking && is_successor(lobby.ask({address_of(*named)}).front())) {
         const auto marked =
             directory_.mark_unusable(survivor + " has replaced this cluster with --force-new-cluster");
         if (!marked) return marked.error();
@@ -177,6 +180,15 @@ class Survivor {
             identity_.cluster, identity_.member, identity_.data_id};
   }
 
+  /// Returns: an empty string, which never responds, if the address would lead a proven copy to its original.
+  std::string address_of(const raft::Member& peer) const {
+    const auto pattern = member_pattern(options_);
+    const auto ordinal = pattern ? pattern->ordinal_of(peer.name) : std::nullopt;
+    const bool is_converted = newest_membership(identity_, log_).desired_size != 0;
+    if (ordinal && (is_converted || is_copy_)) return pattern->address_of(*ordinal);
+    return is_copy_ ? "" : peer.peer_address;
+  }
+
   bool is_successor(const Result<node::MemberReport>& peer) const {
     return peer && peer->name == options_.survivor && peer->data == node::DataState::kWritten &&
            nonce_of(peer->founders) == cluster_text();
@@ -192,7 +204,7 @@ class Survivor {
     const raft::Membership& membership = newest_membership(identity_, log_);
     std::vector<std::string> addresses;
     for (const raft::Member& peer : former_peers(membership, identity_.member))
-      addresses.push_back(peer.peer_address);
+      addresses.push_back(address_of(peer));
     for (int round = 1;; ++round) {
       auto allowed = check_former_peers(self, membership, lobby.ask(addresses));
       if (!allowed || round == kForcingRounds) return allowed;
@@ -226,6 +238,7 @@ class Survivor {
   const Options& options_;
   storage::DataDirectory& directory_;
   const storage::Identity identity_;
+  const bool is_copy_;  // see copy_mark.h
   const std::string peer_address_;
   storage::LogContents log_;
   Index committed_;  // at least
@@ -288,9 +301,11 @@ Result<Options> settle_forced_founding(const Options& options, Lobby& lobby, Log
 
   storage::remove_backup((*directory)->checkpoint(storage::kNewClusterFile));
   const std::string name = (*log)->identity()->name;
-  const bool is_forced = !text->empty() && backup_of(*(*log)->identity()) == founder.backup &&
+  const auto is_copy = is_marked_as_copy(**directory, *(*log)->identity());
+  if (!is_copy) return fail(is_copy.error());
+  const bool is_forced = !*is_copy && !text->empty() && backup_of(*(*log)->identity()) == founder.backup &&
                          founder.name == (options.survivor.empty() ? name : options.survivor);
-  Survivor survivor(options, **directory, *std::move(log));
+  Survivor survivor(options, **directory, *std::move(log), *is_copy);
   const Result<bool> is_recovered =
       is_forced && names_another(options, name) ? survivor.await_survivor(lobby) : Result<bool>(is_forced);
   if (!is_recovered) return fail(is_recovered.error());
@@ -303,7 +318,7 @@ Result<Options> settle_forced_founding(const Options& options, Lobby& lobby, Log
   if (auto gone = (*directory)->remove_file(storage::kForcedFile); !gone) return fail(gone.error());
   if (!options.force_new_cluster) return options;
   if (names_another(options, name)) return fail(survivor.stand_back(lobby));
-  if (survivor.is_alone()) {
+  if (survivor.is_alone() && !*is_copy) {
     tell_ignored(logging, name, "this is the only member of its cluster, so it already has a quorum");
     return options;
   }

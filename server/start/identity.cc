@@ -4,7 +4,9 @@
 
 #include "base/digest.h"
 #include "base/member_name.h"
+#include "base/text.h"
 #include "node/membership/admission.h"
+#include "server/options/automatic_options.h"
 
 namespace holdfast::server {
 
@@ -122,10 +124,36 @@ std::string peer_address(const Options& options, const storage::Identity& identi
                          const std::optional<storage::MemberAddresses>& last, const Endpoint& bound) {
   if (options.peer_advertise) return options.peer_advertise->to_string();
   if (const auto listed = listed_address(options, identity)) return *listed;
-  const bool has_moved = last && last->peer_listen != bound.to_string() && !bound.is_wildcard();
-  if (last && !has_moved) return last->peer_address;
+  const bool listens_elsewhere = last && last->peer_listen != bound.to_string() && !bound.is_wildcard();
+  if (last && !listens_elsewhere) return last->peer_address;
   const raft::Member* self = node::find_named(identity.membership, identity.name);
-  return has_moved || self == nullptr ? bound.to_string() : self->peer_address;
+  return listens_elsewhere || self == nullptr ? bound.to_string() : self->peer_address;
+}
+
+bool has_moved(const Options& options, const storage::Identity& identity,
+               const std::optional<storage::MemberAddresses>& last) {
+  if (options.automatic.address.empty()) return false;
+  const std::string address = options.peer_advertise->to_string();
+  const raft::Member* const first = node::find_named(identity.membership, identity.name);
+  return (first != nullptr && first->peer_address != address) || (last && last->peer_address != address);
+}
+
+std::string backup_origin(const Options& options, const storage::Identity& identity) {
+  if (!has_moved(options, identity, std::nullopt)) return identity.data_id;
+  // Part of the names of stored files: DO NOT CHANGE.
+  return hex(Digest().add(identity.data_id).add(options.peer_advertise->to_string()).value(), 16);
+}
+
+std::map<std::string, Endpoint> configured_addresses(const Options& options) {
+  std::map<std::string, Endpoint> addresses;
+  for (const ClusterMember& member : options.cluster) {
+    if (!member.peer.is_wildcard()) addresses.emplace(member.name, member.peer);
+  }
+  if (const auto pattern = member_pattern(options)) {
+    for (std::size_t ordinal = 0; ordinal < raft::kMaxVoters; ++ordinal)
+      addresses.emplace(pattern->name_of(ordinal), *parse_endpoint(pattern->address_of(ordinal)));
+  }
+  return addresses;
 }
 
 std::vector<raft::Member> founders_of(const storage::Identity& identity) {

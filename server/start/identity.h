@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -41,6 +42,18 @@ bool is_founder(const storage::Identity& identity);
 /// said, unless it listens elsewhere now; else as the membership had it when it began.
 std::string peer_address(const Options& options, const storage::Identity& identity,
                          const std::optional<storage::MemberAddresses>& last, const Endpoint& bound);
+
+/// With automatic membership: whether this member's address differs from that of its first or its last start.
+/// The data directory was then moved, or is a copy whose original may still be running.
+bool has_moved(const Options& options, const storage::Identity& identity,
+               const std::optional<storage::MemberAddresses>& last);
+
+/// Identifies the scheduled backups that this member may delete. A copy has the data id of its original, so a
+/// change of pattern also changes the origin.
+std::string backup_origin(const Options& options, const storage::Identity& identity);
+
+/// The peer addresses that the options assign to members, by name.
+std::map<std::string, Endpoint> configured_addresses(const Options& options);
 
 /// Who founded the member's cluster, and with which backup; empty if it came later and was not told.
 std::vector<raft::Member> founders_of(const storage::Identity& identity);

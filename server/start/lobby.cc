@@ -56,10 +56,14 @@ Result<void> Lobby::open(node::MemberReport self) {
                              [this](net::Socket socket) { serve_probe(std::move(socket)); });
   if (!listeners) return fail(listeners.error().code, "--pages-listen: " + listeners.error().message);
   page_listeners_ = *std::move(listeners);
+  // The wait for admission has no limit, and the operator may start the next member only after this one.
+  if (!options_.automatic.address.empty())
+    ready_.set_after(StatusReport::kWaitForLeader, [this] { manager_.ready(); });
   return {};
 }
 
 void Lobby::close() {
+  ready_.cancel();
   transport_.reset();
   page_listeners_.clear();
   for (const auto& probe : std::exchange(probes_, {})) probe->socket.close();
@@ -74,6 +78,7 @@ node::MemberReports Lobby::ask(const std::vector<std::string>& addresses) {
 
 void Lobby::wait(const std::string& reason) {
   reason_ = reason;
+  manager_.show("waiting: " + reason);
   if (reminder_.is_due(loop_.now(), reason))
     logging_.write(LogLevel::kWarn, "member_waiting", {{"name", self_.name}, {"reason", reason}});
   loop_.run_until(loop_.timer().afterDelay(net::to_kj(kLobbyPause)));

@@ -6,11 +6,13 @@
 #include <vector>
 
 #include "base/logging.h"
+#include "net/alarm.h"
 #include "net/event_loop.h"
 #include "peer/transport.h"
 #include "server/encryption.h"
 #include "server/listening.h"
 #include "server/options/options.h"
+#include "server/service_manager.h"
 #include "server/start/wait_reminder.h"
 
 namespace holdfast::server {
@@ -21,8 +23,9 @@ namespace holdfast::server {
 class Lobby {
  public:
   /// The arguments must outlive the lobby. The ports stay closed until open().
-  Lobby(const Options& options, const PortEncryption& encryption, net::EventLoop& loop, LogSink& logging)
-      : options_(options), encryption_(encryption), loop_(loop), logging_(logging) {}
+  Lobby(const Options& options, const PortEncryption& encryption, net::EventLoop& loop,
+        ServiceManager& manager, LogSink& logging)
+      : options_(options), encryption_(encryption), loop_(loop), manager_(manager), logging_(logging) {}
   ~Lobby() { close(); }
   Lobby(const Lobby&) = delete;
   Lobby& operator=(const Lobby&) = delete;
@@ -34,7 +37,7 @@ class Lobby {
 
   /// Requires: the lobby is open.
   node::MemberReports ask(const std::vector<std::string>& addresses);
-  /// Pauses before the next attempt, and reports `reason` in the log and to probes.
+  /// Pauses before the next attempt, and reports `reason` in the log, to probes and to the service manager.
   void wait(const std::string& reason);
   Instant now() const { return loop_.now(); }
 
@@ -45,11 +48,13 @@ class Lobby {
   const Options& options_;
   const PortEncryption& encryption_;
   net::EventLoop& loop_;
+  ServiceManager& manager_;
   LogSink& logging_;
 
   node::MemberReport self_;
   std::string reason_ = "this member is starting";
   WaitReminder reminder_;
+  net::Alarm ready_{loop_};
   std::unique_ptr<peer::Transport> transport_;
   Listeners page_listeners_;
   std::deque<std::shared_ptr<ProbeConnection>> probes_;  // shared with their asio handlers

@@ -46,8 +46,8 @@ bool advertises_host_name(const Options& options) {
 
 Result<Disk> start_up(const Options& options, const std::optional<node::MemberReport>& departed,
                       const PortEncryption& encryption, net::EventLoop& loop, DiskPorts ports,
-                      LogSink& logging) {
-  Lobby lobby(options, encryption, loop, logging);
+                      ServiceManager& manager, LogSink& logging) {
+  Lobby lobby(options, encryption, loop, manager, logging);
   const AskCluster ask = [&](Duration within) {
     return ask_cluster(loop, options.join, within, encryption.clients, newcomer(options), logging);
   };

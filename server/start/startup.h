@@ -20,7 +20,7 @@ struct DiskPorts {
 /// Errors: those of the other files in this folder.
 Result<Disk> start_up(const Options& options, const std::optional<node::MemberReport>& departed,
                       const PortEncryption& encryption, net::EventLoop& loop, DiskPorts ports,
-                      LogSink& logging);
+                      ServiceManager& manager, LogSink& logging);
 
 /// Whether other members reach this member through DNS.
 bool advertises_host_name(const Options& options);

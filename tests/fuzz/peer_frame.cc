@@ -78,6 +78,7 @@ std::vector<std::string> peer_frame_seeds() {
           bytes_of(knowing),
           bytes_of(peer::Proof{"nonce", "code"}),
           bytes_of(peer::SecondCopy{"h:2"}),
+          bytes_of(peer::Challenge{raft::RunId(2)}),
           bytes_of(node::MemberReport{"n0", "n0:2380"}),
           bytes_of(peer::Refusal{peer::RefusalReason::kWrongMember, "not you"}),
           message(raft::RequestVote{true, false, Index(5), Term(2)}),

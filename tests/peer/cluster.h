@@ -87,6 +87,7 @@ struct Member {
   std::vector<std::pair<std::string, std::string>> displaced;
   std::vector<raft::PeerInfo> greeted;
   int lost = 0;
+  bool is_proven_copy = false;
 
   void open(net::EventLoop& loop, const Endpoint& listen = kAnyPort) {
     Options options;
@@ -123,6 +124,7 @@ struct Member {
     events.displaced = [this](std::string name, std::string data_id) {
       displaced.emplace_back(std::move(name), std::move(data_id));
     };
+    events.proven_copy = [this](const std::string&) { is_proven_copy = true; };
     transport->start(std::move(events),
                      {self.data_id, raft::Founding::kUnknown, self.runs, false, self.peer_address},
                      self.feature_level);

@@ -159,6 +159,18 @@ TEST_CASE("the news of a second copy comes back as it went in") {
   CHECK(std::get<SecondCopy>(*decoded) == copy);
 }
 
+TEST_CASE("a challenge, its result and a pattern are decoded as they were encoded") {
+  const Challenge challenge{raft::RunId(7)};
+  CHECK(std::get<Challenge>(decode(encode(challenge)).value()) == challenge);
+  const Refusal refusal{GENERATE(RefusalReason::kSecondCopy, RefusalReason::kOtherPattern), "why", "n1",
+                        "h:1", raft::RunId(8)};
+  CHECK(std::get<Refusal>(decode(encode(refusal)).value()) == refusal);
+  Hello hello;
+  hello.member_pattern = "n{n}.example:2380";
+  hello.answers_challenges = true;
+  CHECK(std::get<Hello>(decode(encode(hello)).value()) == hello);
+}
+
 TEST_CASE("calls, answers and cancellations come back as they went in") {
   for (const std::string& payload : {std::string(), std::string("a\0b", 3), std::string(100'000, 'x')}) {
     const Call call{~0ull, Blob(payload)};

@@ -62,28 +62,44 @@ TEST_CASE("a copy of a member is refused while the member is there, and both log
   // It is no member any more after so many refusals.
   run_until(pair.loop, [&] { return copy.refused.size() == 1; });
   CHECK(copy.connected.empty());
+  CHECK_FALSE(copy.is_proven_copy);
   CHECK(pair.two.lost == 0);
   CHECK(pair.one.lost == 0);
   CHECK(pair.hears(pair.two));
   CHECK(pair.two.lines.count({"second_copy"}) == 1);
 }
 
-TEST_CASE("a process that was started again takes the place of the one before at once") {
+TEST_CASE("a snapshot of a running member is proven to be a copy, and is never connected") {
   Pair pair;
+  const std::size_t greetings = pair.one.greeted.size();
+  Member copy = process_of_two({1, 2, 3});
+  pair.begin(copy);
+  run_until(pair.loop, [&] { return copy.is_proven_copy; });
+  CHECK(copy.connected.empty());
+  CHECK(pair.one.greeted.size() == greetings);
+  CHECK(pair.two.lost == 0);
+  CHECK_FALSE(pair.two.is_proven_copy);
+  CHECK(pair.hears(pair.two));
+}
+
+TEST_CASE("a process that was started again is accepted when the connection of its predecessor closes") {
+  Pair pair;
+  pair.two.transport.reset();
   Member successor = process_of_two({1, 2, 3});
   pair.begin(successor);
   run_until(pair.loop, [&] { return successor.connected.size() == 1; });
   CHECK(pair.hears(successor));
-  CHECK(successor.lines.count({"refused_by_peer"}) == 0);
+  CHECK_FALSE(successor.is_proven_copy);
 }
 
-TEST_CASE("a copy whose original has fallen silent is let in") {
+TEST_CASE("a restarted member or a copy is let in when the connected process has fallen silent") {
   net::EventLoop loop;
   Member one;
   one.self = identity(1);
   one.timing.alive_interval = milliseconds(10);
   one.open(loop);
-  Member copy = process_of_two({1, 3});
+  const bool is_restart = GENERATE(true, false);
+  Member copy = is_restart ? process_of_two({1, 2, 3}) : process_of_two({1, 3});
   copy.open(loop);
   one.start({Peer{MemberId(2), "n2", free_endpoint()}});
 
@@ -97,6 +113,7 @@ TEST_CASE("a copy whose original has fallen silent is let in") {
 
   copy.start({one.as_peer()});
   run_until(loop, [&] { return copy.connected.size() == 1; });
+  CHECK_FALSE(copy.is_proven_copy);
 }
 
 TEST_CASE("a copy that answers where the member was dialled is given up while the member is there") {

@@ -1,5 +1,7 @@
 #include "peer/handshake.h"
 
+#include "peer/address_book.h"
+#include "peer/copies.h"
 #include "tests/catch.h"
 #include "tests/peer/cluster.h"
 
@@ -92,16 +94,22 @@ TEST_CASE(
   }
 }
 
-TEST_CASE("of two processes of one member the second is a copy unless it remembers the start of the first") {
+TEST_CASE(
+    "of two processes of one member the second is refused unless the record shows that the first is a copy") {
   struct Case {
     const char* what;
     std::vector<std::uint64_t> there, coming;
     std::uint64_t on_record;
     bool is_copy;
+    std::uint64_t dialed = 0;
   };
   const std::vector<Case> cases = {
       {"the same process dials again", {1, 2}, {1, 2}, 2, false},
-      {"it was started again", {1, 2}, {1, 2, 3}, 2, false},
+      {"a snapshot of the running member", {1, 2}, {1, 2, 3}, 2, true},
+      {"the same, at the address that was dialed", {1, 2}, {1, 2, 3}, 2, true, 3},
+      {"the same, before the member's start is on record", {1, 2}, {1, 2, 3}, 1, true, 3},
+      {"a copy came first, and cannot be dialed", {1, 2, 3}, {1, 2, 4}, 2, false, 4},
+      {"a copy came first, and can be dialed", {1, 2, 3}, {1, 2, 4}, 2, true, 3},
       {"a cloned machine", {1, 2}, {1, 3}, 2, true},
       {"two machines with one --name, and nothing on record", {1}, {2}, 0, true},
       {"the copy came first, and the log knows the other", {1, 3}, {1, 2, 4}, 2, false},
@@ -112,9 +120,56 @@ TEST_CASE("of two processes of one member the second is a copy unless it remembe
   for (const Case& each : cases) {
     INFO(each.what);
     Peer record{MemberId(2), "n2", kAnyPort, "data-2", RunId(each.on_record)};
-    CHECK(is_second_copy(hello_with(each.coming), hello_with(each.there), {record}) == each.is_copy);
+    CHECK(is_second_copy(hello_with(each.coming), hello_with(each.there), {record}, RunId(each.dialed)) ==
+          each.is_copy);
   }
   CHECK(is_second_copy(hello_with({1, 3}), hello_with({1, 2}), {}));
+}
+
+TEST_CASE("only a remembered run that has answered the challenge for this start proves a copy") {
+  const auto is_proven = [](const std::vector<std::uint64_t>& own, std::uint64_t answered_run) {
+    Identity self = identity(2);
+    self.runs = runs(own);
+    AnsweredChallenges answered;
+    answered.add(RunId(answered_run));
+    return proves_copy(refuse_second_copy(hello_with(own), hello_with({1, 2}), "h:1", answered), self);
+  };
+  CHECK(is_proven({1, 2, 3}, 3));
+  CHECK_FALSE(is_proven({1, 2, 3}, 4));
+  CHECK_FALSE(is_proven({1, 2, 3, 4}, 3));
+  CHECK_FALSE(is_proven({1, 3}, 3));
+}
+
+TEST_CASE("members with different patterns refuse each other, and a missing pattern is no mismatch") {
+  Identity self = identity(1);
+  Hello hello = hello_with({1});
+  const Peer peer{MemberId(2), "n2", kAnyPort};
+  self.member_pattern = GENERATE("", "n{n}.a:1");
+  hello.member_pattern = GENERATE("", "n{n}.a:1", "n{n}.b:1");
+  const bool differs = self.member_pattern == "n{n}.a:1" && hello.member_pattern == "n{n}.b:1";
+  CHECK(refuse(hello, self, {peer}).has_value() == differs);
+  CHECK(mistaken(hello, self, peer).has_value() == differs);
+  CHECK(is_for(hello, self) == !differs);
+}
+
+TEST_CASE("a member with a pattern dials a recorded address only until its cluster is converted") {
+  const Endpoint recorded{"old", 1};
+  const Endpoint by_pattern{"new", 1};
+  AddressBook addresses({{"n2", by_pattern}}, true);
+  const Peer peer{MemberId(2), "n2", recorded};
+  CHECK(addresses.locate(peer).elsewhere == std::vector{recorded});
+
+  raft::Membership converted;
+  converted.desired_size = 3;
+  addresses.set_membership(converted);
+  CHECK(addresses.locate(peer).endpoint == by_pattern);
+  CHECK(addresses.locate(peer).elsewhere.empty());
+  CHECK(addresses.locate({MemberId(9), "replica", recorded}).endpoint == recorded);
+
+  Hello unconverted = hello_with({1});
+  unconverted.peer_address = recorded.to_string();
+  CHECK(addresses.learn(unconverted));
+  CHECK(addresses.locate(peer).elsewhere == std::vector{recorded});
 }
 
 TEST_CASE("consensus hears an address only from who tells its starts, and a record only of its own data") {
