@@ -261,7 +261,8 @@ void Member::start() {
 void Member::draw_run() {
   runs_.emplace_back(random_.next() | 1);
   options_.raft.info.runs = runs_;
-  if (random_.chance(15)) options_.raft.info.peer_address = name() + "." + std::to_string(incarnation_);
+  if (!has_fixed_address_ && random_.chance(15))
+    options_.raft.info.peer_address = name() + "." + std::to_string(incarnation_);
   options_.raft.info.founding = identity_ == founders_ ? raft::Founding::kNew : raft::Founding::kFounded;
   info_ = std::make_shared<const raft::PeerInfo>(options_.raft.info);
 }
@@ -446,6 +447,18 @@ void Member::be_cloned() {
   away_runs_ = std::exchange(runs_, std::move(runs));
   away_identity_ = identity_;
   put_back_at_ = runs_.size();
+}
+
+void Member::copy_disk_of(Member& original) {
+  original.disk_->keep_copy();
+  disk_ = original.disk_->clone();
+  runs_ = original.runs_;
+  identity_ = original.identity_;
+}
+
+void Member::fix_peer_address(std::string address) {
+  options_.raft.info.peer_address = std::move(address);
+  has_fixed_address_ = true;
 }
 
 bool Member::is_forgetful(const raft::Membership& committed) const {

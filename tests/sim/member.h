@@ -112,6 +112,11 @@ class Member {
   /// A clone of it, from that copy, goes on in its place; return_disk() ends that, and the original is the
   /// one that has forgotten. Requires: as put_back().
   void be_cloned();
+  /// Its disk becomes a snapshot of the disk of `original`, which may be running. Requires: it was never
+  /// started.
+  void copy_disk_of(Member& original);
+  /// From now on, every start announces this peer address.
+  void fix_peer_address(std::string address);
   /// Also if the clone's disk was wiped: the original has missed what the clone has promised.
   bool is_clone() const { return away_ && away_is_original_; }
   /// The starts that its disk remembers, and that the one that is away does.
@@ -198,6 +203,7 @@ class Member {
   std::shared_ptr<const raft::PeerInfo> info_;
   Observer observer_;
   std::uint64_t incarnation_ = 0;
+  bool has_fixed_address_ = false;
   bool ended_ = false;
   bool refused_ = false;
   std::unique_ptr<Process> process_;

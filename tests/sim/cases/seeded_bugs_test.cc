@@ -20,7 +20,7 @@ std::set<std::string> hooks() {
   static const std::regex hook("HOLDFAST_SEEDED_BUG\\((\\w+)\\)");
   std::set<std::string> names;
   for (const char* module : {"base", "raft", "lease", "lock", "registry", "config", "auth", "state", "node",
-                             "rpc", "storage", "client/session"}) {
+                             "peer", "rpc", "storage", "client/session"}) {
     for (const auto& entry : fs::recursive_directory_iterator(fs::path(HOLDFAST_SOURCE_DIR) / module)) {
       const fs::path& path = entry.path();
       const bool source = path.extension() == ".cc" || path.extension() == ".h";
@@ -37,7 +37,10 @@ TEST_CASE("every seeded bug has its hooks, and every hook its seeded bug") {
   std::set<std::string> listed;
   for (const SeededBug& seeded_bug : seeded_bugs()) listed.insert(std::string(seeded_bug.name));
   for (const SeededBug& seeded_bug : automatic::kSeededBugs) listed.insert(std::string(seeded_bug.name));
-  CHECK(listed.size() == seeded_bugs().size() + automatic::kSeededBugs.size());
+  for (const SeededBug& seeded_bug : automatic::kSeededBugsOfCopies)
+    listed.insert(std::string(seeded_bug.name));
+  CHECK(listed.size() ==
+        seeded_bugs().size() + automatic::kSeededBugs.size() + automatic::kSeededBugsOfCopies.size());
   CHECK(listed.size() >= 25);
   CHECK(listed == hooks());
 }
