@@ -64,6 +64,7 @@ holdfast_package(tools holdfast net "The holdfast command, which reads and write
 holdfast_package(sdk libholdfast-dev libdevel "The C++20 client library, with its headers and a CMake package.")
 
 if(TARGET holdfast-static)
+  add_subdirectory(portable)
   set(static COMPONENT static EXCLUDE_FROM_ALL)
   # The program also contains GCC's run-time libraries and the libraries that are compiled from headers.
   get_target_property(embedded holdfast-static HOLDFAST_ARCHIVES)

@@ -10,7 +10,17 @@ set_tests_properties("package: an external project finds, builds and runs agains
                      PROPERTIES LABELS package TIMEOUT 300)
 
 if(CMAKE_BUILD_TYPE STREQUAL Release)
-  holdfast_process_tests(package console_build)
-  holdfast_process_tests(package fetch debian)
-  set_tests_properties("package: fetch" "package: debian" PROPERTIES TIMEOUT 3000 COST 800)
+  # The artifacts must be readable by everyone, whatever the umask of the build is.
+  add_test(NAME "package: build the release"
+           COMMAND sh -c [[umask 077 && rm -rf "$2" && exec "$0" --build-dir "$1" --output "$2"]]
+                   ${CMAKE_SOURCE_DIR}/scripts/release ${CMAKE_BINARY_DIR} ${CMAKE_CURRENT_BINARY_DIR}/dist)
+  set_tests_properties("package: build the release" PROPERTIES LABELS package FIXTURES_SETUP release TIMEOUT 1500 COST 900)
+
+  holdfast_process_tests(package console_build release_script fetch debian)
+  # The Python SDK needs h11, which Debian installs for its own Python.
+  set(Python3_EXECUTABLE /usr/bin/python3)
+  holdfast_process_tests(package release)
+  set(folders PYTHONPATH=path_list_append:${CMAKE_SOURCE_DIR}/tests/sdk PYTHONPATH=path_list_append:${CMAKE_SOURCE_DIR}/tests/kubernetes)
+  set_tests_properties("package: release" PROPERTIES ENVIRONMENT_MODIFICATION "${folders}")
+  set_tests_properties("package: fetch" "package: debian" "package: release" PROPERTIES FIXTURES_REQUIRED release TIMEOUT 3000 COST 800)
 endif()

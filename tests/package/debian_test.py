@@ -11,7 +11,9 @@ import tarfile
 import tempfile
 import unittest
 
-from cluster import BIN, Cluster, eventually
+from cluster import Cluster, eventually
+from release_files import DIST, released
+from released_image import unpack_image
 
 TREE = pathlib.Path(__file__).resolve().parents[2]
 WORK = pathlib.Path(tempfile.mkdtemp(prefix="holdfast-packages."))
@@ -33,8 +35,8 @@ def unpack(name):
 def setUpModule():
     unittest.addModuleCleanup(run, "rm", "-rf", "--one-file-system", WORK)
     WORK.chmod(0o755)
-    run("cpack", "--config", BIN.parent / "CPackConfig.cmake", "-B", PACKAGES)
-    shutil.rmtree(PACKAGES / "_CPack_Packages")
+    shutil.copytree(DIST, PACKAGES, copy_function=shutil.copyfile)
+    PACKAGES.chmod(0o755)
 
 
 class Lintian(unittest.TestCase):
@@ -56,6 +58,10 @@ class Contents(unittest.TestCase):
         self.assertIn("The Holdfast authors", text)
         libraries = json.loads((TREE / "console/package.json").read_text())["dependencies"].keys() - {"esbuild"}
         self.assertEqual(set(re.findall(r"^== (\S+) ", text, re.M)), libraries)
+
+    def test_every_user_can_read_the_files(self):
+        for package in PACKAGES.glob("*.deb"):
+            self.assertNotRegex(run("dpkg-deb", "--contents", package), r"(?m)^.{7}-")
 
     def test_every_package_includes_the_manual(self):
         for name in ("holdfast-server", "holdfast", "holdfast-static", "libholdfast-dev"):
@@ -157,6 +163,18 @@ class EmptyRoot(unittest.TestCase):
 
         self.sh("holdfast put kept yes; apt-get purge -y holdfast-server holdfast holdfast-static libholdfast-dev; test ! -e /etc/holdfast.toml; ! pgrep holdfastd")
         self.assertEqual(self.sh("dpkg -i /packages/holdfast*.deb >&2; systemctl start holdfastd; holdfast get kept"), "yes\n")
+        self.switch_to_the_tarball()
+
+    def switch_to_the_tarball(self):
+        """The tarball's server runs in the unit's sandbox, reports its readiness, and opens the package's data."""
+        self.sh("""systemctl stop holdfastd; tar -xf /packages/holdfast-[0-9]*-linux-*.tar.gz -C /opt
+                   ln -sf /opt/holdfast-*/bin/* /usr/local/bin
+                   sed s,/usr/bin/,/usr/local/bin/, /opt/holdfast-*/packaging/holdfastd.service >/etc/systemd/system/holdfastd.service
+                   systemctl daemon-reload; systemctl start holdfastd; systemctl reload holdfastd""")
+        self.assertEqual(self.sh("/usr/local/bin/holdfast get kept"), "yes\n")
+        maps = self.sh("cat /proc/$(pgrep -x holdfastd)/maps")
+        self.assertIn("/lib/libssl.so", maps)
+        self.assertNotIn(" /usr/lib/", maps)
 
     def take_the_tour(self):
         shown = ""
@@ -187,6 +205,8 @@ class EmptyRoot(unittest.TestCase):
         run(*self.buildah, "build", "--isolation", "chroot", "--pull=never", "--build-arg", "BASE=localhost/base", "-t", "holdfast",
             "-f", TREE / "packaging/Containerfile", PACKAGES)
         config = json.loads(run(*self.buildah, "inspect", "--type", "image", "holdfast"))["OCIv1"]["config"]
+        expected = unpack_image(released("holdfast-image-*.tar"), WORK / "released-image").config
+        self.assertEqual(config | {"Labels": None}, expected | {"Labels": None})
         container = run(*self.buildah, "from", "--pull=never", "localhost/holdfast").strip()
         script = shlex.join(config["Entrypoint"] + config["Cmd"]) + " & holdfast put user $(id -u) >&2; holdfast get user; kill $!; wait $!"
         said = run("unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh", *self.buildah, "run", "--isolation", "chroot", container, "sh", "-c", script)

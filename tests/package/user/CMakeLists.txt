@@ -3,7 +3,7 @@ project(user LANGUAGES CXX)
 
 if(URL)
   include(FetchContent)
-  FetchContent_Declare(holdfast GIT_REPOSITORY ${URL} GIT_TAG main)
+  FetchContent_Declare(holdfast URL ${URL})
   FetchContent_MakeAvailable(holdfast)
 else()
   find_package(holdfast REQUIRED)

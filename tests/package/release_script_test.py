@@ -1,0 +1,80 @@
+"""The checks and messages of scripts/release, in a copy of the repository whose scripts/deps and scripts/build are stand-ins."""
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+from cluster import BIN
+
+TREE = pathlib.Path(__file__).resolve().parents[2]
+VERSION = subprocess.check_output([BIN / "holdfastd", "--version"], text=True).split()[-1]
+WITH_VERSION = ("CHANGELOG.md", "packaging/helm/holdfast/Chart.yaml", "client/python/pyproject.toml", "client/js/package.json",
+                "client/js/package-lock.json", "client/js/README.md", "client/java/pom.xml", "client/java/README.md")
+
+
+class Script(unittest.TestCase):
+    def setUp(self) -> None:
+        self.tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="holdfast test.")))
+        self.dist = self.tree / "build/dist"
+        subprocess.run(["cp", "-r", "--parents", "CMakeLists.txt", "LICENSE", "scripts/release", "packaging/release", *WITH_VERSION,
+                        self.tree], cwd=TREE, check=True)
+        for name in ("deps", "build"):
+            self.write_script(f"scripts/{name}", f'echo "{name} $*"')
+
+    def write_script(self, name: str, body: str) -> None:
+        (self.tree / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.tree / name).write_text(f"#!/bin/sh\n{body}\n")
+        (self.tree / name).chmod(0o755)
+
+    def release(self, *words: str, status: int = 1, **variables: str) -> str:
+        done = subprocess.run([self.tree / "scripts/release", *words], env=os.environ | variables, capture_output=True, text=True,
+                              timeout=120, check=False)
+        self.assertEqual(done.returncode, status, done)
+        self.assertNotIn("Traceback", done.stderr)
+        return done.stdout + done.stderr
+
+    def test_every_different_version_is_reported_before_anything_is_installed(self) -> None:
+        for name in WITH_VERSION:
+            (self.tree / name).write_text((TREE / name).read_text().replace(VERSION, "9.9.9"))
+        output = self.release()
+        for name in WITH_VERSION:
+            self.assertRegex(output, rf"{name}:\d+ has 9.9.9")
+        self.assertNotIn("deps", output)
+
+    def test_a_program_of_another_version_is_rejected(self) -> None:
+        self.write_script("build/release/bin/holdfast", f"echo holdfast {VERSION}")
+        self.write_script("build/release/bin/holdfastd", "echo holdfastd 0.1.0")
+        self.assertIn(f'reports "holdfastd 0.1.0", but the source has version {VERSION}', self.release("image"))
+
+    def test_it_installs_and_compiles_only_what_the_artifacts_need(self) -> None:
+        self.assertIn("deps --with busybox --with ca-certificates\nbuild holdfast holdfastd\n", self.release("image"))
+        self.assertRegex(self.release(), r"deps .*--with maven .*\nbuild .*holdfast_sdk .*portable\n")
+        self.assertTrue(self.release("chart", status=0).startswith("deps \nbuilding chart\n"))
+
+    def test_a_failed_build_stops_the_release(self) -> None:
+        self.write_script("scripts/build", "exit 1")
+        self.assertIn("scripts/build failed", self.release("image"))
+
+    def test_a_build_without_the_console_is_rejected_and_leaves_no_files(self) -> None:
+        (self.tree / "build/release").mkdir(parents=True)
+        (self.tree / "build/release/bin").symlink_to(BIN)
+        self.assertIn("must include the web console", self.release("chart", "image"))
+        self.assertEqual(list(self.dist.iterdir()), [])
+
+    def test_an_earlier_release_is_not_overwritten(self) -> None:
+        self.release("chart", status=0)
+        self.assertIn("is not empty", self.release("chart"))
+
+    def test_an_unknown_artifact_is_a_usage_error(self) -> None:
+        self.assertRegex(self.release("docker", status=2), 'unknown artifact "docker".* image,')
+
+    def test_an_archive_depends_only_on_the_source_and_the_date(self) -> None:
+        self.release("chart", status=0, SOURCE_DATE_EPOCH="1")
+        checksums = (self.dist / "SHA256SUMS").read_text()
+        shutil.rmtree(self.dist)
+        (self.tree / "packaging/helm/holdfast/Chart.yaml").chmod(0o600)
+        (self.tree / "packaging/helm/holdfast/.Chart.yaml.swp").touch()
+        self.release("chart", status=0, SOURCE_DATE_EPOCH="1")
+        self.assertEqual((self.dist / "SHA256SUMS").read_text(), checksums)

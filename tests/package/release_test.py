@@ -1,0 +1,275 @@
+"""The files that scripts/release builds. debian_test.py uses the Debian packages, and fetch_test.py the C++ source."""
+import contextlib
+import http.server
+import json
+import os
+import pathlib
+import re
+import shutil
+import ssl
+import subprocess
+import sys
+import tarfile
+import tempfile
+import threading
+import unittest
+import urllib.request
+import zipfile
+
+from cluster import BIN, Cluster, Running, eventually, free_ports
+from name_server import NameServer
+from programs import CHART, program
+from release_files import DIST, released
+from released_image import TREE, unpack_image
+
+WORK = pathlib.Path(tempfile.mkdtemp(prefix="holdfast-release-test."))
+Word = str | pathlib.Path
+ENTER = 'mount --rbind /dev "$0/dev" && mount --rbind /proc "$0/proc" && exec "$@"'
+
+
+def run(*words: Word, cwd: pathlib.Path = WORK, **variables: str) -> str:
+    done = subprocess.run(words, cwd=cwd, env=os.environ | variables, stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                          timeout=600, check=False)
+    assert done.returncode == 0, f"{words}: status {done.returncode}\n{done.stdout[-3000:]}{done.stderr[-3000:]}"
+    return done.stdout
+
+
+def setUpModule() -> None:
+    unittest.addModuleCleanup(run, "rm", "-rf", "--one-file-system", WORK)
+
+
+class Checksums(unittest.TestCase):
+    def test_every_file_has_a_checksum_and_the_version_in_its_name(self) -> None:
+        checked = re.findall(r"(.*): OK", run("sha256sum", "--check", "--strict", "SHA256SUMS", cwd=DIST))
+        self.assertCountEqual([*checked, "SHA256SUMS"], os.listdir(DIST))
+        version = run(BIN / "holdfastd", "--version").split()[-1]
+        self.assertEqual([name for name in checked if version not in name], [])
+
+
+class Healthy(http.server.BaseHTTPRequestHandler):
+    def do_GET(self) -> None:
+        self.send_response(200)
+        self.end_headers()
+
+    def log_message(self, *_: object) -> None:
+        pass
+
+
+@unittest.skipUnless(os.geteuid() == 0, "only root can change the root directory")
+class EmptyRoot(unittest.TestCase):
+    """Runs programs as an unknown user, in a root that contains one artifact and no file of this machine."""
+
+    def setUp(self) -> None:
+        self.stack = self.enterContext(contextlib.ExitStack())
+        self.dir = pathlib.Path(tempfile.mkdtemp(dir=WORK))
+        self.root = self.dir / "root"
+
+    def inside(self, *words: Word) -> list[str]:
+        return list(map(str, ["unshare", "--mount", "sh", "-c", ENTER, self.root, "env", "-i", "PATH=/usr/bin",
+                              shutil.which("chroot"), "--userspec=12345:0", self.root, *words]))
+
+    def holdfast(self, *words: Word) -> str:
+        return run(*self.inside("holdfast", *words))
+
+    def serve(self, certs: pathlib.Path | None) -> int:
+        """Returns: the port of a new HTTP or HTTPS server."""
+        server = self.stack.enter_context(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Healthy))
+        if certs:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(certs / "cert.pem", certs / "key.pem")
+            server.socket = context.wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.stack.callback(server.shutdown)
+        return server.server_port
+
+    def start_cluster(self, ca_bundle: str) -> tuple[str, Running]:
+        """Starts two members with TLS. One name is in /etc/hosts, and the other in DNS. Returns: an endpoint and its member."""
+        names = NameServer(self.stack, self.dir / "names")
+        names.records["n2.example"] = ["127.0.0.1"]
+        shutil.copy(self.dir / "names/resolv.conf", self.root / "etc")
+        (self.root / "etc/hosts").write_text("127.0.0.1 n1.example web.example\n")
+        for name in ("n1", "n2", "web"):
+            self.holdfast("cert", "member", name, f"{name}.example", "--dir", "/tmp/certs")
+        (self.root / ca_bundle).parent.mkdir(parents=True, exist_ok=True)
+        with open(self.root / ca_bundle, "a", encoding="ascii") as bundle:
+            bundle.write((self.root / "tmp/certs/n1/ca.pem").read_text())
+
+        ports = {name: free_ports(2) for name in ("n1", "n2")}
+        peers = ",".join(f"{name}={name}.example:{peer}" for name, (_, peer) in ports.items())
+        for name, (client, peer) in ports.items():
+            member = Running(self.inside("holdfastd", "--name", name, "--data-dir", f"/tmp/{name}", "--certs", f"/tmp/certs/{name}",
+                                         "--listen", f"127.0.0.1:{client}", "--advertise", f"{name}.example:{client}",
+                                         "--peer-listen", f"127.0.0.1:{peer}", "--cluster", peers, "--cluster-token", "test"), None)
+            self.stack.callback(member.close)
+        eventually(lambda: "event=ready" in member.errors() or member.process.poll() is not None, "n2 is ready", 60)
+        self.assertIn("event=ready", member.errors())
+        return f"n2.example:{ports['n2'][0]}", member
+
+    def assert_checks_run(self, endpoint: str) -> None:
+        self.holdfast("cert", "member", "web", "web.example", "--dir", "/tmp/other-ca")
+        urls = {"http": f"http://web.example:{self.serve(None)}/",
+                "https": f"https://web.example:{self.serve(self.root / 'tmp/certs/web')}/",
+                "untrusted": f"https://web.example:{self.serve(self.root / 'tmp/other-ca/web')}/"}
+        context = ssl.create_default_context(cafile=self.root / "tmp/certs/n2/ca.pem")
+        context.check_hostname = False  # This process cannot resolve the member's name.
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context))
+
+        def request(method: str, path: str, body: object = None) -> bytes:
+            url = f"https://127.0.0.1:{endpoint.split(':')[1]}{path}"
+            with opener.open(urllib.request.Request(url, json.dumps(body).encode() if body else None, method=method), timeout=30) as reply:
+                return reply.read()
+
+        def results() -> dict[str, tuple[str, str]]:
+            return {name: (check["Status"], check["Output"]) for name, check in json.loads(request("GET", "/v1/agent/checks")).items()}
+        checks = [{"CheckID": name, "HTTP": url, "Interval": "1s"} for name, url in urls.items()]
+        request("PUT", "/v1/agent/service/register", {"Name": "web", "Checks": checks})
+        eventually(lambda: results()["http"][0] == results()["https"][0] == "passing", "the checks pass")
+        eventually(lambda: "certificate" in results()["untrusted"][1], "an unknown CA is reported")
+        self.assertEqual(results()["untrusted"][0], "critical")
+        self.assertTrue(request("GET", "/ui/console.js"))
+
+    def assert_cluster_works(self, ca_bundle: str) -> None:
+        endpoint, member = self.start_cluster(ca_bundle)
+        client = ("--endpoints", endpoint, "--tls=required", "--timeout", "60s")
+        self.holdfast(*client, "put", "color", "blue")
+        self.assertEqual(self.holdfast(*client, "lock", "deploy", "--", "holdfast", *client, "get", "color"), "blue\n")
+        self.holdfast(*client, "snapshot", "save", "/tmp/backup")
+        self.holdfast("snapshot", "show", "/tmp/backup")
+        self.assert_checks_run(endpoint)
+        self.assertEqual(pathlib.Path(f"/proc/{member.pid}/comm").read_text(), "holdfastd\n")
+        member.process.terminate()
+        self.assertEqual(member.end(60), 0)
+
+    def assert_licenses(self, licenses: pathlib.Path, libraries: list[pathlib.Path]) -> None:
+        self.assertGreater(len(libraries), 20)
+        listed = re.findall(r"^([a-z]\S+) \S+=\d", (licenses / "NOTICE").read_text(), re.M)
+        for package in listed:
+            self.assertEqual((licenses / f"{package}.txt").read_bytes(), pathlib.Path("/usr/share/doc", package, "copyright").read_bytes())
+        covered = {pathlib.Path(path).name for path in run("dpkg-query", "--listfiles", *listed).splitlines()}
+        self.assertEqual({file.name for file in libraries} - covered, set())
+        self.assertIn("libasio-dev", listed)
+        for name in ("LICENSE", "web-console.txt", "common-licenses/LGPL-2.1"):
+            self.assertTrue((licenses / name).read_text())
+
+    def unpack_tarball(self) -> pathlib.Path:
+        top = self.root / "opt/any name: $HOME"
+        for directory in (top, *(self.root / name for name in ("dev", "etc", "proc", "tmp", "usr/bin"))):
+            directory.mkdir(parents=True)
+        (self.root / "tmp").chmod(0o1777)
+        run("tar", "-xf", released("holdfast-[0-9]*-linux-*.tar.gz"), "-C", top, "--strip-components=1")
+        for name in ("holdfast", "holdfastd"):
+            (self.root / "usr/bin" / name).symlink_to("/" / top.relative_to(self.root) / "bin" / name)
+        return top
+
+    def test_the_tarball_runs_a_cluster_with_the_settings_of_another_distribution(self) -> None:
+        top = self.unpack_tarball()
+        (self.root / "etc/nsswitch.conf").write_text("hosts: resolve\n")
+        self.assert_cluster_works("etc/pki/tls/certs/ca-bundle.crt")
+        self.assert_licenses(top / "licenses", list(top.glob("lib/*.so.*")))
+
+    def test_the_tarball_runs_without_proc_and_explains_a_copied_launcher(self) -> None:
+        top = self.unpack_tarball()
+        self.assertEqual(run("chroot", self.root, "/usr/bin/holdfastd", "--version"), run(BIN / "holdfastd", "--version"))
+        copied = subprocess.run([shutil.copy(top / "bin/holdfastd", self.root / "tmp")], capture_output=True, text=True, check=False)
+        self.assertEqual(copied.returncode, 1)
+        self.assertIn("link to bin/holdfastd instead of copying it", copied.stderr)
+
+    def test_the_image_runs_a_cluster(self) -> None:
+        unpack_image(released("holdfast-image-*.tar"), self.root)
+        bundle = "etc/ssl/certs/ca-certificates.crt"
+        mozilla = list(pathlib.Path("/usr/share/ca-certificates/mozilla").glob("*.crt"))
+        self.assertCountEqual(re.findall(r"-+BEGIN[^.]*?END CERTIFICATE-+", (self.root / bundle).read_text()),
+                              [file.read_text().strip() for file in mozilla])
+        self.assert_cluster_works(bundle)
+        self.assertIn("backup", run(*self.inside("/bin/sh", "-c", "tar cf - -C /tmp backup | tar tf -")))  # as kubectl cp does
+        self.assert_licenses(self.root / "usr/share/doc/holdfast/licenses",
+                             [*self.root.glob("usr/lib/*/*.so*"), self.root / "usr/bin/busybox"])
+
+    def test_a_container_tool_loads_the_image_and_runs_its_default_command(self) -> None:
+        buildah = ("buildah", "--root", self.dir / "images", "--runroot", self.dir / "running", "--storage-driver", "vfs")
+        ids = {run(*buildah, "pull", "--quiet", f"{kind}:{released('holdfast-image-*.tar')}") for kind in ("oci-archive", "docker-archive")}
+        self.assertEqual(len(ids), 1)
+        name = "holdfast:" + run(BIN / "holdfastd", "--version").split()[-1]
+        config = json.loads(run(*buildah, "inspect", "--type", "image", name))["OCIv1"]["config"]
+        container = run(*buildah, "from", "--pull=never", name).strip()
+        script = '"$@" & holdfast --timeout 60s put user $(id -un) >&2; holdfast get user; kill $!; wait $!'
+        printed = run("unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh", *buildah, "run", "--isolation", "chroot",
+                      container, "sh", "-c", script, "sh", *config["Entrypoint"], *config["Cmd"])
+        self.assertEqual(printed, "holdfast\n")
+
+
+class Chart(unittest.TestCase):
+    def test_helm_renders_the_same_objects_as_from_the_source(self) -> None:
+        def render(chart: pathlib.Path) -> str:
+            # The chart generates a random secret.
+            return re.sub(r"(?ms)^kind: Secret$.*?^---$", "", run(program("helm"), "template", "holdfast", chart))
+        packaged = released("holdfast-chart-*.tgz")
+        self.assertIn("kind: StatefulSet", render(packaged))
+        self.assertEqual(render(packaged), render(CHART))
+        run(program("helm"), "lint", "--strict", packaged)
+
+
+class Sdks(unittest.TestCase):
+    """Each SDK is installed in a new project, as docs/start/installing.md describes, and writes a key."""
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(Cluster(members=1))
+
+    def setUp(self) -> None:
+        self.project = pathlib.Path(tempfile.mkdtemp(dir=WORK))
+
+    def run_in_project(self, *words: Word, **variables: str) -> str:
+        return run(*words, cwd=self.project, HOLDFAST_ENDPOINTS=self.cluster.endpoints, HOLDFAST_TIMEOUT="60s", **variables)
+
+    def assert_works(self, key: str, license_text: bytes) -> None:
+        self.assertEqual(self.cluster.ok("get", key)["entries"][0]["value"], "works")
+        self.assertEqual(license_text, (TREE / "LICENSE").read_bytes())
+
+    def test_python(self) -> None:
+        self.run_in_project(sys.executable, "-m", "pip", "--isolated", "install", "--no-index", "--no-deps", "--no-compile",
+                            "--target", ".", released("*.whl"))
+        self.run_in_project(sys.executable, "-c", "import holdfast\nwith holdfast.Client() as client: client.put('python', 'works')")
+        self.assert_works("python", next(self.project.glob("*.dist-info/**/LICENSE")).read_bytes())
+
+    def test_npm(self) -> None:
+        (self.project / "package.json").write_text("{}")
+        self.run_in_project("npm", "install", "--offline", "--no-audit", "--no-update-notifier", released("holdfast-[0-9]*.tgz"))
+        self.run_in_project("node", "--input-type=module", "--eval", """
+            import { Client } from "holdfast";
+            const client = new Client();
+            await client.put("npm", "works");
+            await client.close();""")
+        self.assert_works("npm", (self.project / "node_modules/holdfast/LICENSE").read_bytes())
+
+    def test_java(self) -> None:
+        jar = released("holdfast-client-*[0-9].jar")
+        (self.project / "Main.java").write_text("""
+            class Main {
+              public static void main(String[] arguments) throws Exception {
+                try (var client = holdfast.HoldfastClient.connect(arguments[0])) { client.put("java", "works"); }
+              }
+            }""")
+        self.run_in_project("java", "-XX:TieredStopAtLevel=1", "-cp", f"{jar}:/usr/share/java/jackson-core.jar", "Main.java",
+                            self.cluster.endpoints)
+        with zipfile.ZipFile(jar) as classes, zipfile.ZipFile(released("*-sources.jar")) as sources:
+            self.assert_works("java", classes.read("META-INF/LICENSE"))
+            self.assertEqual(classes.read("META-INF/maven/holdfast/holdfast-client/pom.xml"), released("*.pom").read_bytes())
+            self.assertIn("holdfast/HoldfastClient.java", sources.namelist())
+
+    def test_go(self) -> None:
+        with tarfile.open(released("holdfast-go-*.tar.gz")) as archive:
+            archive.extractall(self.project)
+        [module] = self.project.iterdir()
+        (self.project / "main.go").write_text("""package main
+            import ("context"; "holdfast")
+            func main() {
+                client, err := holdfast.New(holdfast.Options{})
+                if err != nil { panic(err) }
+                defer client.Close()
+                if _, err := client.Put(context.Background(), "go", "works"); err != nil { panic(err) }
+            }""")
+        self.run_in_project("go", "mod", "init", "app")
+        self.run_in_project("go", "mod", "edit", "-require=holdfast@v0.0.0", f"-replace=holdfast=./{module.name}")
+        self.run_in_project("go", "run", ".", GOPROXY="off")
+        self.assert_works("go", (module / "LICENSE").read_bytes())
