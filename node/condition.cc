@@ -82,6 +82,12 @@ std::vector<Condition> conditions_of(const Facts& facts) {
   }
   if (facts.in_doubt) found.push_back({"in_doubt", in_doubt_reason(facts)});
   if (facts.freshness.leaderless && facts.has_membership) found.push_back(no_leader(facts));
+  if (facts.awaits_users) {
+    found.push_back({std::string(kAwaitsUsers),
+                     "serves no clients until it has the cluster's initial users; if this persists in a new "
+                     "cluster, start all "
+                     "initial members, and start none with --hold-feature-level"});
+  }
   if (facts.space.left != raft::DiskSpace::kEnough) {
     found.push_back(
         {"short_of_space", "rejects writes: only " + std::to_string(facts.space.free_bytes >> 20) +

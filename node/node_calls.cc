@@ -49,7 +49,7 @@ void Node::Impl::propose(state::Command&& command, Duration timeout, Proposals::
   if (!is_leader()) return done(fail(not_leader()));
   if (std::optional<Error> refused = why_no_space(command.operation, command.stamp))
     return done(fail(*std::move(refused)));
-  if (is_founding() && !HOLDFAST_SEEDED_BUG(write_before_the_first_revision)) {
+  if (awaits_users() || (is_founding() && !HOLDFAST_SEEDED_BUG(write_before_the_first_revision))) {
     return done(fail(Errc::kUnavailable, "this new cluster is still initializing; try again"));
   }
   Result<void> queued = enqueue(std::move(command), deadline_of(timeout), true, done);
@@ -278,6 +278,7 @@ Facts Node::Impl::facts() const {
   facts.awaits_promotion = facts.is_member && !raft::is_voter(membership, options_.raft.self) &&
                            raft::find_member(membership, options_.raft.self)->is_to_vote;
   facts.awaited_founders = awaited_founders();
+  facts.awaits_users = awaits_users();
   facts.rolled_back = driver_.status().rolled_back;
   facts.is_only_voter = !membership.is_joint() && membership.voters.size() == 1 &&
                         raft::is_voter(membership, options_.raft.self);

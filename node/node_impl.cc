@@ -94,7 +94,9 @@ Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
           [this](MemberId to, raft::ClockReading reading) { driver_.send(to, reading); }),
       proposals_([this](const std::vector<LeaseId>& leases) { ends_decided(leases); }, options_.bounds),
       memory_(options_.name, options_.bounds.memory, *machine_, ports.logging),
-      first_commands_(*machine_, proposals_, options_.raft.seed, [this] { return wall_clock_.at(now()); }),
+      first_commands_(
+          *machine_, proposals_, options_.raft.seed, [this] { return wall_clock_.at(now()); },
+          options_.initial_users),
       keep_alives_(lease_clock_, counters_.leases_renewed),
       duties_(
           *machine_, lease_clock_, cluster_clock_,
@@ -102,7 +104,8 @@ Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
           [this](state::Operation operation, Callback<void()> settled) {
             propose_duty(std::move(operation), std::move(settled));
           },
-          options_.history, [this] { return wall_clock_.at(now()); }, options_.busy_until),
+          options_.history, [this] { return wall_clock_.at(now()); }, options_.busy_until,
+          options_.initial_users),
       founding_wait_(duties_),
       watches_(*machine_, ports.checkpoint_store, ports.loop, options_.bounds),
       past_reads_(*machine_, ports.checkpoint_store, ports.loop),
@@ -260,7 +263,7 @@ bool Node::Impl::may_read() const {
   // Of a backup's state nothing is promised before its numbers have gone on from those of the cluster it is
   // of.
   if (machine_->backup_made() != 0 && !HOLDFAST_SEEDED_BUG(read_the_state_of_a_backup)) return false;
-  if (is_founding()) return false;
+  if (is_founding() || awaits_users()) return false;
   return is_serving_leader_ || role_ != raft::Role::kLeader || HOLDFAST_SEEDED_BUG(read_before_the_no_op);
 }
 

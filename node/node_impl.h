@@ -8,6 +8,7 @@
 #include "node/leader/first_commands.h"
 #include "node/leader/leader_duties.h"
 #include "node/leader/timeline_duty.h"
+#include "node/leader/user_setup.h"
 #include "node/lifetime.h"
 #include "node/membership_calls.h"
 #include "node/memory/memory_quota.h"
@@ -59,6 +60,7 @@ class Node::Impl final : public DriverListener {
   const raft::Membership& membership() const { return driver_.membership(); }
   MemberId id() const { return options_.raft.self; }
   std::vector<std::string> awaited_founders() const { return names(driver_.awaited_founders()); }
+  bool awaits_users() const { return options_.initial_users && precedes_user_setup(*machine_); }
   HistoryLimits history_limits() const { return limits_of(options_.history, *machine_); }
   Freshness freshness() const { return contact_.freshness(now()); }
   milliseconds clock_skew() const { return wall_clock_.skew(); }

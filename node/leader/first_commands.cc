@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "base/check.h"
+#include "node/leader/user_setup.h"
 
 namespace holdfast::node {
 
@@ -17,11 +18,12 @@ constexpr unsigned kSecondBits = 20;
 }  // namespace
 
 FirstCommands::FirstCommands(const state::Machine& machine, Proposals& proposals, std::uint64_t seed,
-                             std::function<WallTime()> wall_clock)
+                             std::function<WallTime()> wall_clock, std::optional<InitialUsers> users)
     : machine_(machine),
       proposals_(proposals),
       random_(Random(seed).fork()),
-      wall_clock_(std::move(wall_clock)) {}
+      wall_clock_(std::move(wall_clock)),
+      users_(std::move(users)) {}
 
 void FirstCommands::queued(const state::Operation& operation) {
   needs_epoch_ |= !std::holds_alternative<state::CompareStates>(operation) &&
@@ -39,16 +41,24 @@ void FirstCommands::add(ClusterTime now) {
   if (pressing()) {
     const std::uint64_t seconds = count_of(wall_time()) / 1000;
     add(state::BeginRestored{seconds << kSecondBits}, now, restored_begun_);
+    if (!users_) return;
+    std::vector<auth::Change> changes = changes_before_restore(*users_, machine_);
+    for (; !changes.empty(); changes.pop_back())
+      add(std::move(changes.back()), now, [](const state::Reply&) {});
   }
 }
 
 void FirstCommands::add(state::Operation operation, ClusterTime now, bool& begun) {
   begun = true;
-  Result<Blob> command = state::encode({state::Stamp(), now, std::move(operation), wall_time()});
-  INVARIANT(command, "a number fits an entry");
-  proposals_.add_first(*std::move(command), [&begun](const state::Reply& reply) {
+  add(std::move(operation), now, [&begun](const state::Reply& reply) {
     if (!reply) begun = false;
   });
+}
+
+void FirstCommands::add(state::Operation operation, ClusterTime now, Proposals::Done done) {
+  Result<Blob> command = state::encode({state::Stamp(), now, std::move(operation), wall_time()});
+  INVARIANT(command, "a number or a user fits an entry");
+  proposals_.add_first(*std::move(command), std::move(done));
 }
 
 }  // namespace holdfast::node

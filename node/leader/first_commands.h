@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 
 #include "base/random.h"
 #include "base/time.h"
@@ -14,12 +15,13 @@ namespace holdfast::node {
 
 /// What a leader puts in front of all that it adds to the log: that the cluster goes on from a backup, if its
 /// state is one, and that an epoch begins. They are taken together with what waits behind them or not at all,
-/// so nothing of this leader's is ever before them. A leader that adds nothing begins no epoch.
+/// so nothing of this leader's is ever before them. A leader that adds nothing begins no epoch. The
+/// initial users of a restored cluster come first of all: see node/leader/user_setup.h.
 class FirstCommands {
  public:
   /// `wall_clock` may be none.
   FirstCommands(const state::Machine& machine, Proposals& proposals, std::uint64_t seed,
-                std::function<WallTime()> wall_clock);
+                std::function<WallTime()> wall_clock, std::optional<InitialUsers> users = {});
 
   void start_leading() { epoch_begun_ = restored_begun_ = false; }
   void stop_leading() { needs_epoch_ = false; }
@@ -33,11 +35,13 @@ class FirstCommands {
  private:
   WallTime wall_time() const { return wall_clock_ ? wall_clock_() : WallTime(0); }
   void add(state::Operation operation, ClusterTime now, bool& begun);
+  void add(state::Operation operation, ClusterTime now, Proposals::Done done);
 
   const state::Machine& machine_;
   Proposals& proposals_;
   Random random_;  // epochs
   const std::function<WallTime()> wall_clock_;
+  const std::optional<InitialUsers> users_;
 
   bool needs_epoch_ = false;  // something waits that may add to the history
   // In this office:

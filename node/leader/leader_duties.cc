@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "base/seeded_bug.h"
 #include "node/history/history_compaction.h"
+#include "node/leader/user_setup.h"
 #include "raft/quorum.h"
 
 namespace holdfast::node {
@@ -32,7 +33,8 @@ constexpr milliseconds kMaxReportedOverload{5'000};
 
 LeaderDuties::LeaderDuties(const state::Machine& machine, LeaseClock& leases, const ClusterClock& clock,
                            Members members, Propose propose, const HistoryLimits& history,
-                           std::function<WallTime()> wall_clock, std::function<Instant(Instant)> busy_until)
+                           std::function<WallTime()> wall_clock, std::function<Instant(Instant)> busy_until,
+                           std::optional<InitialUsers> users)
     : machine_(machine),
       leases_(leases),
       clock_(clock),
@@ -40,7 +42,8 @@ LeaderDuties::LeaderDuties(const state::Machine& machine, LeaseClock& leases, co
       propose_(std::move(propose)),
       history_(history),
       wall_clock_(std::move(wall_clock)),
-      busy_until_(std::move(busy_until)) {}
+      busy_until_(std::move(busy_until)),
+      users_(std::move(users)) {}
 
 void LeaderDuties::start_leading() {
   is_serving_leader_ = true;
@@ -194,8 +197,11 @@ void LeaderDuties::raise_feature_level() {
   for (const MemberId member : raft::all_members(members_())) {
     lowest = std::min(lowest, machine_.level_of(member));
   }
-  if (lowest <= machine_.feature_level() || std::exchange(level_under_way_, true)) return;
-  propose(state::RaiseFeatureLevel{lowest}, [this] {
+  if (lowest <= machine_.feature_level()) return;
+  std::optional<state::Operation> command = state::RaiseFeatureLevel{lowest};
+  if (users_ && is_new_cluster(machine_)) command = next_setup_command(*users_, machine_, lowest);
+  if (!command || std::exchange(level_under_way_, true)) return;
+  propose(*std::move(command), [this] {
     level_under_way_ = false;
     level_due_ = true;
   });

@@ -13,6 +13,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "node/history/history_limits.h"
+#include "node/initial_users.h"
 #include "node/leader/lease_clock.h"
 #include "raft/types.h"
 #include "state/command.h"
@@ -66,7 +67,7 @@ class LeaderDuties {
 
   LeaderDuties(const state::Machine& machine, LeaseClock& leases, const ClusterClock& clock, Members members,
                Propose propose, const HistoryLimits& history = {}, std::function<WallTime()> wall_clock = {},
-               std::function<Instant(Instant)> busy_until = {});
+               std::function<Instant(Instant)> busy_until = {}, std::optional<InitialUsers> users = {});
 
   /// Requires: `leases` and `clock` run.
   void start_leading();
@@ -128,6 +129,7 @@ class LeaderDuties {
   const HistoryLimits history_;                       // as the options say
   const std::function<WallTime()> wall_clock_;        // may be none
   const std::function<Instant(Instant)> busy_until_;  // Options::busy_until
+  const std::optional<InitialUsers> users_;           // Options::initial_users
 
   bool is_serving_leader_ = false;
   std::uint64_t leadership_ = 0;        // counts: what an earlier office proposed settles nothing here
