@@ -89,6 +89,8 @@ bool Call::take_write_turn(MemberId leader) {
 }
 
 void Call::execute_here(Duration timeout) {
+  if (auto ready = check_users_are_ready(context_.node, options_, request_); !ready)
+    return attempt_failed(std::move(ready.error()));
   if (auto allowed = identity_.authorize(context_.gate, options_, request_); !allowed)
     return options_.at_once ? finish(fail(std::move(allowed.error()))) : confirm_denial(timeout);
   routing_.mark_sent();

@@ -15,6 +15,7 @@
 #include "server/logging.h"
 #include "server/options/options.h"
 #include "server/out_of_memory.h"
+#include "server/peer_secret_watch.h"
 #include "server/server.h"
 #include "server/service_manager.h"
 
@@ -87,6 +88,7 @@ int serve(const Parsed& parsed, Logging& logging) {
   const auto encryption = load_encryption(options, logging);
   if (!encryption) return not_started(encryption.error());
   CertificateWatch certificates(loop, *encryption, logging, manager);
+  PeerSecretWatch peer_secrets(loop, options, logging);
   std::unique_ptr<AuditFile> audit_file;
   std::optional<rpc::AuditLog> audit_log;
   if (!options.audit_log.empty()) {

@@ -45,6 +45,8 @@ Result<bool> matches(const std::string& password, const std::string& hash) {
 
 }  // namespace
 
+Result<std::string> hash_password_now(const std::string& password) { return argon2_of(password); }
+
 template <typename T, typename Work>
 void Argon2Secrets::off_the_loop(Work work, Callback<void(Result<T>)> done) {
   // The callback stays with the loop; the thread writes the outcome, and says so.

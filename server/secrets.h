@@ -9,6 +9,9 @@
 
 namespace holdfast::server {
 
+/// Blocks for some tens of milliseconds, so it is only for startup. Errors: kOverloaded, for lack of memory.
+Result<std::string> hash_password_now(const std::string& password);
+
 /// Passwords by argon2id, each on a thread that ends with it. Requires: one at a time.
 class Argon2Secrets final : public rpc::Secrets {
  public:

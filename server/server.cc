@@ -20,6 +20,7 @@
 #include "server/start/identity.h"
 #include "server/start/open_ports.h"
 #include "server/start/startup.h"
+#include "server/start/user_options.h"
 #include "server/start/write_backup.h"
 #include "storage/sqlite/sqlite.h"
 
@@ -207,6 +208,9 @@ Result<void> Server::make_node() {
   node_options.client_endpoint = client_endpoint_;
   node_options.has_moved = has_moved(options_, disk_.identity, disk_.log->last_addresses());
   node_options.hold_feature_level = options_.hold_feature_level;
+  auto users = initial_users(options_, disk_, *initial->machine);
+  if (!users) return fail(users.error());
+  node_options.initial_users = *std::move(users);
   node_options.history = options_.history;
   node_options.checkpoint_interval = options_.checkpoint_interval;
   apply_memory_budget(memory_, node_options);
@@ -458,6 +462,8 @@ void Server::tell_when_ready() {
 
 void Server::log_ready(const std::string& leader, Instant deadline) {
   if (stopping_) return;
+  if (loop_.now() >= deadline && warn_if_awaiting_users(*node_, logging_)) deadline += kJoinReportInterval;
+  if (node_->freshness().has_caught_up) warn_of_disabled_authentication(options_, node_->machine(), logging_);
   if (node_->freshness().has_caught_up || loop_.now() >= deadline) {
     return logging_.write(LogLevel::kInfo, "ready",
                           {{"name", name()}, {"endpoint", client_endpoint_}, {"leader", leader}});

@@ -1,9 +1,12 @@
 #include "rpc/stages/identity.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "base/seeded_bug.h"
+#include "node/leader/user_setup.h"
 #include "rpc/request_traits.h"
 #include "state/feature_level.h"
 
@@ -94,6 +97,19 @@ Result<void> check_leader_can_authorize(const node::Node& node, const CallOption
   if (is_anonymous && machine.auth().revision() == 0 && machine.feature_level() >= state::level::kUsers)
     return {};
   return fail(Errc::kUnavailable, "the new leader is catching up with its log; try again");
+}
+
+Result<void> check_users_are_ready(const node::Node& node, const CallOptions& options,
+                                   const Request& request) {
+  // The conditions are too expensive to evaluate for every request.
+  if (!options.caller || !node::precedes_user_setup(node.machine())) return {};
+  const std::vector<node::Condition> conditions = node.conditions();
+  const auto waiting = std::ranges::find(conditions, node::kAwaitsUsers, &node::Condition::name);
+  if (waiting == conditions.end()) return {};
+  const bool has_password =
+      std::holds_alternative<LogIn>(request) || std::holds_alternative<ChangePassword>(request);
+  if (!has_password && uses_of(request).empty()) return {};
+  return fail(Errc::kUnavailable, "this member " + waiting->reason);
 }
 
 bool denial_needs_quorum(const state::Machine& machine, const Caller& caller, const Request& request) {

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "node/membership/admission.h"
 #include "server/options/automatic_options.h"
+#include "server/start/empty_start.h"
 #include "server/start/identity.h"
 #include "storage/data_directory.h"
 
@@ -102,6 +103,8 @@ Result<NewMember> await_admission(const Options& options, const std::optional<no
       lobby.wait(std::get<node::KeepWaiting>(admission).reason);
     } else if (options.force_new_cluster) {
       lobby.wait("no member has data, so --force-new-cluster has no survivor; remove the option");
+    } else if (const auto reason = why_not_start_empty(options)) {
+      lobby.wait(*reason);
     } else {
       auto member = initial_member(options, pattern, asked, bootstrap->proposal);
       if (!member || !bootstrap->proposal || bootstrap->proposal->cluster == member->identity.cluster)

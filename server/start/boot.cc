@@ -8,6 +8,7 @@
 
 #include "server/discovery/discovery.h"
 #include "server/start/copy_mark.h"
+#include "server/start/empty_start.h"
 #include "server/start/identity.h"
 #include "state/rows.h"
 #include "storage/file_names.h"
@@ -129,7 +130,7 @@ Result<Disk> open_disk(const Options& options, const FirstBoot& first_boot, stor
   if (!log) return fail(log.error());
   auto mended = mended_member(options, **log);
   if (!mended) return fail(mended.error());
-  if (*mended) {
+  if (*mended || abandons_empty_start(options, **log)) {
     awaited = *std::move(mended);
     log->reset();
     if (auto cleared = disk.directory->clear(); !cleared) return fail(cleared.error());

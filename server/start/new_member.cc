@@ -37,6 +37,13 @@ Result<Backup> usable_backup(const Options& options) {
                                        std::to_string(state::kSupportedLevel) +
                                        "; run the version of Holdfast that created it, or a newer one");
   }
+  if (facts->feature_level < state::level::kUsers && !options.users.root_password.empty() &&
+      !options.force_new_cluster) {
+    return fail(Errc::kInvalidArgument,
+                name + " has feature level " + std::to_string(facts->feature_level) +
+                    ", which has no users, so the cluster would start without authentication; restore it "
+                    "without --root-password-file, and then run holdfast auth enable");
+  }
   // A clock that is behind would give numbers a second time that an earlier restore of it has given.
   if (const std::uint64_t now = unix_seconds(); facts->made > now) {
     return fail(Errc::kInvalidArgument, name + " has a timestamp " + std::to_string(facts->made - now) +

@@ -6,6 +6,7 @@
 #include "net/resolve.h"
 #include "server/discovery/discovery.h"
 #include "server/start/automatic_start.h"
+#include "server/start/empty_start.h"
 #include "server/start/forced_founding.h"
 #include "server/start/identity.h"
 #include "server/start/set_aside.h"
@@ -75,16 +76,25 @@ Result<Disk> start_up(const Options& options, const std::optional<node::MemberRe
     if (admitted) return *admitted;
     if (!settled->automatic.address.empty()) return await_admission(*settled, std::nullopt, lobby, logging);
     auto member = new_member(*settled, ask);
+    if (member && settled->join.empty()) {
+      if (auto allowed = await_empty_start(*settled, lobby); !allowed) return fail(allowed.error());
+    }
     const auto reachable =
         member && advertises_host_name(*settled) ? await_own_name(*settled, lobby) : Result<void>();
     return reachable ? member : fail(reachable.error());
   };
   const DiscoverMembers discover = [&](storage::DataDirectory& directory) {
-    return discover_members(options, directory, loop, logging);
+    auto members = discover_members(options, directory, loop, logging);
+    if (!members) return members;
+    Options discovered = options;
+    discovered.cluster = *members;
+    const auto allowed = await_empty_start(discovered, lobby);
+    return allowed ? members : fail(allowed.error());
   };
   auto disk = open_disk(*settled, first_boot, std::move(ports.post), std::move(ports.fatal),
                         std::move(ports.log_runner), logging, discover);
   if (!disk || !disk->first_boot) return disk;
+  if (is_founder(disk->identity)) warn_of_empty_start(*settled, logging);
   if (auto noted = note_joined_survivor(options, *disk); !noted) return fail(noted.error());
   return disk;
 }

@@ -1,4 +1,5 @@
 """Members prove to each other that they are members: by a shared secret, or by their certificates."""
+import hashlib
 import os
 import signal
 import subprocess
@@ -68,11 +69,47 @@ class Secret(unittest.TestCase):
             for name in cluster.names:
                 cluster.check_no_secret(cluster.log(name).encode(), f"the log of {name}")
 
+    def test_it_is_rotated_while_members_restart_at_every_step(self) -> None:
+        cluster = Proving()
+        old, new = os.urandom(16).hex(), os.urandom(16).hex()
+        cluster.secrets |= {old, new}
+        cluster.own = {name: ("--peer-secret-file", cluster.file(f"{name}.primary", old), "--peer-extra-secret-file", cluster.dir / f"{name}.extra")
+                       for name in cluster.names}
+
+        def install(name: str, primary: str, extra: str) -> None:
+            for kind, secret in (("primary", primary), ("extra", extra)):
+                cluster.file("next", secret + "\r\n").rename(cluster.dir / f"{name}.{kind}")
+            first, second = (hashlib.sha256(secret.encode()).hexdigest()[:8] if secret else "none" for secret in (primary, extra))
+            cluster.await_log(name, f"event=peer_secrets primary={first} extra={second}")
+
+        with cluster:
+            with Load(cluster, writers=1) as load:
+                for step in ((old, new), (new, old), (new, "")):
+                    for name in cluster.names:
+                        install(name, *step)
+                        # n1 and n2 never restart, and must accept n3 whether it is behind them or not.
+                        cluster.restart("n3", *cluster.own["n3"])
+                        for other in ("n1", "n2"):
+                            cluster.await_log("n3", f"event=peer_connected peer={other}")
+                        cluster.await_ready("n3")
+                        self.assertNotIn("different secrets", cluster.log("n3"))
+                        load.await_more(3)
+            self.assertEqual((load.unknown, stored(cluster)), (set(), load.acknowledged))
+
+            cluster.file("n1.primary", "too short")
+            cluster.check_no_secret(cluster.await_log("n1", "event=peer_secrets_not_read").encode(), "the log of n1")
+            cluster.restart("n3", "--peer-secret-file", cluster.file("only new", new))
+            cluster.await_log("n3", "event=peer_connected peer=n1")
+            cluster.restart("n3", "--peer-secret-file", cluster.file("only old", old))
+            cluster.check_is_kept_out("n3", "different secrets")
+
     def test_a_member_does_not_start_with_a_secret_that_is_none(self):
         cluster = Proving(members=1)
         self.addCleanup(cluster.close)
         for options, says in ((["--peer-secret-file", cluster.file("short", "x" * 31 + "\n")], b"32 to 1024 random bytes"),
-                              (["--peer-secret-file", cluster.dir / "nowhere"], b"No such file"), (["--peer-secret", "optional"], b"--peer-secret-file")):
+                              (["--peer-secret-file", cluster.dir / "nowhere"], b"No such file"), (["--peer-secret", "optional"], b"--peer-secret-file"),
+                              (["--peer-extra-secret-file", cluster.dir / "short"], b"requires --peer-secret-file"),
+                              (["--peer-secret-file", cluster.file("good", "x" * 32), "--peer-extra-secret-file", cluster.dir / "short"], b"32 to 1024")):
             done = subprocess.run([*cluster.server_words("n1"), *options], capture_output=True, timeout=PATIENCE, check=False)
             self.assertEqual((done.returncode, says in done.stderr), (2, True), done)
 
