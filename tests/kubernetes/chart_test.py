@@ -1,31 +1,53 @@
 """The Helm chart under real Kubernetes controllers, with the procedures of docs/operating/kubernetes.md."""
 import contextlib
+import os
+import pathlib
+import re
 import subprocess
+import sys
 import unittest
 
+import argo
+import manual
 from cluster import BIN
 from control_plane import ApiError, ControlPlane, system_program
-from programs import CHART
+from images import Image, machine_image
+from programs import CHART, OLD_CHART, TREE
 from release import MEMBERS, Release, Workload, member_names
+
+sys.path.append(str(TREE / "tests/package"))
+from released_image import build_image  # noqa: E402
 
 
 class Chart(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.dig = system_program("dig")
+        cls.rclone = system_program("rclone")
         cls.api = cls.enterClassContext(ControlPlane())
         cls.addClassCleanup(cls.api.disconnect)
+        (cls.api.dir / "image").mkdir()
+        cls.image = Image(build_image(BIN.parent, cls.api.dir / "image").root)
+
+    def release(self, namespace):
+        release = Release(self.api, namespace)
+        release.kubelet.images["holdfast"] = self.image
+        release.kubelet.images["rclone/rclone"] = machine_image(release.dir, pathlib.Path(self.rclone).parent)
+        if old_programs := os.environ.get("HOLDFAST_OLD_BIN"):
+            release.kubelet.images["holdfast:0.5.0"] = machine_image(release.dir, pathlib.Path(old_programs))
+        return release
 
     def test_routine_operations_fail_no_write_and_keep_a_lock(self):
-        with Release(self.api, "routine") as release:
-            release.install("users.enabled=true")
+        with self.release("routine") as release:
+            release.install("users.enabled=true", chart=OLD_CHART)
             self.assertEqual(release.ready_pods(), member_names(3))
             self.assertIn(b"authentication required", release.run("put", "key", "value").err)
             self.assert_admission_rejects_an_unrestricted_pod(release)
             release.use_root_password()
             generated = [release.get(f"secrets/holdfast-{name}") for name in ("peer", "users")]
             with Workload(release) as workload:
-                for step in (self.roll, self.evict, self.scale, self.lose_a_volume, self.roll_back_the_size):
+                for step in (self.upgrade_only_the_chart, self.upgrade_while_a_member_is_down, self.evict, self.scale, self.lose_a_volume,
+                             self.roll_back_the_size, self.rotate_the_peer_secret):
                     step(release)
                     workload.check()
             self.reinstall(release)
@@ -42,12 +64,44 @@ class Chart(unittest.TestCase):
         with self.assertRaisesRegex(ApiError, "violates PodSecurity"):
             self.api.request("POST", f"{release.kubelet.path}/pods?dryRun=All", pod)
 
-    def roll(self, release):
+    def upgrade_only_the_chart(self, release):
+        """With --reuse-values, the new values do not even have their defaults."""
         pods, voters = release.pod_ids(), release.voters()
-        release.upgrade("extraArgs={--history-age=1d}")
+        release.helm("upgrade", "holdfast", CHART, "--reuse-values", "--wait", "--set=image.tag=0.5.0")
         release.await_pods(3)
         self.assertFalse(set(pods.values()) & set(release.pod_ids().values()), "every pod was replaced")
         self.assertEqual(release.voters(), voters)
+
+    def upgrade_while_a_member_is_down(self, release):
+        self.assert_rejected_without_member_0(release, "upgrade", "holdfast", CHART, "--reset-then-reuse-values", "--set=image.tag=")
+
+        release.take_down("holdfast-2")  # The rolling update starts with this pod, so it costs no further member.
+        release.upgrade("image.tag=", wait=False)
+        release.kubelet.unschedulable.clear()
+        release.kubectl("rollout", "status", "statefulset/holdfast", "--timeout=2m")
+
+        release.take_down("holdfast-0")
+        release.upgrade("jobs.timeout=3m", wait=False)  # The pod template is unchanged.
+        release.kubelet.unschedulable.clear()
+        release.await_pods(3)
+
+    def rotate_the_peer_secret(self, release):
+        rotation, = manual.commands("Rotate the peer secret")
+        release.shell(rotation)
+        for name, pod in release.pods().items():
+            secrets = {volume["secret"]["secretName"] for volume in pod["spec"]["volumes"] if "secret" in volume}
+            self.assertEqual(secrets, {"holdfast-peer-2", "holdfast-users"}, name)
+        self.assert_rejected_without_member_0(release, "rollback", "holdfast")
+
+    def assert_rejected_without_member_0(self, release, *helm_words):
+        path = f"/apis/apps/v1/namespaces/{release.namespace}/statefulsets/holdfast"
+        before = self.api.get(path)["spec"]
+        release.take_down("holdfast-0")
+        self.assertIn("holdfast-resize", release.helm(*helm_words, must_succeed=False).stderr)
+        self.assertRegex(release.log("holdfast-resize"), r"(?s)holdfast-0.*skipQuorumCheck")
+        self.assertEqual(self.api.get(path)["spec"], before)
+        release.kubelet.unschedulable.clear()
+        release.await_pods(3)
 
     def evict(self, release):
         def is_evicted(name):
@@ -105,8 +159,8 @@ class Chart(unittest.TestCase):
         self.assertEqual(release.voters(), voters)
 
     def test_the_runbook_recovers_from_quorum_loss(self):
-        with Release(self.api, "quorum") as release:
-            release.install()
+        with self.release("quorum") as release:
+            release.install("dns.enabled=true", "dns.user=root")
             release.upgrade("users.enabled=true")
             self.assertIn(b"authentication required", release.run("put", "key", "value").err)
             release.use_root_password()
@@ -114,14 +168,22 @@ class Chart(unittest.TestCase):
             survivor = f"holdfast-1.{release.domain}"
             self.assertEqual(release.value("before", host=survivor), "kept")
             old_cluster = release.ok("member", "list")["cluster_id"]
-            for name in ("holdfast-0", "holdfast-2"):
-                release.kubelet.pod(name).kill()
-            release.eventually(lambda: not release.ready_pods(), "no pod is ready")
+            with contextlib.closing(release.spawn("register", "web", "--id=web-1", "--address=127.0.0.9:80")):
+                self.assert_dns_resolves_web(release)
+                for name in ("holdfast-0", "holdfast-2"):
+                    release.kubelet.pod(name).kill()
+                release.eventually(lambda: not release.ready_pods(), "no pod is ready")
+            self.assert_dns_resolves_web(release, is_serving=False)
+
+            find, save, *_ = manual.commands("Recover from quorum loss")
+            self.assertIn("holdfast-1", release.shell(find, status=3).splitlines()[-1])
+            release.shell(save)
+            self.assertEqual(release.ok("snapshot", "show", release.dir / "survivor.backup")["keys"], 1)
 
             refused = release.upgrade("replicas=1", "jobs.timeout=1s", wait=False, must_succeed=False)
             self.assertIn("pre-upgrade hooks failed", refused.stderr)
-            self.assertEqual((release.get("configmaps/holdfast-size")["data"], len(release.pods())), ({"members": "3"}, 3))
-            release.upgrade("backups.keep=5", wait=False)  # An upgrade that keeps the size needs no quorum.
+            self.assertEqual((release.get("configmaps/holdfast-size")["data"]["members"], len(release.pods())), ("3", 3))
+            release.upgrade("podAnnotations.changed=yes", wait=False)  # An upgrade that keeps the size needs no quorum.
 
             release.stop_all_pods()
             release.kubectl("delete", "pvc", "data-holdfast-0")
@@ -147,19 +209,18 @@ class Chart(unittest.TestCase):
                 self.assertEqual([release.value(key, host=host) for key in ("before", "after")], ["kept", "kept"])
             self.assertEqual(len(clusters - {old_cluster}), 1, clusters)
 
-    def test_a_cluster_with_tls_and_dns_is_restored_from_its_scheduled_backup(self):
-        with Release(self.api, "restore") as release:
+    def test_a_cluster_with_tls_is_restored_from_its_scheduled_backup(self):
+        with self.release("restore") as release:
             self.create_secrets(release)
             claim = {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}
             self.api.request("POST", f"{release.kubelet.path}/persistentvolumeclaims", {"metadata": {"name": "backups"}, "spec": claim})
             secured = ("tls.client.existingSecret=client-tls", "tls.client.requireClientCert=true", "tls.peer.existingSecret=peer-tls",
-                       "peerSecret.existingSecret=mine", "users.enabled=true", "users.existingSecret=mine", "dns.enabled=true",
-                       "dns.user=root", "backups.volume.persistentVolumeClaim.claimName=backups")
+                       "peerSecret.existingSecret=mine", "users.enabled=true", "users.existingSecret=mine",
+                       "backups.volume.persistentVolumeClaim.claimName=backups")
             release.install(*secured, "backups.enabled=true", "backups.interval=2s", "backups.keep=1000")
             self.assertEqual([release.get(f"secrets/holdfast-{name}") for name in ("peer", "users")], [None, None])
             self.assertEqual(release.run("member", "list", options=[f"--ca={release.dir}/certs/ca.pem"], timeout="1s").status, 3)
             revision = release.ok("put", "saved", "yes")["revision"]
-            self.assert_dns_resolves_a_service(release)
             volume = release.kubelet.claim_directory("backups")
 
             def backup_with_the_key():
@@ -168,14 +229,89 @@ class Chart(unittest.TestCase):
             backup = release.eventually(backup_with_the_key, "a backup contains the key")
             release.ok("put", "unsaved", "yes")
 
+            self.lose_all_volumes(release)
+            release.eventually(lambda: re.search(r"member_waiting.*\.backup", release.log("holdfast-0")), "the members wait")
+            self.assertIn(backup.name, release.shell("kubectl exec holdfast-0 -- holdfast snapshot list /var/backups/holdfast"))
+            self.assertEqual(release.ready_pods(), [])
             release.stop_all_pods()
-            release.kubectl("delete", "pvc", f"--selector={MEMBERS}")
             release.upgrade("stopped=false", f"restore.path={backup.name}")
             self.assertEqual(release.value("saved"), "yes")
             self.assertEqual(release.run("get", "unsaved").status, 1)
             release.upgrade("replicas=1")  # The resize Job connects with TLS.
             release.await_pods(1)
             self.assertEqual(sorted(release.voters()), member_names(1))
+
+    def lose_all_volumes(self, release):
+        """Returns when the pods of all members have started again with empty volumes."""
+        old = release.pod_ids()
+        release.kubelet.unschedulable.update(old)
+        release.kubectl("delete", "pvc", f"--selector={MEMBERS}", "--wait=false")
+        release.kubectl("delete", "pod", f"--selector={MEMBERS}")
+        release.kubelet.unschedulable.clear()
+        release.eventually(lambda: all(release.kubelet.pod(name).uid != uid for name, uid in old.items()), "new pods run")
+
+    def test_the_drill_restores_an_off_site_backup_after_the_namespace_was_deleted(self):
+        from_pod, from_off_site, verify, install, upload, finish = manual.commands("Restore a backup")
+        with self.release("lost") as lost:
+            off_site = self.install_with_off_site_copies(lost)
+            lost.use_root_password()
+            old_password = lost.secret("holdfast-users", "root-password")
+            revision = lost.ok("put", "saved", "yes")["revision"]
+
+            def copied_backup():
+                files = lost.ok("snapshot", "list", off_site)["files"]
+                return next((file["file"] for file in files if file["state"] == "valid" and file["revision"] >= revision), None)
+            name = lost.eventually(copied_backup, "a backup with the key is off-site")
+            self.assertIn(name, lost.shell(from_pod.replace("FILE", name)))
+            self.assertEqual((lost.dir / "restore.backup").read_bytes(), (off_site / name).read_bytes())
+            (lost.dir / "restore.backup").unlink()
+            lost.kubectl("delete", "namespace", "lost")
+
+        # The default namespace of the commands is gone, so a command that would touch the original release fails.
+        self.assertIn(name, lost.shell(from_off_site.replace("FILE", name)))
+        lost.shell(verify)
+        lost.shell(install)
+        with self.release("drill") as drill:
+            lost.shell(upload)
+            self.assertIn("saved", lost.shell(finish))
+            self.assertIn(b"authentication required", drill.run("get", "saved").err)
+            self.assertNotEqual(drill.secret("holdfast-users", "root-password"), old_password)
+            self.assertEqual(drill.run("get", "saved", options=lost.client_options).status, 1)
+            drill.use_root_password()
+            self.assertEqual((drill.value("saved"), sorted(drill.voters())), ("yes", member_names(3)))
+            self.assertIn("desired size: 3", drill.log("holdfast-resize"))
+            self.assertNotIn("did not confirm", drill.log("holdfast-resize"), "the Job's user has its new password too")
+
+    def install_with_off_site_copies(self, release):
+        """Returns: the directory in which a WebDAV server stores the copies."""
+        storage = release.dir / "storage"
+        (storage / "holdfast").mkdir(parents=True)
+        server = self.enterContext(subprocess.Popen([self.rclone, "serve", "webdav", "--addr=127.0.0.1:18080", storage],
+                                                    env=self.api.environment, stderr=subprocess.DEVNULL))
+        self.addCleanup(server.kill)
+        (release.dir / "rclone.conf").write_text("[offsite]\ntype = webdav\nurl = http://127.0.0.1:18080\n")
+        create_secret, = manual.commands("Copy backups off-site")
+        release.shell(create_secret)
+        (release.dir / "values.yaml").write_text(manual.values("Copy backups off-site").replace("sleep 60", "sleep 1"))
+        release.helm("install", "holdfast", CHART, "--wait", f"--values={release.dir}/values.yaml",
+                     "--set=replicas=1,users.enabled=true,backups.interval=2s,backups.keep=1000")
+        return storage / "holdfast"
+
+    def test_argo_cd_installs_and_shrinks_a_cluster_that_stays_closed_after_losing_its_volumes(self):
+        with self.release("argo") as release:
+            secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "mine"},
+                      "stringData": {"peer-secret": "p" * 32, "root-password": "open sesame", "resize-password": "tulips in may"}}
+            values = ("peerSecret.existingSecret=mine", "users.enabled=true", "users.existingSecret=mine", "serviceAccount.create=true",
+                      "networkPolicy.enabled=true", "networkPolicy.clients[0].podSelector.matchLabels.app=shop")
+            argo.sync(release, *values, others=(secret,))
+            release.use_root_password("mine")
+            release.ok("put", "key", "value")
+            argo.sync(release, *values, "replicas=1", others=(secret,))
+            self.assertEqual((sorted(release.voters()), release.value("key")), (member_names(1), "value"))
+
+            self.lose_all_volumes(release)  # No hook runs.
+            self.assertIn(b"authentication required", release.run("put", "key", "value", options=[]).err)
+            self.assertEqual(release.ok("get", "key", "--prefix")["entries"], [])
 
     def create_secrets(self, release):
         certs = release.dir / "certs"
@@ -190,12 +326,14 @@ class Chart(unittest.TestCase):
         (release.dir / "root-password").write_text("open sesame", encoding="ascii")
         release.client_options = [f"--certs={certs}/web", "--user=root", f"--password-file={release.dir}/root-password"]
 
-    def assert_dns_resolves_a_service(self, release):
+    def assert_dns_resolves_web(self, release, is_serving=True):
+        """Queries holdfast-1, once the Service forwards to that pod. `is_serving` is the pod's readiness."""
         def target():
             slices = self.api.get(f"/apis/discovery.k8s.io/v1/namespaces/{release.namespace}/endpointslices"
                                   "?labelSelector=kubernetes.io/service-name=holdfast-dns")["items"]
-            return next(((one["endpoints"][0]["addresses"][0], one["ports"][0]["port"]) for one in slices if one["endpoints"]), None)
-        address, port = release.eventually(target, "the DNS Service has an endpoint")
+            return next(((endpoint["addresses"][0], one["ports"][0]["port"]) for one in slices for endpoint in one["endpoints"] or []
+                         if endpoint["targetRef"]["name"] == "holdfast-1" and endpoint["conditions"]["ready"]
+                         and endpoint["conditions"]["serving"] == is_serving), None)
+        address, port = release.eventually(target, "the DNS Service forwards to holdfast-1")
         query = [self.dig, f"@{address}", "-p", str(port), "+short", "web.service.holdfast"]
-        with contextlib.closing(release.spawn("register", "web", "--id=web-1", "--address=127.0.0.9:80")):
-            release.eventually(lambda: subprocess.run(query, capture_output=True, check=False).stdout == b"127.0.0.9\n", "web resolves")
+        release.eventually(lambda: subprocess.run(query, capture_output=True, check=False).stdout == b"127.0.0.9\n", "web resolves")

@@ -21,7 +21,7 @@ NEW_NETWORK = 0x40000000
 # Kubernetes rejects 127.0.0.0/8 in EndpointSlices, so the loopback interface gets a second network.
 NETWORK = "10.244"
 API_HOST, API_PORT = f"{NETWORK}.0.1", 6443
-CONTROLLERS = "statefulset,disruption,pvc-protection,endpointslice,job,garbagecollector,serviceaccount"
+CONTROLLERS = "statefulset,disruption,pvc-protection,endpointslice,job,garbagecollector,serviceaccount,namespace"
 DEADLINE = 120.0
 CONNECTION_SECONDS = 30.0  # The API server closes a connection that is idle for 90 s.
 

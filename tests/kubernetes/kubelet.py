@@ -1,7 +1,7 @@
 """A stand-in for the scheduler, the kubelet, the volume provisioner and the DNS of one Kubernetes namespace.
 
-A container is a process of the programs under test. Each pod gets a new address, which replaces 0.0.0.0 in the arguments.
-Each volume is a directory, which replaces the mount path in the arguments.
+A container is a process with its own root directory and mounts. Each volume is a directory. Each pod gets a new address, which
+replaces 0.0.0.0 in the arguments.
 """
 import base64
 import contextlib
@@ -10,6 +10,7 @@ import itertools
 import os
 import pathlib
 import re
+import signal
 import subprocess
 import tempfile
 import threading
@@ -18,6 +19,7 @@ import traceback
 
 from cluster import BIN
 from control_plane import NETWORK, ApiError
+from images import LAUNCHER, machine_image
 
 NODE = "node"
 POLL_SECONDS = 0.2
@@ -32,6 +34,13 @@ HOSTS_BYTES = 4096
 
 def expand(text, variables):
     return re.sub(r"\$\((\w+)\)", lambda match: variables.get(match[1], match[0]), text)
+
+
+def remove_container(process):
+    """Kills the process and its children."""
+    if process.poll() is None:
+        os.killpg(process.pid, signal.SIGKILL)
+        process.wait()
 
 
 def project_files(directory, files, mode):
@@ -72,8 +81,7 @@ class Pod(threading.Thread):
                 self.update("DELETE", "", {"gracePeriodSeconds": 0, "preconditions": {"uid": self.uid}})
             finally:
                 if self.process:
-                    self.process.kill()
-                    self.process.wait()
+                    remove_container(self.process)
 
     def update(self, method, subresource, body):
         try:
@@ -95,22 +103,23 @@ class Pod(threading.Thread):
         while not self.sync_volumes():
             if self.is_deleted.wait(POLL_SECONDS):
                 return
-        main, = self.spec["containers"]
-        for container in [*self.spec.get("initContainers", []), main]:
-            self.report("Running" if container is main else "Pending")
-            status = self.run_container(container)
-            if self.spec["restartPolicy"] == "Always" and container is main:
-                # A real kubelet would restart the container. No member has a reason to exit.
-                assert self.is_killed or (self.is_deleted.is_set() and status == 0), f"{self.name} exited with status {status}"
-                self.report("Running")
-                return
-            if status != 0:
-                self.report("Failed")
-                return
-        self.report("Succeeded")
+        self.report("Pending")
+        if any(self.run_container(container) != 0 for container in self.spec.get("initContainers", [])):
+            self.report("Failed")
+            return
+        main, *sidecars = self.spec["containers"]
+        self.report("Running")
+        with self.running_sidecars(sidecars), self.accepting_exec(main):
+            status = self.run_container(main)
+        if self.spec["restartPolicy"] == "Always":
+            # A real kubelet would restart the container. No member has a reason to exit.
+            assert self.is_killed or (self.is_deleted.is_set() and status == 0), f"{self.name} exited with status {status}"
+            self.report("Running")
+        else:
+            self.report("Succeeded" if status == 0 else "Failed")
 
     def sync_volumes(self):
-        """Returns: False if a ConfigMap or Secret is missing."""
+        """Returns: False if a required ConfigMap or Secret is missing."""
         for volume in self.spec["volumes"]:
             if source := volume.get("configMap"):
                 found, decode = self.api.get(f"{self.kubelet.path}/configmaps/{source['name']}"), str.encode
@@ -119,34 +128,55 @@ class Pod(threading.Thread):
             else:
                 continue
             if not found:
+                if source.get("optional"):
+                    continue
                 return False
             items = source.get("items") or [{"key": key, "path": key} for key in found["data"]]
             files = {item["path"]: decode(found["data"][item["key"]]) for item in items}
             project_files(self.volumes[volume["name"]], files, source["defaultMode"])
         return True
 
-    def command_line(self, container, variables):
-        mounts = {mount["mountPath"]: self.volumes[mount["name"]] for mount in container.get("volumeMounts", [])}
+    def start_container(self, container):
+        """Returns: the container's process."""
+        fields = {"metadata.name": self.name, "metadata.namespace": self.kubelet.namespace}
+        variables = {}
+        for entry in container.get("env", []):
+            variables[entry["name"]] = (expand(entry["value"], variables) if "value" in entry
+                                        else fields[entry["valueFrom"]["fieldRef"]["fieldPath"]])
+        mounts = [(str(self.volumes[mount["name"]]), mount["mountPath"], mount.get("readOnly", False))
+                  for mount in container.get("volumeMounts", [])]
+        self.kubelet.image(container["image"]).describe_container(self.description(container), mounts, ENVIRONMENT | variables)
+        command = [expand(word, variables).replace("0.0.0.0", self.address) for word in container["command"] + container.get("args", [])]
+        with open(self.log_path, "ab") as log:
+            return subprocess.Popen([*LAUNCHER, self.description(container), *command], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                    start_new_session=True)
 
-        def translate(argument):
-            option, separator, value = expand(argument, variables).partition("=")
-            if value.startswith("/"):
-                # The image contains no other files for the programs, and its file system is read-only.
-                mount = next((path for path in mounts if pathlib.Path(value).is_relative_to(path)), None)
-                assert mount, f"{self.name}: {argument} is not on a volume"
-                value = str(mounts[mount] / pathlib.Path(value).relative_to(mount))
-            return option + separator + value.replace("0.0.0.0", self.address)
-        name, = container["command"]
-        return [BIN / name, *map(translate, container["args"])]
+    def description(self, container):
+        return self.kubelet.dir / f"{self.uid}-{container['name']}.json"
+
+    @contextlib.contextmanager
+    def running_sidecars(self, containers):
+        processes = [self.start_container(container) for container in containers]
+        try:
+            yield
+            assert all(process.poll() is None for process in processes), f"a sidecar of {self.name} has exited"
+        finally:
+            for process in processes:
+                remove_container(process)
+
+    @contextlib.contextmanager
+    def accepting_exec(self, container):
+        """kubectl.py finds the container through this link."""
+        link = self.kubelet.dir / f"{self.name}.running"
+        link.symlink_to(self.description(container))
+        try:
+            yield
+        finally:
+            link.unlink()
 
     def run_container(self, container):
         """Returns: the exit status."""
-        fields = {"metadata.name": self.name}
-        variables = {entry["name"]: entry["value"] if "value" in entry else fields[entry["valueFrom"]["fieldRef"]["fieldPath"]]
-                     for entry in container.get("env", [])}
-        with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen(self.command_line(container, variables), env=ENVIRONMENT | variables, cwd=self.kubelet.dir,
-                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self.process = self.start_container(container)
         synced, is_ready = time.monotonic(), False
         while self.process.poll() is None:
             if self.is_deleted.wait(READY_POLL_SECONDS if is_ready else POLL_SECONDS):
@@ -185,6 +215,8 @@ class Kubelet(threading.Thread):
         self.api, self.namespace, self.path = api, namespace, f"/api/v1/namespaces/{namespace}"
         self.dir = api.dir / namespace
         self.dir.mkdir()
+        self.images = {}  # by name and tag, or by name
+        self.default_image = machine_image(self.dir, BIN)
         self.pods = []  # every pod that was ever bound, oldest first
         self.unschedulable = set()  # the names of pods that must stay pending
         self.errors = []
@@ -216,6 +248,9 @@ class Kubelet(threading.Thread):
             pod.is_deleted.set()
         for pod in self.pods:
             pod.join()
+
+    def image(self, reference):
+        return self.images.get(reference) or self.images.get(reference.partition(":")[0], self.default_image)
 
     def pod(self, name):
         """Returns: the newest pod with this name."""

@@ -10,6 +10,8 @@ from cluster import BIN
 
 TREE = pathlib.Path(__file__).resolve().parents[2]
 CHART = TREE / "packaging/helm/holdfast"
+# The released chart, from `helm package`.
+OLD_CHART = TREE / "tests/kubernetes/holdfast-0.5.0.tgz"
 PACKAGES = ("kubernetes-server=1.34", "kubernetes-client=1.34", "kubernetes-helm=4")
 
 

@@ -1,12 +1,16 @@
 """A release of the chart in its own namespace, and clients of the resulting cluster."""
 import base64
+import os
+import shlex
+import signal
 import subprocess
+import sys
 import threading
 
 from cluster import BIN, Done, Running, eventually
 from control_plane import DEADLINE
 from kubelet import ENVIRONMENT, Kubelet
-from programs import CHART, program
+from programs import CHART, TREE, program
 
 MEMBERS = "app.kubernetes.io/instance=holdfast,app.kubernetes.io/component=member"
 
@@ -23,7 +27,10 @@ class Release:
         self.domain = f"holdfast.{namespace}.svc.cluster.local"
         self.client_options = []
         labels = {f"pod-security.kubernetes.io/{mode}": "restricted" for mode in ("enforce", "warn")}
-        api.request("POST", "/api/v1/namespaces", {"metadata": {"name": namespace, "labels": labels}})
+        if api.get(f"/api/v1/namespaces/{namespace}"):
+            api.request("PATCH", f"/api/v1/namespaces/{namespace}", {"metadata": {"labels": labels}})
+        else:
+            api.request("POST", "/api/v1/namespaces", {"metadata": {"name": namespace, "labels": labels}})
         self.kubelet = Kubelet(api, namespace)
         self.dir = self.kubelet.dir
 
@@ -65,12 +72,34 @@ class Release:
     def helm(self, *words, must_succeed=True):
         return self.run_tool("helm", *words, f"--timeout={DEADLINE:g}s", must_succeed=must_succeed)
 
-    def install(self, *values):
-        self.helm("install", "holdfast", CHART, "--wait", *(f"--set={value}" for value in values))
+    def install(self, *values, chart=CHART):
+        self.helm("install", "holdfast", chart, "--wait", *(f"--set={value}" for value in values))
 
     def upgrade(self, *values, wait=True, must_succeed=True):
         return self.helm("upgrade", "holdfast", CHART, "--reset-then-reuse-values", *(["--wait"] if wait else []),
                          *(f"--set={value}" for value in values), must_succeed=must_succeed)
+
+    def shell(self, commands, status=0):
+        """Runs commands of the manual in this release's directory, with its namespace as the default. Returns: their output."""
+        namespace = f"--namespace={self.namespace}"
+        tools = {"kubectl": [sys.executable, "-B", TREE / "tests/kubernetes/kubectl.py", program("kubectl"), self.api.dir, namespace],
+                 "helm": [program("helm"), namespace, f"--timeout={DEADLINE:g}s"], "holdfast": [BIN / "holdfast"]}
+        functions = "".join(f'{name}() {{ {shlex.join(map(str, words))} "$@"; }}\n' for name, words in tools.items())
+        commands = commands.replace("packaging/helm/holdfast", shlex.quote(str(CHART))).replace(".default.svc.", f".{self.namespace}.svc.")
+        with subprocess.Popen(["bash", "-euo", "pipefail", "-c", functions + commands], cwd=self.dir, env=self.api.environment, text=True,
+                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, start_new_session=True) as process:
+            try:
+                out, err = process.communicate(timeout=3 * DEADLINE)
+            except subprocess.TimeoutExpired:
+                os.killpg(process.pid, signal.SIGKILL)
+                out, err = process.communicate()
+        assert process.returncode == status and "PodSecurity" not in err, f"{commands}exited with {process.returncode}:\n{out}{err}"
+        return out
+
+    def log(self, prefix):
+        """Returns: the output of the newest pod whose name starts with `prefix`."""
+        pod = next(pod for pod in reversed(self.kubelet.pods) if pod.name.startswith(prefix))
+        return pod.log_path.read_text() if pod.log_path.exists() else ""
 
     def secret(self, name, key):
         return base64.b64decode(self.get(f"secrets/{name}")["data"][key])
@@ -89,14 +118,19 @@ class Release:
     def await_pods(self, count):
         self.eventually(lambda: sorted(self.pods()) == self.ready_pods() == member_names(count), f"exactly {count} ready pods exist")
 
+    def take_down(self, name):
+        """Deletes the pod. Its replacement stays pending until the name is removed from the kubelet's `unschedulable`."""
+        self.kubelet.unschedulable.add(name)
+        self.kubectl("delete", "pod", name)
+
     def stop_all_pods(self):
         self.upgrade("stopped=true", wait=False)
         self.kubectl("wait", "--for=delete", "pod", f"--selector={MEMBERS}", f"--timeout={DEADLINE:g}s")
 
     # --- Holdfast -----------------------------------------------------------------------------------------------------
 
-    def use_root_password(self):
-        (self.dir / "root-password").write_bytes(self.secret("holdfast-users", "root-password"))
+    def use_root_password(self, secret="holdfast-users"):
+        (self.dir / "root-password").write_bytes(self.secret(secret, "root-password"))
         self.client_options += ["--user=root", f"--password-file={self.dir / 'root-password'}"]
 
     def command(self, *words, options=None, host=None, timeout="60s"):

@@ -1,15 +1,19 @@
 """The chart's schema, and the values whose effects chart_test.py cannot observe, through `helm template`."""
 import json
 import os
+import pathlib
 import re
+import shutil
 import subprocess
 import tempfile
 import unittest
 
 import yaml
 
+import argo
+import manual
 from cluster import BIN
-from programs import CHART, TREE, program
+from programs import CHART, OLD_CHART, program
 
 
 def helm(*words):
@@ -18,24 +22,24 @@ def helm(*words):
                               timeout=120, check=False)
 
 
-def template(values, release="holdfast"):
+def template(values, release="holdfast", chart=CHART):
     with tempfile.NamedTemporaryFile("w") as file:
         json.dump(values, file)
         file.flush()
-        return helm("template", release, CHART, "--namespace=shop", f"--values={file.name}")
+        return helm("template", release, chart, "--namespace=shop", f"--values={file.name}")
 
 
 class Rendered(dict):
     """The objects of a release by kind and name."""
 
-    def __init__(self, release="holdfast", **values):
-        done = template(values, release)
+    def __init__(self, release="holdfast", chart=CHART, **values):
+        done = template(values, release, chart)
         assert done.returncode == 0, done.stderr
         super().__init__({(one["kind"], one["metadata"]["name"]): one for one in yaml.safe_load_all(done.stdout) if one})
         self.pods = {name: one["spec"]["template"] for (kind, name), one in self.items() if kind in ("StatefulSet", "Job")}
         self.stateful_set, = (one for (kind, _), one in self.items() if kind == "StatefulSet")
         self.pod = self.stateful_set["spec"]["template"]["spec"]
-        self.server, = self.pod["containers"]
+        self.server = self.pod["containers"][0]
         self.args = self.server["args"]
 
 
@@ -46,6 +50,27 @@ def selects(selector, metadata):
 def secret_keys(pod):
     return {(volume["secret"]["secretName"], item["key"]) for volume in pod["spec"]["volumes"] if "secret" in volume
             for item in volume["secret"]["items"]}
+
+
+def run_resize_hook(target, running, version="0.6.0", can_stop=0):
+    """Runs the hook's script with a mock of the holdfast command. `running` is the data of the installed ConfigMap.
+
+    Returns: the exit status, and the `member` commands that ran.
+    """
+    with tempfile.TemporaryDirectory() as name:
+        directory = pathlib.Path(name)
+        for key, value in running.items():
+            (directory / key).write_text(value)
+        (directory / "calls").touch()
+        mock = f"""holdfast() {{
+            [ $1 != version ] || {{ echo holdfast {version}; return; }}
+            echo $2 >>calls
+            [ $2 != can-stop ] || return {can_stop}
+        }}
+        """
+        script = target.pods["holdfast-resize"]["spec"]["containers"][0]["command"][-1].replace("/etc/holdfast/size", name)
+        done = subprocess.run(["sh", "-c", mock + script], cwd=name, capture_output=True, check=False)
+        return done.returncode, (directory / "calls").read_text().split()
 
 
 class Values(unittest.TestCase):
@@ -67,7 +92,7 @@ class Values(unittest.TestCase):
                     yield f"{prefix}{name}"
                 else:
                     yield from names(value, f"{prefix}{name}.")
-        table = (TREE / "docs/operating/kubernetes.md").read_text().split("\n## Values\n")[1].split("\n## ")[0]
+        table = manual.section("Values")
         documented = set(re.findall(r"`([\w.]+)`", " ".join(re.findall(r"^\| (.*?) \|", table, re.M))))
         self.assertEqual(set(names(yaml.safe_load((CHART / "values.yaml").read_text()))), documented)
 
@@ -90,6 +115,11 @@ class Values(unittest.TestCase):
                 ({"tls": {"client": {"requireClientCert": True}}}, "requires tls.client.existingSecret"),
                 ({"users": {"existingSecret": "mine"}}, "requires users.enabled"),
                 ({"users": {"enabled": True}, "dns": {"enabled": True}}, "dns.user is required"),
+                ({"backups": {"emptyStart": "never"}}, "emptyStart"),
+                ({"serviceAccount": {"annotations": {"a": "b"}}}, "requires serviceAccount.create"),
+                ({"restore": {"upload": True, "path": "a", "volume": {"emptyDir": {}}}}, "either restore.upload or restore.path"),
+                ({"restore": {"upload": True, "newPasswords": True}}, "requires users.enabled"),
+                ({"restore": {"newPasswords": True}, "users": {"enabled": True}}, "restore.upload or restore.path"),
                 ({"restore": {"path": "shop.backup"}}, "requires restore.volume or backups.volume"),
                 ({"restore": {"volume": {"emptyDir": {}}}}, "requires restore.path")):
             with self.subTest(values=values):
@@ -126,13 +156,14 @@ class Values(unittest.TestCase):
     def test_each_pod_gets_only_the_secrets_that_it_needs(self):
         pods = Rendered(users={"enabled": True}, tls={"client": {"existingSecret": "tls"}}).pods
         self.assertEqual(secret_keys(pods["holdfast-resize"]), {("holdfast-users", "resize-password"), ("tls", "ca.crt")})
-        self.assertEqual({secret for secret, _ in secret_keys(pods["holdfast"])}, {"holdfast-peer", "tls"})
+        self.assertEqual({secret for secret, _ in secret_keys(pods["holdfast"])}, {"holdfast-peer", "holdfast-users", "tls"})
 
     def test_names_follow_the_release_and_the_cluster_domain(self):
         rendered = Rendered("locks", clusterDomain="k8s.test", ipv6=True)
-        self.assertIn("--member-address=locks-holdfast-{n}.locks-holdfast.shop.svc.k8s.test:2380", rendered.args)
+        self.assertIn("--member-address=locks-holdfast-{n}.locks-holdfast.$(POD_NAMESPACE).svc.k8s.test:2380", rendered.args)
         self.assertIn("--peer-listen=[::]:2380", rendered.args)
-        longest = Rendered("r" * 53, users={"enabled": True}, dns={"enabled": True, "user": "dns"})
+        self.assertNotIn("shop", json.dumps(rendered.pods), "a copy in another namespace must not reach the original")
+        longest = Rendered("r" * 53, users={"enabled": True}, dns={"enabled": True, "user": "dns"}, serviceAccount={"create": True})
         self.assertLessEqual(max(len(name) for _, name in longest), 63)
 
     def test_placement_and_image_values_also_apply_to_the_jobs(self):
@@ -159,3 +190,82 @@ class Values(unittest.TestCase):
         self.assertIn(f"--restore={mounts['restore']}/shop.backup", rendered.args)
         self.assertIn({"name": "restore", "emptyDir": {}}, rendered.pod["volumes"])
         self.assertEqual(rendered.pod["initContainers"], [download])
+
+    def test_all_values_of_the_released_chart_keep_its_immutable_fields_and_its_options(self):
+        values = {"users": {"enabled": True}, "dns": {"enabled": True, "user": "dns"}, "storage": {"className": "fast"},
+                  "tls": {"client": {"existingSecret": "a", "requireClientCert": True}, "peer": {"existingSecret": "b"}},
+                  "backups": {"enabled": True, "volume": {"emptyDir": {}}}, "restore": {"path": "a"}, "forceNewCluster": "holdfast-1",
+                  "serviceMonitor": {"enabled": True}, "image": {"tag": "0.5.0"}}
+        old, new = Rendered(chart=OLD_CHART, **values), Rendered(**values)
+        self.assertEqual(new.keys(), old.keys())
+        self.assertEqual(new.stateful_set["spec"] | {"template": None}, old.stateful_set["spec"] | {"template": None})
+        self.assertEqual([word.replace("$(POD_NAMESPACE)", "shop") for word in new.args], old.args, "version 0.5.0 rejects new options")
+
+        with tempfile.TemporaryDirectory() as directory:  # `helm upgrade --reuse-values` replaces the defaults with the old ones.
+            chart = shutil.copytree(CHART, pathlib.Path(directory, "holdfast"))
+            (chart / "values.yaml").write_text(helm("show", "values", OLD_CHART).stdout)
+            self.assertEqual(Rendered(chart=chart, **values).pods, new.pods)
+
+    def test_the_hook_checks_the_quorum_only_if_running_members_would_restart(self):
+        def installed(rendered):
+            return rendered["ConfigMap", "holdfast-size"]["data"]
+        default, changed, stopped = Rendered(), Rendered(image={"tag": "next"}), Rendered(image={"tag": "next"}, stopped=True)
+        running, unchecked, rejected = installed(default), (0, ["resize"]), (1, ["can-stop"])
+        for case, target, data, expected in (
+                ("a new image", changed, running, rejected),
+                ("the chart of 0.5.0", default, installed(Rendered(chart=OLD_CHART)), rejected),
+                ("after rejected storage values", changed, installed(Rendered(image={"tag": "next"}, storage={"size": "1Gi"})), rejected),
+                ("the same pod template", Rendered(replicas=5), running, unchecked),
+                ("stopping", stopped, running, unchecked),
+                ("starting", default, installed(stopped), unchecked),
+                ("the override", Rendered(image={"tag": "next"}, skipQuorumCheck=True), running, unchecked),
+                ("the first sync", default, {}, (0, []))):
+            with self.subTest(case):
+                self.assertEqual(run_resize_hook(target, data, can_stop=4), expected)
+        self.assertEqual(run_resize_hook(changed, running), (0, ["can-stop", "resize"]))
+        self.assertEqual(run_resize_hook(changed, running, can_stop=3), rejected)
+        self.assertEqual(run_resize_hook(changed, running, version="0.5.0", can_stop=2), unchecked)
+
+    def test_argo_cd_never_applies_a_generated_secret(self):
+        secrets = [one for (kind, _), one in Rendered(users={"enabled": True}).items() if kind == "Secret"]
+        self.assertEqual([argo.phases(secret) for secret in secrets], [{"Skip"}, {"Skip"}])
+
+    def test_service_accounts(self):
+        def accounts(rendered):
+            return ([pod["spec"].get("serviceAccountName") for _, pod in sorted(rendered.pods.items())],
+                    {name for kind, name in rendered if kind == "ServiceAccount"})
+        self.assertEqual(accounts(Rendered()), ([None, None], set()))
+        self.assertEqual(accounts(Rendered(serviceAccount={"name": "mine"})), (["mine", "mine"], set()))
+        created = Rendered(serviceAccount={"create": True, "annotations": {"role": "backups"}})
+        self.assertEqual(accounts(created), (["holdfast", "holdfast-jobs"], {"holdfast", "holdfast-jobs"}))
+        self.assertEqual(created["ServiceAccount", "holdfast"]["metadata"]["annotations"], {"role": "backups"})
+
+    def test_the_network_policy_admits_the_members_the_jobs_and_the_listed_sources(self):
+        def admitted(rendered, port):
+            rule, = (rule for rule in rendered["NetworkPolicy", "holdfast"]["spec"]["ingress"]
+                     if port in (one["port"] for one in rule["ports"]))
+            return {name for name, metadata in pods.items()
+                    if "from" not in rule or any(selects(source["podSelector"]["matchLabels"], metadata) for source in rule["from"])}
+        self.assertNotIn(("NetworkPolicy", "holdfast"), Rendered())
+        shop, prometheus = ([{"podSelector": {"matchLabels": {"app": name}}}] for name in ("shop", "prometheus"))
+        strict = Rendered(networkPolicy={"enabled": True, "clients": shop, "metrics": prometheus}, dns={"enabled": True})
+        pods = {name: pod["metadata"] for name, pod in strict.pods.items()}
+        pods |= {name: {"labels": {"app": name}} for name in ("shop", "prometheus")}
+        self.assertEqual([admitted(strict, port) for port in (2379, 2380, 2381, 8600)],
+                         [{"holdfast", "holdfast-resize", "shop"}, {"holdfast"}, {"prometheus"}, set(pods)])
+        default = Rendered(networkPolicy={"enabled": True})
+        self.assertEqual([admitted(default, port) for port in (2379, 2380, 2381)], [set(pods), {"holdfast"}, set(pods)])
+
+    def test_additions_to_the_jobs_and_to_the_members(self):
+        volume, mount = {"name": "audit", "emptyDir": {}}, {"name": "audit", "mountPath": "/audit"}
+        jobs = {"labels": {"a": "1"}, "annotations": {"b": "2", "helm.sh/hook": "test"}, "podLabels": {"c": "3"},
+                "podAnnotations": {"d": "4"}}
+        rendered = Rendered(users={"enabled": True}, jobs=jobs, extraVolumes=[volume], extraVolumeMounts=[mount], assignedUserIds=True)
+        for name in ("holdfast-resize", "holdfast-users"):
+            job, pod = rendered["Job", name]["metadata"], rendered.pods[name]["metadata"]
+            self.assertEqual([job["labels"]["a"], job["annotations"]["b"], pod["labels"]["c"], pod["annotations"]["d"]], list("1234"))
+            self.assertIn("upgrade", job["annotations"]["helm.sh/hook"])
+        self.assertIn(volume, rendered.pod["volumes"])
+        self.assertIn(mount, rendered.server["volumeMounts"])
+        for pod in rendered.pods.values():
+            self.assertEqual(set(pod["spec"]["securityContext"]), {"runAsNonRoot", "fsGroupChangePolicy", "seccompProfile"})

@@ -26,6 +26,7 @@ cors: []
 
 peerSecret:
   existingSecret: ""
+  extraSecret: ""
 
 tls:
   client:
@@ -51,24 +52,42 @@ backups:
   interval: 1h
   keep: 6
   volume: {}
+  emptyStart: wait
 
 restore:
   path: ""
   volume: {}
+  upload: false
+  newPasswords: false
 
 serviceMonitor:
   enabled: false
   interval: 15s
   labels: {}
 
+serviceAccount:
+  create: false
+  name: ""
+  annotations: {}
+
+networkPolicy:
+  enabled: false
+  clients: []
+  metrics: []
+
 jobs:
   timeout: 4m
   resources:
     requests: {cpu: 50m, memory: 64Mi}
     limits: {memory: 128Mi}
+  labels: {}
+  annotations: {}
+  podLabels: {}
+  podAnnotations: {}
 
 stopped: false
 forceNewCluster: ""
+skipQuorumCheck: false
 
 podSecurityContext:
   runAsNonRoot: true
@@ -77,9 +96,13 @@ podSecurityContext:
   fsGroup: 2379
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
+assignedUserIds: false
 
 extraArgs: []
 initContainers: []
+sidecars: []
+extraVolumes: []
+extraVolumeMounts: []
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}

@@ -1,10 +1,24 @@
+{{/*
+After "helm upgrade --reuse-values", the values that an earlier chart did not have are missing. The templates therefore treat
+a missing value as its default, and write (.Values.group).name for a group that may be missing.
+*/}}
+
 {{/* The name of the StatefulSet and of the headless Service. The limit leaves space for the suffixes of other names and labels. */}}
 {{- define "holdfast.name" -}}
 {{ ternary .Release.Name (printf "%s-holdfast" .Release.Name) (contains "holdfast" .Release.Name) | trunc 52 | trimSuffix "-" }}
 {{- end }}
 
+{{/*
+The domain of the headless Service, for a container's arguments and variables. The kubelet fills in the namespace, so a copy of
+the manifests in another namespace never connects to the original cluster.
+*/}}
 {{- define "holdfast.domain" -}}
-{{ include "holdfast.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{ include "holdfast.name" . }}.$(POD_NAMESPACE).svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{- define "holdfast.endpointVariables" -}}
+- {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+- {name: HOLDFAST_ENDPOINTS, value: "{{ include "holdfast.domain" . }}:2379"}
 {{- end }}
 
 {{- define "holdfast.peerSecret" -}}
@@ -13,6 +27,16 @@
 
 {{- define "holdfast.usersSecret" -}}
 {{ .Values.users.existingSecret | default (printf "%s-users" (include "holdfast.name" .)) }}
+{{- end }}
+
+{{/* "true" if the users Job can run. During an upload, Helm must return before the members start. */}}
+{{- define "holdfast.runsWithUsers" -}}
+{{ and .Values.users.enabled (not .Values.stopped) (not .Values.restore.upload) }}
+{{- end }}
+
+{{/* The service account of the members, or nothing for the namespace's default account. */}}
+{{- define "holdfast.serviceAccount" -}}
+{{ (.Values.serviceAccount).name | default (ternary "" (include "holdfast.name" .) (not (.Values.serviceAccount).create)) }}
 {{- end }}
 
 {{- define "holdfast.labels" -}}
@@ -31,7 +55,11 @@ app.kubernetes.io/component: member
 automountServiceAccountToken: false
 {{- /* Service links would set variables that start with HOLDFAST_, the prefix of the programs' options. */}}
 enableServiceLinks: false
+{{- if .Values.assignedUserIds }}
+securityContext: {{ omit .Values.podSecurityContext "runAsUser" "runAsGroup" "fsGroup" | toJson }}
+{{- else }}
 securityContext: {{ toJson .Values.podSecurityContext }}
+{{- end }}
 {{- with .Values.image.pullSecrets }}
 imagePullSecrets:
   {{- range . }}
@@ -69,55 +97,4 @@ terminationMessagePolicy: FallbackToLogsOnError
       {{- range slice . 2 }}
       - {key: {{ . }}, path: {{ . }}}
       {{- end }}
-{{- end }}
-
-{{/*
-A container of a Job, which runs one holdfast command.
-Takes a dict: "top" (the chart's context), "name", "args", "user" (used if users are enabled) and optionally "mounts".
-*/}}
-{{- define "holdfast.command" -}}
-{{- $values := .top.Values -}}
-- name: {{ .name }}
-  {{- include "holdfast.containerSettings" .top | nindent 2 }}
-  command: [holdfast]
-  args:
-    - --endpoints={{ include "holdfast.domain" .top }}:2379
-    - --timeout={{ $values.jobs.timeout }}
-    {{- if $values.tls.client.existingSecret }}
-    - --tls={{ $values.tls.client.mode }}
-    - --ca=/etc/holdfast/tls/ca.crt
-    {{- end }}
-    {{- if $values.tls.client.requireClientCert }}
-    - --cert=/etc/holdfast/tls/tls.crt
-    - --key=/etc/holdfast/tls/tls.key
-    {{- end }}
-    {{- if $values.users.enabled }}
-    - --user={{ .user }}
-    - --password-file=/etc/holdfast/users/{{ .user }}-password
-    {{- end }}
-    {{- range .args }}
-    - {{ quote . }}
-    {{- end }}
-  resources: {{ toJson $values.jobs.resources }}
-  volumeMounts:
-    {{- if $values.tls.client.existingSecret }}
-    - {name: tls, mountPath: /etc/holdfast/tls, readOnly: true}
-    {{- end }}
-    {{- if $values.users.enabled }}
-    - {name: users, mountPath: /etc/holdfast/users, readOnly: true}
-    {{- end }}
-    {{- range .mounts }}
-    - {{ toJson . }}
-    {{- end }}
-{{- end }}
-
-{{/* The TLS volume of a Job. A Job gets the private key only if it must present a certificate. */}}
-{{- define "holdfast.jobTlsVolume" -}}
-{{- with .Values.tls.client }}
-{{- if .requireClientCert }}
-{{- include "holdfast.secretVolume" (list "tls" .existingSecret "ca.crt" "tls.crt" "tls.key") }}
-{{- else if .existingSecret }}
-{{- include "holdfast.secretVolume" (list "tls" .existingSecret "ca.crt") }}
-{{- end }}
-{{- end }}
 {{- end }}

@@ -29,6 +29,15 @@
 {{- if and .Values.restore.volume (not .Values.restore.path) }}
 {{- fail "restore.volume requires restore.path" }}
 {{- end }}
+{{- if and .Values.restore.upload .Values.restore.path }}
+{{- fail "set either restore.upload or restore.path" }}
+{{- end }}
+{{- if and .Values.restore.newPasswords (not (and .Values.users.enabled (or .Values.restore.path .Values.restore.upload))) }}
+{{- fail "restore.newPasswords requires users.enabled, and restore.upload or restore.path" }}
+{{- end }}
+{{- if and (.Values.serviceAccount).annotations (not .Values.serviceAccount.create) }}
+{{- fail "serviceAccount.annotations requires serviceAccount.create" }}
+{{- end }}
 {{- with .Values.forceNewCluster }}
 {{- $pods := list }}
 {{- range until (int $.Values.replicas) }}

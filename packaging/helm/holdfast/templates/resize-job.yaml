@@ -1,34 +1,51 @@
 {{- /*
-Removes surplus members before the StatefulSet deletes their pods. The Job runs before Helm updates the ConfigMap, so the
-mounted file contains the size before the change. Helm renders a rollback's hooks with the original revision, so only the
-command can compare the two sizes.
+Prepares the cluster for an upgrade or a rollback. The Job fails if the rolling update would cost the quorum, because Kubernetes
+restarts the highest ordinal first even if another pod is down. It then removes surplus members before their pods are deleted.
+
+The Job runs before Helm updates the ConfigMap, so the mounted files describe the release before the change. The comparison
+cannot happen in the template: Helm renders a rollback's hooks with the original revision, and Argo CD has no lookup.
 */}}
-{{- $name := include "holdfast.name" . }}
+{{- define "holdfast.resizeScript" -}}
+set -e
+# Argo CD also runs this hook before the first sync.
+[ -e /etc/holdfast/size/members ] || exit 0
+{{- if not (or .Values.stopped .Values.skipQuorumCheck) }}
+running=$(cat /etc/holdfast/size/pod-template 2>/dev/null || true)
+if [ "$running" = stopped ] || [ "$running" = {{ include "holdfast.podTemplateHash" . }} ]; then
+  echo "this change restarts no member"
+elif holdfast version | grep -q '^holdfast 0\.5\.'; then
+  echo "version 0.5 cannot check the quorum"
+elif ! holdfast member can-stop --rolling {{ include "holdfast.name" . }}-{{ sub (int .Values.replicas) 1 }}; then
+  echo "the pods were not changed; fix the problem above, or upgrade with --set skipQuorumCheck=true" >&2
+  exit 1
+fi
+{{- end }}
+holdfast member resize {{ int .Values.replicas }} --current-size-file=/etc/holdfast/size/members
+{{- end }}
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-resize
-  namespace: {{ quote .Release.Namespace }}
-  labels: {{- include "holdfast.labels" . | nindent 4 }}
-  annotations:
-    helm.sh/hook: pre-upgrade,pre-rollback
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+  {{- $hook := dict "top" . "name" "resize" "hook" "pre-upgrade,pre-rollback" "deletePolicy" "before-hook-creation,hook-succeeded" }}
+  {{- include "holdfast.jobMetadata" $hook | nindent 2 }}
 spec:
   {{- /* The command retries until its timeout. Another pod could resize the cluster after Helm has reported a failure. */}}
   backoffLimit: 0
   template:
-    metadata:
-      labels: {{ merge (include "holdfast.labels" . | fromYaml) (dict "app.kubernetes.io/component" "resize") .Values.podLabels | toJson }}
+    metadata: {{- include "holdfast.jobPodMetadata" $hook | nindent 6 }}
     spec:
-      {{- include "holdfast.podSettings" . | nindent 6 }}
-      restartPolicy: Never
+      {{- include "holdfast.jobPodSettings" . | nindent 6 }}
       containers:
-        {{- $args := list "member" "resize" (int .Values.replicas) "--current-size-file=/etc/holdfast/size/members" }}
+        {{- $command := list "sh" "-c" (include "holdfast.resizeScript" .) }}
         {{- $mounts := list (dict "name" "size" "mountPath" "/etc/holdfast/size" "readOnly" true) }}
-        {{- include "holdfast.command" (dict "top" . "name" "resize" "user" "resize" "args" $args "mounts" $mounts) | nindent 8 }}
+        {{- include "holdfast.jobContainer" (dict "top" . "name" "resize" "user" "resize" "command" $command "mounts" $mounts) | nindent 8 }}
+      {{- /* All volumes are optional, because their sources may not exist before Argo CD's first sync. */}}
       volumes:
-        - {name: size, configMap: {name: {{ $name }}-size}}
-        {{- include "holdfast.jobTlsVolume" . | nindent 8 }}
+        - {name: size, configMap: {name: {{ include "holdfast.name" . }}-size, optional: true}}
+        {{- $secrets := include "holdfast.jobTlsVolume" . | fromYamlArray }}
         {{- if .Values.users.enabled }}
-        {{- include "holdfast.secretVolume" (list "users" (include "holdfast.usersSecret" .) "resize-password") | nindent 8 }}
+        {{- $users := include "holdfast.secretVolume" (list "users" (include "holdfast.usersSecret" .) "resize-password") }}
+        {{- $secrets = concat $secrets (fromYamlArray $users) }}
+        {{- end }}
+        {{- range $secrets }}
+        - {{ merge . (dict "secret" (dict "optional" true)) | toJson }}
         {{- end }}

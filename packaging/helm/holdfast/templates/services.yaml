@@ -34,6 +34,8 @@ metadata:
   namespace: {{ quote .Release.Namespace }}
   labels: {{- include "holdfast.labels" . | nindent 4 }}
 spec:
+  {{- /* No pod is ready without a quorum, but the members still answer DNS queries. */}}
+  publishNotReadyAddresses: true
   {{- with .Values.dns.clusterIP }}
   clusterIP: {{ quote . }}
   {{- end }}

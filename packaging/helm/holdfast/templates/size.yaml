@@ -7,6 +7,8 @@ metadata:
   labels: {{- include "holdfast.labels" . | nindent 4 }}
   annotations:
     {{- /* users-job.yaml reads this annotation during the next upgrade. */}}
-    holdfast/runs-with-users: {{ and .Values.users.enabled (not .Values.stopped) | quote }}
+    holdfast/runs-with-users: {{ include "holdfast.runsWithUsers" . | quote }}
 data:
   members: {{ int .Values.replicas | quote }}
+  {{- /* resize-job.yaml reads this key during the next upgrade or rollback. */}}
+  pod-template: {{ ternary "stopped" (include "holdfast.podTemplateHash" .) .Values.stopped | quote }}

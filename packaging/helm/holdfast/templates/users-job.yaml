@@ -1,10 +1,11 @@
 {{- /*
-Enables authentication and creates the user of the resize Job. Every step is idempotent.
+Enables authentication on an existing cluster, and creates or updates the user of the resize Job. Every step is idempotent.
+The members of a new cluster create both users themselves.
 
 The steps need a quorum, so an upgrade omits the Job if the release already runs with users and the Job has succeeded.
 A Job that is older than the ConfigMap belongs to an earlier installation.
 */}}
-{{- if and .Values.users.enabled (not .Values.stopped) }}
+{{- if eq (include "holdfast.runsWithUsers" .) "true" }}
 {{- $name := include "holdfast.name" . }}
 {{- $job := lookup "batch/v1" "Job" .Release.Namespace (printf "%s-users" $name) }}
 {{- $size := lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-size" $name) }}
@@ -14,20 +15,14 @@ A Job that is older than the ConfigMap belongs to an earlier installation.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-users
-  namespace: {{ quote .Release.Namespace }}
-  labels: {{- include "holdfast.labels" . | nindent 4 }}
-  annotations:
-    helm.sh/hook: post-install,post-upgrade
-    helm.sh/hook-delete-policy: before-hook-creation
+  {{- $hook := dict "top" . "name" "users" "hook" "post-install,post-upgrade" "deletePolicy" "before-hook-creation" }}
+  {{- include "holdfast.jobMetadata" $hook | nindent 2 }}
 spec:
   backoffLimit: 3
   template:
-    metadata:
-      labels: {{ merge (include "holdfast.labels" . | fromYaml) (dict "app.kubernetes.io/component" "users") .Values.podLabels | toJson }}
+    metadata: {{- include "holdfast.jobPodMetadata" $hook | nindent 6 }}
     spec:
-      {{- include "holdfast.podSettings" . | nindent 6 }}
-      restartPolicy: Never
+      {{- include "holdfast.jobPodSettings" . | nindent 6 }}
       {{- /* Init containers run in order. The steps after "enable" fail if the Secret does not contain root's password. */}}
       {{- $steps := list
         (list "add-root" "user add root --if-not-exists --password-file=/etc/holdfast/users/root-password")
@@ -39,10 +34,12 @@ spec:
         (list "set-password" "user passwd resize --password-file=/etc/holdfast/users/resize-password") }}
       initContainers:
         {{- range $steps }}
-        {{- include "holdfast.command" (dict "top" $ "name" (first .) "user" "root" "args" (splitList " " (last .))) | nindent 8 }}
+        {{- $command := splitList " " (print "holdfast " (last .)) }}
+        {{- include "holdfast.jobContainer" (dict "top" $ "name" (first .) "user" "root" "command" $command) | nindent 8 }}
         {{- end }}
       containers:
-        {{- include "holdfast.command" (dict "top" . "name" "grant-role" "user" "root" "args" (list "user" "grant" "resize" "resize")) | nindent 8 }}
+        {{- $command := list "holdfast" "user" "grant" "resize" "resize" }}
+        {{- include "holdfast.jobContainer" (dict "top" . "name" "grant-role" "user" "root" "command" $command) | nindent 8 }}
       volumes:
         {{- include "holdfast.secretVolume" (list "users" (include "holdfast.usersSecret" .) "root-password" "resize-password") | nindent 8 }}
         {{- include "holdfast.jobTlsVolume" . | nindent 8 }}
