@@ -36,7 +36,12 @@ std::optional<std::string> describe_backups(const Options& options) {
     const std::string name = entry->path().filename().string();
     if (name.starts_with(kScheduledPrefix) && name.ends_with(".backup")) names.push_back(name);
   }
-  if (error && error != std::errc::no_such_file_or_directory)
+  // A missing parent is probably a share that is not mounted.
+  std::error_code ignored;
+  const bool is_new = error == std::errc::no_such_file_or_directory &&
+                      std::filesystem::exists(
+                          (std::filesystem::absolute(directory, ignored) / "..").lexically_normal(), ignored);
+  if (error && !is_new)
     return "--backup-dir " + directory.string() +
            " may contain backups, but cannot be read: " + error.message();
   if (names.empty()) return std::nullopt;
@@ -52,7 +57,7 @@ std::optional<std::string> why_not_start_empty(const Options& options) {
   if (!backups) return std::nullopt;
   return "this member would bootstrap an empty cluster, but " + *backups +
          "; if no member has the data, restart all members with --restore FILE, or with --empty-start allow "
-         "to start empty";
+         "to start empty; holdfast snapshot list DIR shows which backups are valid";
 }
 
 Result<void> await_empty_start(const Options& options, Lobby& lobby) {

@@ -51,6 +51,15 @@ class EmptyStart(unittest.TestCase):
         self.assertRegex(log, "event=member_waiting .*--restore FILE, or with --empty-start allow")
         self.assertNotIn("event=starting", log)
 
+    def test_a_member_waits_until_the_share_with_its_backups_is_mounted(self) -> None:
+        cluster = Cluster(members=1)
+        self.addCleanup(cluster.close)
+        cluster.options += [*WAIT, "--backup-dir", cluster.dir / "share" / "backups"]
+        cluster.start("n1")
+        self.assertNotIn("event=starting", cluster.await_log("n1", "may contain backups, but cannot be read"))
+        (cluster.dir / "share").mkdir()
+        cluster.await_ready("n1")
+
     def test_by_default_a_member_warns_and_keeps_the_earlier_backups(self) -> None:
         with WithBackups(members=1) as cluster:
             self.assertNotIn("event=empty_start", cluster.log("n1"))
