@@ -14,6 +14,16 @@ constexpr std::size_t kMaxAnnouncedAddresses = 320;
 
 }  // namespace
 
+void AddressBook::set_membership(const raft::Membership& membership) {
+  is_automatic_ = membership.desired_size != 0;
+  voter_addresses_.clear();
+  if (is_pattern_ || !is_automatic_) return;
+  for (const raft::Member& voter : membership.voters) {
+    if (const auto address = parse_endpoint(voter.peer_address)) voter_addresses_.push_back(*address);
+  }
+  for (const auto& [name, address] : configured_) voter_addresses_.push_back(address);
+}
+
 bool AddressBook::learn(const Hello& hello) {
   const auto endpoint = parse_endpoint(hello.peer_address);
   if (hello.runs.empty() || !endpoint) return false;

@@ -3,6 +3,7 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/endpoint.h"
 #include "base/ids.h"
@@ -18,7 +19,10 @@ class AddressBook {
   AddressBook(std::map<std::string, Endpoint> configured, bool is_pattern)
       : configured_(std::move(configured)), is_pattern_(is_pattern) {}
 
-  void set_membership(const raft::Membership& membership) { is_automatic_ = membership.desired_size != 0; }
+  void set_membership(const raft::Membership& membership);
+  /// For a member without a pattern in a cluster with automatic membership: the recorded addresses of the
+  /// voters, and the configured addresses. Otherwise empty.
+  const std::vector<Endpoint>& voter_addresses() const { return voter_addresses_; }
   /// Notes the address that an accepted peer announces. Returns: whether the address is new.
   bool learn(const Hello& hello);
   /// `recorded` is the peer as the membership describes it. Returns: the peer with the addresses to dial.
@@ -29,6 +33,7 @@ class AddressBook {
   bool is_pattern_;
   bool is_automatic_ = false;  // a leader with a pattern has taken over the membership
   std::map<MemberId, Endpoint> announced_;
+  std::vector<Endpoint> voter_addresses_;
 };
 
 }  // namespace holdfast::peer

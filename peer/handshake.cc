@@ -13,10 +13,32 @@ namespace {
 /// Was it named as a founder, and is nothing in its log?
 bool is_new(const Identity& self) { return self.is_founder && !self.membership_index; }
 
-/// A copy of a cluster has the IDs of its original, so only the pattern tells the two clusters apart.
+/// A copy of a cluster has the IDs of its original, so only the pattern tells the two clusters apart. A
+/// member without a pattern, such as a read replica, recognizes its cluster's pattern by the addresses of the
+/// voters.
 bool has_other_pattern(const Hello& hello, const Identity& self) {
-  return !hello.member_pattern.empty() && !self.member_pattern.empty() &&
-         hello.member_pattern != self.member_pattern && !HOLDFAST_SEEDED_BUG(patterns_are_not_compared);
+  if (hello.member_pattern.empty() || HOLDFAST_SEEDED_BUG(patterns_are_not_compared)) return false;
+  if (!self.member_pattern.empty()) return hello.member_pattern != self.member_pattern;
+  if (self.voter_addresses.empty() || HOLDFAST_SEEDED_BUG(replica_accepts_any_pattern)) return false;
+  for (std::size_t ordinal = 0; ordinal < raft::kMaxVoters; ++ordinal) {
+    std::string text = hello.member_pattern;
+    for (std::size_t at = text.find("{n}"); at != std::string::npos; at = text.find("{n}", at))
+      text.replace(at, 3, std::to_string(ordinal));
+    const auto address = parse_endpoint(text);
+    if (address && std::ranges::count(self.voter_addresses, *address) != 0) return false;
+  }
+  return true;
+}
+
+std::string why_other_pattern(const Hello& hello, const Identity& self) {
+  if (self.member_pattern.empty()) {
+    return "member '" + self.name + "' belongs to a cluster whose voters are not at " + hello.member_pattern +
+           "; remove it from a copy of that cluster, or give it a --cluster list with the new addresses if "
+           "the "
+           "cluster has moved";
+  }
+  return "member '" + self.name + "' uses --member-address " + self.member_pattern + ", not " +
+         hello.member_pattern + "; all members of a cluster must use the same pattern";
 }
 
 /// What to tell a sender that is none of the `peers`.
@@ -125,11 +147,8 @@ std::optional<Refusal> refuse(const Hello& hello, const Identity& self, const st
                        "; all members must use the same cluster token, the same list of initial members and, "
                        "if they are restored, the same backup"};
   }
-  if (has_other_pattern(hello, self)) {
-    return Refusal{RefusalReason::kOtherPattern, "member '" + self.name + "' uses --member-address " +
-                                                     self.member_pattern + ", not " + hello.member_pattern +
-                                                     "; all members of a cluster must use the same pattern"};
-  }
+  if (has_other_pattern(hello, self))
+    return Refusal{RefusalReason::kOtherPattern, why_other_pattern(hello, self)};
   const auto known =
       std::find_if(peers.begin(), peers.end(), [&](const Peer& peer) { return peer.id == hello.member; });
   if (known == peers.end() && !knows_more(hello, self)) {

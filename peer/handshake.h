@@ -29,6 +29,7 @@ struct Identity {
   MemoryLimit memory = {};
   bool is_waiting = false;          ///< the process is no member yet, and only responds to inquiries
   std::string member_pattern = {};  ///< --member-address; empty without automatic membership
+  std::vector<Endpoint> voter_addresses = {};  ///< see AddressBook::voter_addresses()
 };
 
 /// Another member, and where it listens for peers.

@@ -56,6 +56,7 @@ class Transport::Impl final : public IncomingLink::Owner {
   void set_members(const raft::Membership& membership, node::MembershipIndex index) {
     context_.self.settled_membership = index.settled;
     addresses_.set_membership(membership);
+    context_.self.voter_addresses = addresses_.voter_addresses();
     set_peers(peers_of(membership, context_.self.member), index.in_force);
   }
   void ask(const std::vector<std::string>& addresses, const node::MemberReport& self,

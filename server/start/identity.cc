@@ -40,6 +40,16 @@ std::optional<std::string> listed_address(const Options& options, const storage:
   return is_outdated ? std::nullopt : std::optional(address);
 }
 
+/// Whether --cluster gives new addresses to all members. A single address can also change at every start.
+bool has_new_cluster_list(const Options& options, const storage::Identity& identity) {
+  const auto has_first_address = [&identity](const ClusterMember& member) {
+    const raft::Member* const first = node::find_named(identity.membership, member.name);
+    return first != nullptr && first->peer_address == member.peer.to_string();
+  };
+  return options.cluster.size() > 1 && listed_address(options, identity) &&
+         std::ranges::none_of(options.cluster, has_first_address);
+}
+
 /// Zero means "none" for every id.
 std::uint64_t not_zero(std::uint64_t digest) { return digest == 0 ? 1 : digest; }
 
@@ -132,7 +142,7 @@ std::string peer_address(const Options& options, const storage::Identity& identi
 
 bool has_moved(const Options& options, const storage::Identity& identity,
                const std::optional<storage::MemberAddresses>& last) {
-  if (options.automatic.address.empty()) return false;
+  if (options.automatic.address.empty()) return has_new_cluster_list(options, identity);
   const std::string address = options.peer_advertise->to_string();
   const raft::Member* const first = node::find_named(identity.membership, identity.name);
   return (first != nullptr && first->peer_address != address) || (last && last->peer_address != address);
@@ -140,8 +150,10 @@ bool has_moved(const Options& options, const storage::Identity& identity,
 
 std::string backup_origin(const Options& options, const storage::Identity& identity) {
   if (!has_moved(options, identity, std::nullopt)) return identity.data_id;
+  const std::string address = options.automatic.address.empty() ? *listed_address(options, identity)
+                                                                : options.peer_advertise->to_string();
   // Part of the names of stored files: DO NOT CHANGE.
-  return hex(Digest().add(identity.data_id).add(options.peer_advertise->to_string()).value(), 16);
+  return hex(Digest().add(identity.data_id).add(address).value(), 16);
 }
 
 std::map<std::string, Endpoint> configured_addresses(const Options& options) {

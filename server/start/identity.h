@@ -43,13 +43,13 @@ bool is_founder(const storage::Identity& identity);
 std::string peer_address(const Options& options, const storage::Identity& identity,
                          const std::optional<storage::MemberAddresses>& last, const Endpoint& bound);
 
-/// With automatic membership: whether this member's address differs from that of its first or its last start.
+/// Whether the pattern gives this member a new address, or --cluster gives new addresses to all members.
 /// The data directory was then moved, or is a copy whose original may still be running.
 bool has_moved(const Options& options, const storage::Identity& identity,
                const std::optional<storage::MemberAddresses>& last);
 
 /// Identifies the scheduled backups that this member may delete. A copy has the data id of its original, so a
-/// change of pattern also changes the origin.
+/// move also changes the origin.
 std::string backup_origin(const Options& options, const storage::Identity& identity);
 
 /// The peer addresses that the options assign to members, by name.

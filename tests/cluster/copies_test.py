@@ -92,6 +92,27 @@ class Static(CopyTest):
             endpoints = {member["endpoint"] for member in original.ok("member", "list")["members"]}
             self.assertEqual(endpoints, set(original.endpoints.split(",")))
 
+    def test_a_copied_cluster_advertises_no_original_and_keeps_its_backups(self) -> None:
+        original = Cluster()
+        backups = original.dir / "backups"
+        original.options += ["--backup-dir", backups, "--backup-interval", "1s", "--backup-keep", "1"]
+        with original:
+            self.assert_serves_as_one(original)
+            for name in original.names:
+                original.await_log(name, "event=backup_saved")
+            for name in original.names:
+                original.kill(name, signal.SIGTERM)
+            kept = set(backups.glob("*.backup"))
+            copy = self.copy(original, Cluster(options=original.options), ["n1", "n2"])
+            for name in ("n1", "n2"):
+                copy.start(name)
+            eventually(lambda: copy.log("n1").count("event=backup_saved") >= 2, "the copy has rotated its backups", SLOW)
+            self.assertLess(kept, set(backups.glob("*.backup")))
+            endpoints = {member["endpoint"] for member in copy.ok("member", "list")["members"]}
+            self.assertIn(copy.endpoint("n1"), endpoints)
+            self.assertNotIn(original.endpoint("n3"), endpoints)
+            self.assertEqual(copy.run("member", "can-stop", "n1").json["verdict"], "needed")
+
     def test_a_member_rejoins_although_its_old_connections_look_open(self) -> None:
         with Cluster(options=FIXED_LEADER) as cluster:
             name = next(name for name in cluster.names if name != cluster.leader())
@@ -148,6 +169,37 @@ class Patterns(CopyTest):
             self.assertEqual(original.run("get", "drill").json["entries"], [])
             for name in original.names:
                 self.assertNotIn("event=peer_refused", original.log(name))
+
+    def test_a_read_replica_refuses_a_copy_until_it_is_told_that_its_cluster_has_moved(self) -> None:
+        with Automatic() as original:
+            original.await_size()
+            replica = Cluster(members=1, options=["--peer-secret-file", original.dir / "secret", "--join", original.endpoints])
+            self.addCleanup(replica.close)
+            original.ok("member", "add", "n1", f"127.0.0.1:{replica.peer_ports['n1']}", "--learner")
+            replica.start("n1")
+            replica.await_ready("n1")
+            original.ok("put", "owner", "original")
+            replica.ok("--no-discovery", "get", "owner")
+            replica.kill("n1", signal.SIGTERM)
+            for name in original.names:
+                original.kill(name, signal.SIGTERM)
+
+            copy = self.copy(original, Automatic(), original.names)
+            for name in copy.names:
+                copy.start(name)
+            copy.ok("put", "owner", "copy")
+            replica.start("n1")
+            for name in copy.names:
+                copy.await_log(name, "other_pattern")
+            self.assertNotIn("event=peer_connected", replica.log("n1"))
+            self.assert_serves_as_one(copy)
+
+            replica.kill("n1", signal.SIGTERM)
+            voters = [f"m{ordinal}=127.0.0.1{ordinal}:{copy.peer_port}" for ordinal in range(3)]
+            replica.options[2:] = ["--cluster", ",".join([*voters, f"n1=127.0.0.1:{replica.peer_ports['n1']}"])]
+            replica.start("n1")
+            replica.await_ready("n1")
+            self.assertEqual(replica.ok("--no-discovery", "get", "owner")["entries"][0]["value"], "copy")
 
     def test_a_stopped_cluster_moves_to_another_pattern(self) -> None:
         with Automatic() as old:

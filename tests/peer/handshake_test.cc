@@ -152,6 +152,21 @@ TEST_CASE("members with different patterns refuse each other, and a missing patt
   CHECK(is_for(hello, self) == !differs);
 }
 
+TEST_CASE("a member without a pattern accepts only the pattern of its voters or of its cluster list") {
+  raft::Membership membership;
+  membership.voters = {{MemberId(2), "n2", "n2.a:1"}, {MemberId(3), "n3", "not-converted:1"}};
+  membership.desired_size = GENERATE(0, 3);
+  AddressBook addresses({{"n2", Endpoint{"n2.moved", 1}}}, false);
+  addresses.set_membership(membership);
+  Identity self = identity(1);
+  self.voter_addresses = addresses.voter_addresses();
+  Hello hello = hello_with({1});
+  hello.member_pattern = GENERATE("", "n{n}.a:1", "n{n}.moved:1", "n{n}.copy:1");
+  const bool differs = membership.desired_size != 0 && hello.member_pattern == "n{n}.copy:1";
+  CHECK(refuse(hello, self, {Peer{MemberId(2), "n2", kAnyPort}}).has_value() == differs);
+  CHECK(is_for(hello, self) == !differs);
+}
+
 TEST_CASE("a member with a pattern dials a recorded address only until its cluster is converted") {
   const Endpoint recorded{"old", 1};
   const Endpoint by_pattern{"new", 1};

@@ -138,7 +138,7 @@ void CopyWorld::copy_running_members() {
   restart_some(copies);
 }
 
-/// Both clusters run and restart independently. A missing pattern cannot protect against stale DNS.
+/// Both clusters run and restart independently. An old version cannot protect against stale DNS.
 void CopyWorld::copy_to_another_pattern() {
   install();
   Machines everybody = originals_;
@@ -153,8 +153,19 @@ void CopyWorld::copy_to_another_pattern() {
   } else {
     network_.stale_dns_percent = 20;
   }
-  for (std::size_t ordinal = 0; ordinal < size_; ++ordinal)
-    everybody.push_back(&copy_of(ordinal, kCopyPattern));
+  // Like a read replica, such a member has no pattern, is not copied, and is dialed by both clusters.
+  Machine& last = *originals_.back();
+  const bool is_added_by_hand = network_.stale_dns_percent != 0 && random_.chance(50);
+  if (is_added_by_hand) {
+    record("members without a pattern", last.label);
+    network_.crash(last, false);
+    last.pattern.clear();
+    last.configured.clear();
+  }
+  for (std::size_t ordinal = 0; ordinal < size_ - (is_added_by_hand ? 1 : 0); ++ordinal) {
+    Machine& copy = *everybody.emplace_back(&copy_of(ordinal, kCopyPattern));
+    if (is_added_by_hand) copy.configured.erase(last.member->name());
+  }
   for (Machine* const machine : everybody) network_.start(*machine);
   run_for(1000, 5000);
   restart_some(everybody);

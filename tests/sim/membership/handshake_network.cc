@@ -21,7 +21,7 @@ NetworkOptions draw_message_options(Random& random) {
 }
 
 /// Requires for the next four functions: the machine's process is running.
-peer::Identity identity_of(const Machine& machine) {
+peer::Identity identity_of(Machine& machine) {
   const Member& member = *machine.member;
   const Greeting greeting = member.greeting();
   peer::Identity self{machine.cluster, member.id(), member.name(), member.options().client_endpoint};
@@ -33,7 +33,10 @@ peer::Identity identity_of(const Machine& machine) {
   self.is_founder = true;
   self.runs = member.runs();
   self.state_index = greeting.info->state_index;
-  if (!machine.is_old) self.member_pattern = machine.pattern;
+  if (machine.is_old) return self;
+  self.member_pattern = machine.pattern;
+  machine.addresses->set_membership(*greeting.record);
+  self.voter_addresses = machine.addresses->voter_addresses();
   return self;
 }
 
