@@ -209,7 +209,7 @@ std::string Gate::add_local_login(UserId user, const std::string& password_hash)
     login.expires = expires;
     return login.token;
   }
-  const std::string token = secrets_->new_token() + ".0";  // no log entry created the token
+  std::string token = secrets_->new_token() + ".0";  // no log entry created the token
   local_logins_[hash_of(token)] = {token, user, password_hash, expires};
   return token;
 }
