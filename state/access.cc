@@ -98,6 +98,20 @@ bool may_use(const Tables& tables, UserId id, const auth::User& user, const Use&
   }
 }
 
+/// The most common command is a put without a lease. This check allocates no list of uses.
+bool is_allowed_plain_put(const Tables& tables, const Command& command) {
+  const auto* const put = std::get_if<config::Put>(&command.operation);
+  if (put == nullptr || put->lease || !command.author->reads.empty()) return false;
+  const UserId id = command.author->user;
+  const auth::User* const user = tables.auth.find(id);
+  const LeaseId session = command.stamp.session;
+  if (user == nullptr ||
+      (session && !may_use_lease(tables, id, *user, {How::kWrite, What::kSession, {}, session})))
+    return false;
+  const std::string_view next_key(put->key.c_str(), put->key.size() + 1);  // the key and a zero byte
+  return tables.auth.allows(user->roles, Right::Kind::kKeys, Right::kWrite, put->key, next_key);
+}
+
 std::string why_denied(const Tables& tables, const auth::User& user, Use use) {
   const std::string lease = "lease " + hex(use.lease.value(), 16);
   if (use.what == What::kSession)
@@ -151,6 +165,7 @@ Result<void> check_access(const Tables& tables, UserId user, std::span<const Use
 
 Result<void> check_access(const Tables& tables, const Command& command) {
   if (!command.author || tables.auth.mode() != auth::Mode::kOn) return {};
+  if (is_allowed_plain_put(tables, command)) return {};
   Uses uses;
   uses.found.reserve(2);  // most commands use one name and their session
   std::visit(
