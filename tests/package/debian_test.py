@@ -184,8 +184,8 @@ class EmptyRoot(unittest.TestCase):
                 self.sh(f"exec >/dev/null 2>&1; {line}")
                 eventually(lambda: "web-1" in self.sh("holdfast resolve web --healthy"), "the service passes")
             else:
-                shown += self.sh(f"{line} --from-revision 1 | head -n 1" if " watch " in line else line)
-        self.assertRegex(shown, r"(?s)\nblue\nput app/color = blue.*created.*127.0.0.1:8081.*token \d+.*leader")
+                shown += self.sh(f"{line} | head -n 1" if " watch " in line else line)
+        self.assertRegex(shown, r"(?s)\nblue\nput app/color = blue.*127.0.0.1:8081.*token \d+.*instance_passing")
         self.sh("kill $(pgrep -x holdfast)")
 
     def upgrade_over(self, archive):

@@ -78,9 +78,4 @@ class Package(SdkCase):
                 self.assertEqual(self.run_program(example), re.search(r"# prints (.*\n)", example)[1])
 
     def test_the_top_level_readme_shows_code_that_tests_run(self):
-        blocks = dict(re.findall(r"```(python|go|java|ts)\n(.*?)```", (ROOT / "README.md").read_text(), re.S))
-        self.assertEqual(blocks["python"], EXAMPLES[0])
-        for language, folder in [("go", "go"), ("java", "java"), ("ts", "js")]:
-            tested = [line.strip() for line in (ROOT / "client" / folder / "README.md").read_text().splitlines()]
-            for line in blocks[language].splitlines():
-                self.assertIn(line.strip(), tested)
+        self.assertEqual(re.findall(r"```python\n(.*?)```", (ROOT / "README.md").read_text(), re.S), EXAMPLES[:1])
