@@ -1,4 +1,4 @@
-"""Proves that the suite can fail: each test seeds one bug into a copy of the Python SDK, and a scenario must detect that bug."""
+"""Proves that the suite can fail: each test seeds one bug into a copy of the Python SDK, and a named test must detect it."""
 import os
 import pathlib
 import shutil
@@ -10,17 +10,18 @@ import sdks
 
 
 class Mutations(unittest.TestCase):
-    def check(self, file, correct, broken, scenario, message):
-        """The scenario must fail at the assertion with `message`. A crash of the mutated SDK proves nothing."""
+    def check(self, file, correct, broken, test, message):
+        """The test must fail at the assertion with `message`. A crash of the mutated SDK proves nothing."""
         copy = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         path = shutil.copytree(sdks.PYTHON_SDK / "holdfast", copy / "holdfast") / file
         source = path.read_text()
         self.assertEqual(source.count(correct), 1, f"the patch does not apply: {file} must contain {correct!r} exactly once")
         path.write_text(source.replace(correct, broken))
-        module, case = scenario.split(": ")
+        module, case = test.split(": ")
+        module_path = sdks.ROOT / "tests/sdk" / module
         environment = os.environ | {"SDK": "python", "SDK_PYTHONPATH": str(copy), "PYTHONPATH": str(sdks.ROOT / "tests/cluster")}
-        report = subprocess.run([*sdks.PYTHON, "-m", "unittest", module, "-k", case], cwd=sdks.ROOT / "tests/sdk", env=environment,
-                                capture_output=True, text=True, timeout=300, check=False).stderr
+        report = subprocess.run([*sdks.PYTHON, "-m", "unittest", "--failfast", module_path.name, "-k", case], cwd=module_path.parent,
+                                env=environment, capture_output=True, text=True, timeout=300, check=False).stderr
         self.assertRegex(report, r"Ran 1 test .*\s+FAILED \(failures=1\)", report)
         self.assertIn(message, report.partition("\nAssertionError: ")[2], report)
 
@@ -39,10 +40,6 @@ class Mutations(unittest.TestCase):
     def test_an_unlocked_run_is_reported_as_held(self):
         self.check("_acquisition.py", "await self._core.leases.is_renewable(claim.lease, end)", "True",
                    "outages_test: lost_and_unlocked", "lock must fail as unknown")
-
-    def test_a_lease_is_trusted_beyond_its_ttl(self):
-        self.check("_lease_state.py", "_SAFE_FRACTION = 0.9", "_SAFE_FRACTION = 9",
-                   "locks_test: paused_past_its_ttl", "an expired lock is reported as safe")
 
     def test_a_transaction_is_not_fenced(self):
         self.check("_locks.py", '"compares": [fence]', '"compares": []',
@@ -64,12 +61,36 @@ class Mutations(unittest.TestCase):
 
     def test_a_hung_member_is_noticed_late(self):
         self.check("_streams.py", "_HEARTBEAT = 0.5", "_HEARTBEAT = 2.5",
-                   "faults_test: leaves_a_stopped_member", "the watch missed the limit")
+                   "python/timing_test: leaves_a_silent_member", "the watch does not move on time")
 
     def test_a_member_without_a_leader_is_kept(self):
         self.check("_transport.py", 'if name == "leaderLost"', "if False",
-                   "faults_test: leaves_a_partitioned_member", "the event revision")
+                   "python/timing_test: leaves_a_member_without_a_leader", "the watch does not move on time")
 
     def test_a_registration_overrides_an_operator(self):
         self.check("_services.py", 'request["registeredAt"] = self._revision', "pass",
                    "services_test: does_not_return", "the instance stays deregistered")
+
+    def test_a_lease_is_trusted_too_long(self) -> None:
+        self.check("_lease_state.py", "_SAFE_FRACTION = 0.9", "_SAFE_FRACTION = 0.901",
+                   "python/timing_test: a_failed_renewal_does_not_change_it", "the loss is not reported in time")
+
+    def test_the_safe_time_counts_from_the_response(self) -> None:
+        self.check("_leases.py", "lease.is_ordered = sent, ttl,", "lease.is_ordered = now(), ttl,",
+                   "python/timing_test: from_the_send_time_of_a_renewal", "the loss is not reported in time")
+
+    def test_a_loss_is_reported_only_at_the_next_renewal(self) -> None:
+        self.check("_leases.py", "min(lapses + [lease.due", "min([lease.due",
+                   "python/timing_test: a_block_is_cancelled", "the work is not cancelled in time")
+
+    def test_a_late_response_revives_a_lock(self) -> None:
+        self.check("_leases.py", " and (lease.safe_for() or not lease.guards_lock):", ":",
+                   "python/timing_test: .Suspends.test_a_response_does_not_revive", "the lock is revived")
+
+    def test_the_clock_stops_during_a_suspend(self) -> None:
+        self.check("_clock.py", "time.clock_gettime(_BOOTTIME)", "time.monotonic()",
+                   "python/timing_test: .Suspends.test_a_long_suspend", "the suspend is not counted")
+
+    def test_a_renewal_is_due_late(self) -> None:
+        self.check("_leases.py", "sent + ttl / 3)", "now() + ttl / 3)",
+                   "python/timing_test: a_renewal_is_due", "the renewal is not on time")

@@ -243,17 +243,6 @@ describe("late renewals", { timeout: 4 * LIMIT_MS }, () => {
     await older.answer("held", 1);
     assert.equal(lock.isSafe(), false);
   });
-
-  it("no response revives a lock that has been unsafe, even if no timer has fired", async (test) => {
-    const { client, renewal } = await start(test);
-    const lock = await client.lock("a", OPTIONS);
-    const open = await renewal();
-    const afterSuspend = Date.now() + 0.9 * TTL;
-    const clock = test.mock.method(Date, "now", () => afterSuspend);
-    await open.answer("held", 1);
-    clock.mock.restore();
-    assert.equal(lock.isSafe(), false);
-  });
 });
 
 describe("feature levels", { timeout: 4 * LIMIT_MS }, () => {

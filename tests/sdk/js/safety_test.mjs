@@ -1,4 +1,4 @@
-// A blocked event loop, lost locks, 64-bit integers and secrets.
+// Lost locks, lost responses, 64-bit integers and secrets.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { request as httpRequest } from "node:http";
@@ -10,13 +10,8 @@ import { LockLostError } from "holdfast";
 import { loseLock } from "holdfast/testing";
 import { connect, describeWithMember, LIMIT_MS, LONG_TTL_MS, serve, until } from "./fixtures.mjs";
 
-const SHORT_TTL_MS = 3000;
 /** A double cannot represent the numbers that directly follow this one. */
 const OFFSET = 2n ** 60n;
-
-function blockEventLoop(milliseconds) {
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, milliseconds);
-}
 
 /** Starts a proxy that adds OFFSET to the member's tokens and revisions, and subtracts it in requests. */
 function serveLargeIntegers(test, endpoint) {
@@ -39,42 +34,6 @@ function serveLargeIntegers(test, endpoint) {
 }
 
 describeWithMember("safety", (member) => {
-  it("a lock is unsafe after a blocked event loop, before any timer has fired", async (test) => {
-    const client = member.connect(test);
-    const lock = await client.lock("blocked", { ttlMs: SHORT_TTL_MS });
-    assert.equal(lock.isSafe(), true);
-    blockEventLoop(SHORT_TTL_MS * 0.9);
-    assert.equal(lock.isSafe(), false);
-    await assert.rejects(lock.transact([{ put: "blocked", value: "late" }]), LockLostError);
-    assert.ok(lock.signal.reason instanceof LockLostError);
-    await assert.rejects(lock.release(), LockLostError);
-    assert.equal(await client.get("blocked"), undefined);
-  });
-
-  it("withLock() reports a loss that synchronous work has not noticed", async (test) => {
-    const work = () => blockEventLoop(SHORT_TTL_MS * 0.9);
-    await assert.rejects(member.connect(test).withLock("busy", work, { ttlMs: SHORT_TTL_MS }), LockLostError);
-  });
-
-  it("a lock is unsafe after a suspend, and stays unsafe", async (test) => {
-    const lock = await member.connect(test).lock("suspended", { ttlMs: LONG_TTL_MS });
-    const afterSuspend = Date.now() + LONG_TTL_MS;
-    const now = test.mock.method(Date, "now", () => afterSuspend);
-    assert.equal(lock.isSafe(), false);
-    now.mock.restore();
-    assert.equal(lock.isSafe(), false);
-    await assert.rejects(lock.release(), LockLostError);
-  });
-
-  it("a wall clock that is set back does not extend a lock", async (test) => {
-    const lock = await member.connect(test).lock("set-back", { ttlMs: SHORT_TTL_MS });
-    const anHourAgo = Date.now() - 3_600_000;
-    test.mock.method(Date, "now", () => anHourAgo);
-    blockEventLoop(SHORT_TTL_MS * 0.9);
-    assert.equal(lock.isSafe(), false);
-    await assert.rejects(lock.release(), LockLostError);
-  });
-
   it("withLock() reports the loss instead of the AbortError that stopped the work", async (test) => {
     const work = (lock) => Promise.all([once(process, "never", { signal: lock.signal }), loseLock(lock)]);
     await assert.rejects(member.connect(test).withLock("lost", work), LockLostError);

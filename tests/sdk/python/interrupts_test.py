@@ -3,7 +3,6 @@ import asyncio
 import contextlib
 import random
 import sys
-import time
 import unittest
 
 from sdk_case import PATIENCE, SdkCase, holdfast
@@ -125,13 +124,5 @@ class Interrupts(SdkCase):
                     with contextlib.suppress(asyncio.CancelledError):
                         received.append((await reader).revision)
             self.assertEqual(received, await writer)
-
-        self.run_async(scenario)
-
-    def test_a_blocked_event_loop_does_not_delay_renewals(self):
-        async def scenario(client):
-            async with client.lock(self.name, ttl=6) as lock:
-                time.sleep(6.5)
-                self.assertTrue((await lock.transact([])).succeeded)
 
         self.run_async(scenario)

@@ -193,16 +193,6 @@ class LateRenewals(RenewalCase):
         renewal.judge("held", 8)
         self.assertEqual(lock.result(PATIENCE).token, 8)
 
-    def test_a_late_response_does_not_revive_a_lock(self) -> None:
-        lock, renewal = self.hold(), self.renewal(after=40)
-        self.offset += 15
-        self.assertFalse(lock.is_safe())
-        self.client._core.transport.outage.last_success = 0
-        renewal.judge("held", 7)
-        eventually(lambda: self.client._core.transport.outage.last_success, "the response arrives", PATIENCE)
-        self.assertTrue(lock.wait_lost(PATIENCE))
-        self.assertFalse(lock.is_safe())
-
     def test_a_slow_link_raises_the_time_until_an_attempt_is_late(self) -> None:
         self.hold()
         first = self.renewal()

@@ -1,4 +1,4 @@
-"""The lease clock, and the guards that keep requests and secrets from going astray."""
+"""The portable clock, and the guards that keep requests and secrets from going astray."""
 import contextlib
 import http.server
 import logging
@@ -7,8 +7,8 @@ import re
 import select
 import socket
 import threading
-import time
 import traceback
+import unittest
 from unittest import mock
 
 from cluster import eventually
@@ -44,16 +44,7 @@ class StrangerHandler(http.server.BaseHTTPRequestHandler):
                 other[source].sendall(data)
 
 
-class Clock(SdkCase):
-    def test_a_suspend_ends_safety_before_any_timer_fires(self):
-        real, lost = time.clock_gettime, threading.Event()
-        lock = self.connect().lock(self.name, ttl=600, on_lost=lambda _: lost.set())
-        with mock.patch("time.clock_gettime", lambda clock: real(clock) + (541 if clock == time.CLOCK_BOOTTIME else 0)):
-            self.assertFalse(lock.is_safe())
-            self.assertTrue(lost.wait(PATIENCE), "the callback waited for the monotonic clock")
-        self.assertFalse(lock.is_safe(), "the loss must be final")
-        self.assertRaises(holdfast.LockLostError, lock.release)
-
+class Clock(unittest.TestCase):
     def test_the_portable_clock_takes_the_larger_of_monotonic_and_wall_time(self):
         with mock.patch("holdfast._clock.time") as clocks:
             clocks.monotonic.side_effect = [0, 1, 2, 3]

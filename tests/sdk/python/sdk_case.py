@@ -11,7 +11,7 @@ import urllib.request
 from cluster import eventually
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-SDK = ROOT / "client/python"
+SDK = pathlib.Path(os.environ.get("SDK_PYTHONPATH", ROOT / "client/python"))  # mutation_test.py sets the variable.
 sys.path.insert(0, str(SDK))
 for variable in [name for name in os.environ if name.startswith("HOLDFAST_") and name != "HOLDFAST_BIN"]:
     del os.environ[variable]
