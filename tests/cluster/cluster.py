@@ -4,6 +4,7 @@ Nothing here waits for a fixed time: everything polls for a condition, with a de
 The environment says where the programs are: HOLDFAST_BIN.
 """
 import contextlib
+import functools
 import json
 import os
 import pathlib
@@ -29,21 +30,27 @@ AT_NEWEST_LEVEL = "event=feature_level level=12"
 KEPT = []  # the sockets of free_ports()
 
 
+@functools.cache
 def has_sanitizer():
     """A sanitizer multiplies the memory of a member."""
     return b"san_init" in (BIN / "holdfastd").read_bytes()
 
 
 def eventually(condition, what, limit=PATIENCE):
-    """Polls until `condition()` is true, and returns what it returned."""
-    deadline = time.monotonic() + limit
+    """Polls until `condition()` is true, and returns what it returned.
+
+    A cheap condition is polled every 20 ms. An expensive one, such as a command, is polled less often as the wait goes on,
+    so that it leaves the CPU to the servers."""
+    first = time.monotonic()
     while True:
+        began = time.monotonic()
         result = condition()
         if result:
             return result
-        if time.monotonic() > deadline:
+        now = time.monotonic()
+        if now > first + limit:
             raise AssertionError(f"not within {limit:g} s: {what}")
-        time.sleep(0.02)
+        time.sleep(max(0.02, min(10 * (now - began), (now - first) / 4, 0.2)))
 
 
 def free_ports(count):
@@ -188,6 +195,7 @@ class Cluster:
             if server.poll() is None:
                 server.send_signal(signal.SIGCONT)
                 server.kill()
+        for server in self.servers.values():
             server.wait()
         shutil.rmtree(self.dir, ignore_errors=True)
 
