@@ -1,4 +1,4 @@
-"""docs/operating/runbook.md, every command in its order: its machines are directories on this one, and its services processes."""
+"""Runs the commands of docs/operating/runbook.md, with directories as its machines, and checks the response to operators' mistakes."""
 import os
 import pathlib
 import re
@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import BIN, PATIENCE, eventually, free_ports
+from cluster import BIN, PATIENCE, Cluster, eventually, free_ports
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "operating/runbook.md"
 DEPLOYING = PAGE.with_name("deploying.md")
@@ -148,6 +148,47 @@ class Operating(unittest.TestCase):
         else:
             return
         self.checked += 1
+
+
+class Incidents(unittest.TestCase):
+    """Causes the incidents at the start of the runbook. Each command there must print at least the lines that the page shows."""
+
+    @staticmethod
+    def masked(text: str) -> set[str]:
+        """Returns: the lines without IDs, numbers and the widths of columns."""
+        return {" ".join(re.sub(r"\b[0-9a-f]{16}\b|\d[\d.]*(?:[ms]\d*)*", "#", line).split()) for line in text.splitlines()}
+
+    def cause_incidents(self, cluster: Cluster, password: pathlib.Path) -> None:
+        cluster.ok("login", "root", "--password-file", password)
+        cluster.ok("user", "add", "ana", "--password-file", password)
+        cluster.ok("user", "grant", "ana", "root")
+        cluster.ok("put", "shop/pool-size", "50")
+        register = ("register", "web", "--no-wait", "--id")
+        for words, ending in (((*register, "web-1", "--address", "10.0.0.5:8080"), signal.SIGTERM),
+                              ((*register, "web-2", "--address", "10.0.0.6:8080", "--ttl", "4s"), signal.SIGKILL),
+                              (("lock", "nightly-report", "--owner", "job-a", "--ttl", "4s"), signal.SIGKILL)):
+            process = cluster.spawn(*words)
+            process.line()
+            process.send(ending)
+            process.end()
+        cluster.ok("login", "ana", "--password-file", password)
+        cluster.ok("put", "shop/pool-size", "5")
+        cluster.kill(cluster.leader())
+
+    def test_each_command_prints_what_the_page_shows(self) -> None:
+        blocks = "".join(re.findall(r"```console\n(.*?)```", PAGE.read_text(), re.S))
+        examples = re.findall(r"^\$ holdfast (.*)\n((?:[^$\n]+\n)+)", blocks, re.M)
+        self.assertGreaterEqual(len(examples), 5)
+        cluster = Cluster()
+        password = cluster.dir / "password"
+        password.write_text("open sesame\n")
+        cluster.options = ["--root-password-file", password]
+        cluster.variables["TZ"] = "UTC"
+        with cluster:
+            self.cause_incidents(cluster, password)
+            for command, output in examples:
+                eventually(lambda: self.masked(output) <= self.masked(cluster.run(*command.split(), text=True).out.decode()),
+                           f"holdfast {command} prints\n{output}", 2 * PATIENCE)
 
 
 if __name__ == "__main__":
