@@ -2,7 +2,7 @@ holdfast_process_tests(cluster failover outage health queue restart starting str
                        full_disk following operating operators restore examples tls ports registry routing resolver users
                        audit logins peer_secret elections dns queries http_waiting blocking_reads streams console discovery
                        discovery_srv partial_failures claims overload automatic copies recovery backups can_stop survivor)
-holdfast_process_tests(cluster initial_users empty_start)
+holdfast_process_tests(cluster initial_users empty_start reference)
 holdfast_process_tests(limits large_lists memory many_watchers buffers response_memory)
 # These tests need other projects' servers.
 holdfast_process_tests(integrations metrics prometheus proxies service dns_clients discovery_resolver http_routes

@@ -276,7 +276,7 @@ def shared_names(root):
 
 
 def log_events(root):
-    """Programs that read logs go by the names of events: what was written once stays."""
+    """Programs that read logs depend on the names of events, so no name is removed. The manual explains every event."""
     calls = re.compile(r"(?:LogLevel::k\w+,|\bwarn\()([^{;]*)")
     written = {name for path in sources(root) if path.relative_to(root).parts[0] != "tests"
                for call in calls.findall(path.read_text()) for name in re.findall(r'"(\w+)"', call)}
@@ -284,6 +284,15 @@ def log_events(root):
     for name in promised:
         if not name.startswith("#") and name not in written:
             yield f"event={name} is not written to the log any more"
+    section = (root / "docs/reference/errors.md").read_text().partition("\n## Log events\n")[2].partition("\n## ")[0]
+    tables = "".join(re.findall(r"^\| Event \|.*\n(?:\|.*\n)+", section, re.M))
+    explained = {name for cell in re.findall(r"^\| (.*?) \| \S", tables, re.M) for name in re.findall(r"`(\w+)`", cell)}
+    for name in sorted(written - set(promised)):
+        yield f"event={name} is missing from tests/style/log_events.txt"
+    for name in sorted(written - explained):
+        yield f"event={name} has no row in docs/reference/errors.md"
+    for name in sorted(explained - written):
+        yield f"event={name} is in docs/reference/errors.md, but is never logged"
 
 
 def formatting(root):

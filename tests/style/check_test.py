@@ -109,12 +109,21 @@ class Rules(unittest.TestCase):
         self.assertFalse(self.breaches(check.one_way_in, {"rpc/a.cc": line}))
 
     def test_an_event_that_is_not_written_any_more_is_seen(self):
-        files = {"tests/style/log_events.txt": "# of every release\nready\nspace_back\naccept_failed\n",
+        files = {"tests/style/log_events.txt": "# of every release\nready\nspace_low\nspace_back\naccept_failed\n",
+                 "docs/reference/errors.md": "\n## Log events\n| Event | Meaning |\n| `ready`, `accept_failed` | A |\n"
+                                             "| `space_low`, `space_back` | B |\n",
                  "server/a.cc": 'log.write(LogLevel::kInfo, "ready", {{"name", "stopped"}});\nwarn("accept_failed", why);\n'
                                 'log.write(LogLevel::kWarn,\n          low ? "space_low" : "space_back", {});\n'}
         self.assertEqual(self.breaches(check.log_events, files), [])
         files["tests/style/log_events.txt"] += "stopped\n"
         self.assertEqual(self.breaches(check.log_events, files), ["event=stopped is not written to the log any more"])
+
+    def test_the_manual_and_the_list_have_exactly_the_events_that_are_logged(self):
+        files = {"tests/style/log_events.txt": "", "server/a.cc": 'log.write(LogLevel::kInfo, "ready", {});\n',
+                 "docs/reference/errors.md": "\n## Log events\n| Event | Meaning |\n| `stopped` | Follows `ready`. |\n"}
+        self.assertEqual(self.breaches(check.log_events, files),
+                         ["event=ready is missing from tests/style/log_events.txt", "event=ready has no row in docs/reference/errors.md",
+                          "event=stopped is in docs/reference/errors.md, but is never logged"])
 
     def test_tools_in_python_have_types_but_tests_and_exempt_files_need_none(self):
         untyped = "def f(x):\n    return x\n"
