@@ -81,12 +81,12 @@ func (a *acquisition) request(ctx context.Context) error {
 // awaitSafety waits for renewals, because a grant can arrive long after it was made. After one TTL, the client
 // gives the lock back, so that a very slow link does not block the other waiters.
 func (a *acquisition) awaitSafety(ctx context.Context) error {
-	giveBack := time.NewTimer(a.lease.ttl)
-	defer giveBack.Stop()
+	giveBack := make(chan struct{})
+	defer a.lease.keeper.afterFunc(a.lease.ttl, func() { close(giveBack) }).Stop()
 	for !a.lease.isSafeFor(a.lease.ttl / 3) {
 		select {
 		case <-a.lease.renewed:
-		case <-giveBack.C:
+		case <-giveBack:
 			return reject(ErrLeaseNotFound, "the lease was not renewed in time after the grant")
 		case <-ctx.Done():
 			return waitEnded(ctx, "waiting for a lease renewal")

@@ -55,24 +55,6 @@ func TestAGrantUnderAnUnsafeLeaseNeedsAConfirmation(t *testing.T) {
 	wantEqual(t, m.granted(result).Token(), 7)
 }
 
-func TestAGrantThatStaysUnsafeIsGivenBack(t *testing.T) {
-	const ttl = 300 * time.Millisecond
-	m := startFakeMember(t, keepAlive)
-	enqueue, _ := m.acquire(holdfast.WithTTL(ttl))
-	m.advance(ttl)
-	enqueue.respond(7, 7)
-	// Each renewal confirms the grant, but its response is too late to make the lease safe.
-	eventually(t, "the grant is cancelled", func() bool {
-		for len(m.queue(keepAlive)) > 0 {
-			renewal := m.next(keepAlive)
-			m.advance(ttl)
-			renewal.judge("held", 7)
-		}
-		return len(m.queue("locks/cancel")) > 0
-	})
-	m.expectNewLease(enqueue)
-}
-
 func TestALockRequestDropsARejectedSequence(t *testing.T) {
 	for _, code := range []holdfast.Code{holdfast.ErrNotEnabled, holdfast.ErrInvalidArgument} {
 		m := startFakeMember(t)
@@ -88,6 +70,7 @@ func TestALockRequestDropsARejectedSequence(t *testing.T) {
 }
 
 func TestAnUnconfirmedReleaseIsRepeatedBeyondTheTimeoutAndBeforeTheRevocation(t *testing.T) {
+	t.Parallel()
 	const timeout = time.Second
 	m := startFakeMemberWith(t, holdfast.Options{Timeout: timeout}, "locks/release")
 	lock, _ := m.hold()
@@ -108,6 +91,13 @@ func (lines logLines) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
+// ignoreStream lets the next stream time out without a response.
+func (m *fakeMember) ignoreStream() {
+	stream := receive(m.t, m.requests)
+	m.clock.FireNextTimer()
+	await(m.t, "the client closes the stream", stream.closed)
+}
+
 func TestSilentStreamsAreLoggedAsBufferingAndKeepTheRenewalConnection(t *testing.T) {
 	lines := make(logLines, 100)
 	m := startFakeMemberWith(t, holdfast.Options{ErrorLog: log.New(lines, "", 0)}, keepAlive)
@@ -115,10 +105,11 @@ func TestSilentStreamsAreLoggedAsBufferingAndKeepTheRenewalConnection(t *testing
 	enqueue.respond(0, 1)
 	first := m.renewalAfter(untilRenewal)
 	first.judge("waiting", 0)
-	wantEqual(t, strings.Contains(receive(t, lines), "probably buffers"), true)
+	m.awaitResponses(0)
 	for i := 0; i < 4; i++ {
-		receive(t, m.requests)
+		m.ignoreStream()
 	}
+	wantEqual(t, strings.Contains(receive(t, lines), "probably buffers"), true)
 	wantEqual(t, []any{m.renewalAfter(untilRenewal).connection, len(lines)}, []any{first.connection, 0})
 }
 
@@ -127,5 +118,9 @@ func TestSilentStreamsAreAnOutageIfCallsFailToo(t *testing.T) {
 	m := startFakeMemberWith(t, holdfast.Options{ErrorLog: log.New(lines, "", 0)}, "cluster/self")
 	enqueue, _ := m.acquire()
 	enqueue.respond(0, 1)
+	for i := 0; i < 10 && len(lines) == 0; i++ {
+		m.ignoreStream()
+		m.next("cluster/self").reject(holdfast.ErrUnavailable)
+	}
 	wantEqual(t, strings.Contains(receive(t, lines), "cluster is unavailable"), true)
 }

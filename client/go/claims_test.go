@@ -71,6 +71,8 @@ func TestAWaiterUsesItsOwnStreamIfTheClaimsWatchFails(t *testing.T) {
 	stream := m.expect("streams/acquire")
 	wantEqual(t, stream.Acquire, a.Acquire)
 	stream.event("granted", `"token": 2`)
+	eventually(t, "the client waits for the end of the response", func() bool { return m.clock.HasTimer(50 * ms) })
+	m.clock.Advance(50 * ms)
 	wantEqual(t, receive(t, result), 2)
 	go m.client.Lock(background, "b", longTTL) // Without a lease grant, the request would wait through an outage.
 	wantEqual(t, m.expect("streams/acquire").Acquire.Lease != a.Acquire.Lease, true)

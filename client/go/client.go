@@ -55,7 +55,7 @@ func New(options Options) (*Client, error) {
 	return newClient(options, systemClock(), net.DefaultResolver.LookupHost)
 }
 
-func newClient(o Options, now func() instant, lookup lookupFunc) (*Client, error) {
+func newClient(o Options, clock clock, lookup lookupFunc) (*Client, error) {
 	if err := o.complete(); err != nil {
 		return nil, err
 	}
@@ -77,10 +77,11 @@ func newClient(o Options, now func() instant, lookup lookupFunc) (*Client, error
 	}
 	c.sessions = &sessions{client: c, gate: make(gate, 1)}
 	c.spares = &spares{client: c, byTTL: map[time.Duration][]spare{}}
-	c.outages = &outageLog{log: c.log, now: now, messages: make(chan string, 16), recovered: make(chan struct{})}
+	c.outages = &outageLog{log: c.log, now: clock.now, messages: make(chan string, 16),
+		recovered: make(chan struct{})}
 	c.watches = &multiplexer{client: c, wake: make(chan struct{}, 1), pending: map[*watch]struct{}{}}
 	c.claims = newClaimTable(c)
-	c.keeper = &keeper{client: c, now: now, wake: make(chan struct{}, 1), leases: map[uint64]*lease{}}
+	c.keeper = &keeper{client: c, clock: clock, wake: make(chan struct{}, 1), leases: map[uint64]*lease{}}
 	c.connected, c.disconnect = context.WithCancel(context.Background())
 	c.lingering, c.stopLingering = context.WithCancel(c.connected)
 	d := &dialer{secure: secure, proxy: o.Proxy, roundTrip: &c.roundTrip, conns: map[*trackedConn]struct{}{}}

@@ -74,6 +74,7 @@ func TestCloseReleasesEveryGoroutineAndDescriptor(t *testing.T) {
 }
 
 func TestCloseGivesUpOnAHungCluster(t *testing.T) {
+	t.Parallel()
 	member, hang := forwardTo(holdfasttest.Start(t).Endpoint), make(chan struct{})
 	front := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		select {

@@ -19,6 +19,38 @@ func (now instant) since(earlier instant) time.Duration {
 func (now instant) plus(d time.Duration) instant  { return now.minus(-d) }
 func (now instant) minus(d time.Duration) instant { return instant{now.steady - d, now.wall - d} }
 
+// A clock supplies the time and the timers of leases. Tests replace it with a clock that they advance.
+type clock interface {
+	now() instant
+	// monotonic reads the clock of the timers, which can stop during suspend.
+	monotonic() time.Time
+	afterFunc(d time.Duration, f func()) timer
+	// wait returns after d, after a signal on wake, or when ctx ends.
+	wait(ctx context.Context, d time.Duration, wake <-chan struct{})
+}
+
+type timer interface {
+	Reset(time.Duration) bool
+	Stop() bool
+}
+
+// A realClock reads instants from its function, and uses Go's timers.
+type realClock func() instant
+
+func (c realClock) now() instant                            { return c() }
+func (realClock) monotonic() time.Time                      { return time.Now() }
+func (realClock) afterFunc(d time.Duration, f func()) timer { return time.AfterFunc(d, f) }
+
+func (realClock) wait(ctx context.Context, d time.Duration, wake <-chan struct{}) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-wake:
+	case <-ctx.Done():
+	}
+}
+
 var processStart = time.Now()
 
 // portableNow reads the monotonic clock and the wall clock.

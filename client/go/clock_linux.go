@@ -7,7 +7,7 @@ import (
 )
 
 // systemClock returns CLOCK_BOOTTIME, which runs during suspend, unless a sandbox denies that clock.
-func systemClock() func() instant {
+func systemClock() realClock {
 	if _, ok := bootTime(); !ok {
 		return portableNow
 	}

@@ -9,9 +9,9 @@ import (
 
 // The kernel derives /proc/uptime from CLOCK_BOOTTIME.
 func TestTheLeaseClockIsTheBootClock(t *testing.T) {
-	before := systemClock()()
+	before := systemClock().now()
 	text, err := os.ReadFile("/proc/uptime")
-	after := systemClock()()
+	after := systemClock().now()
 	var seconds float64
 	if _, scanErr := fmt.Sscan(string(text), &seconds); err != nil || scanErr != nil {
 		t.Fatal(err, scanErr)

@@ -2,4 +2,4 @@
 
 package holdfast
 
-func systemClock() func() instant { return portableNow }
+func systemClock() realClock { return portableNow }

@@ -3,20 +3,12 @@ package holdfast
 import (
 	"context"
 	"net"
-	"sync/atomic"
 	"time"
 )
 
-// NewSuspendable returns a client on a simulated platform whose monotonic clock stops during suspend. The
-// function suspend advances only the wall clock, and fires no timer.
-func NewSuspendable(o Options) (c *Client, suspend func(time.Duration), err error) {
-	var slept atomic.Int64
-	c, err = newClient(o, func() instant {
-		now := portableNow()
-		now.wall += time.Duration(slept.Load())
-		return now
-	}, net.DefaultResolver.LookupHost)
-	return c, func(d time.Duration) { slept.Add(int64(d)) }, err
+// NewWithClock returns a client whose leases and streams use clock.
+func NewWithClock(o Options, clock *ManualClock) (*Client, error) {
+	return newClient(o, clock, net.DefaultResolver.LookupHost)
 }
 
 // NewWithLookup returns a client that resolves names with lookup.
@@ -27,6 +19,7 @@ func NewWithLookup(o Options, lookup lookupFunc) (*Client, error) {
 var (
 	ParseDuration = parseDuration
 	MemberTimeout = memberTimeout
+	Shorter       = shorter
 )
 
 // LeaseID returns the ID of the lock's lease.
@@ -56,6 +49,9 @@ func (c *Client) OpenRenewals() int {
 	defer c.keeper.mu.Unlock()
 	return c.keeper.open
 }
+
+// SetRoundTrip makes the client believe that its last renewal took d.
+func (c *Client) SetRoundTrip(d time.Duration) { c.roundTrip.set(d) }
 
 // HasPendingGrant reports whether a lock request waits for its lease to become safe.
 func (c *Client) HasPendingGrant() bool {

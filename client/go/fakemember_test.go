@@ -20,11 +20,11 @@ import (
 type fakeMember struct {
 	t        *testing.T
 	client   *holdfast.Client
-	advance  func(time.Duration) // moves the client's clock
-	level    atomic.Int32        // in the responses to leases/grant
-	requests chan *fakeRequest   // lock requests and streams
-	calls    sync.Map            // a channel for each other method
-	held     []*holdfast.Lock    // released when the test ends
+	clock    *holdfast.ManualClock
+	level    atomic.Int32      // in the responses to leases/grant
+	requests chan *fakeRequest // lock requests and streams
+	calls    sync.Map          // a channel for each other method
+	held     []*holdfast.Lock  // released when the test ends
 }
 
 type fakeRequest struct {
@@ -43,6 +43,7 @@ type fakeRequest struct {
 
 	path, connection string
 	output           chan string
+	closed           <-chan struct{}
 }
 
 type fakeClaim struct {
@@ -60,7 +61,8 @@ func startFakeMemberWith(t *testing.T, options holdfast.Options, scripted ...str
 	var leases atomic.Int32
 	var isOver atomic.Bool
 	member := serve(t, func(w http.ResponseWriter, r *http.Request) {
-		request := &fakeRequest{path: r.URL.Path, connection: r.RemoteAddr, output: make(chan string, 100)}
+		request := &fakeRequest{path: r.URL.Path, connection: r.RemoteAddr, output: make(chan string, 100),
+			closed: r.Context().Done()}
 		must(0, json.Unmarshal(must(io.ReadAll(r.Body)), request))
 		method := strings.TrimPrefix(r.URL.Path, "/v1/")
 		if request.Acquire.Lock != "" || request.Watches != nil {
@@ -69,26 +71,21 @@ func startFakeMemberWith(t *testing.T, options holdfast.Options, scripted ...str
 			request.output <- fmt.Sprintf(`{"lease": %d, "ttlMs": %d, "featureLevel": %d}`,
 				leases.Add(1), request.TTLMs, m.level.Load())
 		}
-		request.writeResponse(w, r.Context().Done())
+		request.writeResponse(w)
 	})
-	options.Endpoints, options.DisableDiscovery = []string{member.URL}, true
-	if options.Timeout == 0 {
-		options.Timeout = patience
-	}
-	client, advance, err := holdfast.NewSuspendable(options)
-	m.client, m.advance = must(client, err), advance
+	options.Endpoints = []string{member.URL}
+	m.client, m.clock = connectWithClock(t, options)
 	t.Cleanup(func() {
 		isOver.Store(true)
 		member.CloseClientConnections()
 		for _, lock := range m.held {
 			lock.Release(background)
 		}
-		client.Close()
 	})
 	return m
 }
 
-func (r *fakeRequest) writeResponse(w http.ResponseWriter, closed <-chan struct{}) {
+func (r *fakeRequest) writeResponse(w http.ResponseWriter) {
 	for ; ; w.(http.Flusher).Flush() {
 		select {
 		case text := <-r.output:
@@ -98,7 +95,7 @@ func (r *fakeRequest) writeResponse(w http.ResponseWriter, closed <-chan struct{
 			if io.WriteString(w, text); !strings.HasPrefix(text, "event:") {
 				return
 			}
-		case <-closed:
+		case <-r.closed:
 			return
 		}
 	}
@@ -150,6 +147,10 @@ func (m *fakeMember) lock(name string) (enqueue *fakeRequest, result chan any) {
 
 func (r *fakeRequest) respond(token, revision int) {
 	r.output <- fmt.Sprintf(`{"token": %d, "revision": %d}`, token, revision)
+}
+
+func (r *fakeRequest) grantLease(ttl time.Duration) {
+	r.output <- fmt.Sprintf(`{"lease": 1, "ttlMs": %d, "featureLevel": 12}`, ttl.Milliseconds())
 }
 
 func (r *fakeRequest) reject(code holdfast.Code) {

@@ -68,6 +68,16 @@ func connectWith(t *testing.T, o holdfast.Options,
 	return client
 }
 
+func connectWithClock(t *testing.T, o holdfast.Options) (*holdfast.Client, *holdfast.ManualClock) {
+	if o.DisableDiscovery = true; o.Timeout == 0 {
+		o.Timeout = patience
+	}
+	clock := holdfast.NewManualClock()
+	client := must(holdfast.NewWithClock(o, clock))
+	t.Cleanup(func() { client.Close() })
+	return client, clock
+}
+
 func at(endpoint string) holdfast.Options { return holdfast.Options{Endpoints: []string{endpoint}} }
 
 func serve(t *testing.T, handler http.HandlerFunc) *httptest.Server {
@@ -134,7 +144,7 @@ func wantEqual(t *testing.T, got, want any) {
 
 func eventually(t *testing.T, what string, condition func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); !condition(); time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(patience); !condition(); time.Sleep(2 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("timed out waiting until %s", what)
 		}

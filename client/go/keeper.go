@@ -22,8 +22,8 @@ func (a *atomicDuration) set(d time.Duration) { a.nanoseconds.Store(int64(d)) }
 
 // A keeper renews leases in batches. It has its own connections, and never runs application code.
 type keeper struct {
+	clock
 	client *Client
-	now    func() instant
 	wake   chan struct{}
 
 	mu       sync.Mutex
@@ -67,7 +67,7 @@ func (k *keeper) add(l *lease) *lease {
 
 // scanWithin wakes the keeper unless it will scan in time anyway. The caller must hold k.mu.
 func (k *keeper) scanWithin(d time.Duration) {
-	if k.nextScan.IsZero() || time.Until(k.nextScan) > d {
+	if k.nextScan.IsZero() || k.nextScan.Sub(k.monotonic()) > d {
 		signal(k.wake)
 	}
 }
@@ -84,13 +84,7 @@ func (k *keeper) run(ctx context.Context) {
 				k.send(ctx, n)
 			}(n)
 		}
-		timer := time.NewTimer(next)
-		select {
-		case <-timer.C:
-		case <-k.wake:
-		case <-ctx.Done():
-		}
-		if timer.Stop(); ctx.Err() != nil {
+		if k.wait(ctx, next, k.wake); ctx.Err() != nil {
 			return
 		}
 	}
@@ -129,7 +123,7 @@ func (k *keeper) scan() (renewals map[time.Duration]*renewal, next time.Duration
 			next = shorter(next, l.safeFor(now))
 		}
 	}
-	k.nextScan, k.open = time.Now().Add(next), k.open+len(renewals)
+	k.nextScan, k.open = k.monotonic().Add(next), k.open+len(renewals)
 	return renewals, next
 }
 
@@ -137,7 +131,7 @@ func (k *keeper) scan() (renewals map[time.Duration]*renewal, next time.Duration
 func (k *keeper) newRenewal(ttl time.Duration, now instant) *renewal {
 	lateAfter := longer(shorter(ttl/6, maxLateAfter), shorter(k.client.roundTrip.get()*5/4, ttl/3))
 	return &renewal{request: request{method: "leases/keepAlive", lateAfter: lateAfter},
-		ttl: ttl, sent: now, sentAt: time.Now(), jitter: 0.5 + random()/2}
+		ttl: ttl, sent: now, sentAt: k.monotonic(), jitter: 0.5 + random()/2}
 }
 
 // markLate makes the next renewal use another connection. The caller must hold k.mu.
@@ -177,8 +171,8 @@ func (k *keeper) send(ctx context.Context, n *renewal) {
 	n.body, n.result = object{"leases": ids}, &result
 	n.body.setIf(hasClaims, "claims", n.claims)
 	limit := shorter(n.ttl/3*2, maxRenewalTime)
-	n.limit = 2 * limit
-	ctx, _, cancel := limitSteps(ctx, limit, limit)
+	n.limit = 2 * maxRenewalTime // The limits of the steps are stricter.
+	ctx, _, cancel := limitSteps(ctx, k.clock, limit, limit)
 	defer cancel()
 	f := k.client.attempt(ctx, renewalPool, &n.request)
 	if f == nil && len(result.TTLMs) != len(ids) {
@@ -207,7 +201,7 @@ func (k *keeper) send(ctx context.Context, n *renewal) {
 		}
 	}
 	if isNewest {
-		k.client.roundTrip.set(time.Since(n.sentAt))
+		k.client.roundTrip.set(k.monotonic().Sub(n.sentAt))
 	}
 	if n.setAside != nil {
 		k.client.members.settle(n.setAside, isNewest)

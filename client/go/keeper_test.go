@@ -45,10 +45,10 @@ func (m *fakeMember) hold(options ...holdfast.LockOption) (lock *holdfast.Lock, 
 	return m.granted(result), enqueue.Acquire.Attempt
 }
 
-// renewalAfter advances the clock, and returns the next renewal.
+// renewalAfter suspends the client, and returns the next renewal.
 func (m *fakeMember) renewalAfter(d time.Duration) *fakeRequest {
 	m.t.Helper()
-	m.advance(d)
+	m.clock.Suspend(d)
 	return m.next(keepAlive)
 }
 
@@ -79,9 +79,9 @@ func TestALateRenewalCountsFromItsSendTimeAndKeepsItsConnection(t *testing.T) {
 	first.judge("held", 7)
 	m.awaitResponses(1)
 	wantEqual(t, m.renewalAfter(untilRenewal-untilLate).connection, first.connection)
-	m.advance(safeTime - untilRenewal - time.Minute)
+	m.clock.Suspend(safeTime - untilRenewal - time.Minute)
 	wantEqual(t, lock.IsSafe(), true)
-	m.advance(time.Minute)
+	m.clock.Suspend(time.Minute)
 	wantEqual(t, lock.IsSafe(), false)
 }
 
@@ -103,22 +103,11 @@ func TestASlowRenewalGivesEachAttemptOfACallMoreTime(t *testing.T) {
 	m := startFakeMember(t, keepAlive)
 	m.hold()
 	renewal := m.renewalAfter(untilRenewal)
-	time.Sleep(roundTrip)
+	m.clock.Advance(roundTrip)
 	renewal.judge("held", 7)
 	m.awaitResponses(0)
 	enqueue, _ := m.acquire()
 	wantEqual(t, enqueue.Call.TimeoutMs >= holdfast.MemberTimeout(holdfast.FirstClaimLimit+roundTrip), true)
-}
-
-func TestALateResponseDoesNotReviveALock(t *testing.T) {
-	m := startFakeMember(t, keepAlive)
-	lock, _ := m.hold()
-	renewal := m.renewalAfter(untilRenewal)
-	m.advance(safeTime - untilRenewal)
-	renewal.judge("held", 7)
-	await(t, "the lock is lost", lock.Lost())
-	m.awaitResponses(0)
-	wantEqual(t, lock.IsSafe(), false)
 }
 
 func TestAnOvertakenResponseChangesNeitherTheLeaseNorTheClaim(t *testing.T) {
@@ -132,7 +121,7 @@ func TestAnOvertakenResponseChangesNeitherTheLeaseNorTheClaim(t *testing.T) {
 	m.awaitResponses(0)
 	enqueue.respond(7, 7)
 	lock := m.granted(result)
-	m.advance(safeTime - time.Minute)
+	m.clock.Suspend(safeTime - time.Minute)
 	wantEqual(t, []any{lock.Token(), lock.IsSafe()}, []any{7, true})
 }
 

@@ -18,34 +18,6 @@ import (
 
 var longTTL = holdfast.WithTTL(10 * time.Minute)
 
-func TestASuspendPastTheTTLLosesTheLock(t *testing.T) {
-	observations := map[string]func(*holdfast.Lock) bool{
-		"IsSafe":      func(l *holdfast.Lock) bool { return !l.IsSafe() },
-		"Context.Err": func(l *holdfast.Lock) bool { return l.Context().Err() != nil },
-		"Context.Done": func(l *holdfast.Lock) bool {
-			await(t, "the context is cancelled", l.Context().Done())
-			return true
-		},
-	}
-	server := holdfasttest.Start(t)
-	for name, noticesLoss := range observations {
-		client, suspend, err := holdfast.NewSuspendable(at(server.Endpoint))
-		wantError(t, err, nil)
-		lock := must(client.Lock(background, name, longTTL))
-		suspend(-time.Hour)
-		wantEqual(t, lock.IsSafe(), true)
-		suspend(time.Hour + 9*time.Minute)
-		if !noticesLoss(lock) {
-			t.Errorf("%s missed the loss", name)
-		}
-		suspend(-time.Hour)
-		wantEqual(t, lock.IsSafe(), false)
-		await(t, "Lost is closed", lock.Lost())
-		wantError(t, lock.Release(background), holdfast.ErrLockLost)
-		client.Close()
-	}
-}
-
 func TestTheContextOfAReleasedLockIsCancelledWithoutALoss(t *testing.T) {
 	type key struct{}
 	client := connect(t, at(holdfasttest.Start(t).Endpoint))

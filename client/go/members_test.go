@@ -26,6 +26,7 @@ func respondWith(w http.ResponseWriter, value string) {
 func named(url string) string { return strings.Replace(url, "127.0.0.1", "example.com", 1) }
 
 func TestANameIsResolvedAgainAndKeptForTLS(t *testing.T) {
+	t.Parallel()
 	var failing atomic.Bool
 	var lookups atomic.Int32
 	member := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -58,6 +59,7 @@ func TestANameIsResolvedAgainAndKeptForTLS(t *testing.T) {
 }
 
 func TestASlowLookupOutlivesItsCallAndDelaysNoOtherEndpoint(t *testing.T) {
+	t.Parallel()
 	member := serve(t, func(w http.ResponseWriter, _ *http.Request) { respondWith(w, "v") })
 	finish := make(chan struct{})
 	var lookups atomic.Int32
@@ -108,8 +110,10 @@ func TestAFailureRetiresEveryConnection(t *testing.T) {
 	}
 	front.Start()
 	t.Cleanup(front.Close)
-	client, finished := connect(t, at(front.URL)), make(chan struct{})
-	defer must(client.Lock(background, "a", holdfast.WithTTL(6*time.Second))).Release(background)
+	client, clock := connectWithClock(t, at(front.URL))
+	defer must(client.Lock(background, "a", longTTL)).Release(background)
+	clock.Suspend(untilRenewal)
+	finished := make(chan struct{})
 	go func() {
 		defer close(finished)
 		must(client.Get(background, "k"))

@@ -123,6 +123,7 @@ func TestStreamsAvoidAnOverloadedMember(t *testing.T) {
 }
 
 func TestAStreamCanReturnMinutesAfterAFailover(t *testing.T) {
+	t.Parallel()
 	type opening struct {
 		host string
 		cut  context.CancelFunc

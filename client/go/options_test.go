@@ -69,16 +69,17 @@ func TestFractionalDurationsAreExact(t *testing.T) {
 func TestBadLockOptionsAreRejectedWithoutARequest(t *testing.T) {
 	client := connect(t, at(serve(t, func(http.ResponseWriter, *http.Request) { t.Error("request") }).URL))
 	for part, options := range map[string][]holdfast.LockOption{
-		"minimum is 100ms": {holdfast.WithTTL(-time.Second)},
-		"wait limit":       {holdfast.WithWait(-1)},
-		"lock delay":       {holdfast.WithLockDelay(-1)},
-		"30*time.Second":   {holdfast.WithWait(30)},
-		"delay is 30ns":    {holdfast.WithLockDelay(30)},
-		"time is 30ns":     {holdfast.AtLeast(30)},
-		"Once is empty":    {holdfast.Once("")},
-		"1 permit":         {holdfast.WithPermits(0)},
-		"choose one":       {holdfast.Shared(), holdfast.WithPermits(2)},
-		"UTF-8":            {holdfast.Also("\xff")},
+		"minimum is 100ms":   {holdfast.WithTTL(-time.Second)},
+		"TTL is 99.999999ms": {holdfast.WithTTL(100*time.Millisecond - 1)},
+		"wait limit":         {holdfast.WithWait(-1)},
+		"lock delay":         {holdfast.WithLockDelay(-1)},
+		"30*time.Second":     {holdfast.WithWait(30)},
+		"delay is 30ns":      {holdfast.WithLockDelay(30)},
+		"time is 30ns":       {holdfast.AtLeast(30)},
+		"Once is empty":      {holdfast.Once("")},
+		"1 permit":           {holdfast.WithPermits(0)},
+		"choose one":         {holdfast.Shared(), holdfast.WithPermits(2)},
+		"UTF-8":              {holdfast.Also("\xff")},
 	} {
 		_, err := client.Lock(background, "a", options...)
 		wantMessage(t, err, holdfast.ErrInvalidArgument, part)

@@ -27,6 +27,7 @@ func withOutage(t *testing.T, endpoint string) (options holdfast.Options, down *
 }
 
 func TestLockCallsEndOnTimeDuringAnOutage(t *testing.T) {
+	t.Parallel()
 	const limit = 50 * time.Millisecond
 	options, down := withOutage(t, holdfasttest.Start(t).Endpoint)
 	client := connect(t, options)
@@ -51,6 +52,7 @@ func TestLockCallsEndOnTimeDuringAnOutage(t *testing.T) {
 }
 
 func TestALockRequestUnderAReusedLeaseFailsDuringAnOutage(t *testing.T) {
+	t.Parallel()
 	options, down := withOutage(t, holdfasttest.Start(t).Endpoint)
 	options.Timeout = 2 * time.Second
 	client := connect(t, options)
@@ -93,19 +95,18 @@ func TestABlockedLoggerDelaysNoCallAndReceivesEachEventOnce(t *testing.T) {
 	output := &blockedLog{resume: make(chan struct{})}
 	member := forwardTo(holdfasttest.Start(t).Endpoint)
 	var reads atomic.Int32
-	var suspend atomic.Value
+	clock := holdfast.NewManualClock()
 	options := at(serve(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/v1/config/get" && reads.Add(1) <= 3 {
-			suspend.Load().(func(time.Duration))(time.Hour)
+			clock.Suspend(time.Hour)
 			panic(http.ErrAbortHandler)
 		}
 		member.ServeHTTP(w, r)
 	}).URL)
 	options.ErrorLog, options.Timeout, options.DisableDiscovery = log.New(output, "", 0), patience, true
-	client, advance, err := holdfast.NewSuspendable(options)
-	suspend.Store(must(advance, err))
+	client := must(holdfast.NewWithClock(options, clock))
 	lock := must(client.Lock(background, "a", longTTL))
-	_, err = client.Get(background, "k")
+	_, err := client.Get(background, "k")
 	wantError(t, err, holdfast.ErrKeyNotFound)
 	await(t, "the lock is lost", lock.Lost())
 	close(output.resume)

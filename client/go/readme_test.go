@@ -19,7 +19,7 @@ func TestTheCodeInTheREADMERuns(t *testing.T) {
 		command := exec.Command("sh", "-ec", script)
 		command.Dir = filepath.Join(root, directory)
 		command.Env = append(os.Environ(), "GOFLAGS=-buildvcs=false", "GOPROXY=off", "GIT_CONFIG_GLOBAL=/dev/null",
-			"SOURCE="+must(os.Getwd()), "REPOSITORY_URL=file://"+root+"/origin")
+			"GORACE=atexit_sleep_ms=0", "SOURCE="+must(os.Getwd()), "REPOSITORY_URL=file://"+root+"/origin")
 		output, err := command.CombinedOutput()
 		if err != nil {
 			t.Fatalf("%s: %v\n%s", script, err, output)
@@ -35,10 +35,14 @@ func TestTheCodeInTheREADMERuns(t *testing.T) {
 	must(0, os.WriteFile(filepath.Join(root, "app/main.go"), []byte(program), 0o600))
 	must(0, os.WriteFile(filepath.Join(root, "app/main_test.go"), []byte(blocks[2][1]), 0o600))
 
-	// With -race, the builds reuse the standard library that was compiled for this test.
-	wantEqual(t, run("app", "go run -race ."),
-		"workers: 4\nweb: 127.0.0.1:8081\ndeploying with token 1\nscheduling 4 workers\n")
+	wantEqual(t, strings.Contains(run("app", `go list -f "{{.Dir}}" holdfast`), "/holdfast/client/go"), true)
 	run("app", "go mod vendor")
 	must(0, os.RemoveAll(filepath.Join(root, "holdfast")))
-	wantEqual(t, strings.Contains(run("app", "go test -race -vet=off -v"), "--- PASS: TestLostLock"), true)
+
+	// Both builds share one unoptimized compilation of the SDK. With -race, they also reuse the standard library
+	// that was compiled for this test.
+	const flags = ` -race -gcflags='holdfast/...=-N -l -dwarf=false' `
+	wantEqual(t, run("app", "go run"+flags+"."),
+		"workers: 4\nweb: 127.0.0.1:8081\ndeploying with token 1\nscheduling 4 workers\n")
+	wantEqual(t, strings.Contains(run("app", "go test"+flags+"-vet=off -v"), "--- PASS: TestLostLock"), true)
 }

@@ -111,7 +111,7 @@ func (r *Registration) send(ctx context.Context, q *request) error {
 	err := r.client.retryInOrder(ctx, r.lease, r.lease.nextSequence(), q)
 	if err == nil {
 		r.sequence, _ = q.body["sequence"].(uint64)
-		r.succeededAt = time.Now()
+		r.succeededAt = r.client.keeper.monotonic()
 	}
 	return err
 }
@@ -136,7 +136,7 @@ func (r *Registration) register(ctx context.Context, h *healthReport) error {
 		effect: idempotent, deadline: deadline, abandoned: h.superseded, background: r.repairing})
 	switch {
 	case err == nil:
-		r.revision, r.registeredAt, r.accepted = uint64(result.Revision), time.Now(), h
+		r.revision, r.registeredAt, r.accepted = uint64(result.Revision), r.client.keeper.monotonic(), h
 	case hasCode(err, ErrLeaseNotFound):
 		r.lease.end("the lease has expired")
 	case hasCode(err, ErrNotEnabled): // The cluster is too old for registeredAt.

@@ -131,7 +131,8 @@ func (c *Client) streamOnce(parent context.Context, s *stream) *failure {
 	}
 	delay := c.members.dialer.linkDelay()
 	limit := 3*s.heartbeat + delay
-	ctx, timer, cancel := limitSteps(parent, limit+delay, limit) // TCP and TLS each need a round trip.
+	// TCP and TLS each need a round trip.
+	ctx, timer, cancel := limitSteps(parent, c.keeper.clock, limit+delay, limit)
 	defer cancel()
 	reader := &silenceReader{limit: limit, timer: timer}
 	request := s.body()
@@ -271,7 +272,7 @@ var hasData = map[string]bool{"started": true, "watching": true, "keys": true, "
 type silenceReader struct {
 	body     io.Reader
 	limit    time.Duration
-	timer    *time.Timer
+	timer    timer
 	hadEvent bool
 	finished bool // the ended event has arrived
 	waited   bool // a Read has blocked since the last complete batch

@@ -230,9 +230,10 @@ func (r *route) retire(pools ...pool) {
 
 // limitSteps returns a context for one request, which ends if connecting or the response takes too long. The
 // timer cancels the context.
-func limitSteps(parent context.Context, connecting, response time.Duration) (context.Context, *time.Timer, func()) {
+func limitSteps(parent context.Context, clock clock,
+	connecting, response time.Duration) (context.Context, timer, func()) {
 	ctx, cancel := context.WithCancel(parent)
-	timer := time.AfterFunc(connecting, cancel)
+	timer := clock.afterFunc(connecting, cancel)
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { timer.Reset(response) }}
 	return httptrace.WithClientTrace(ctx, trace), timer, func() {
 		timer.Stop()

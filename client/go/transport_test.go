@@ -37,7 +37,7 @@ func TestShortRequestsAreLimitedButRenewalsReleasesAndStreamsAreNot(t *testing.T
 	const limit, calls = 64, 150
 	member, resume := forwardTo(holdfasttest.Start(t).Endpoint), make(chan struct{})
 	var reads, renewals atomic.Int32
-	client := connect(t, at(serve(t, func(w http.ResponseWriter, r *http.Request) {
+	client, clock := connectWithClock(t, at(serve(t, func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/v1/config/get":
 			reads.Add(1)
@@ -49,7 +49,7 @@ func TestShortRequestsAreLimitedButRenewalsReleasesAndStreamsAreNot(t *testing.T
 		}
 		member.ServeHTTP(w, r)
 	}).URL))
-	defer must(client.Lock(background, "a", holdfast.WithTTL(12*time.Second))).Release(background)
+	defer must(client.Lock(background, "a", longTTL)).Release(background)
 	held, results := must(client.Lock(background, "b", longTTL)), make(chan error, calls)
 	func() {
 		defer close(resume)
@@ -62,8 +62,8 @@ func TestShortRequestsAreLimitedButRenewalsReleasesAndStreamsAreNot(t *testing.T
 		eventually(t, "all slots are in use", func() bool { return reads.Load() >= limit })
 		must(client.Watch(background, holdfast.Key("k"), 0)).Close()
 		wantError(t, held.Release(background), nil)
-		before := renewals.Load()
-		eventually(t, "the lease is renewed", func() bool { return renewals.Load() > before })
+		clock.Suspend(untilRenewal)
+		eventually(t, "the lease is renewed", func() bool { return renewals.Load() > 0 })
 		ctx, cancel := context.WithTimeout(background, 10*time.Millisecond)
 		defer cancel()
 		_, err := client.Get(ctx, "k")

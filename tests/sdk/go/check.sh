@@ -27,7 +27,9 @@ case "${1-}" in
     ;;
   test)
     cd client/go
-    CGO_ENABLED=1 python3 -B ../../tests/run_suite.py go -race -vet=off -count=1 -timeout=10m ./...
+    # Optimizing would take longer than it saves. The parallel tests mostly wait, so they need no core each.
+    CGO_ENABLED=1 python3 -B ../../tests/run_suite.py go -race -gcflags='-N -l' -vet=off -parallel=8 -count=1 \
+      -timeout=10m ./...
     ;;
   grpc)
     on_grpc_resolver python3 -B tests/run_suite.py go -vet=all -count=1 -timeout=10m
