@@ -38,14 +38,11 @@ std::map<std::string, EndingCertificate> ending_certificates(const std::vector<t
 
 CertificateWatch::CertificateWatch(net::EventLoop& loop, const PortEncryption& encryption, LogSink& logging,
                                    ServiceManager& manager)
-    : logging_(logging), manager_(manager), hangups_(loop.io()), next_day_(loop) {
+    : logging_(logging), manager_(manager), hangups_(loop.io(), SIGHUP), next_day_(loop) {
   for (const net::Encryption* port : {&encryption.clients, &encryption.members}) {
     if (port->credentials) credentials_.push_back(port->credentials);
   }
-  if (!credentials_.empty() || manager_.is_there()) {
-    hangups_.add(SIGHUP);
-    await_hangup();
-  }
+  await_hangup();
   if (!credentials_.empty()) warn();
 }
 

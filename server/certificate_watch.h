@@ -24,9 +24,8 @@ struct EndingCertificate {
 std::map<std::string, EndingCertificate> ending_certificates(const std::vector<tls::Facts>& certificates,
                                                              std::int64_t now);
 
-/// Reads the certificates again at SIGHUP, and warns once a day of those that end soon. Without TLS there is
-/// nothing to read, and SIGHUP keeps its default action; but not under a service manager, whose reload is to
-/// end nothing. Thread: the loop's.
+/// Reloads the certificates on SIGHUP, and warns once a day about those that expire soon. It also handles
+/// SIGHUP without TLS, so that a reload never terminates a member. Thread: the loop's.
 class CertificateWatch {
  public:
   /// Warns at once. `logging` and `manager` outlive it.

@@ -69,6 +69,21 @@ constexpr const char* kDisplaced =
     "that is lost, run holdfast member remove and holdfast member add, then start the member with --join and "
     "--rejoin";
 
+constexpr const char* kReplaceAutomaticMember =
+    "Keep a copy of the data directory. If the other members have a quorum, start this member with an empty "
+    "data directory, and it receives the state from them. Otherwise restore a backup or force a new cluster";
+
+/// Storage errors advise --join, which cannot be combined with the other ways to find a cluster.
+std::string with_usable_advice(std::string message, const Options& options) {
+  const std::string_view advice = storage::kReplaceMember;
+  const std::size_t at = message.find(advice);
+  if (at == std::string::npos) return message;
+  if (!options.automatic.address.empty()) return message.replace(at, advice.size(), kReplaceAutomaticMember);
+  if (options.cluster.empty() && !options.discovery.is_enabled()) return message;
+  const std::string conflict = options.cluster.empty() ? "the discovery options" : "--cluster";
+  return message.insert(at + advice.size(), ". Remove " + conflict + " when you add --join");
+}
+
 tl::unexpected<Error> blame(const std::string& option, const Error& error) {
   return fail(error.code, option + ": " + error.message);
 }
@@ -89,10 +104,11 @@ Result<std::unique_ptr<Server>> Server::open(const Options& options, const PortE
   DiskPorts ports{server->poster(), server->fatal_handler(),
                   [&loop] { return std::make_unique<LogRunner>(loop); }};
   auto disk = start_up(options, departed, encryption, loop, std::move(ports), manager, logging);
-  if (!disk) return fail(disk.error());
+  if (!disk) return fail(disk.error().code, with_usable_advice(disk.error().message, options));
   server->disk_ = *std::move(disk);
   if (auto taken = server->take_ports(); !taken) return fail(taken.error());
-  if (auto made = server->make_node(); !made) return fail(made.error());
+  if (auto made = server->make_node(); !made)
+    return fail(made.error().code, with_usable_advice(made.error().message, options));
   return server;
 }
 
@@ -306,19 +322,22 @@ storage::Poster Server::poster() {
 }
 
 storage::FatalHandler Server::fatal_handler() {
-  return [&logging = logging_](const std::string& message) {
-    logging.write(LogLevel::kError, "storage_failed", {{"error", message}});
+  return [&logging = logging_, &options = options_](const std::string& message) {
+    logging.write(LogLevel::kError, "storage_failed", {{"error", with_usable_advice(message, options)}});
     // At once, whatever else is under way: nothing further may be promised.
     logging.exit(kDiskFailed);
   };
 }
 
 void Server::give_up_state(const Error& error) {
+  const std::string replace_by_hand =
+      "To replace the member, run \"holdfast member remove " + name() + "\" and \"holdfast member add " +
+      name() + " " + peer_address() +
+      "\", then start it with --join ENDPOINT --rejoin, where ENDPOINT is the client "
+      "address of another member";
   const std::string reason = error.message + "; its data directory \"" + disk_.directory->path().string() +
-                             "\" is no longer used. To replace the member, run \"holdfast member remove " +
-                             name() + "\" and \"holdfast member add " + name() + " " + peer_address() +
-                             "\", then start it with --join ENDPOINT --rejoin, where ENDPOINT is the client "
-                             "address of another member";
+                             "\" is no longer used. " +
+                             (options_.automatic.address.empty() ? replace_by_hand : kReplaceAutomaticMember);
   // Without the mark the next start serves that state until the next comparison.
   const auto marked = disk_.directory->mark_unusable(reason);
   logging_.write(LogLevel::kError, "state_given_up",

@@ -13,7 +13,7 @@
 namespace holdfast::server {
 namespace {
 
-// docs/operating/deploying.md. DO NOT CHANGE: members of different versions must find the same key.
+// docs/reference/discovery.md. DO NOT CHANGE: members of different versions must find the same key.
 constexpr const char* kDiscoveryKeyPrefix = "/holdfast/discovery/";
 constexpr milliseconds kServiceTimeout{5000};
 

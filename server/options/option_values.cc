@@ -314,8 +314,7 @@ std::vector<OptionValue> options_of_data() {
       {"history-age", "DURATION", "How long to keep key history. 0 disables the limit [7d]",
        apply_history_age},
       {"history-size", "SIZE",
-       "Maximum size of the key history, for example 512MiB. 0 disables the limit. A cluster created by "
-       "version 0.1.0 keeps all history until you set this option or --history-age [1GiB]",
+       "Maximum size of the key history, for example 512MiB. 0 disables the limit [1GiB]",
        apply_history_size},
       {"checkpoint-interval", "DURATION",
        "Time between checkpoints of the state, from 1s to 1h. Heavy writes cause earlier checkpoints [5s]",
@@ -524,6 +523,11 @@ Result<void> check_together(const Options& options) {
   }
   if (options.audit_reads && options.audit_log.empty())
     return fail(Errc::kInvalidArgument, "--audit-reads requires --audit-log FILE");
+  if (options.backups.empty_start == EmptyStart::kWait && options.backups.directory.empty()) {
+    return fail(
+        Errc::kInvalidArgument,
+        "--empty-start wait requires --backup-dir DIR, the directory in which the member looks for backups");
+  }
   if (options.rejoin && options.join.empty()) {
     return fail(Errc::kInvalidArgument,
                 "--rejoin needs --join HOST:PORT, the client address of another member");

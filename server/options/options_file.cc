@@ -72,13 +72,15 @@ const OptionValue* find_option(const std::string& name) {
 }
 
 /// Finds an option that was written below the [cluster] header, where TOML makes it part of the table.
-/// An entry with a valid address is a member, because a member may have the name of an option, such as "ui".
+/// A member may have the name of an option, such as "ui", unless the value of that option is an address too.
 std::optional<std::string> find_misplaced_option(const toml::table& file) {
   const toml::table* cluster = file["cluster"].as_table();
   if (!cluster) return std::nullopt;
   for (const auto& [key, value] : *cluster) {
-    const bool is_member = value.is_string() && parse_cluster("n=" + value.as_string()->get()).has_value();
-    if (!is_member && find_option(option_of(key))) return std::string(key.str());
+    const OptionValue* option = find_option(option_of(key));
+    if (!option) continue;
+    const bool is_address = value.is_string() && parse_cluster("n=" + value.as_string()->get()).has_value();
+    if (!is_address || option->placeholder.find(":PORT") != std::string::npos) return std::string(key.str());
   }
   return std::nullopt;
 }
@@ -94,7 +96,8 @@ Result<std::map<std::string, std::string>> read_options_file(const std::string& 
     if (const auto misplaced = find_misplaced_option(table)) {
       return fail(Errc::kInvalidArgument,
                   "options file " + path + ": " + *misplaced +
-                      " is inside the [cluster] table; move it above the [cluster] line");
+                      " is inside the [cluster] table; move it above the [cluster] line, or, if it is the "
+                      "name of a member, write cluster = [\"NAME=HOST:PORT\", ...]");
     }
     for (const auto& [key, value] : table) {
       const std::string name = option_of(key);

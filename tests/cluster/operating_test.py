@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 import unittest
 
+from automatic_test import Automatic
 from cluster import BIN, PATIENCE, Cluster, eventually, free_ports
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "operating/runbook.md"
@@ -189,6 +190,52 @@ class Incidents(unittest.TestCase):
             for command, output in examples:
                 eventually(lambda: self.masked(output) <= self.masked(cluster.run(*command.split(), text=True).out.decode()),
                            f"holdfast {command} prints\n{output}", 2 * PATIENCE)
+
+
+class OperatorMistakes(unittest.TestCase):
+    def failed_start(self, cluster: Cluster, name: str, status: int) -> str:
+        """Returns: the log of a member that exits at startup."""
+        self.addCleanup(cluster.close)
+        cluster.start(name)
+        self.assertEqual(cluster.servers[name].wait(PATIENCE), status, cluster.log(name))
+        return cluster.log(name)
+
+    def test_sighup_does_not_terminate_a_member_without_tls(self) -> None:
+        with Cluster(members=1) as cluster:
+            cluster.kill("n1", signal.SIGHUP)
+            cluster.ok("put", "a", "1")
+            self.assertEqual(cluster.kill("n1", signal.SIGTERM), 0)
+
+    def test_an_address_option_below_the_cluster_table_is_not_a_member(self) -> None:
+        for option in ("advertise", "peer_advertise", "listen", "join"):
+            with self.subTest(option):
+                cluster = Cluster(members=1)
+                cluster.options = ["--config", cluster.dir / "options.toml"]
+                cluster.options[1].write_text(f'[cluster]\nn1 = "127.0.0.1:{cluster.peer_ports["n1"]}"\n'
+                                              f'{option} = "{cluster.endpoint("n1")}"\n')
+                self.assertIn(f"{option} is inside the [cluster] table", self.failed_start(cluster, "n1", 2))
+
+    def test_waiting_for_backups_requires_their_directory(self) -> None:
+        cluster = Cluster(members=1, options=("--empty-start", "wait"))
+        self.assertIn("--empty-start wait requires --backup-dir", self.failed_start(cluster, "n1", 2))
+
+    def damaged_start(self, cluster: Cluster, name: str) -> str:
+        self.addCleanup(cluster.close)
+        cluster.start(name)
+        cluster.await_log(name, "event=starting")
+        self.assertEqual(cluster.kill(name, signal.SIGTERM), 0)
+        for path in (cluster.dir / name).glob("log.db*"):
+            path.unlink()
+        (cluster.dir / name / "log.db").write_bytes(b"damaged " * 1024)
+        log = self.failed_start(cluster, name, 1)
+        self.assertIn("is damaged", log)
+        return log
+
+    def test_the_advice_for_a_damaged_log_fits_the_options(self) -> None:
+        self.assertIn("Remove --cluster when you add --join", self.damaged_start(Cluster(), "n1"))
+        log = self.damaged_start(Automatic(size=1), "m0")
+        self.assertIn("start this member with an empty data directory", log)
+        self.assertNotIn("--join", log)
 
 
 if __name__ == "__main__":

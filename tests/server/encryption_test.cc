@@ -102,14 +102,6 @@ TEST_CASE("a member with certificates reads them again at SIGHUP, and goes on wi
   CHECK(process.wait() == 0);
 }
 
-TEST_CASE("a member without certificates ends at SIGHUP") {
-  const Scratch scratch;
-  Process process(member(scratch, {}));
-  REQUIRE(process.wait_for("event=ready"));
-  process.signal(SIGHUP);
-  CHECK(process.wait() == 128 + SIGHUP);
-}
-
 TEST_CASE("a certificate that ends soon, or has ended, is one warning at the start") {
   const Scratch scratch;
   const Certificates certificates(scratch);
