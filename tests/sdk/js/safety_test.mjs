@@ -8,6 +8,7 @@ import { it } from "node:test";
 import { inspect } from "node:util";
 import { LockLostError } from "holdfast";
 import { loseLock } from "holdfast/testing";
+import { connectToFake } from "./fake_member.mjs";
 import { connect, describeWithMember, LIMIT_MS, LONG_TTL_MS, serve, until } from "./fixtures.mjs";
 
 /** A double cannot represent the numbers that directly follow this one. */
@@ -74,7 +75,9 @@ describeWithMember("safety", (member) => {
   });
 
   it("a candidate outlasts a member that hangs before the request has a lease", async (test) => {
-    const client = connect(test, [await serve(test, () => {}), member.endpoint], { timeoutMs: 500 });
+    let grants = 0;
+    const hangOnce = () => (++grants === 1 ? new Promise(() => {}) : undefined);
+    const { client } = await connectToFake(test, { "leases/grant": hangOnce }, { timeoutMs: 500 });
     const leadership = await client.campaign("outage", "me", { signal: AbortSignal.timeout(LIMIT_MS) });
     assert.equal(leadership.isSafe(), true);
     await leadership.release({ timeoutMs: LIMIT_MS });

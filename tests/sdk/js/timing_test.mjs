@@ -234,11 +234,15 @@ for (const ttlMs of TTLS_MS) describe(`a TTL of ${ttlMs} ms`, { timeout: LIMIT_M
     for (let number = 0; number < 5; number++) await (await renewalAt(dueMs + number * retryPauseMs(ttlMs))).fail();
   });
 
-  scenario("a registration doubles the pause, and renews beyond its TTL", async ({ client, renewalAt }) => {
+  scenario("a registration doubles the pause, and outlasts its TTL", async ({ client, received, renewalAt }) => {
     await client.register("web", { id: "a", address: "127.0.0.1", port: 1, ttlMs });
-    for (let timeMs = dueMs, pauseMs = retryPauseMs(ttlMs); timeMs < 2 * ttlMs; pauseMs = min(2 * pauseMs, ttlMs / 6)) {
+    let timeMs = dueMs;
+    for (let pauseMs = retryPauseMs(ttlMs); timeMs < 2 * ttlMs; pauseMs = min(2 * pauseMs, ttlMs / 6)) {
       await (await renewalAt(timeMs)).fail();
       timeMs += ceil(pauseMs);
     }
+    await (await renewalAt(timeMs)).respond();
+    await renewalAt(timeMs + dueMs);
+    assert.equal(received("leases/grant").length, 1, "the lease is replaced");
   });
 });

@@ -207,12 +207,15 @@ class Renewals(TimingCase):
             due = self.simulation.now + retry_pause(ttl)
 
     @for_each_ttl
-    def test_a_registration_doubles_the_pause_and_renews_beyond_its_ttl(self, ttl: float) -> None:
+    def test_a_registration_doubles_the_pause_and_keeps_its_lease_beyond_the_ttl(self, ttl: float) -> None:
         self.stack.enter_context(self.client.register("web", id="a", address="127.0.0.1", port=1, ttl=ttl))
         due, pause = ttl / 3, retry_pause(ttl)
         while due < 2 * ttl:
             self.simulation.respond(self.renewal_at(due), **UNAVAILABLE)
             due, pause = self.simulation.now + pause, min(2 * pause, ttl / 6)
+        self.simulation.respond(self.renewal_at(due))
+        self.renewal_at(due + ttl / 3)
+        self.assertEqual(len(self.simulation.received("leases/grant")), 1, "the lease is replaced")
 
 
 class BlockingWork(TimingCase):
