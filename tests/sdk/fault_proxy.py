@@ -19,6 +19,7 @@ class Connection:
     def __init__(self, client, server):
         self.client, self.server = client, server
         self.greeting = b""  # The first bytes from the client.
+        self.pending_request = b""  # The bytes from the client that wait to be forwarded.
         self.is_stream = self.is_watch_stream = False  # Both describe the latest request.
         self.withholds_responses = False
         self.is_closed = False
@@ -175,6 +176,7 @@ class FaultProxy:
                 with self.changed:
                     if source is connection.client:
                         connection.greeting += data[:GREETING_SIZE - len(connection.greeting)]
+                        connection.pending_request = data
                     self.changed.wait_for(lambda: connection.is_closed or not self.is_stalled(connection))
                     admit(connection, recent, len(data))
                 if not data or connection.is_closed:
@@ -190,6 +192,7 @@ class FaultProxy:
         def contains(marker):
             # The marker must end in the new bytes, or an earlier request on this connection could match.
             return marker and marker in recent[-(size + len(marker) - 1):]
+        connection.pending_request = b""
         if contains(b"POST /v1/") or contains(WATCH_REQUEST):
             connection.is_stream, connection.is_watch_stream = bool(contains(STREAM_REQUEST)), bool(contains(WATCH_REQUEST))
         if contains(self.request_marker):

@@ -2,13 +2,15 @@
 import contextlib
 import http.client
 import json
+import math
 import pathlib
 import shutil
 import signal
 import subprocess
+import time
 
 from cluster import BIN, eventually, free_ports
-from fault_proxy import FaultProxy
+from fault_proxy import Connection, FaultProxy
 from with_users import WithUsers, bearer, request
 
 LIMIT = 30.0  # Seconds to wait for a result that has no deadline of its own.
@@ -93,6 +95,18 @@ class Members(WithUsers):
         for other, proxy in self.peer_proxies.items():
             proxy.stall((lambda connection: True) if other == name else (lambda connection: sender in connection.greeting))
 
+    def delay_request(self, marker: str) -> None:
+        """Waits for the next request that contains `marker`, and holds back its connection until heal()."""
+        matches: list[Connection] = []
+
+        def is_first_match(connection: Connection) -> bool:
+            if not matches and marker.encode() in connection.pending_request:
+                matches.append(connection)
+            return connection in matches
+        for proxy in self.proxies.values():
+            proxy.stall(is_first_match)
+        eventually(lambda: matches, f"a request contains {marker!r}", LIMIT)
+
     def heal(self):
         """Ends all faults, and waits until every member serves reads."""
         for proxy in self.all_proxies():
@@ -161,6 +175,24 @@ class Members(WithUsers):
 
     def leases(self):
         return {lease["lease"] for lease in self.call("leases/list")["leases"]}
+
+    def await_renewal(self, *leases: str) -> None:
+        """Returns once the leader has renewed every lease after the call. The IDs are those of the HTTP API."""
+        waiting = dict.fromkeys(leases, math.inf)
+
+        def are_renewed() -> bool:
+            time.sleep(0.2)
+            for lease, before in list(waiting.items()):
+                waiting[lease] = self.call("leases/show", lease=lease)["remainingMs"]
+                if waiting[lease] > before:
+                    del waiting[lease]
+            return not waiting
+        eventually(are_renewed, f"the leases {leases} are renewed", LIMIT)
+
+    def lock_leases(self, name: str) -> list[str]:
+        """Returns the leases of the holders and the waiters."""
+        state = self.lock_state(name)
+        return [claim["lease"] for claim in state["holders"] + state["queue"]]
 
     def acquire(self, name):
         """Acquires a free lock as another client, and returns the token."""

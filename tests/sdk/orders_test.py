@@ -1,4 +1,7 @@
-"""The copies of examples/orders serve requests and elect one leader while members and copies fail."""
+"""The copies of examples/orders serve requests and write in the order of their tokens while members and copies fail.
+
+The copies do only fenced work, so this test cannot tell when an SDK reports a loss. Each SDK's clock tests check that time.
+"""
 import collections
 import concurrent.futures
 import contextlib
@@ -57,7 +60,7 @@ class Orders(unittest.TestCase):
                     self.cluster.call("locks/askToResign", lock="shipping", token=holder["token"], tolerate=["not_holder"])
         self.await_order(lambda order: order.copy == copy, f"{copy} ships an order", ask_others_to_resign)
 
-    def assert_one_leader_at_a_time(self):
+    def assert_tokens_never_fall(self):
         changes = self.cluster.call("config/changes", range={"key": "shipped"})["changes"]
         tokens = [int(change["entry"]["value"]) for change in reversed(changes)]
         self.assertGreater(len(set(tokens)), 1)
@@ -71,7 +74,7 @@ class Orders(unittest.TestCase):
                 self.assertNotIn(order, late, "a former leader kept working")
                 late.append(order)
 
-    def test_no_two_copies_ever_work_at_once(self):
+    def test_a_former_leader_never_writes_after_its_successor(self):
         self.cluster.write({"orders/pause": "0s"})  # Every copy rejects this edit and continues.
         for fault in (self.cluster.crash, self.cluster.hang, self.cluster.partition):
             fault(self.cluster.leader())
@@ -80,8 +83,10 @@ class Orders(unittest.TestCase):
             self.cluster.heal()
         for copy, process in self.copies.items():
             self.elect(copy)
+            self.cluster.delay_request("shipped")  # This write reaches the cluster after the successor's first write.
             pause_process(process.pid)
             self.await_order(lambda order: order.copy != copy, "another copy takes over")
+            self.cluster.heal()
             process.send_signal(signal.SIGCONT)
         for proxy in self.cluster.proxies.values():
             proxy.stall()
@@ -90,7 +95,7 @@ class Orders(unittest.TestCase):
         for copy in self.copies:
             self.elect(copy)
         until(lambda: set(self.cluster.instances("orders")) == set(self.copies), "every copy is registered")
-        self.assert_one_leader_at_a_time()
+        self.assert_tokens_never_fall()
 
     @contextlib.contextmanager
     def requests(self):
@@ -129,4 +134,4 @@ class Orders(unittest.TestCase):
                 self.assertIn(old.wait(2 * LIMIT), (0, 128 + signal.SIGTERM))
                 self.assertNotIn(language, self.cluster.instances("orders"))
             self.await_order(lambda order: order.copy in self.copies, "a new copy ships an order")
-        self.assert_one_leader_at_a_time()
+        self.assert_tokens_never_fall()

@@ -541,8 +541,8 @@ class LowFeatureLevel(Restores):
             self.cluster.options = []
             self.cluster.start("n1")
             until(lambda: self.cluster.call("cluster/self")["member"]["featureLevel"] >= 12, "the feature level rises")
-            self.cluster.await_renewal(*(f"{int(lease['lease']):016x}" for lease in self.cluster.call("leases/list")["leases"]
-                                         if lease["ttlMs"] == SHORT_TTL_MS))
+            leases = self.cluster.call("leases/list")["leases"]
+            self.cluster.await_renewal(*(lease["lease"] for lease in leases if lease["ttlMs"] == SHORT_TTL_MS))
         self.rendezvous.meet(restart)
 
     def when_a_lock_is_requested_after_a_release_at_a_low_level(self) -> Observations:
