@@ -152,7 +152,8 @@ class WithoutQuorum(Cached):
         self.cluster.crash("n1")
         self.cluster.crash("n2")
 
-        near, cut_off = self.connect(), self.connect(endpoints=[self.proxy.address])
+        # A resolver waits for a quorum during half of the timeout.
+        near, cut_off = self.connect(timeout_ms=10_000), self.connect(endpoints=[self.proxy.address], timeout_ms=10_000)
         for client, resolver, expected in [(near, self.resolve(near), "cached"), (near, self.resolve(near, **empty), "current"),
                                            (cut_off, self.resolve(cut_off, **empty), None)]:
             self.assertEqual(first_pick(client, resolver), expected)

@@ -9,7 +9,7 @@ from failover import TTL_MS
 from members import CLUSTER_NAME, LIMIT, Members
 from name_server import NameServer
 from routes import Balancer, OneName
-from scenario import throughout, until
+from scenario import until
 
 
 class Commands(unittest.TestCase):
@@ -48,7 +48,8 @@ class Failover:
         fault(max(self.cluster.names, key=lambda name: len(self.cluster.proxies[name].connections)))
         reads = [self.start("get", "app/first") for _ in range(3)]
         self.cluster.create({"app/second": "green"})
-        throughout(TTL_MS / 1000 + 0.5, lambda: holder.process.poll() is None, "the lock is held")
+        self.cluster.await_renewal(*self.cluster.lock_leases("deploy"))
+        self.assertIsNone(holder.process.poll(), "the lock was lost")
         self.assertEqual([self.output(read) for read in reads], ["blue"] * 3)
         self.assertIn("green", watch.line(LIMIT))
         self.assertEqual((self.cluster.tokens("deploy"), self.cluster.waiters("deploy")), claims)

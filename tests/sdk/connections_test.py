@@ -203,7 +203,8 @@ class Logins(Connecting):
         self.cluster.ok("user", "passwd", self.user, "--password-file", rotated)
         rotated.replace(self.password_file)
         self.proxy.disconnect()  # An open connection could continue with the revoked login.
-        throughout(9, lambda: client.is_safe(lock), "the lock is safe")
+        self.cluster.await_renewal(*self.cluster.lock_leases(self.name))
+        self.assertTrue(client.is_safe(lock))
         self.expect_revision(client, watch, client.put(self.key, "after"), {self.key: "after"})
         self.assertEqual(self.cluster.entry(self.key)["changedBy"], self.user)
         client.release(lock)

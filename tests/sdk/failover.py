@@ -24,8 +24,13 @@ class Failover:
         until(lambda: client.call("pick", handle=resolver).get("port") == port, "the resolver has the current instance")
         until(lambda: not client.call("is_stale", handle=resolver)["stale"], "the resolver is not stale")
 
+    def await_survival(self, client: Driver, lock: int, leases: list[str]) -> None:
+        """A route only decides whether the renewals reach the new leader."""
+        self.cluster.await_renewal(*leases)
+        self.assertTrue(client.is_safe(lock))
+
     def check_work_continues(self, fault: Callable[[str], None]) -> None:
-        """Breaks the client's member, which is also the leader. All features share one fault, because each fault lasts for a TTL."""
+        """Breaks the client's member, which is also the leader. All features share one fault, because each fault takes seconds."""
         counter, backend = self.name + "-counter", self.name + "-backend"
         self.add_instance(backend, 8081)
         with self.route.preferring(self.cluster.leader()):
@@ -46,7 +51,7 @@ class Failover:
         writes += [client.send("put", key=counter, value="") for _ in range(10)]
         revision, values = self.write_pair(0)  # Waits for the new leader, which restarts all TTLs.
         self.add_instance(backend, 8082)
-        throughout(TTL_MS / 1000 + 0.5, lambda: client.is_safe(holder), "the lock is safe")
+        self.await_survival(client, holder, [lease, *self.cluster.lock_leases(self.name)])
 
         self.assertEqual(len({client.result(write)["revision"] for write in writes}), 20)
         self.assertEqual(self.cluster.entry(counter)["version"], 21)

@@ -1,13 +1,18 @@
 """A cluster of three in which one member is killed, stopped or partitioned."""
 import time
 
-from failover import Failover
-from scenario import Scenario, encoded, until
+from driver import Driver
+from failover import TTL_MS, Failover
+from scenario import Scenario, encoded, throughout, until
 
 MOVE_LIMIT = 3.0  # Seconds in which a watch must move to another member.
 
 
 class ListFailover(Failover, Scenario):
+    def await_survival(self, client: Driver, lock: int, leases: list[str]) -> None:
+        """One route outlasts a TTL, which proves that the client also applies the new leader's responses."""
+        throughout(TTL_MS / 1000 + 0.5, lambda: client.is_safe(lock), "the lock is safe")
+
     def move_watch(self, fault):
         """Breaks the member that serves a watch. Returns the seconds by which the next change was late."""
         self.rename()

@@ -334,6 +334,8 @@ class SyncAdapter(Adapter):
         return {"token": lock.token}
 
     async def cancel(self, request):
+        # A waiting thread must notice the interruption as quickly as the main thread notices Ctrl-C.
+        holdfast._sync._OTHER_INTERVAL = holdfast._sync._SIGNAL_INTERVAL
         self.interruptions[request["handle"]].set()
 
     async def lead(self, request):
