@@ -202,7 +202,7 @@ final class Claim {
     private void grant(long grantedToken) {
         if (state != State.GRANTED) {
             state = State.GRANTED;
-            grantExpiry = Deadline.in(lease.ttlMillis());
+            grantExpiry = core.clock().in(lease.ttlMillis());
         }
         token = grantedToken;
     }

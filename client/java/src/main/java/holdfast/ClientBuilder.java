@@ -164,6 +164,10 @@ public final class ClientBuilder {
      * @throws IllegalArgumentException if an option, a variable or a file is unusable
      */
     public HoldfastClient build() {
+        return new HoldfastClient(new Core(config(), Clock.SYSTEM));
+    }
+
+    Config config() {
         List<String> members = endpoints.isEmpty() ? split(variable("ENDPOINTS"), "127.0.0.1:2379")
                 : endpoints.stream().flatMap(list -> split(list, list).stream()).toList();
         List<Endpoint> parsed = members.stream().map(ClientBuilder::parse).toList();
@@ -171,8 +175,8 @@ public final class ClientBuilder {
         boolean hasToken = token != null || tokenFile != null;
         String name = user != null || hasToken ? Objects.requireNonNullElse(user, "") : variable("USER");
         Secret secret = secret(name, hasToken);
-        return new HoldfastClient(new Core(new Config(parsed, timeout(), discovers() && proxy == null, proxy,
-                tls, name, secret, availabilityListener)));
+        return new Config(parsed, timeout(), discovers() && proxy == null, proxy, tls, name, secret,
+                availabilityListener);
     }
 
     private String variable(String name) {

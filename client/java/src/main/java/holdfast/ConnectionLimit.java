@@ -36,6 +36,7 @@ final class ConnectionLimit {
     /** Restarts a timeout at the last successful call, so that waiting in a moving queue is no failure. */
     Deadline extend(Deadline timeout) {
         long nanos = progressNanos + Math.min(timeout.totalMillis(), Deadline.MAX_MILLIS) * 1_000_000;
-        return nanos - timeout.nanos() > 0 ? new Deadline(nanos, timeout.totalMillis()) : timeout;
+        return nanos - timeout.nanos() > 0 ? new Deadline(Clock.SYSTEM, nanos, timeout.totalMillis())
+                : timeout;
     }
 }

@@ -18,6 +18,7 @@ final class Core {
     private static final long MIN_CLEANUP_MILLIS = 1000;
 
     private final Config config;
+    private final Clock clock;
     private final Threads threads = new Threads();
     private final Threads.Pool workers = threads.newPool("holdfast-worker");
     private final Tasks tasks = new Tasks(workers);
@@ -46,8 +47,9 @@ final class Core {
     private int users = 1;
     private boolean isClosing;
 
-    Core(Config config) {
+    Core(Config config, Clock clock) {
         this.config = config;
+        this.clock = clock;
         outage = new Outage(tasks, config.onAvailabilityChange());
         members = new Members(config, tasks, outage);
         discovery = new Discovery(this, config);
@@ -65,6 +67,15 @@ final class Core {
     /** Returns the time by which the limits of attempts grow on a slow link. */
     long roundTripMillis() {
         return renewals.roundTripMillis();
+    }
+
+    /** Returns the clock of the leases. Calls and streams use the system's clock. */
+    Clock clock() {
+        return clock;
+    }
+
+    Renewals renewals() {
+        return renewals;
     }
 
     Outage outage() {

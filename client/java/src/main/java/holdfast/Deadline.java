@@ -3,12 +3,12 @@ package holdfast;
 import java.util.concurrent.TimeUnit;
 
 /** A time limit on the monotonic clock, and its original length. */
-record Deadline(long nanos, long totalMillis) {
+record Deadline(Clock clock, long nanos, long totalMillis) {
     /** A century, which keeps differences of nanoseconds from overflowing. */
     static final long MAX_MILLIS = TimeUnit.DAYS.toMillis(36_500);
 
     static Deadline in(long millis) {
-        return new Deadline(System.nanoTime() + Math.min(millis, MAX_MILLIS) * 1_000_000, millis);
+        return Clock.SYSTEM.in(millis);
     }
 
     static Deadline never() {
@@ -17,7 +17,7 @@ record Deadline(long nanos, long totalMillis) {
 
     /** Returns the remaining time, rounded up, or 0. */
     long remainingMillis() {
-        return Math.max(0, (nanos - System.nanoTime() + 999_999) / 1_000_000);
+        return Math.max(0, (nanos - clock.nanos() + 999_999) / 1_000_000);
     }
 
     boolean hasPassed() {
@@ -25,7 +25,7 @@ record Deadline(long nanos, long totalMillis) {
     }
 
     Deadline atMost(long millis) {
-        return remainingMillis() <= millis ? this : in(millis);
+        return remainingMillis() <= millis ? this : clock.in(millis);
     }
 
     Deadline orEarlier(Deadline other) {
@@ -33,7 +33,7 @@ record Deadline(long nanos, long totalMillis) {
     }
 
     Deadline halfway() {
-        return in(remainingMillis() / 2);
+        return clock.in(remainingMillis() / 2);
     }
 
     RejectedException unavailable(String cause) {

@@ -69,7 +69,7 @@ final class Leases {
 
     Lease grant(Call call, Deadline deadline) throws InterruptedException {
         renewals.reserveThreads();
-        Timestamp sent = Timestamp.now();
+        Timestamp sent = core.clock().now();
         Json granted = call.run(deadline);
         var lease = new Lease(granted.number("lease"), granted.number("ttlMs"),
                 granted.number("featureLevel"), sent);

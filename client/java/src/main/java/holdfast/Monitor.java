@@ -60,6 +60,10 @@ final class Monitor implements AutoCloseable {
         changed.signalAll();
     }
 
+    boolean hasWaiters() {
+        return lock.hasWaiters(changed);
+    }
+
     void await() throws InterruptedException {
         changed.await();
     }

@@ -161,7 +161,7 @@ public final class Registration implements AutoCloseable {
     private Json update(String method, Json request, Deadline deadline) throws InterruptedException {
         Call call = call(method, request);
         Json response = call.run(deadline);
-        updatedAt = Timestamp.now();
+        updatedAt = core.clock().now();
         updatedSequence = call.sequence();
         return response;
     }

@@ -29,15 +29,16 @@ final class Renewals {
     private static final int RESERVED_THREADS = 4;
 
     /** The attempts at one renewal of a lease. The first response ends the round. */
-    private static final class Round {
+    private final class Round {
         /** The earliest time of the next attempt. */
-        private Deadline next = Deadline.in(0);
+        private Deadline next = clock.in(0);
         /** The newest attempt, or null if that attempt has failed. */
         private Attempt open;
         private int failures;
     }
 
     private final Core core;
+    private final Clock clock;
     private final Threads.Pool pool;
     private final Tasks tasks;
     private final Transport transport;
@@ -47,13 +48,16 @@ final class Renewals {
 
     // Guarded by the monitor, as are the rounds.
     private final Map<Lease, Round> rounds = new HashMap<>();
-    private Deadline nextScan = Deadline.in(0);
+    private Deadline nextScan;
+    private int openAttempts;
     private boolean isScheduling;
     private boolean isClosed;
 
     Renewals(Core core, Config config, Threads.Pool pool) {
         this.core = core;
         this.pool = pool;
+        clock = core.clock();
+        nextScan = clock.in(0);
         tasks = new Tasks(pool);
         transport = new Transport(config.tls(), Route.Pool.RENEWALS, this::roundTripMillis);
     }
@@ -85,6 +89,15 @@ final class Renewals {
         monitor.update(() -> isClosed = true);
     }
 
+    /** Returns whether the scheduler has nothing to do before its next scan. Tests wait for this state. */
+    boolean isIdle() {
+        return monitor.get(() -> !isScheduling || monitor.hasWaiters());
+    }
+
+    int openAttempts() {
+        return monitor.get(() -> openAttempts);
+    }
+
     private void schedule() throws InterruptedException {
         monitor.enter();
         try (monitor) {
@@ -99,10 +112,13 @@ final class Renewals {
                 long sleep = MAX_SLEEP_MILLIS;
                 for (Lease lease : rounds.keySet()) {
                     long safe = lease.safeMillis();
-                    sleep = Math.min(sleep, Math.min(millisUntilAttempt(lease), safe > 0 ? safe : sleep));
+                    if (safe > 0 || lease.hasEnded()) { // A lock's safe time can have passed during the scan.
+                        sleep = Math.min(sleep, safe);
+                    }
+                    sleep = Math.min(sleep, millisUntilAttempt(lease));
                 }
-                nextScan = Deadline.in(Math.max(sleep, 1));
-                monitor.await(nextScan);
+                nextScan = clock.in(Math.max(sleep, 1));
+                clock.await(monitor, nextScan);
             }
             isScheduling = false;
             roundTripMillis = 0;
@@ -115,6 +131,7 @@ final class Renewals {
 
     private void startAttempt(List<Lease> leases) {
         var attempt = new Attempt();
+        openAttempts++;
         Set<Attempt> late = new HashSet<>();
         for (Lease lease : leases) {
             Round round = rounds.get(lease);
@@ -123,7 +140,7 @@ final class Renewals {
                 round.failures++;
             }
             round.open = attempt;
-            round.next = Deadline.never(); // The attempt's time starts when it has a thread.
+            round.next = clock.in(Deadline.MAX_MILLIS); // The attempt's time starts when it has a thread.
             attempt.batch.put(lease, round);
         }
         tasks.start(() -> {
@@ -157,7 +174,7 @@ final class Renewals {
 
         void run() throws InterruptedException {
             long ttl = batch.keySet().stream().mapToLong(Lease::ttlMillis).min().orElse(0);
-            Deadline late = Deadline.in(lateMillis(ttl));
+            Deadline late = clock.in(lateMillis(ttl));
             long limitMillis = Math.max(MIN_ATTEMPT_MILLIS, Math.min(ttl * 2 / 3, MAX_ATTEMPT_MILLIS));
             boolean pauses = true;
             String token = "";
@@ -165,7 +182,7 @@ final class Renewals {
                 token = core.authenticator().token(late);
                 route = core.members().forRenewal(late);
                 monitor.update(() -> allowNextIn(late.remainingMillis() + pauseMillis()));
-                renew(token, late, () -> Deadline.in(limitMillis));
+                renew(token, late, () -> clock.in(limitMillis));
                 pauses = false;
             } catch (Failure failure) {
                 Core.LOG.log(Level.DEBUG, "cannot renew leases: " + failure.getMessage());
@@ -192,7 +209,7 @@ final class Renewals {
             boolean hasClaims = !beliefs.stream().allMatch(Belief.NO_CLAIM::equals);
             Json request = Json.object().put("leases", leases.stream().map(Lease::id).toList())
                     .putIf(hasClaims, "claims", beliefs.stream().map(Belief::json).toList());
-            Timestamp sent = Timestamp.now();
+            Timestamp sent = clock.now();
             Json response;
             try {
                 response = post(Transport.withTimeout(request, late), token, limit);
@@ -234,6 +251,7 @@ final class Renewals {
         /** Schedules the next attempt of the rounds that continue. */
         private void finish(boolean pauses) {
             monitor.update(() -> {
+                openAttempts--;
                 allowNextIn(pauses ? pauseMillis() : 0);
                 for (Round round : ownRounds()) {
                     round.open = null;
@@ -255,7 +273,7 @@ final class Renewals {
         }
 
         private void allowNextIn(long millis) {
-            Deadline next = Deadline.in(millis);
+            Deadline next = clock.in(millis);
             ownRounds().forEach(round -> round.next = next);
         }
 

@@ -42,13 +42,26 @@ final class TcpWire implements Wire {
         }
         try {
             channel.configureBlocking(true);
-            channel.socket().setSoTimeout(timeout(deadline));
-            var input = channel.socket().getInputStream();
-            int count = input.read(target.array(), target.position(), target.remaining());
+            int count = readBefore(deadline, target);
             target.position(target.position() + Math.max(count, 0));
             return count >= 0;
         } catch (IOException e) {
             throw unlessInterrupted(e);
+        }
+    }
+
+    /** A socket's timeout has a maximum and uses the system's clock, so it can end before the deadline. */
+    private int readBefore(Deadline deadline, ByteBuffer target) throws IOException {
+        var input = channel.socket().getInputStream();
+        while (true) {
+            try {
+                channel.socket().setSoTimeout(timeout(deadline));
+                return input.read(target.array(), target.position(), target.remaining());
+            } catch (SocketTimeoutException e) {
+                if (deadline.hasPassed()) {
+                    throw e;
+                }
+            }
         }
     }
 

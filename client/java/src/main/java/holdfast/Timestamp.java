@@ -4,20 +4,20 @@ package holdfast;
  * A reading of both clocks. {@code System.nanoTime} stops while the machine is suspended, and the wall clock
  * can be set back, so only the larger of the two elapsed times is never too small.
  */
-record Timestamp(long nanos, long wallMillis) {
+record Timestamp(Clock clock, long nanos, long wallMillis) {
     static Timestamp now() {
-        return new Timestamp(System.nanoTime(), System.currentTimeMillis());
+        return Clock.SYSTEM.now();
     }
 
     /** Converts a time that another process has recorded. A time in the future becomes the present. */
     static Timestamp ofWallMillis(long wallMillis) {
         Timestamp now = now();
         long age = Math.min(Math.max(0, now.wallMillis - wallMillis), Deadline.MAX_MILLIS);
-        return new Timestamp(now.nanos - age * 1_000_000, now.wallMillis - age);
+        return new Timestamp(now.clock, now.nanos - age * 1_000_000, now.wallMillis - age);
     }
 
     long elapsedMillis() {
-        return Math.max((System.nanoTime() - nanos) / 1_000_000, System.currentTimeMillis() - wallMillis);
+        return Math.max((clock.nanos() - nanos) / 1_000_000, clock.wallMillis() - wallMillis);
     }
 
     boolean isAfter(Timestamp other) {

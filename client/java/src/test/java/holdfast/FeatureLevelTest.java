@@ -18,14 +18,18 @@ class FeatureLevelTest extends ServerTestBase {
 
     @Test
     void aLeaseIsNotReusedAfterAClaimWithoutASequenceNumber() throws Exception {
-        try (var member = new ScriptedMember(); var busy = member.client()) {
+        var clock = new ManualClock();
+        try (var member = new ScriptedMember(); var busy = clock.client(member.builder())) {
             var first = busy.async().lock(name, LONG_TTL);
             Request ordered = member.next(ENQUEUE);
             ordered.reject(501, "not_enabled");
             Json repeated = member.next(ENQUEUE).grant(7);
             assertEquals(Claims.Key.from(ordered.body().get("acquire")), Claims.Key.from(repeated));
             assertFalse(repeated.has("sequence"));
-            await(first).close();
+            Lock lock = await(first);
+            clock.suspend(RENEWAL_MILLIS); // The response reports level 12 again.
+            clock.awaitOpenRenewals(0);
+            lock.close();
             assertNotEquals(repeated.number("lease"), cycle(member, busy));
             member.restoreOldRelease();
             assertNotEquals(cycle(member, busy), cycle(member, busy));
@@ -43,12 +47,16 @@ class FeatureLevelTest extends ServerTestBase {
 
     @Test
     void aRejectedRenewalIsRepeatedWithoutClaims() throws Exception {
-        try (var member = new ScriptedMember(); var waiter = member.client()) {
-            waiter.async().lock(name, SHORT_TTL);
+        var clock = new ManualClock();
+        try (var member = new ScriptedMember(); var waiter = clock.client(member.builder())) {
+            waiter.async().lock(name, LONG_TTL);
             member.next(ENQUEUE).grant(0);
+            clock.suspend(RENEWAL_MILLIS);
             assertTrue(member.next("leases/keepAlive").body().has("claims"));
+            clock.awaitOpenRenewals(0);
             member.restoreOldRelease();
-            eventually("no claims are sent", () -> !member.next("leases/keepAlive").body().has("claims"));
+            clock.suspend(RENEWAL_MILLIS);
+            assertFalse(member.next("leases/keepAlive").body().has("claims"));
         }
     }
 

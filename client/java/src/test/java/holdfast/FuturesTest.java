@@ -189,13 +189,20 @@ class FuturesTest extends ServerTestBase {
     @Test
     void blockedStagesAndAnExhaustedCommonPoolDoNotStopRenewals() throws Exception {
         var gate = new Semaphore(0);
-        try (var lock = client.lock(name, SHORT_TTL); var watch = client.watch(name)) {
+        ManualClock clock = useManualClock();
+        try (var lock = client.lock(name, LONG_TTL); var watch = client.watch(name);
+                var writer = server.client()) {
             for (int i = 0; i <= ForkJoinPool.getCommonPoolParallelism(); i++) {
                 ForkJoinPool.commonPool().execute(gate::acquireUninterruptibly);
             }
             watch.takeAsync().thenRun(gate::acquireUninterruptibly);
-            client.put(name, "starts the stage");
-            Thread.sleep(7500);
+            writer.put(name, "starts the stage");
+            eventually("the pool and the stage are blocked",
+                    () -> gate.getQueueLength() > ForkJoinPool.getCommonPoolParallelism());
+            for (int i = 0; i < 3; i++) {
+                clock.suspend(RENEWAL_MILLIS);
+                clock.awaitOpenRenewals(0);
+            }
             assertTrue(lock.isSafe());
         } finally {
             gate.release(Short.MAX_VALUE);

@@ -80,7 +80,8 @@ class InterruptionTest extends ServerTestBase {
 
     @Test
     void aLossCanInterruptTheWork() throws Exception {
-        Lock lock = client.lock(name, SHORT_TTL);
+        ManualClock clock = useManualClock();
+        Lock lock = client.lock(name, LONG_TTL);
         var work = new FutureTask<Void>(() -> {
             try (lock) {
                 lock.onLost(Thread.currentThread()::interrupt);
@@ -90,6 +91,7 @@ class InterruptionTest extends ServerTestBase {
         });
         new Thread(work).start();
         server.loseLock(name);
+        clock.suspend(RENEWAL_MILLIS);
         assertInstanceOf(LockLostException.class,
                 assertFails(InterruptedException.class, work).getSuppressed()[0]);
     }

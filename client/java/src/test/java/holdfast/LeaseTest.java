@@ -46,6 +46,14 @@ class LeaseTest implements Lease.Holder {
     }
 
     @Test
+    void anEndedLeaseEndsTheLockWithoutAVerdict() {
+        assertTrue(lease.tryHold(this));
+        lease.apply(HOLDING, new Lease.Renewal(minutesAgo(10), false, 0, Verdict.NONE, 0, 0));
+        assertFalse(lease.isSafe());
+        assertEquals(1, losses);
+    }
+
+    @Test
     void aRenewalThatCrossesTheGrantExtendsTheLeaseButLosesNothing() {
         assertTrue(lease.tryHold(this));
         lease.apply(WAITING, renewal(30, Status.LOST));
@@ -88,17 +96,6 @@ class LeaseTest implements Lease.Holder {
         assertFalse(lease.tryHold(this));
         assertEquals(Status.ABSENT, lease.takeVerdict().status());
         assertTrue(lease.tryHold(this));
-    }
-
-    @Test
-    void aLateResponseDoesNotReviveALockWhoseSafeTimeHasPassed() {
-        assertTrue(lease.tryHold(this));
-        // The wall clock has advanced by more than the TTL, as after a suspend.
-        var suspended = new Timestamp(System.nanoTime() - 1_000_000, minutesAgo(100).wallMillis());
-        lease.apply(HOLDING, new Lease.Renewal(suspended, true, 12, Verdict.NONE, 0, 1));
-        lease.apply(HOLDING, renewal(0, Status.HELD));
-        assertFalse(lease.isSafe());
-        assertEquals(1, losses);
     }
 
     @Test

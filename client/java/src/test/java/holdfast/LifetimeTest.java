@@ -113,9 +113,9 @@ class LifetimeTest extends ServerTestBase {
         client.observe(name);
         client.register(name, Instance.of("i", "127.0.0.1", 1));
         client.resolver(name);
-        Leadership leadership = client.campaign(name, "first", SHORT_TTL);
+        Leadership leadership = client.campaign(name, "first", LONG_TTL);
         leadership.onAskedToResign(() -> { });
-        client.async().campaign(name, "second", SHORT_TTL);
+        client.async().campaign(name, "second", LONG_TTL);
         return leadership;
     }
 

@@ -8,27 +8,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 /** The safety of a lock, and the behavior of its guard. */
 class LockTest extends ServerTestBase {
-    private static final long MINUTE_MILLIS = 60_000;
-
-    @Test
-    void aSuspendEndsTheSafetyOfALease() {
-        var sent = new Timestamp(System.nanoTime(), System.currentTimeMillis() - 9 * MINUTE_MILLIS);
-        assertFalse(new Lease(1, 10 * MINUTE_MILLIS, 0, sent).isSafe());
-        assertTrue(new Lease(1, 20 * MINUTE_MILLIS, 0, sent).isSafe());
-    }
-
-    @Test
-    void settingTheWallClockBackDoesNotExtendALease() {
-        var sent = new Timestamp(System.nanoTime() - TimeUnit.MINUTES.toNanos(9),
-                System.currentTimeMillis() + 60 * MINUTE_MILLIS);
-        assertFalse(new Lease(1, 10 * MINUTE_MILLIS, 0, sent).isSafe());
-    }
-
     @Test
     void aLostLockFencesWritesAndFailsOnlyItsFirstClose() throws Exception {
         Lock lock = client.lock(name, LONG_TTL);
@@ -49,8 +32,10 @@ class LockTest extends ServerTestBase {
 
     @Test
     void aLateCallbackRunsAndCanCloseTheLockAndTheClient() throws Exception {
-        Lock lock = client.lock(name, SHORT_TTL);
+        ManualClock clock = useManualClock();
+        Lock lock = client.lock(name, LONG_TTL);
         server.loseLock(name);
+        clock.suspend(RENEWAL_MILLIS);
         eventually("the loss is noticed", () -> !lock.isSafe());
         var callback = new FutureTask<>(() -> {
             assertThrows(LockLostException.class, lock::close);

@@ -64,7 +64,7 @@ class OptionsTest extends ServerTestBase {
 
     @Test
     void invalidArgumentsAreExplained() {
-        assertInvalid("at least 100 ms", () -> LONG_TTL.ttl(Duration.ofMillis(10)));
+        assertInvalid("at least 100 ms", () -> LONG_TTL.ttl(Duration.ofMillis(99)));
         assertInvalid("wait limit", () -> LONG_TTL.maxWait(Duration.ofSeconds(-1)));
         assertInvalid("at least 1", () -> LONG_TTL.permits(0));
         assertInvalid("choose one", () -> LONG_TTL.shared().permits(2));

@@ -31,7 +31,8 @@ class PackageTest extends ServerTestBase {
             </project>
             """;
     private static final String SCRIPT = """
-            export MAVEN_OPTS='-XX:TieredStopAtLevel=1 -XX:+UseSerialGC' GIT_CONFIG_GLOBAL=/dev/null
+            # Unlike MAVEN_OPTS, this variable also reaches the javadoc process.
+            export JAVA_TOOL_OPTIONS='-XX:TieredStopAtLevel=1 -XX:+UseSerialGC' GIT_CONFIG_GLOBAL=/dev/null
             top=$PWD
             mvn() {
               command mvn -B -q -s "$top/clone/client/java/debian-settings.xml" "$@" \\
@@ -46,7 +47,7 @@ class PackageTest extends ServerTestBase {
             (cd clone && eval "$2")
             mvn org.apache.maven.plugins:maven-compiler-plugin:3.10.1:compile
             jars='clone/client/java/target/*:/usr/share/java/jackson-core.jar'
-            java $MAVEN_OPTS -cp "target/classes:$jars" Example
+            java -cp "target/classes:$jars" Example
             """;
 
     @TempDir

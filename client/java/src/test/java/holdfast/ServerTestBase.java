@@ -15,6 +15,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -28,7 +29,8 @@ abstract class ServerTestBase {
     static final Duration LIMIT = Duration.ofSeconds(60);
     /** Does not expire during a test, so expiry cannot hide a leak. */
     static final LockOptions LONG_TTL = LockOptions.defaults().ttl(Duration.ofMinutes(10));
-    static final LockOptions SHORT_TTL = LockOptions.defaults().ttl(Duration.ofSeconds(7));
+    /** The time from one renewal of {@link #LONG_TTL} to the next. */
+    static final long RENEWAL_MILLIS = 200_000;
     private static final AtomicInteger NUMBERS = new AtomicInteger();
 
     static TestServer server;
@@ -53,6 +55,14 @@ abstract class ServerTestBase {
         client.close();
     }
 
+    /** Replaces the test's client with a client whose leases use the returned clock. */
+    ManualClock useManualClock() {
+        var clock = new ManualClock();
+        client.close();
+        client = clock.client(builder(server.endpoint()));
+        return clock;
+    }
+
     static ClientBuilder builder(String endpoint) {
         return HoldfastClient.builder().ignoreEnvironment().endpoints(endpoint)
                 .timeout(LIMIT).discovery(false);
@@ -68,9 +78,10 @@ abstract class ServerTestBase {
 
     static void eventually(String description, Callable<Boolean> condition) throws Exception {
         long start = System.nanoTime();
-        while (!condition.call()) {
+        for (long pause = 50_000; !condition.call(); pause = Math.min(2 * pause, 50_000_000)) {
             assertTrue(System.nanoTime() - start < LIMIT.toNanos(), "timed out waiting until " + description);
-            Thread.sleep(50);
+            LockSupport.parkNanos(pause);
+            Tasks.checkInterruption();
         }
     }
 
