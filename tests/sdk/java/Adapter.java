@@ -36,7 +36,7 @@ public final class Adapter {
         // Returning with an open client shows that the SDK's threads do not keep a program alive.
     }
 
-    private static Message serve(Operations operations, Message request) {
+    static Message serve(Operations operations, Message request) {
         try {
             return Message.of("ok", operations.run(request));
         } catch (Exception e) {

@@ -29,13 +29,18 @@ check=${1-}
 [ $# -eq 0 ] || shift
 case $check in
   build)
-    rm -rf "$build/target" "${build:?}/lib" "$build/programs"
+    rm -rf "$build/target" "${build:?}/lib" "$build/programs" "$build/classes.jsa"
     # PackageTest builds the jars with the sources and the Javadoc.
     maven --quiet -DskipTests -Dmaven.source.skip -Dmaven.javadoc.skip package "$@"
     mkdir "$build/lib"
     cp "$build"/target/holdfast-client-*.jar /usr/share/java/jackson-core.jar "$build/lib"
     javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -Xlint:all -Werror -encoding UTF-8 -cp "$build/lib/*" \
       -d "$build/programs" tests/sdk/java/*.java examples/orders/*.java
+    # The scenarios start the adapter hundreds of times. An archive of its classes saves much of each start, and
+    # requires a class path of only jars.
+    jar -J-XX:TieredStopAtLevel=1 --create --file "$build/lib/programs.jar" -C "$build/programs" .
+    java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:ArchiveClassesAtExit="$build/classes.jsa" -Xlog:disable \
+      -cp "$build/lib/*" Training >/dev/null || echo "cannot archive the classes of the adapter" >&2
     ;;
   test)
     rm -rf "$build/target/surefire-reports"
