@@ -44,13 +44,13 @@ def build_js():
 
 @functools.cache
 def build_java():
-    """Returns the class path of the SDK and its programs. Under ctest, a fixture has built them."""
+    """Returns the JVM options that load the SDK and its programs. Under ctest, a fixture has built them."""
     directory = os.environ.get("SDK_JAVA_BUILD")
     if not directory:
         directory = tempfile.mkdtemp(prefix="holdfast-sdk.")
         atexit.register(shutil.rmtree, directory)
         subprocess.run([ROOT / "tests/sdk/java/check.sh", "build"], check=True, env=os.environ | {"SDK_JAVA_BUILD": directory})
-    return f"{directory}/programs:{directory}/lib/*"
+    return [f"-XX:SharedArchiveFile={directory}/classes.jsa", "-cp", f"{directory}/lib/*"]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -66,7 +66,7 @@ SDKS = {
     "asyncio": Sdk(lambda: [*PYTHON, ROOT / "tests/sdk/python/adapter.py", "asyncio"]),
     "go": Sdk(lambda: [build_go("tests/sdk/go")]),
     # By default, the JVM caches the addresses of a name for 30 s.
-    "java": Sdk(lambda: [*JAVA, "-Dsun.net.inetaddr.ttl=0", "-cp", build_java(), "Adapter"]),
+    "java": Sdk(lambda: [*JAVA, "-Dsun.net.inetaddr.ttl=0", *build_java(), "Adapter"]),
     "js": Sdk(lambda: ["node", build_js() / "adapter.mjs"]),
     "cpp": Sdk(lambda: [BIN / "sdk_adapter"], uses_http=False, needs_thread_per_task=True),
 }
@@ -75,7 +75,7 @@ SDKS = {
 ORDERS = {
     "python": lambda: [*PYTHON, ROOT / "examples/orders/orders.py"],
     "go": lambda: [build_go("examples/orders/go")],
-    "java": lambda: [*JAVA, "-cp", build_java(), "Orders"],
+    "java": lambda: [*JAVA, *build_java(), "Orders"],
     "js": lambda: ["node", build_js() / "orders.mjs"],
     "cpp": lambda: [BIN / "orders"],
 }
