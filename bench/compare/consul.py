@@ -2,6 +2,7 @@
 """Measures Holdfast and Consul in turn through Consul's API, and prints a table: see README.md."""
 import argparse
 import json
+import math
 import os
 import pathlib
 import resource
@@ -17,7 +18,10 @@ from clusters import Cluster, Failed, Holdfast, exit_on_sigterm
 from consul_loads import PARTS, Connection, Sizes
 
 TREE = pathlib.Path(__file__).resolve().parents[2]
-SPARE_CONNECTIONS = 1000
+SPARE_CONNECTIONS = 100
+WAITING_SHARE = 0.9  # of its connection limit, above which a member rejects blocking queries
+CLIENT_SHARE = 7 / 8  # of its descriptors, because a member reserves the rest for health checks
+OWN_DESCRIPTORS = 500  # for a member's files and peers
 
 # By figure and service: a value for each round.
 Measured = dict[str, dict[str, list[float]]]
@@ -134,9 +138,9 @@ def parse_options() -> argparse.Namespace:
 
 def measure(options: argparse.Namespace, measured: Measured) -> None:
     sizes = Sizes(options.seconds, options.samples, options.instances, options.rest, options.queries, options.interval)
-    connections = sizes.queries + SPARE_CONNECTIONS
+    connections = math.ceil((sizes.queries + SPARE_CONNECTIONS) / WAITING_SHARE)
     if "queries" in options.parts:
-        raise_descriptor_limit(connections + SPARE_CONNECTIONS)
+        raise_descriptor_limit(math.ceil((connections + OWN_DESCRIPTORS) / CLIENT_SHARE))
     program = find_consul(options.consul) if Consul.name in options.services else ""
     for number in range(options.rounds):
         for part in options.parts:
