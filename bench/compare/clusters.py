@@ -74,6 +74,9 @@ class Cluster:
         return self
 
     def __exit__(self, *_: object) -> None:
+        # The data is discarded, and a graceful stop of etcd's leader waits several seconds for a successor.
+        for server in self.servers:
+            server.kill()
         self.stop()
         for one in self.reserved:
             one.close()

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Compares the lock rate of the SDKs with the rate of etcd's clients on etcd. See README.md."""
 import argparse
+import contextlib
 import json
 import os
 import pathlib
@@ -39,16 +40,18 @@ def output_of(words: list[str], **variables: str) -> str:
     return run.stdout
 
 
-def go_variables(directory: pathlib.Path) -> dict[str, str]:
-    """Debian's etcd client is not a module, so the SDK joins that client on a GOPATH in `directory`."""
-    (directory / "src").mkdir()
-    (directory / "src/holdfast").symlink_to(TREE / "client/go")
+def go_variables() -> dict[str, str]:
+    """Debian's etcd client is not a module, so the SDK joins that client on a GOPATH. A fixed path lets Go cache the compiled SDK."""
+    directory = TREE / "build/bench-gopath"
+    (directory / "src").mkdir(parents=True, exist_ok=True)
+    with contextlib.suppress(FileExistsError):
+        (directory / "src/holdfast").symlink_to(os.path.relpath(TREE / "client/go", (directory / "src").resolve()))
     return {"GO111MODULE": "off", "GOPATH": f"{directory}:/usr/share/gocode", "CGO_ENABLED": "0", "GOFLAGS": ""}
 
 
 def build_go(directory: pathlib.Path, name: str) -> str:
     program = str(directory / name)
-    output_of(["go", "build", "-o", program, str(SOURCES / f"{name}.go")], **go_variables(directory))
+    output_of(["go", "build", "-ldflags=-w", "-o", program, str(SOURCES / f"{name}.go")], **go_variables())
     return program
 
 

@@ -111,11 +111,7 @@ class Runs(unittest.TestCase):
         self.check("holdfast-tls")
 
     @needs_etcd
-    def test_a_comparison_measures_every_load_of_etcd(self):
-        self.check("etcd")
-
-    @needs_etcd
-    def test_the_etcd_option_selects_the_server_by_a_relative_path(self):
+    def test_a_comparison_measures_every_load_of_the_etcd_at_a_relative_path(self):
         with tempfile.TemporaryDirectory() as directory:
             wrapper, calls = pathlib.Path(directory, "other-etcd"), pathlib.Path(directory, "calls")
             wrapper.write_text(f'#!/bin/sh\necho "$1 $2" >> "{calls}"\nexec etcd "$@"\n')

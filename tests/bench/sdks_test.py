@@ -21,7 +21,7 @@ class Sdks(unittest.TestCase):
 
     def test_every_load_has_a_rate_for_both_services(self):
         table = sdks.output_of([sys.executable, "-B", str(COMPARE / "sdks.py"), "--bin", str(BIN),
-                                "--scratch", str(self.directory), "--rounds", "1", "--seconds", "0.3"])
+                                "--scratch", str(self.directory), "--rounds", "1", "--seconds", "0.1"])
         rows = [row.strip("| ").split(" | ") for row in table.splitlines()[2:]]
         self.assertEqual([row[:3] for row in rows], [list(map(str, load)) for load in sdks.LOADS if load.language in sdks.COMPARED])
         for row in rows:
@@ -29,7 +29,7 @@ class Sdks(unittest.TestCase):
         self.assertEqual(list(self.directory.iterdir()), [])
 
     def test_the_go_programs_pass_the_linters(self):
-        environment = {**os.environ, **sdks.go_variables(self.directory)}
+        environment = {**os.environ, **sdks.go_variables()}
         for linter, source in itertools.product((["go", "vet"], ["gofmt", "-d"]), sdks.SOURCES.glob("*.go")):
             done = subprocess.run([*linter, source], env=environment, capture_output=True, text=True)
             self.assertEqual((done.returncode, done.stdout + done.stderr), (0, ""))
