@@ -9,20 +9,22 @@ import signal
 import ssl
 import time
 from collections import Counter
-from typing import Callable, Optional
+from typing import Callable, Optional, TypeVar
 
 from clusters import START_SECONDS, Failed, Holdfast
 from sdks import output_of
 
 VOTERS = 3
+T = TypeVar("T")
 
 
-def wait_until(condition: Callable[[], object], problem: Callable[[], str], seconds: float = START_SECONDS) -> None:
+def wait_until(condition: Callable[[], Optional[T]], problem: Callable[[], str], seconds: float = START_SECONDS) -> T:
     deadline = time.monotonic() + seconds
-    while not condition():
+    while not (result := condition()):
         if time.monotonic() > deadline:
             raise Failed(f"after {seconds:.0f} s, {problem()}")
         time.sleep(0.1)
+    return result
 
 
 def cpu_seconds_of(pid: int) -> float:

@@ -3,6 +3,7 @@ import base64
 import json
 import math
 import subprocess
+from typing import Callable
 
 from clusters import Cluster, Etcd, Failed, die_with_parent
 
@@ -55,12 +56,16 @@ def gateway_body(operation: str, key: str) -> object:
     return {name: base64.b64encode(text.encode()).decode() for name, text in fields.items()}
 
 
+def api_of(cluster: Cluster, operation: str) -> tuple[str, Callable[[str, str], object]]:
+    """Returns the path of the operation "get" or "put", and the function that creates its body."""
+    if cluster.loader == Etcd.loader:
+        return "/v3/kv/put" if operation == "put" else "/v3/kv/range", gateway_body
+    return f"/v1/config/{operation}", native_body
+
+
 def http_load(cluster: Cluster, operation: str, seconds: float, keys: int = 10_000) -> dict[str, float]:
     """Sends the operation "get" or "put" to the leader, with the keys and values of holdfast-bench."""
-    if cluster.loader == Etcd.loader:
-        path, body = "/v3/kv/put" if operation == "put" else "/v3/kv/range", gateway_body
-    else:
-        path, body = f"/v1/config/{operation}", native_body
+    path, body = api_of(cluster, operation)
     if cluster.scheme == "https":
         seconds = max(seconds, MIN_TLS_SECONDS)
     bodies = (json.dumps(body(operation, f"/bench/key{number:09}"), separators=(",", ":")) for number in range(keys))

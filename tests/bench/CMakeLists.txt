@@ -1,2 +1,2 @@
 holdfast_test(bench LINK holdfast_bench)
-holdfast_process_tests(bench operations compare fleet interference sdks)
+holdfast_process_tests(bench operations compare consul failover fleet interference manual sdks)
