@@ -3,6 +3,9 @@ holdfast_process_tests(cluster failover outage health queue restart starting str
                        audit logins peer_secret elections dns queries http_waiting blocking_reads streams console discovery
                        discovery_srv partial_failures claims overload automatic copies recovery backups can_stop survivor)
 holdfast_process_tests(cluster initial_users empty_start reference)
+# The default timeouts hold only on a machine that is not overloaded.
+holdfast_process_tests(cluster defaults)
+set_tests_properties("cluster: defaults" PROPERTIES RUN_SERIAL ON)
 holdfast_process_tests(limits large_lists memory many_watchers buffers response_memory)
 # These tests need other projects' servers.
 holdfast_process_tests(integrations metrics prometheus proxies service dns_clients discovery_resolver http_routes

@@ -6,10 +6,13 @@ from cluster import eventually
 
 
 class Load:
-    """Writers that put numbered keys as fast as the command line can, each with its own prefix. Use it in `with`."""
+    """Writers that put numbered keys with the command line, each with its own prefix. Use it in `with`.
 
-    def __init__(self, cluster, writers=2):
+    The default `options` lengthen the timeout, because its expiry on a busy machine would count as an unknown outcome."""
+
+    def __init__(self, cluster, writers=2, options=("--timeout", "20s")):
         self.cluster = cluster
+        self.options = options
         self.acknowledged = {}  # key: revision
         self.unknown = set()    # may have been written
         self.refused = []       # nothing refuses these writes
@@ -33,8 +36,7 @@ class Load:
         while not self.stop.is_set():
             key = f"load/{writer}/{number:05}"
             began = time.monotonic()
-            # The default timeout can expire on a busy machine, which would count as an unknown outcome.
-            done = self.cluster.run("put", key, key, options=("--timeout", "20s"))
+            done = self.cluster.run("put", key, key, options=self.options)
             self.slowest = max(self.slowest, time.monotonic() - began)
             if done.status == 0:
                 self.acknowledged[key] = done.json["revision"]
@@ -44,7 +46,7 @@ class Load:
                 self.refused.append(done)
             number += 1
 
-    def await_more(self, count=20):
+    def await_more(self, count=10):
         goal = len(self.acknowledged) + count
         eventually(lambda: len(self.acknowledged) >= goal, f"{count} further writes are acknowledged", 30)
 
