@@ -1,4 +1,5 @@
 """What earlier releases have stored opens, whole, and goes on."""
+import concurrent.futures
 import json
 import pathlib
 import re
@@ -57,28 +58,34 @@ class Formats(unittest.TestCase):
     def test_what_a_release_stored_opens_whole_and_goes_on(self):
         archives = sorted(FOLDER.glob("*/*.tar.xz"))
         self.assertTrue(archives)
-        for archive in archives:
-            with self.subTest(str(archive.relative_to(FOLDER))), Opened(archive, "--hold-feature-level") as cluster:
-                self.check_changes(cluster)
-                self.check_stored(cluster)
-                self.assertEqual(stored.meta(cluster.data)["feature_level"], cluster.expected["feature_level"])
+        # A lone member on copied data listens for other members for 2 s at each start, so the checks mostly wait.
+        with concurrent.futures.ThreadPoolExecutor(5) as pool:
+            for archive, check in [(archive, pool.submit(self.check_archive, archive)) for archive in archives]:
+                with self.subTest(str(archive.relative_to(FOLDER))):
+                    check.result()
 
-                cluster.restart(signal.SIGTERM)
-                eventually(cluster.has_risen, "the feature level rises")
-                self.check_changes(cluster)
-                self.check_stored(cluster)
-                # The first release kept the whole history, and so does its cluster until it is told otherwise.
-                self.assertEqual(stored.meta(cluster.data)["history_limited"], int(cluster.expected["feature_level"] > FIRST_RELEASE))
+    def check_archive(self, archive):
+        with Opened(archive, "--hold-feature-level") as cluster:
+            self.check_changes(cluster)
+            self.check_stored(cluster)
+            self.assertEqual(stored.meta(cluster.data)["feature_level"], cluster.expected["feature_level"])
 
-                cluster.restart(signal.SIGTERM)
-                self.check_goes_on(cluster)
-                if cluster.expected["feature_level"] >= consul_data.FEATURE_LEVEL:
-                    consul_data.check_unchanged(cluster.consul(), cluster.expected["consul"])
-                    consul_data.check_behavior(cluster.consul())
-                if cluster.expected["feature_level"] >= THIRD_RELEASE:
-                    self.check_lock_modes(cluster)
-                    self.check_health_checks(cluster)
-                    self.check_users(cluster)
+            cluster.restart(signal.SIGTERM)
+            eventually(cluster.has_risen, "the feature level rises")
+            self.check_changes(cluster)
+            self.check_stored(cluster)
+            # The first release kept the whole history, and so does its cluster until it is told otherwise.
+            self.assertEqual(stored.meta(cluster.data)["history_limited"], int(cluster.expected["feature_level"] > FIRST_RELEASE))
+
+            cluster.restart(signal.SIGTERM)
+            self.check_goes_on(cluster)
+            if cluster.expected["feature_level"] >= consul_data.FEATURE_LEVEL:
+                consul_data.check_unchanged(cluster.consul(), cluster.expected["consul"])
+                consul_data.check_behavior(cluster.consul())
+            if cluster.expected["feature_level"] >= THIRD_RELEASE:
+                self.check_lock_modes(cluster)
+                self.check_health_checks(cluster)
+                self.check_users(cluster)
 
     def check_changes(self, cluster):
         """The configuration's history, as a client sees it."""
